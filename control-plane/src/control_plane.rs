@@ -1,5 +1,6 @@
 //! A running control plane, and its end.
 
+mod hosting;
 mod monitoring;
 mod open_store;
 pub(crate) mod start;

@@ -1,7 +1,7 @@
 //! Checks of the key and certificate files. The key material itself is not exported.
 
 use wcdn_config::Config;
-use wcdn_core::secrets;
+use wcdn_core::{domains, secrets};
 use wcdn_daemon::config::Problems;
 use wcdn_gossip::frame::IssuerKey;
 
@@ -16,7 +16,8 @@ impl Secrets {
     /// # Errors
     /// [`Problems`] names each configuration key and file, and the remedy.
     pub fn check(config: &Config) -> Result<(), Problems> {
-        secrets::Secrets::check(config)
+        secrets::Secrets::check(config)?;
+        domains::load_acme_roots(&config.sites).map(drop)
     }
 
     /// Returns the public key that verifies this control plane's events.

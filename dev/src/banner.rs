@@ -167,6 +167,9 @@ impl<'a> Banner<'a> {
             rows.push(("API key", first.key.to_owned()));
             rows.push(("REST API docs", format!("http://{}/docs/", first.http)));
             rows.push(("gRPC API", self.grpc_endpoints()));
+            let sites = &self.infrastructure.topology.control.sites;
+            let url = format!("{}://NAME.{}:{}", sites.url_scheme, sites.domain, sites.url_port);
+            rows.push(("Sites", format!("{url} after `wcdn deploy DIR --site NAME`")));
         }
         for edges in self.edges.chunk_by(|a, b| a.region == b.region) {
             let urls: Vec<_> = edges.iter().map(|edge| edge.url).collect();

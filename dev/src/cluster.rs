@@ -73,6 +73,12 @@ impl Cluster {
         let mut places = places.into_iter();
         let mut cluster = Self::start_infrastructure(topology).await?;
         let guard = cluster.walrus_shutdown.clone().drop_guard();
+        let mut first_listener = None;
+        if let Some((_, _, port)) = topology.edges().next() {
+            let listener = edge::bind(topology.ports, port).await?;
+            cluster.host_sites_at(listener.local_addr()?.port());
+            first_listener = Some(listener);
+        }
         for n in cluster.control_plane_numbers() {
             cluster.start_control_plane_at(n, places.next()).await?;
         }
@@ -88,7 +94,8 @@ impl Cluster {
                 config.origins.clone_from(origins);
             }
             let place = places.next();
-            let edge = edge::start(&cluster.topology, config, port, place).await?;
+            let edge =
+                edge::start(&cluster.topology, config, port, place, first_listener.take()).await?;
             cluster.edges.push(edge);
         }
         guard.disarm();
@@ -134,6 +141,15 @@ impl Cluster {
         })
     }
 
+    /// Serves sites at `http://SITE.localhost:PORT`, unless the topology sets another sites domain.
+    pub(crate) fn host_sites_at(&mut self, port: u16) {
+        let sites = &mut self.topology.control.sites;
+        if sites.domain.is_empty() {
+            (sites.domain, sites.url_scheme) = ("localhost".to_owned(), "http".to_owned());
+            sites.url_port = port;
+        }
+    }
+
     /// The configuration of the control planes, but for their sockets and files.
     pub(crate) fn control_config(&self) -> anyhow::Result<wcdn_control_plane::Config> {
         let mut config = origins::watch(&self.topology, self.standin.as_ref())?;
@@ -158,7 +174,7 @@ impl Cluster {
         change(&mut config);
         edge.shutdown.cancel();
         edge.node.join().await;
-        self.edges.insert(n, edge::start(&self.topology, config, 0, None).await?);
+        self.edges.insert(n, edge::start(&self.topology, config, 0, None, None).await?);
         Ok(())
     }
 

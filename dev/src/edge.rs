@@ -55,6 +55,7 @@ pub(crate) async fn start(
     mut config: wcdn_node::Config,
     port: u16,
     place: Option<GossipSocket>,
+    listener: Option<TcpListener>,
 ) -> anyhow::Result<Edge> {
     let admin_port = if port == 0 { 0 } else { port + 1 };
     let place = match place {
@@ -67,7 +68,10 @@ pub(crate) async fn start(
         config.gossip.advertise = Some(*advertise);
     }
     let doors = Doors {
-        edge: bind(topology.ports, port).await?,
+        edge: match listener {
+            Some(listener) => listener,
+            None => bind(topology.ports, port).await?,
+        },
         tls: match config.listen.tls {
             Some(address) => Some(TcpListener::bind(address).await?),
             None => None,

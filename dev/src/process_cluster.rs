@@ -14,7 +14,7 @@ use wcdn_proto::Region;
 use crate::{
     cluster::{Cluster, ControlPlanePorts},
     control_plane::{self, ConnectionInfo},
-    ports,
+    gossip_socket, ports,
     process::Process,
     topology::{PEER_PORT, Ports, Topology},
 };
@@ -94,12 +94,25 @@ impl ProcessCluster {
         let mut cluster =
             Self { infrastructure, control_planes, edges: Vec::new(), processes, shutdown };
         let guard = cluster.shutdown.clone().drop_guard();
+        let mut first_addresses = None;
+        if let Some((_, _, port)) = topology.edges().next() {
+            let (edge, admin) = allocate_two_listen_addresses(topology.ports, port)?;
+            cluster.infrastructure.host_sites_at(edge.port());
+            first_addresses = Some((edge, admin));
+        }
+        let reserved = first_addresses
+            .map(|(edge, admin)| [edge.port(), admin.port()].map(gossip_socket::reserve_port));
         for n in cluster.infrastructure.control_plane_numbers() {
             let control_plane = cluster.start_control_plane(&dir, n).await?;
             cluster.control_planes.push(control_plane);
         }
+        drop(reserved);
         for (region, number, port) in topology.edges() {
-            let edge = cluster.start_edge(&dir, region, number, port).await?;
+            let addresses = match first_addresses.take() {
+                Some(addresses) => addresses,
+                None => allocate_two_listen_addresses(topology.ports, port)?,
+            };
+            let edge = cluster.start_edge(&dir, region, number, port, addresses).await?;
             cluster.edges.push(edge);
         }
         guard.disarm();
@@ -144,11 +157,10 @@ impl ProcessCluster {
         region: Region,
         number: u16,
         port: u16,
+        (edge, admin): (SocketAddr, SocketAddr),
     ) -> anyhow::Result<EdgeProcess> {
         let mut config = self.infrastructure.edge_config(&region, number)?;
         let name = config.node.id.to_string();
-        let (edge, admin) =
-            allocate_two_listen_addresses(self.infrastructure.topology.ports, port)?;
         (config.listen.edge, config.listen.admin) = (edge, admin);
         if self.infrastructure.topology.peers {
             config.listen.peer =

@@ -1,20 +1,15 @@
 //! A certificate from an authority that speaks ACME (RFC 8555), kept fresh by this node itself.
 //!
-//! `renewer` is the one task: it decides by `schedule` when an order is due, has `order` carry it
-//! out through `http`, and keeps what came of it in `store`. Names are proved by HTTP-01: the
-//! authority asks the plain port for a token of `challenges`. When to renew, it may say itself (`renewal_info`).
+//! `renewer` is the one task: it orders through [`wcdn_acme`] when an order is due,
+//! and keeps what came of it in `store`. Names are proved by HTTP-01: the
+//! authority asks the plain port for a token of `challenges`.
 //!
 //! What holds: a certificate is replaced only by one that was checked; no try begins before the last
 //! one is on the disk, so that a node which dies again and again orders no faster than one which fails.
 
 pub mod challenges;
-mod error;
-mod http;
 pub mod metrics;
-mod order;
-mod renewal_info;
 mod renewer;
-mod schedule;
 mod store;
 
 use std::{path::PathBuf, sync::Arc};

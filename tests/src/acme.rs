@@ -8,6 +8,7 @@ mod book;
 mod certifier;
 mod edge;
 mod jws;
+mod pebble;
 mod server;
 
 use std::{collections::HashMap, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -21,7 +22,7 @@ use tokio_util::{
     task::TaskTracker,
 };
 
-pub use self::{book::Counts, edge::AcmeEdge};
+pub use self::{book::Counts, edge::AcmeEdge, pebble::Pebble};
 use self::{
     book::{Book, Problem},
     certifier::Certifier,

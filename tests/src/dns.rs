@@ -12,7 +12,7 @@ use std::{
 use tokio::net::UdpSocket;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// Answers questions for A and AAAA over UDP; of names it does not know it says that there are
+/// Answers questions for A, AAAA and TXT over UDP; of names it does not know it says that there are
 /// none. While it is silent it reads questions and answers nothing.
 #[derive(Debug)]
 pub struct NameServer {
@@ -25,9 +25,11 @@ pub struct NameServer {
 #[derive(Debug, Default)]
 struct State {
     is_silent: bool,
+    is_failing: bool,
     /// Overrides [`TTL`].
     ttl: Option<u32>,
     names: HashMap<String, Vec<IpAddr>>,
+    texts: HashMap<String, Vec<String>>,
 }
 
 /// Seconds that answers hold; the edge keeps them for 5 s at least.
@@ -38,11 +40,13 @@ const HEAD: usize = 12;
 const TYPE_AND_CLASS: usize = 4;
 
 const A: u16 = 1;
+const TXT: u16 = 16;
 const AAAA: u16 = 28;
 
 /// A response, recursion available; and the same where the name does not exist.
 const FOUND: [u8; 2] = [0x81, 0x80];
 const NO_SUCH_NAME: [u8; 2] = [0x81, 0x83];
+const SERVFAIL: [u8; 2] = [0x81, 0x82];
 
 impl NameServer {
     /// Starts on a free port.
@@ -89,6 +93,18 @@ impl NameServer {
         self.state().names.insert(name.to_owned(), addresses.collect());
     }
 
+    /// Replaces the TXT records of a name.
+    pub fn txt(&self, name: &str, values: &[&str]) {
+        self.state()
+            .texts
+            .insert(name.to_owned(), values.iter().map(|&it| it.to_owned()).collect());
+    }
+
+    /// Sets whether every query returns SERVFAIL.
+    pub fn fail(&self, is_failing: bool) {
+        self.state().is_failing = is_failing;
+    }
+
     /// Deletes a name, so that queries for it return NXDOMAIN.
     pub fn remove(&self, name: &str) {
         self.state().names.remove(name);
@@ -130,9 +146,21 @@ impl State {
         let kind = question.get(end..end + TYPE_AND_CLASS)?;
         let kind = u16::from_be_bytes([kind[0], kind[1]]);
         let (known, ttl) = (self.names.get(&name), self.ttl.unwrap_or(TTL));
-        let records: Vec<_> =
-            known.into_iter().flatten().filter_map(|address| record(*address, kind, ttl)).collect();
-        let flags = if known.is_some() { FOUND } else { NO_SUCH_NAME };
+        let texts = self.texts.get(&name);
+        let addresses = known.into_iter().flatten().map(|address| match address {
+            IpAddr::V4(ip) => (A, ip.octets().to_vec()),
+            IpAddr::V6(ip) => (AAAA, ip.octets().to_vec()),
+        });
+        let strings = texts.into_iter().flatten().filter_map(|text| {
+            Some((TXT, [&[u8::try_from(text.len()).ok()?], text.as_bytes()].concat()))
+        });
+        let matching = addresses.chain(strings).filter(|(own, _)| *own == kind && !self.is_failing);
+        let records: Vec<_> = matching.filter_map(|(_, data)| record(kind, ttl, data)).collect();
+        let flags = match known.is_some() || texts.is_some() {
+            _ if self.is_failing => SERVFAIL,
+            true => FOUND,
+            false => NO_SUCH_NAME,
+        };
         let count = u16::try_from(records.len()).ok()?.to_be_bytes();
         let mut answer = [&question[..2], &flags, &[0, 1], &count, &[0; 4]].concat();
         answer.extend_from_slice(&question[HEAD..end + TYPE_AND_CLASS]);
@@ -156,13 +184,9 @@ fn name(question: &[u8]) -> Option<(String, usize)> {
     }
 }
 
-/// The record of an address, if it is of the kind asked for. The name is the question's.
-fn record(address: IpAddr, kind: u16, ttl: u32) -> Option<Vec<u8>> {
-    let (own, data) = match address {
-        IpAddr::V4(ip) => (A, ip.octets().to_vec()),
-        IpAddr::V6(ip) => (AAAA, ip.octets().to_vec()),
-    };
+/// Encodes a record for the name in the question.
+fn record(kind: u16, ttl: u32, data: Vec<u8>) -> Option<Vec<u8>> {
     let len = u16::try_from(data.len()).ok()?.to_be_bytes();
-    let head = [&[0xc0, 0x0c][..], &own.to_be_bytes(), &[0, 1], &ttl.to_be_bytes(), &len].concat();
-    (own == kind).then(|| [head, data].concat())
+    let head = [&[0xc0, 0x0c][..], &kind.to_be_bytes(), &[0, 1], &ttl.to_be_bytes(), &len].concat();
+    Some([head, data].concat())
 }

@@ -7,6 +7,7 @@ mod health;
 mod limits;
 mod outgoing;
 mod parts;
+mod sites;
 mod store;
 mod storing;
 mod uploads;
@@ -24,6 +25,7 @@ pub use self::{
     limits::Limits,
     outgoing::Outgoing,
     parts::{Audit, Cluster, Cors, Gossip, Keys, Listen, Log, Receipts, Tls},
+    sites::{Sites, SitesAcme},
     store::{InvalidStoreUrl, Store, StoreUrl},
     storing::{PublisherToken, Storing},
     uploads::{InvalidMediaRange, InvalidScanner, MediaRange, Scanner, Uploads},
@@ -31,7 +33,7 @@ pub use self::{
 };
 // Hidden items are for the other layers of the control plane, and are not a stable API.
 #[doc(hidden)]
-pub use self::{store::encode as url_encode, walrus::listed};
+pub use self::{sites::is_host_name, store::encode as url_encode, walrus::listed};
 
 /// The configuration of a control plane. `config.example.toml` shows every key with its default.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -75,6 +77,8 @@ pub struct Config {
     pub uploads: Uploads,
     /// How what was uploaded gets to Walrus.
     pub storing: Storing,
+    /// Website hosting and custom domains.
+    pub sites: Sites,
     /// Where webhooks and alerts may go.
     pub outgoing: Outgoing,
     /// When somebody is told that something is wrong.
@@ -111,6 +115,7 @@ impl Config {
         self.storing.check(&mut problems);
         let tokens = &self.storing.tokens;
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
+        self.sites.check(&mut problems);
         self.alerts.check(&mut problems);
         self.healing.check(&mut problems);
         self.limits.check(&mut problems);

@@ -60,7 +60,7 @@ use wcdn_store::{
 };
 use wcdn_ui::guides::GUIDES;
 
-use super::{Addresses, ControlPlane, monitoring, open_store::open_with_retry};
+use super::{Addresses, ControlPlane, hosting, monitoring, open_store::open_with_retry};
 use crate::listeners::Listeners;
 
 /// Failure to start a control plane.
@@ -242,6 +242,9 @@ async fn start_components(
         sub_registry,
         &jobs,
     );
+    let (sites, domains) =
+        hosting::start(&config, &records.store, &secrets.sealer, &nodes, &committees, &jobs)
+            .map_err(StartError::Config)?;
     let deps = monitoring::MonitoringDeps {
         config: &config,
         records: &records,
@@ -273,6 +276,8 @@ async fn start_components(
         file_view: view,
         intake,
         importer,
+        sites,
+        domains,
         webhook_sender,
         tusky,
         live_traffic: live,

@@ -7,29 +7,27 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use instant_acme::{Account, AccountCredentials, CertificateIdentifier, NewAccount};
 use parking_lot::Mutex;
 use rustls::{
     RootCertStore,
     pki_types::{CertificateDer, pem::PemObject as _},
 };
-use serde::Deserialize as _;
 use tokio::{
     task::spawn_blocking,
     time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
-use wcdn_daemon::tls::{Certificates, TlsError};
-
-use super::{
-    challenges::Challenges,
+use wcdn_acme::{
+    Account, CertificateIdentifier, account,
     error::{AcmeError, reason},
     http::{Http, MAX_RETRY_AFTER, Patience},
-    order::order,
+    order::{ORDER_TIMEOUT, order},
     renewal_info::{self, RenewalInfo},
     schedule::{self, Tries},
-    store::{self, Store},
 };
+use wcdn_daemon::tls::{Certificates, TlsError};
+
+use super::{challenges::Challenges, store::Store};
 use crate::{acme::metrics::OrderMetrics, config::Acme};
 
 /// What one task keeps, and by what means.
@@ -52,9 +50,6 @@ pub(super) struct Renewer {
 /// Why the latest order brought no certificate, for the operator. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Status(Arc<Mutex<Option<String>>>);
-
-/// How long an order may take. Authorities look at a name from several places, and may have a queue.
-const ORDER_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 /// How long the authority may take to say when to renew.
 const ADVICE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -250,8 +245,13 @@ impl Renewer {
         old: Option<CertificateIdentifier<'static>>,
         patience: Patience,
     ) -> Result<(), AcmeError> {
+        let publish = |token: String, authorization: String| {
+            let problem = "the challenge token is invalid, or too many challenges are pending";
+            let proof = self.challenges.prove(&token, &authorization);
+            std::future::ready(proof.ok_or_else(|| problem.to_owned()))
+        };
         let ordered = match self.account(patience).await {
-            Ok(account) => order(&account, &self.acme.names, old, &self.challenges).await,
+            Ok(account) => order(&account, &self.acme.names, old, publish).await,
             Err(error) => Err(error),
         };
         if let Err(AcmeError::NoAccount) = ordered {
@@ -266,38 +266,14 @@ impl Renewer {
 
     /// The account from before, or a new one.
     async fn account(&self, patience: Patience) -> Result<Account, AcmeError> {
-        const WHAT: &str = "an account";
-        let http = Box::new(Http::new(self.roots.as_ref(), patience));
-        let builder = Account::builder_with_http(http);
-        let contact = self.acme.contact.clone();
-        let contacts: Vec<&str> = contact.iter().map(String::as_str).collect();
-        let kept = self.on_disk(|store| Ok(store.account())).await?;
-        if let Some(kept) = kept
-            && let Ok(credentials) = AccountCredentials::deserialize(&kept.credentials)
-        {
-            let account = builder.from_credentials(credentials).await;
-            let account = account.map_err(AcmeError::answered("the ACME directory"))?;
-            if kept.contact != contact {
-                let telling = account.update_contacts(&contacts).await;
-                telling.map_err(AcmeError::answered("a contact update"))?;
-                self.keep_account(store::Account { contact, ..kept }).await?;
-            }
-            return Ok(account);
+        let http = Http::new(self.roots.as_ref(), patience);
+        let saved = self.on_disk(|store| Ok(store.account())).await?;
+        let (account, changed) =
+            account::open(http, &self.acme.directory, &self.acme.contact, saved).await?;
+        if let Some(changed) = changed {
+            self.on_disk(move |store| store.keep_account(&changed)).await?;
         }
-        let new = NewAccount {
-            contact: &contacts,
-            terms_of_service_agreed: self.acme.agree_to_terms,
-            only_return_existing: false,
-        };
-        let created = builder.create(&new, self.acme.directory.clone(), None).await;
-        let (account, credentials) = created.map_err(AcmeError::answered(WHAT))?;
-        let credentials = serde_json::to_value(&credentials).expect("credentials are text");
-        self.keep_account(store::Account { contact, credentials }).await?;
         Ok(account)
-    }
-
-    async fn keep_account(&self, account: store::Account) -> Result<(), AcmeError> {
-        self.on_disk(move |store| store.keep_account(&account)).await
     }
 
     async fn keep_tries(&self) -> Result<(), AcmeError> {

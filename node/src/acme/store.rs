@@ -19,23 +19,13 @@ use std::{
     time::SystemTime,
 };
 
-use serde::{Deserialize, Serialize};
-
-use super::{error::AcmeError, schedule::Tries};
+use serde::Serialize;
+use wcdn_acme::{account::SavedAccount as Account, error::AcmeError, schedule::Tries};
 
 /// The folder of one authority.
 #[derive(Debug, Clone)]
 pub(super) struct Store {
     dir: PathBuf,
-}
-
-/// An account, as it is kept. `Debug` does not show its key.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Account {
-    /// What the authority was told.
-    pub(super) contact: Vec<String>,
-    /// The library's own.
-    pub(super) credentials: serde_json::Value,
 }
 
 const ACCOUNT: &str = "account.json";
@@ -142,18 +132,6 @@ impl Store {
             File::open(&self.dir)?.sync_all()
         };
         written().map_err(|cause| AcmeError::Disk { path: self.dir.join(name), cause })
-    }
-}
-
-impl Account {
-    fn parse(text: &[u8]) -> Option<Self> {
-        serde_json::from_slice(text).ok()
-    }
-}
-
-impl std::fmt::Debug for Account {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Account").field("contact", &self.contact).finish_non_exhaustive()
     }
 }
 

@@ -11,7 +11,7 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Crates whose top-level modules must not depend on each other in a cycle.
-const CRATES: [&str; 13] = [
+const CRATES: [&str; 14] = [
     "proto/types",
     "libs/walrus/encoding",
     "libs/walrus",
@@ -21,6 +21,7 @@ const CRATES: [&str; 13] = [
     "libs/site",
     "libs/gossip",
     "libs/daemon",
+    "libs/acme",
     "node",
     "control-plane/core",
     "cli",

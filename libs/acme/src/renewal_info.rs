@@ -10,11 +10,11 @@ use super::{error::AcmeError, schedule};
 
 /// The CA's renewal advice for one certificate.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct RenewalInfo {
+pub struct RenewalInfo {
     /// Time to renew the certificate; `None` if the CA gives no advice.
-    pub(super) renewal: Option<SystemTime>,
+    pub renewal: Option<SystemTime>,
     /// Time of the next poll.
-    pub(super) next_poll_at: SystemTime,
+    pub next_poll_at: SystemTime,
 }
 
 /// Poll interval when the CA gave no advice.
@@ -33,20 +33,18 @@ impl Default for RenewalInfo {
 
 impl RenewalInfo {
     /// Keeps the current advice and schedules the next poll.
-    pub(super) fn postpone_poll(self, now: SystemTime) -> Self {
+    pub fn postpone_poll(self, now: SystemTime) -> Self {
         Self { next_poll_at: now + DEFAULT_POLL_INTERVAL, ..self }
     }
 }
 
 /// Returns the ID by which the CA identifies a certificate; `None` if the certificate does not identify its issuer.
-pub(super) fn certificate_id(
-    certificate: &CertificateDer<'_>,
-) -> Option<CertificateIdentifier<'static>> {
+pub fn certificate_id(certificate: &CertificateDer<'_>) -> Option<CertificateIdentifier<'static>> {
     CertificateIdentifier::try_from(certificate).ok().map(CertificateIdentifier::into_owned)
 }
 
 /// Fetches the renewal window of a certificate. `spread` selects a time within the window.
-pub(super) async fn fetch_renewal_info(
+pub async fn fetch_renewal_info(
     account: &Account,
     id: &CertificateIdentifier<'_>,
     spread: f64,

@@ -7,25 +7,27 @@ use instant_acme::{
     Order, OrderStatus, RetryPolicy,
 };
 
-use super::{
-    challenges::{Challenges, Proof},
-    error::{AcmeError, reason},
-};
+use crate::error::{AcmeError, reason};
 
 /// How the authority is asked how far it is. The whole of an order has its own time.
 const POLLS: RetryPolicy =
     RetryPolicy::new().initial_delay(Duration::from_millis(200)).timeout(Duration::from_secs(120));
 
-/// Orders a certificate for these names, in the place of an old one, proves them, and returns PEM: its key, the certificate, and
-/// those that lead to its root.
+/// Time limit for a whole order. A certificate authority validates from several locations, and may have a queue.
+pub const ORDER_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+
+/// Orders a certificate for `names` that replaces `old`. Returns one PEM text with the new private key and the chain.
+///
+/// `publish` receives each HTTP-01 token and its key authorization, and must have them served when it returns. Its
+/// result is kept until validation ends.
 ///
 /// # Cancel safety
 /// The names are no longer proved, and the authority forgets the order in its own time.
-pub(super) async fn order(
+pub async fn order<Proof, F: Future<Output = Result<Proof, String>>>(
     account: &Account,
     names: &[String],
     old: Option<CertificateIdentifier<'_>>,
-    challenges: &Challenges,
+    publish: impl Fn(String, String) -> F,
 ) -> Result<String, AcmeError> {
     let identifiers: Vec<_> = names.iter().cloned().map(Identifier::Dns).collect();
     let order = NewOrder::new(&identifiers);
@@ -34,7 +36,7 @@ pub(super) async fn order(
         None => order,
     };
     let mut order = account.new_order(&order).await.map_err(AcmeError::answered("a new order"))?;
-    let proofs = prove(&mut order, challenges).await?;
+    let proofs = prove(&mut order, publish).await?;
     are_proved(&mut order).await?;
     drop(proofs);
     let key = order.finalize().await.map_err(AcmeError::answered("a certificate"))?;
@@ -44,7 +46,10 @@ pub(super) async fn order(
 }
 
 /// Answers for the tokens of all names that the authority has no proof of yet, and tells it so.
-async fn prove(order: &mut Order, challenges: &Challenges) -> Result<Vec<Proof>, AcmeError> {
+async fn prove<Proof, F: Future<Output = Result<Proof, String>>>(
+    order: &mut Order,
+    publish: impl Fn(String, String) -> F,
+) -> Result<Vec<Proof>, AcmeError> {
     const WHAT: &str = "the order's authorizations";
     let mut proofs = Vec::new();
     let mut authorizations = order.authorizations();
@@ -56,11 +61,9 @@ async fn prove(order: &mut Order, challenges: &Challenges) -> Result<Vec<Proof>,
         let failed = |reason: &str| AcmeError::Failed { what: WHAT, reason: reason.to_owned() };
         let challenge = authorization.challenge(ChallengeType::Http01);
         let mut challenge = challenge.ok_or_else(|| failed("no http-01 challenge was offered"))?;
-        let authorization = challenge.key_authorization();
-        let proof = challenges.prove(&challenge.token, authorization.as_str());
-        proofs.push(proof.ok_or_else(|| {
-            failed("the challenge token is invalid, or too many challenges are pending")
-        })?);
+        let authorization = challenge.key_authorization().as_str().to_owned();
+        let proof = publish(challenge.token.clone(), authorization).await;
+        proofs.push(proof.map_err(|reason| failed(&reason))?);
         challenge.set_ready().await.map_err(AcmeError::answered("challenge validation"))?;
     }
     Ok(proofs)

@@ -10,7 +10,7 @@ use wcdn_daemon::tls::Validity;
 
 /// What is known of the latest try, also by a process that starts after it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Tries {
+pub struct Tries {
     /// When it began. Seconds since 1970; 0 if there was none.
     began: u64,
     /// How many failed without one that did not, itself included as long as it runs.
@@ -27,54 +27,54 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// When a certificate is to be renewed: two thirds into its life, and up to a thirtieth later, so that
 /// not all come at once that were issued at once. `spread` lies between 0 and 1.
-pub(super) fn renewal(validity: Validity, spread: f64) -> SystemTime {
+pub fn renewal(validity: Validity, spread: f64) -> SystemTime {
     let Validity { not_before, not_after } = validity;
     let life = not_after.duration_since(not_before).unwrap_or_default();
     not_before + life / 3 * 2 + (life / 30).mul_f64(spread.clamp(0.0, 1.0))
 }
 
 /// The latest that a certificate is renewed, whatever its authority advises: a sixth of its life is left then.
-pub(super) fn latest(validity: Validity) -> SystemTime {
+pub fn latest(validity: Validity) -> SystemTime {
     let Validity { not_before, not_after } = validity;
     let life = not_after.duration_since(not_before).unwrap_or_default();
     not_before + life / 6 * 5
 }
 
 /// A moment of this time; none of one that is empty. `spread` lies between 0 and 1.
-pub(super) fn within(time: Range<SystemTime>, spread: f64) -> Option<SystemTime> {
+pub fn within(time: Range<SystemTime>, spread: f64) -> Option<SystemTime> {
     let length = time.end.duration_since(time.start).ok().filter(|length| !length.is_zero())?;
     Some(time.start + length.mul_f64(spread.clamp(0.0, 1.0)))
 }
 
 impl Tries {
     /// What was written; `None` if it is damaged.
-    pub(super) fn parse(text: &[u8]) -> Option<Self> {
+    pub fn parse(text: &[u8]) -> Option<Self> {
         serde_json::from_slice(text).ok()
     }
 
     /// Whether the latest failed.
-    pub(super) fn have_failed(self) -> bool {
+    pub fn have_failed(self) -> bool {
         self.failures > 0
     }
 
     /// With one that begins now. It counts as failed until it is known not to.
-    pub(super) fn begun(self, now: SystemTime) -> Self {
+    pub fn begun(self, now: SystemTime) -> Self {
         Self { began: seconds(now), failures: self.failures.saturating_add(1), not_before: 0 }
     }
 
     /// With the latest succeeded.
-    pub(super) fn succeeded(self) -> Self {
+    pub fn succeeded(self) -> Self {
         Self { failures: 0, ..self }
     }
 
     /// With the latest failed, and the authority asking to be left alone for so long.
-    pub(super) fn asked_to_wait(self, now: SystemTime, wait: Duration) -> Self {
+    pub fn asked_to_wait(self, now: SystemTime, wait: Duration) -> Self {
         Self { not_before: seconds(now).saturating_add(wait.as_secs()), ..self }
     }
 
     /// When the next may begin: `retry` after the latest, twice as long after each further failure. A
     /// clock that was set back makes nobody wait for longer than that, or than an authority may ask.
-    pub(super) fn next(self, retry: Duration, most: Duration, now: SystemTime) -> SystemTime {
+    pub fn next(self, retry: Duration, most: Duration, now: SystemTime) -> SystemTime {
         let now = seconds(now);
         let doublings = self.failures.saturating_sub(1).min(20);
         let pause = retry.saturating_mul(1 << doublings).min(LONGEST_PAUSE.max(retry));

@@ -6,7 +6,7 @@ use wcdn_daemon::tls::TlsError;
 
 /// Why there is no new certificate. All of it is tried again, later.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum AcmeError {
+pub enum AcmeError {
     /// The authority said no.
     #[error("the certificate authority rejected the request for {what}: {reason}")]
     Refused {
@@ -66,7 +66,7 @@ const MAX_TOLD: usize = 500;
 
 impl AcmeError {
     /// What the authority answered when it was asked for `what`.
-    pub(super) fn answered(what: &'static str) -> impl FnOnce(instant_acme::Error) -> Self {
+    pub fn answered(what: &'static str) -> impl FnOnce(instant_acme::Error) -> Self {
         move |error| {
             let reason = reason(&error);
             match error {
@@ -83,7 +83,7 @@ impl AcmeError {
 }
 
 /// An error with its causes, on one line of bounded length: an authority may say anything.
-pub(super) fn reason(error: &dyn std::error::Error) -> String {
+pub fn reason(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(Some(error), |error| error.source());
     let mut words: Vec<String> = causes.map(ToString::to_string).collect();
     // Some libraries repeat their cause in their own text.

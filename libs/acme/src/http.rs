@@ -1,6 +1,6 @@
 //! The HTTP client that the authority is asked with: TLS only, with a bound for everything.
 
-use std::{future::Future, pin::Pin, sync::Arc, time::Duration};
+use std::{future::Future, io, path::Path, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use http::{
@@ -16,18 +16,24 @@ use hyper_util::{
 use instant_acme::{BodyWrapper, BytesResponse, HttpClient};
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use rustls::{ClientConfig, RootCertStore, crypto::aws_lc_rs};
+use rustls::{
+    ClientConfig, RootCertStore,
+    crypto::aws_lc_rs,
+    pki_types::{CertificateDer, pem::PemObject as _},
+};
 use tokio::time::timeout;
+use wcdn_daemon::tls::authorities;
 
 /// A client for one order.
-pub(super) struct Http {
+#[derive(Debug)]
+pub struct Http {
     client: Client<HttpsConnector<HttpConnector>, BodyWrapper<Bytes>>,
     patience: Patience,
 }
 
 /// How long the authority asked to be left alone, as far as it did.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Patience(Arc<Mutex<Option<Duration>>>);
+pub struct Patience(Arc<Mutex<Option<Duration>>>);
 
 /// Why a request brought no answer.
 #[derive(Debug, thiserror::Error)]
@@ -47,7 +53,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_ANSWER: usize = 256 << 10;
 
 /// An authority is not waited for longer than this, however long it asks for.
-pub(super) const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
+pub const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 
 const WHO_WE_ARE: HeaderValue =
     HeaderValue::from_static(concat!("wcdn/", env!("CARGO_PKG_VERSION"), " instant-acme"));
@@ -57,7 +63,7 @@ impl Http {
     ///
     /// # Panics
     /// Never: the cryptography that is compiled in supports the protocol versions asked for.
-    pub(super) fn new(roots: Option<&Arc<RootCertStore>>, patience: Patience) -> Self {
+    pub fn new(roots: Option<&Arc<RootCertStore>>, patience: Patience) -> Self {
         let provider = aws_lc_rs::default_provider();
         let builder = HttpsConnectorBuilder::new();
         let builder = match roots {
@@ -71,6 +77,21 @@ impl Http {
             .build(builder.https_only().enable_http1().build());
         Self { client, patience }
     }
+}
+
+/// Reads the CA certificates that verify an ACME server.
+///
+/// # Errors
+/// Fails if the file is unreadable, or contains no certificate or an invalid one.
+pub fn load_roots(path: &Path) -> io::Result<RootCertStore> {
+    let (pem, mut roots) = (authorities(path)?, RootCertStore::empty());
+    for certificate in CertificateDer::pem_slice_iter(&pem) {
+        if !certificate.is_ok_and(|certificate| roots.add(certificate).is_ok()) {
+            let problem = format!("{} contains an invalid certificate", path.display());
+            return Err(io::Error::other(problem));
+        }
+    }
+    Ok(roots)
 }
 
 fn trusting(roots: &Arc<RootCertStore>, provider: rustls::crypto::CryptoProvider) -> ClientConfig {
@@ -115,7 +136,7 @@ async fn answer(
 
 impl Patience {
     /// What was asked for last, once.
-    pub(super) fn take(&self) -> Option<Duration> {
+    pub fn take(&self) -> Option<Duration> {
         self.0.lock().take()
     }
 }

@@ -1,0 +1,134 @@
+//! Custom domains: proof of ownership by DNS, and certificates by ACME or upload.
+//!
+//! One background job checks each domain when it is due, and orders its certificate. All state is in the database,
+//! including pending challenges, so any control plane can answer edges or take over the job.
+
+mod acme;
+mod certificate;
+mod dns;
+pub mod edges;
+mod host;
+mod job;
+pub mod ops;
+mod schedule;
+
+use std::sync::Arc;
+
+use tokio_rustls::rustls::RootCertStore;
+use wcdn_config::Sites;
+use wcdn_daemon::config::Problems;
+use wcdn_store::{
+    Store, StoreError,
+    domains::{change::Updater, model::Domain},
+    now_ms,
+    sealing::Sealer,
+};
+
+use self::{dns::DnsChecker, job::DomainJob, schedule::Schedule};
+use crate::{fleet::Nodes, jobs::Jobs};
+
+/// The settings and clients that domain operations share with the background job. Clones share them.
+#[derive(Debug, Clone)]
+pub struct DomainManager {
+    config: Arc<Sites>,
+    store: Store,
+    sealer: Sealer,
+    nodes: Arc<Nodes>,
+    dns: Arc<DnsChecker>,
+    /// The CA certificates that verify the ACME server; `None` for the public ones.
+    acme_roots: Option<Arc<RootCertStore>>,
+}
+
+impl DomainManager {
+    /// Starts the background job.
+    ///
+    /// # Errors
+    /// See [`load_acme_roots`].
+    pub fn start(
+        config: &Sites,
+        store: Store,
+        sealer: Sealer,
+        nodes: Arc<Nodes>,
+        jobs: &Jobs,
+    ) -> Result<Self, Problems> {
+        let manager = Self {
+            config: Arc::new(config.clone()),
+            store,
+            sealer,
+            nodes,
+            dns: Arc::new(DnsChecker::new(&config.dns_servers)),
+            acme_roots: load_acme_roots(config)?,
+        };
+        let shared = manager.clone();
+        jobs.run_as_singleton("domains", move |fence| DomainJob::new(shared.clone(), fence).run());
+        Ok(manager)
+    }
+
+    fn schedule(&self) -> Schedule<'_> {
+        Schedule { config: &self.config, sealer: &self.sealer, now_ms: now_ms() }
+    }
+
+    /// Returns the CNAME target for a site's custom domains, or `None` if there is no sites domain.
+    fn cname_target(&self, site: &str) -> Option<String> {
+        let domain = &self.config.domain;
+        (!domain.is_empty()).then(|| format!("{site}.{domain}"))
+    }
+
+    /// Changes the stored state of a claim, and schedules its next check. Returns `None` if it was removed.
+    async fn update(
+        &self,
+        domain: &Domain,
+        updater: Updater<'_>,
+        change: impl FnOnce(&mut Domain) + Send,
+    ) -> Result<Option<Domain>, StoreError> {
+        let change = Box::new(|current: &mut Domain| {
+            change(current);
+            self.schedule().apply(current);
+        });
+        let store = &self.store;
+        store.in_time(store.update_domain(&domain.vault, &domain.host, updater, change)).await
+    }
+
+    /// Checks a claim's DNS records, and verifies the claim if its TXT record exists.
+    async fn check_dns(
+        &self,
+        domain: &Domain,
+        updater: Updater<'_>,
+    ) -> Result<Option<Domain>, StoreError> {
+        let target = self.cname_target(&domain.site);
+        let (ownership, routing) = Box::pin(self.dns.check(domain, target.as_deref())).await;
+        self.update(domain, updater, |current| {
+            // The token changes if the host name moves to another site during the check.
+            if current.token != domain.token {
+                return;
+            }
+            let (status, now) = (&mut current.status, now_ms());
+            let (is_proved, is_routed) = (ownership.problem.is_empty(), routing.problem.is_empty());
+            if is_proved && !current.is_verified {
+                (current.is_verified, status.verified_at_ms) = (true, now);
+                status.dns_problem_since_ms = 0;
+            }
+            status.dns_problem_since_ms = match status.dns_problem_since_ms {
+                _ if is_proved && is_routed => 0,
+                0 => now,
+                since => since,
+            };
+            status.was_routed |= is_routed;
+            (status.checked_at_ms, status.ownership, status.routing) = (now, ownership, routing);
+        })
+        .await
+    }
+}
+
+/// Reads `sites.acme.ca_file`, if it is set.
+///
+/// # Errors
+/// Fails if the file is unreadable or contains no valid certificate.
+pub fn load_acme_roots(config: &Sites) -> Result<Option<Arc<RootCertStore>>, Problems> {
+    let roots = config.acme.ca_file.as_deref().map(wcdn_acme::http::load_roots).transpose();
+    roots.map(|roots| roots.map(Arc::new)).map_err(|error| {
+        let mut problems = Problems::default();
+        problems.push("sites.acme.ca_file", format!("cannot be used: {error}"));
+        problems
+    })
+}

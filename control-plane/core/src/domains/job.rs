@@ -1,0 +1,127 @@
+//! The background job that checks domains, orders their certificates and re-encrypts their keys.
+
+use std::{collections::HashMap, error::Error, sync::Arc, time::Duration};
+
+use futures_util::future::BoxFuture;
+use tokio::{task::JoinSet, time::sleep};
+use wcdn_store::{
+    StoreError,
+    domains::{change::Updater, model::Domain},
+    jobs::FencingToken,
+    now_ms,
+};
+
+use super::{
+    DomainManager,
+    acme::AcmeClient,
+    certificate::{open_key, seal_key},
+};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Interval between searches for old ciphertexts. Other control planes may write them during a rotation.
+const RESEAL_INTERVAL: Duration = Duration::from_secs(60 * 60);
+const RESEAL_BATCH_SIZE: usize = 50;
+
+/// Maximum number of domains that are processed at once.
+const MAX_CONCURRENT_DOMAINS: usize = 32;
+
+/// The job, for the duration of one lease.
+#[derive(Debug)]
+pub(super) struct DomainJob {
+    manager: DomainManager,
+    fence: FencingToken,
+    acme: AcmeClient,
+}
+
+impl DomainJob {
+    pub(super) fn new(manager: DomainManager, fence: FencingToken) -> Self {
+        Self { acme: AcmeClient::new(manager.clone(), fence), manager, fence }
+    }
+
+    /// Runs until it is dropped, which aborts all checks and orders.
+    pub(super) fn run(self) -> BoxFuture<'static, ()> {
+        let job = Arc::new(self);
+        Box::pin(async move {
+            let reseal = async {
+                loop {
+                    log_failure(job.reseal().await);
+                    sleep(RESEAL_INTERVAL).await;
+                }
+            };
+            tokio::join!(job.process_due_domains(), reseal);
+        })
+    }
+
+    async fn process_due_domains(self: &Arc<Self>) {
+        let (store, mut tasks) = (&self.manager.store, JoinSet::new());
+        let mut running = HashMap::new();
+        loop {
+            sleep(POLL_INTERVAL).await;
+            while let Some(finished) = tasks.try_join_next_with_id() {
+                running.remove(&finished.map_or_else(|error| error.id(), |(id, ())| id));
+            }
+            let due = store.in_time(store.due_domains(now_ms(), 2 * MAX_CONCURRENT_DOMAINS)).await;
+            for domain in log_failure(due).unwrap_or_default() {
+                let key = (domain.vault.clone(), domain.host.clone());
+                if running.len() < MAX_CONCURRENT_DOMAINS && !running.values().any(|it| *it == key)
+                {
+                    let job = Arc::clone(self);
+                    let task = tasks.spawn(async move {
+                        log_failure(Box::pin(job.process(domain)).await);
+                    });
+                    running.insert(task.id(), key);
+                }
+            }
+        }
+    }
+
+    async fn process(&self, domain: Domain) -> Result<(), StoreError> {
+        let manager = &self.manager;
+        let is_due = |time: Option<u64>| time.is_some_and(|time| time <= now_ms());
+        let mut domain = manager.check_dns(&domain, Updater::Job(self.fence)).await?;
+        if let Some(current) = &domain
+            && is_due(manager.schedule().renewal_poll_at(current))
+        {
+            domain = self.acme.poll_renewal_info(current).await?;
+        }
+        match domain {
+            Some(domain) if is_due(manager.schedule().order_at(&domain)) => {
+                self.acme.order(&domain).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Re-encrypts the account and the private keys after a cluster key rotation.
+    async fn reseal(&self) -> Result<(), StoreError> {
+        self.acme.reseal_account().await?;
+        let DomainManager { store, sealer, .. } = &self.manager;
+        let stale_key = |domain: &Domain| {
+            let key = open_key(sealer, &domain.host, domain.certificate.as_ref()?);
+            key.filter(|key| key.needs_reseal)
+        };
+        let reseal_key = |domain: &mut Domain| {
+            if let (Some(key), Some(certificate)) = (stale_key(domain), &mut domain.certificate) {
+                certificate.sealed_key = seal_key(sealer, &domain.host, &key.bytes);
+            }
+        };
+        let hosts = store.in_time(store.verified_hosts()).await?;
+        let hosts: Vec<String> = hosts.into_iter().map(|(host, _)| host).collect();
+        for batch in hosts.chunks(RESEAL_BATCH_SIZE) {
+            for domain in store.in_time(store.verified_domains(batch)).await? {
+                if stale_key(&domain).is_some() {
+                    self.manager.update(&domain, Updater::Job(self.fence), reseal_key).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn log_failure<T>(result: Result<T, StoreError>) -> Option<T> {
+    let log = |error: &StoreError| {
+        tracing::warn!(error = error as &dyn Error, "database operation for custom domains failed");
+    };
+    result.inspect_err(log).ok()
+}

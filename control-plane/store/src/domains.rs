@@ -1,0 +1,153 @@
+//! Storage of custom domains. Any number of sites may claim a host name, and at most one claim is verified.
+//!
+//! A transaction that changes a claim locks all claims to its host name first.
+
+pub mod acme;
+pub mod change;
+pub mod model;
+
+use sqlx::AnyConnection;
+
+pub(crate) use self::change::delete_for_vault;
+use self::model::{Certificate, Challenge, Domain};
+use crate::{
+    Store, StoreError,
+    db::{row::from_row, statement::Statement},
+    number, sql,
+    vaults::{model::VaultScope, restrict_to_scope},
+};
+
+const CORRUPT_DOMAIN: StoreError = StoreError::Damaged { what: "domain" };
+
+const SELECT_DOMAINS: &str = "SELECT d.host, d.vault, s.name AS site, v.owner, d.token, d.created_at_ms, \
+    d.next_check_at_ms, d.status, h.certificate, h.sealed_key, h.challenge_token, h.key_authorization \
+    FROM domains d JOIN sites s ON s.vault = d.vault JOIN vaults v ON v.id = d.vault \
+    LEFT JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault WHERE ";
+
+from_row! {
+    struct Row {
+        host: String,
+        vault: String,
+        site: String,
+        owner: String,
+        token: String,
+        created_at_ms: i64,
+        next_check_at_ms: i64,
+        status: String,
+        certificate: Option<String>,
+        sealed_key: Option<Vec<u8>>,
+        challenge_token: Option<String>,
+        key_authorization: Option<String>,
+    }
+}
+
+impl Store {
+    /// Returns the name of the site that has verified `host`.
+    pub async fn site_of_host(&self, host: &str) -> Result<Option<String>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT s.name FROM verified_hosts h JOIN sites s ON s.vault = h.vault \
+             JOIN vaults v ON v.id = h.vault WHERE h.host = $1",
+        );
+        Ok(select.bind(host).fetch_optional(&self.readers).await?)
+    }
+
+    /// Lists every verified host name with its certificate ID, which is empty if it has no certificate.
+    pub async fn verified_hosts(&self) -> Result<Vec<(String, String)>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT h.host, h.certificate_id FROM verified_hosts h JOIN vaults v ON v.id = h.vault \
+             ORDER BY h.host",
+        );
+        Ok(select.fetch_all(&self.readers).await?)
+    }
+
+    /// Returns the verified claims to `hosts`.
+    pub async fn verified_domains(&self, hosts: &[String]) -> Result<Vec<Domain>, StoreError> {
+        if hosts.is_empty() {
+            return Ok(Vec::new());
+        }
+        select(&mut *self.readers.acquire().await?, |query| {
+            query.push("h.host IN ").list(hosts.iter().cloned());
+        })
+        .await
+    }
+
+    /// Returns one site's claim to `host`.
+    pub async fn domain(&self, vault: &str, host: &str) -> Result<Option<Domain>, StoreError> {
+        load(&mut *self.readers.acquire().await?, vault, host).await
+    }
+
+    /// Lists the claims in `scope` that sort after the pair of host name and vault ID in `after`.
+    pub async fn list_domains(
+        &self,
+        scope: &VaultScope,
+        after: (&str, &str),
+        limit: u32,
+    ) -> Result<Vec<Domain>, StoreError> {
+        select(&mut *self.readers.acquire().await?, |query| {
+            query.push("(d.host, d.vault) > ").list([after.0.to_owned(), after.1.to_owned()]);
+            restrict_to_scope(query, scope);
+            query.push(" ORDER BY d.host, d.vault LIMIT ").bind(i64::from(limit));
+        })
+        .await
+    }
+
+    /// Lists the claims whose next check is due, most overdue first.
+    pub async fn due_domains(&self, now_ms: u64, limit: usize) -> Result<Vec<Domain>, StoreError> {
+        select(&mut *self.readers.acquire().await?, |query| {
+            query.push("d.next_check_at_ms <= ").bind(sql(now_ms));
+            query.push(" ORDER BY d.next_check_at_ms LIMIT ").bind(sql(limit as u64));
+        })
+        .await
+    }
+}
+
+async fn load(
+    connection: &mut AnyConnection,
+    vault: &str,
+    host: &str,
+) -> Result<Option<Domain>, StoreError> {
+    let found = select(connection, |query| {
+        query.push("d.host = ").bind(host.to_owned());
+        query.push(" AND d.vault = ").bind(vault.to_owned());
+    });
+    Ok(found.await?.pop())
+}
+
+/// Loads the claims that match the `WHERE` clause that `filter` writes.
+async fn select(
+    connection: &mut AnyConnection,
+    filter: impl FnOnce(&mut Statement),
+) -> Result<Vec<Domain>, StoreError> {
+    let mut query = Statement::new(connection, SELECT_DOMAINS);
+    filter(&mut query);
+    let rows: Vec<Row> = query.build_as().fetch_all(connection).await?;
+    rows.into_iter().map(Row::into_domain).collect()
+}
+
+impl Row {
+    fn into_domain(self) -> Result<Domain, StoreError> {
+        let certificate = match self.certificate.as_deref() {
+            None | Some("") => None,
+            Some(json) => Some(Certificate {
+                sealed_key: self.sealed_key.unwrap_or_default(),
+                ..serde_json::from_str(json).map_err(|_| CORRUPT_DOMAIN)?
+            }),
+        };
+        let challenge = self.challenge_token.filter(|token| !token.is_empty());
+        let challenge = challenge.zip(self.key_authorization);
+        Ok(Domain {
+            host: self.host,
+            vault: self.vault,
+            site: self.site,
+            owner: self.owner,
+            token: self.token,
+            created_at_ms: number(self.created_at_ms),
+            next_check_at_ms: number(self.next_check_at_ms),
+            is_verified: self.certificate.is_some(),
+            status: serde_json::from_str(&self.status).map_err(|_| CORRUPT_DOMAIN)?,
+            certificate,
+            challenge: challenge
+                .map(|(token, key_authorization)| Challenge { token, key_authorization }),
+        })
+    }
+}
