@@ -36,6 +36,10 @@ mod members;
 mod pages;
 #[path = "rest/sign_in.rs"]
 mod sign_in;
+#[path = "rest/sites.rs"]
+mod sites;
+#[path = "rest/sites_fixture.rs"]
+mod sites_fixture;
 #[path = "rest/stage.rs"]
 mod stage;
 #[path = "rest/tenants.rs"]

@@ -11,7 +11,7 @@ async fn calls(stage: &Stage) -> Vec<(String, String, Value)> {
     let mut calls = Vec::new();
     for (path, methods) in described["paths"].as_object().unwrap() {
         for (method, call) in methods.as_object().unwrap() {
-            let path = path.replace("{id}", &blob(1));
+            let path = path.replace("{id}", &blob(1)).replace(['{', '}'], "");
             calls.push((method.to_ascii_uppercase(), path, call.clone()));
         }
     }

@@ -8,11 +8,12 @@ use hyper_util::{client::legacy::Client, rt::TokioExecutor};
 use prost::{Message as _, encode_length_delimiter};
 use prost_types::{DescriptorProto, FileDescriptorSet, field_descriptor_proto::Type};
 use serde_json::{Value, json};
-use tokio::time::timeout;
+use tokio::{net::UdpSocket, time::timeout};
 use tonic::Code;
 
 use crate::{
     files::upload,
+    sites_fixture::{manifest, success},
     stage::{Asking, PATIENCE, Stage},
 };
 
@@ -29,6 +30,17 @@ struct Customer<'a> {
     /// One that is under way.
     upload: String,
     webhook: String,
+    /// An unpublished deploy of the site that has the customer's name.
+    deploy: String,
+    /// An unverified custom domain of that site.
+    host: String,
+}
+
+/// Starts a control plane whose DNS checks go to the returned socket, which never responds.
+async fn start() -> (Stage, UdpSocket) {
+    let dns = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+    let address = dns.local_addr().unwrap();
+    (Stage::with(|config| config.sites.dns_servers = vec![address]).await, dns)
 }
 
 impl<'a> Customer<'a> {
@@ -55,7 +67,15 @@ impl<'a> Customer<'a> {
         let made = ask("/webhooks").json(&asked).send().await.json();
         let webhook = text(&made["webhook"]["id"]);
         let (file, blob) = (text(&file["id"]), text(&file["blobId"]));
-        Self { stage, name, key, vault, file, blob, change, upload, webhook }
+        let post = async |path: &str, body: Value| {
+            success(&stage.ask("POST", path).header("x-api-key", &key).json(&body).send().await)
+        };
+        post("/sites", json!({"name": name})).await;
+        let files = manifest(&[("index.html", name)]);
+        let deploy = text(&post(&format!("/sites/{name}/deploys"), files).await["id"]);
+        let host = format!("{name}.example.com");
+        post(&format!("/sites/{name}/domains"), json!({"host": host})).await;
+        Self { stage, name, key, vault, file, blob, change, upload, webhook, deploy, host }
     }
 
     fn ask(&self, method: &str, path: &str) -> Asking<'a> {
@@ -66,7 +86,12 @@ impl<'a> Customer<'a> {
     async fn standing(&self) -> Value {
         let file = self.ask("GET", &format!("/files/{}", self.file)).send().await.json();
         let fields = ["vault", "name", "tags", "metadata", "version", "changedAt", "trashedAt"];
-        fields.iter().map(|name| ((*name).to_owned(), file[*name].clone())).collect()
+        let mut state: Value =
+            fields.iter().map(|name| ((*name).to_owned(), file[*name].clone())).collect();
+        let deploys = self.ask("GET", &format!("/sites/{}/deploys", self.name));
+        state["deploys"] = success(&deploys.send().await);
+        state["host"] = self.ask("GET", "/domains").send().await.json()["items"][0]["host"].take();
+        state
     }
 
     /// What a field of a request would name, for somebody who is after this one's things.
@@ -76,7 +101,9 @@ impl<'a> Customer<'a> {
             "file" | "files" => &self.file,
             "id" | "ids" => &self.blob,
             "change_id" => &self.change,
-            "owner" | "key" => self.name,
+            "owner" | "key" | "site" => self.name,
+            "deploy" => &self.deploy,
+            "host" => &self.host,
             "token" => &self.upload,
             "webhook" => &self.webhook,
             "name" => "mine",
@@ -137,7 +164,7 @@ async fn call(customer: &Customer<'_>, method: &str, request: &[u8]) -> (Code, S
 
 #[tokio::test]
 async fn no_call_of_one_customer_touches_what_is_anothers() {
-    let stage = Stage::begin().await;
+    let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let before = ann.standing().await;
     let described = FileDescriptorSet::decode(wcdn_proto::pb::DESCRIPTORS).unwrap();
@@ -152,7 +179,7 @@ async fn no_call_of_one_customer_touches_what_is_anothers() {
             let expected = match method.name() {
                 // What is one's own, which has nothing of another's in it; or a result for each, which says no.
                 "GetCaller" | "ListVaults" | "TrashFiles" | "RestoreFiles" | "DeleteFiles"
-                | "GetUsage" | "ListWebhooks" => Code::Ok,
+                | "GetUsage" | "ListWebhooks" | "ListSites" => Code::Ok,
                 "Purge" | "CreateWebhook" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
@@ -193,6 +220,19 @@ async fn no_call_of_one_customer_touches_what_is_anothers() {
                 | "ListDeliveries"
                 | "ResendDelivery"
                 | "SendEvent" => Code::NotFound,
+                "GetSite"
+                | "DeleteSite"
+                | "CreateDeploy"
+                | "GetDeploy"
+                | "ListDeploys"
+                | "PublishDeploy"
+                | "RollBackSite"
+                | "DeleteDeploy"
+                | "AddDomain"
+                | "ListDomains"
+                | "CheckDomain"
+                | "SetDomainCertificate"
+                | "RemoveDomain" => Code::NotFound,
                 _ => Code::PermissionDenied,
             };
             assert_eq!(code, expected, "{path}: {told}");
@@ -211,13 +251,16 @@ async fn no_call_of_one_customer_touches_what_is_anothers() {
 
 #[tokio::test]
 async fn what_is_anothers_is_at_no_path() {
-    let stage = Stage::begin().await;
+    let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let before = ann.standing().await;
     let described = stage.bare("GET", "/api/v1/openapi.json").send().await.json();
     for (path, methods) in described["paths"].as_object().unwrap() {
+        let path = path.replace("{site}", "{id}");
+        let path = path.replace("{deploy}", &ann.deploy).replace("{host}", &ann.host);
         let Some((_, rest)) = path.split_once("{id}") else { continue };
         let thing = match path.split('/').nth(1).unwrap() {
+            "sites" => ann.name,
             "vaults" => &ann.vault,
             "files" => &ann.file,
             "purges" | "changes" => &ann.change,
@@ -236,6 +279,12 @@ async fn what_is_anothers_is_at_no_path() {
                     json!({"after": 0, "recipient": "", "recovery": "", "copies": []})
                 }
                 (_, "/secrets") => json!({"copies": []}),
+                (_, "/deploys") => manifest(&[("index.html", "mine")]),
+                (_, "/rollback") => json!({"deploy": ann.deploy}),
+                (_, "/domains") => json!({"host": "mine.example.com"}),
+                _ if rest.ends_with("/certificate") => {
+                    json!({"certificatePem": "a", "keyPem": "b"})
+                }
                 _ => json!({"name": "mine"}),
             };
             let path = path.replace("{id}", thing);
@@ -261,14 +310,22 @@ async fn what_is_anothers_is_at_no_path() {
 
 #[tokio::test]
 async fn everybody_has_lists_of_their_own() {
-    let stage = Stage::begin().await;
+    let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     for customer in [&ann, &bob] {
-        for (path, thing) in [("/vaults", &customer.vault), ("/files", &customer.file)] {
+        for (path, field, thing) in [
+            ("/files", "id", customer.file.as_str()),
+            ("/sites", "name", customer.name),
+            ("/domains", "host", &customer.host),
+        ] {
             let list = customer.ask("GET", path).send().await.json();
             assert_eq!(list["items"].as_array().map(Vec::len), Some(1), "{list}");
-            assert_eq!(list["items"][0]["id"], thing.as_str());
+            assert_eq!(list["items"][0][field], thing);
         }
+        let vaults = customer.ask("GET", "/vaults").send().await.json();
+        let ids: Vec<_> = vaults["items"].as_array().unwrap().iter().map(|it| &it["id"]).collect();
+        let site = customer.ask("GET", &format!("/sites/{}", customer.name)).send().await.json();
+        assert_eq!(ids, [&json!(customer.vault), &site["vaultId"]]);
         assert_eq!(customer.ask("GET", "/me").send().await.json()["key"]["name"], customer.name);
     }
     let all = stage.ask("GET", "/files").send().await.json();
@@ -281,7 +338,7 @@ async fn everybody_has_lists_of_their_own() {
 
 #[tokio::test]
 async fn nothing_is_put_into_anothers_vault_or_made_in_their_name() {
-    let stage = Stage::begin().await;
+    let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let refused = async |asking: Asking<'_>, asked: Value| {
         let answer = asking.header("if-match", "*").json(&asked).send().await;
@@ -292,6 +349,7 @@ async fn nothing_is_put_into_anothers_vault_or_made_in_their_name() {
         ("PATCH", &*own, json!({"vault": ann.vault}), (404, "VAULT_UNKNOWN")),
         ("PATCH", &*vault, json!({"owner": "ann"}), (403, "KEY_LIMITED_TO_VAULTS")),
         ("POST", "/vaults", json!({"name": "new", "owner": "ann"}), (403, "KEY_LIMITED_TO_VAULTS")),
+        ("POST", "/sites", json!({"name": "new", "owner": "ann"}), (403, "KEY_LIMITED_TO_VAULTS")),
         ("POST", "/invalidate", json!({"owner": "ann"}), (404, "NO_FILES_MATCH")),
         ("POST", "/invalidate", json!({"vault": ann.vault}), (404, "NO_FILES_MATCH")),
         ("POST", "/keys", json!({"name": "new", "scopes": ["*"]}), (403, "KEY_LIMITED_TO_VAULTS")),

@@ -12,6 +12,7 @@ pub mod alerts;
 pub mod analytics;
 pub mod audit;
 pub mod doctor;
+pub mod domains;
 pub mod files;
 pub mod fleet;
 pub mod imports;
@@ -20,6 +21,7 @@ pub mod members;
 pub mod origins;
 pub mod purge;
 pub mod signed_urls;
+pub mod sites;
 pub mod vaults;
 pub mod webhooks;
 

@@ -55,6 +55,8 @@ pub struct Vault {
     /// Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
     /// apply the rules in the `_redirects` and `_headers` files.
     pub site: bool,
+    /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
+    pub compress: bool,
     /// Number of files, including those in the trash.
     pub files: u64,
     /// Total size of all file versions, in bytes.
@@ -118,6 +120,9 @@ pub struct NewVault {
     /// Whether to serve the vault as a website.
     #[serde(default)]
     site: bool,
+    /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
+    #[serde(default)]
+    compress: bool,
 }
 
 /// Updates to a vault. Omitted fields are unchanged, and null clears a field.
@@ -158,6 +163,9 @@ pub struct VaultPatch {
     max_age: Option<Option<u32>>,
     #[serde(default)]
     site: Option<bool>,
+    /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
+    #[serde(default)]
+    compress: Option<bool>,
 }
 
 /// An updated vault.
@@ -201,6 +209,7 @@ impl From<admin::Vault> for Vault {
             access: Some(word(vault.access().as_str_name(), "VAULT_ACCESS_")),
             max_age: vault.max_age_s,
             site: vault.site,
+            compress: vault.compress,
             id: vault.id,
             name: vault.name,
             owner: vault.owner,
@@ -243,6 +252,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
             access: access.into(),
             max_age_s: vault.max_age.unwrap_or(0),
             site: vault.site,
+            compress: vault.compress,
         }
     }
 }
@@ -265,6 +275,7 @@ impl VaultPatch {
             access: self.access.map(|access| VaultAccess::from(access).into()),
             max_age_s: self.max_age.map(Option::unwrap_or_default),
             site: self.site,
+            compress: self.compress,
         }
     }
 }

@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 34] = [
+const SENT_AS: [(&str, &str); 36] = [
     ("blob_id", "blobId"),
     ("filter", "query"),
     ("list", "body"),
@@ -139,6 +139,8 @@ const SENT_AS: [(&str, &str); 34] = [
     ("vault_prefix", "vaultPrefix"),
     ("number", "version"),
     ("content_id", "blobId"),
+    ("certificate_pem", "certificatePem"),
+    ("key_pem", "keyPem"),
 ];
 
 /// Messages within others, whose fields stand for themselves in JSON.

@@ -32,6 +32,10 @@ const FORM: &str = "multipart/form-data";
 /// A blob, in examples.
 const BLOB: &str = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc";
 
+/// Example values of the path parameters other than `{id}`.
+const PATH_PARAMS: [(&str, &str); 3] =
+    [("{site}", "example"), ("{deploy}", "4f8k2m9q1r7t"), ("{host}", "www.example.com")];
+
 /// Samples of a call, as documentation tools read them.
 pub(super) fn of(path: &str, method: &str, call: &Value, schemas: &Value) -> Value {
     let body = body(call, schemas);
@@ -48,6 +52,7 @@ pub(super) fn of(path: &str, method: &str, call: &Value, schemas: &Value) -> Val
         headers.push(("Content-Type", kind.to_owned()));
     }
     let path = format!("{HOME}{}", path.replace("{id}", thing(path)));
+    let path = PATH_PARAMS.iter().fold(path, |path, (name, value)| path.replace(name, value));
     let sample = Sample { method: method.to_ascii_uppercase(), path, headers, body };
     json!([
         {"lang": "Shell", "label": "curl", "source": sample.curl()},

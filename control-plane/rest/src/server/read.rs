@@ -14,6 +14,7 @@ use http::{
 use http_body_util::BodyExt as _;
 use serde::{Deserialize, de::DeserializeOwned};
 use wcdn_core::{ops::parse::entries, refusal::Refusal};
+use wcdn_json::sites::NewDeploy;
 use wcdn_proto::written;
 
 use self::serde_text::{
@@ -92,14 +93,29 @@ pub(crate) async fn json<T: DeserializeOwned>(
     body: Body,
     most: usize,
 ) -> Result<T, Problem> {
+    parsed(&json_bytes(head, body, most).await?)
+}
+
+/// Reads the manifest of a deploy.
+///
+/// The general limit on list entries counts each field of each file, so it would reject a valid manifest. The body
+/// limit is enough here, because every file has three required fields and takes about as much memory as its JSON.
+///
+/// # Errors
+/// [`Problem`] names the field.
+pub(crate) async fn manifest(head: &Parts, body: Body) -> Result<NewDeploy, Problem> {
+    parse_checked(&json_bytes(head, body, LARGE_BODY).await?, |_| Ok(()))
+}
+
+async fn json_bytes(head: &Parts, body: Body, max_bytes: usize) -> Result<Bytes, Problem> {
     unpacked(&head.headers)?;
     if !is_json(head) {
         return Err(Problem::MediaType { wanted: JSON });
     }
-    parsed(&bytes(body, most).await?)
+    bytes(body, max_bytes).await
 }
 
-/// The same, where the body may be left out.
+/// Like [`json`], where the body may be left out.
 ///
 /// # Errors
 /// [`Problem`] names the field.
@@ -165,12 +181,20 @@ fn broken(error: &axum::Error) -> Problem {
 }
 
 fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
+    parse_checked(bytes, entries::check_json)
+}
+
+/// Parses a JSON object, after `check` has accepted its UTF-8 text.
+fn parse_checked<T: DeserializeOwned>(
+    bytes: &[u8],
+    check: fn(&[u8]) -> Result<(), Refusal>,
+) -> Result<T, Problem> {
     let text = written::text(bytes).map_err(|error| Refusal::invalid("body", error.to_string()))?;
     // The parser would take a list of values for an object whose names it knows.
     if !text.trim_ascii_start().starts_with('{') {
         return Err(Refusal::invalid("body", "must be a JSON object").into());
     }
-    entries::check_json(text.as_bytes())?;
+    check(text.as_bytes())?;
     let mut parser = serde_json::Deserializer::from_str(&text);
     let read = serde_path_to_error::deserialize(&mut parser).map_err(|error| {
         let (path, cause) =

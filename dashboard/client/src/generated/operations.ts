@@ -381,6 +381,21 @@ export interface Operations {
     body?: Api.DiagnoseRequest | null;
   }; gives: Api.Diagnosis };
   /**
+   * List custom domains
+   *
+   * Returns the domains of the sites that the API key can access, sorted by host name.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  listDomains: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+    /** Only return the domains of the site with this name. */
+    site?: string;
+  }; gives: Api.Page<Api.Domain> };
+  /**
    * List events
    *
    * Requires an API key with the scope `events:read`.
@@ -1088,6 +1103,198 @@ export interface Operations {
     id: string;
   }; gives: undefined };
   /**
+   * List sites
+   *
+   * Returns the sites that the API key can access, sorted by name.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  listSites: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.Site> };
+  /**
+   * Create a site
+   *
+   * Creates a site and the vault that stores its content. The site serves nothing until a deploy is published.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  createSite: { takes: {
+    body: Api.NewSite;
+  }; gives: Api.Site };
+  /**
+   * Delete a site
+   *
+   * Takes the site down on every edge, and permanently deletes its deploys, domains and vault. The name stays reserved
+   * for the site's owner. To see which edges have applied the deletion, pass the response's `change.id` to
+   * `GET /changes/{id}`.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  deleteSite: { takes: {
+    /** Site name. */
+    site: string;
+  }; gives: Api.Removal };
+  /**
+   * Get a site
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  getSite: { takes: {
+    /** Site name. */
+    site: string;
+  }; gives: Api.Site };
+  /**
+   * List deploys
+   *
+   * Returns the deploys of a site, newest first.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  listDeploys: { takes: {
+    /** Site name. */
+    site: string;
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.Deploy> };
+  /**
+   * Create a deploy
+   *
+   * Creates a deploy from a manifest of up to 8 MiB, and returns the files that the site does not have yet. Upload each
+   * missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
+   * and publish it. A deploy that is not published within 24 hours is deleted.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  createDeploy: { takes: {
+    /** Site name. */
+    site: string;
+    body: Api.NewDeploy;
+  }; gives: Api.CreatedDeploy };
+  /**
+   * Delete a deploy
+   *
+   * Edges stop serving the deploy's URL and its assets. The live deploy cannot be deleted.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  deleteDeploy: { takes: {
+    /** Site name. */
+    site: string;
+    /** Deploy ID. */
+    deploy: string;
+  }; gives: Api.Removal };
+  /**
+   * Get a deploy
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  getDeploy: { takes: {
+    /** Site name. */
+    site: string;
+    /** Deploy ID. */
+    deploy: string;
+  }; gives: Api.Deploy };
+  /**
+   * Publish a deploy
+   *
+   * Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
+   * has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
+   * serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  publishDeploy: { takes: {
+    /** Site name. */
+    site: string;
+    /** Deploy ID. */
+    deploy: string;
+  }; gives: Api.ChangedDeploy };
+  /**
+   * Add a custom domain
+   *
+   * Returns the DNS records to create. The domain serves the site once its TXT record verifies ownership. WCDN then
+   * orders and renews a TLS certificate by ACME. Repeating the request returns the same records.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  addDomain: { takes: {
+    /** Site name. */
+    site: string;
+    body: Api.NewDomain;
+  }; gives: Api.Domain };
+  /**
+   * Remove a custom domain
+   *
+   * Edges stop serving the site at this host name, and the domain's certificate is deleted.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  removeDomain: { takes: {
+    /** Site name. */
+    site: string;
+    /** Host name. */
+    host: string;
+  }; gives: Api.Removal };
+  /**
+   * Delete a domain's uploaded certificate
+   *
+   * Returns the domain to automatic certificates.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  deleteDomainCertificate: { takes: {
+    /** Site name. */
+    site: string;
+    /** Host name. */
+    host: string;
+  }; gives: Api.Domain };
+  /**
+   * Upload a domain's certificate
+   *
+   * Replaces the automatic certificate of a verified domain. An uploaded certificate is not renewed automatically.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  setDomainCertificate: { takes: {
+    /** Site name. */
+    site: string;
+    /** Host name. */
+    host: string;
+    body: Api.NewCertificate;
+  }; gives: Api.Domain };
+  /**
+   * Check a domain's DNS records
+   *
+   * Checks the records now instead of at `nextCheckAt`, and schedules a certificate order if one is needed.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  checkDomain: { takes: {
+    /** Site name. */
+    site: string;
+    /** Host name. */
+    host: string;
+  }; gives: Api.Domain };
+  /**
+   * Roll back a site
+   *
+   * Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
+   * pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  rollBackSite: { takes: {
+    /** Site name. */
+    site: string;
+    body?: Api.RollbackTarget | null;
+  }; gives: Api.ChangedDeploy };
+  /**
    * Get the control plane status
    *
    * Requires an API key with the scope `nodes:read`.
@@ -1471,6 +1678,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   sendEvent: ["POST", "/custom-events", ["hooks:admin"]],
   resendDelivery: ["POST", "/deliveries/{id}/resend", ["hooks:admin"]],
   diagnose: ["POST", "/doctor", ["nodes:admin"]],
+  listDomains: ["GET", "/domains", ["files:read"]],
   listEvents: ["GET", "/events", ["events:read"]],
   listFiles: ["GET", "/files", ["files:read"]],
   uploadFiles: ["POST", "/files", ["files:upload"]],
@@ -1528,6 +1736,21 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listSilences: ["GET", "/silences", ["analytics:read"]],
   createSilence: ["POST", "/silences", ["nodes:admin"]],
   deleteSilence: ["DELETE", "/silences/{id}", ["nodes:admin"]],
+  listSites: ["GET", "/sites", ["files:read"]],
+  createSite: ["POST", "/sites", ["files:write"]],
+  deleteSite: ["DELETE", "/sites/{site}", ["files:write"]],
+  getSite: ["GET", "/sites/{site}", ["files:read"]],
+  listDeploys: ["GET", "/sites/{site}/deploys", ["files:read"]],
+  createDeploy: ["POST", "/sites/{site}/deploys", ["files:write"]],
+  deleteDeploy: ["DELETE", "/sites/{site}/deploys/{deploy}", ["files:write"]],
+  getDeploy: ["GET", "/sites/{site}/deploys/{deploy}", ["files:read"]],
+  publishDeploy: ["POST", "/sites/{site}/deploys/{deploy}/publish", ["files:write"]],
+  addDomain: ["POST", "/sites/{site}/domains", ["files:write"]],
+  removeDomain: ["DELETE", "/sites/{site}/domains/{host}", ["files:write"]],
+  deleteDomainCertificate: ["DELETE", "/sites/{site}/domains/{host}/certificate", ["files:write"]],
+  setDomainCertificate: ["PUT", "/sites/{site}/domains/{host}/certificate", ["files:write"]],
+  checkDomain: ["POST", "/sites/{site}/domains/{host}/check", ["files:write"]],
+  rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write"]],
   getStatus: ["GET", "/status", ["nodes:read"]],
   getUpload: ["GET", "/uploads/{id}", ["files:upload"]],
   listVaults: ["GET", "/vaults", ["files:read"]],

@@ -192,6 +192,11 @@ export type Changed = {
   change: Change;
 };
 
+/** A deploy that was published or rolled back to. */
+export type ChangedDeploy = Deploy & {
+  change?: Change | null;
+};
+
 /** An updated file. */
 export type ChangedFile = File & {
   change?: Change | null;
@@ -243,6 +248,12 @@ export type Copies = {
 /** The reason for taking a node out of service (cordon) or returning it to service (uncordon). */
 export type CordonReason = {
   reason?: string;
+};
+
+/** A new deploy, and the files to upload for it. */
+export type CreatedDeploy = Deploy & {
+  /** The files whose content the site does not have yet. Content that several paths share is listed once. */
+  missing: MissingFile[];
 };
 
 /** A summary of one day's traffic. */
@@ -307,6 +318,62 @@ export type Delivery = {
 /** A plain-text list of content to block: one ID per line, optionally followed by a reason. */
 export type Denylist = string;
 
+/** An immutable version of a site. */
+export type Deploy = {
+  /** Total size of the files, in bytes. */
+  bytes: number;
+  /** Storage cost of the content that was uploaded for this deploy, in FROST (10⁻⁹ WAL). */
+  costFrost: number;
+  createdAt?: string | null;
+  /** Name of the API key that created the deploy. */
+  createdBy: string;
+  /** Estimated time when the first of the deploy's files expires unless it is renewed. Null if unknown. */
+  expiresAt?: string | null;
+  /** Number of files. */
+  files: number;
+  id: string;
+  /** Description of the deploy, such as a commit message. */
+  message?: string | null;
+  /**
+   * Number of files whose content is not in the site's vault, because it was not uploaded, was deleted or has
+   * expired.
+   */
+  missingFiles: number;
+  /** Reason why storing a file is delayed or has failed. */
+  problem?: string | null;
+  /** Name of the site. */
+  site: string;
+  /**
+   * State of the deploy:
+   *
+   * - `uploading`: files are missing or being stored.
+   * - `ready`: every file is stored, and the deploy can be published.
+   * - `failed`: a file could not be stored, and `problem` gives the reason.
+   * - `live`: the site serves this deploy.
+   * - `superseded`: the deploy was live earlier, and the site can be rolled back to it.
+   * - `preview`: the deploy is served only at its own URL.
+   * - `expired`: the deploy is not live, and some of its files have expired or were deleted.
+   */
+  state: string;
+  /** Number of files that are being stored on Walrus or fetched into the regions. */
+  storingFiles: number;
+  /**
+   * URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
+   * `sites.domain`.
+   */
+  url?: string | null;
+};
+
+/** One file in the manifest of a deploy. */
+export type DeployFile = {
+  /** BLAKE3 hash of the content, as 64 hexadecimal digits. */
+  digest: string;
+  /** Path below the site's root, with "/" between folders and no leading "/". Up to 1,024 bytes. */
+  path: string;
+  /** Size of the content, in bytes. */
+  size: number;
+};
+
 /** Options for the deployment checks. */
 export type DiagnoseRequest = {
   /**
@@ -322,6 +389,59 @@ export type Diagnosis = {
   checks: Check[];
   /** Whether no check failed. `ok` is still true if some checks only report warnings. */
   ok: boolean;
+};
+
+/** A DNS record that a custom domain needs. */
+export type DnsRecord = {
+  /** Value that the record must have. */
+  expected: string;
+  /** Values found at the last check. */
+  found: string[];
+  /** Fully qualified record name. */
+  name: string;
+  /**
+   * Whether the last check accepted the record. An ALIAS record that resolves to the same addresses as the expected
+   * CNAME target is accepted.
+   */
+  ok: boolean;
+  /** Record type: `TXT` or `CNAME`. */
+  type: string;
+};
+
+/** A custom domain of a site. */
+export type Domain = {
+  certificate?: DomainCertificate | null;
+  /** Time of the last DNS check. Null if there was none. */
+  checkedAt?: string | null;
+  createdAt?: string | null;
+  /** Host name, in lowercase ASCII (Punycode). */
+  host: string;
+  /** Time of the next automatic DNS check or certificate order. */
+  nextCheckAt?: string | null;
+  /** Reason why the domain is not active, or why its certificate cannot be renewed. */
+  problem?: string | null;
+  /** The DNS records that the domain needs, with the values found at the last check. */
+  records: DnsRecord[];
+  /** Name of the site. */
+  site: string;
+  /**
+   * State of the domain:
+   *
+   * - `pending`: ownership is not verified yet, and the site is not served at this host name.
+   * - `verified`: ownership is verified and edges serve the site, but there is no certificate yet.
+   * - `active`: edges serve the site with a valid certificate.
+   * - `failing`: edges still serve the site, but a DNS check or a certificate order failed.
+   */
+  state: string;
+};
+
+/** The public details of a custom domain's TLS certificate. */
+export type DomainCertificate = {
+  expiresAt?: string | null;
+  /** Name of the certificate authority. */
+  issuer: string;
+  /** Whether the certificate was uploaded. An uploaded certificate is not renewed automatically. */
+  uploaded: boolean;
 };
 
 /** The result of deleting all files in a vault. */
@@ -899,6 +1019,14 @@ export type Member = {
   until?: string | null;
 };
 
+/** A file whose content must be uploaded before a deploy can be published. */
+export type MissingFile = {
+  /** Path in the manifest. */
+  path: string;
+  /** File name under which to upload the content to the site's vault. */
+  uploadName: string;
+};
+
 /** Usage per vault for one month. */
 export type MonthlyUsage = {
   /** Time up to which every live edge has reported its usage data. Usage after `completeUntil` may be undercounted. */
@@ -918,6 +1046,34 @@ export type NamedProbe = {
 export type NewBlock = {
   /** Reason to show in the list of blocked content. */
   reason?: string;
+};
+
+/** A TLS certificate and its private key. */
+export type NewCertificate = {
+  /** Certificate chain in PEM format, starting with the certificate for the host name. */
+  certificatePem: string;
+  /** Unencrypted private key in PEM format. The API never returns it. */
+  keyPem: string;
+};
+
+/** The manifest and settings of a new deploy. */
+export type NewDeploy = {
+  /** 1 to 50,000 files, including `index.html` and excluding `_redirects` and `_headers`. */
+  files: DeployFile[];
+  /** Content of the `_headers` file, up to 256 KiB. An unsupported rule is an error. */
+  headers?: string | null;
+  /** Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters. */
+  message?: string | null;
+  /** Whether publishing serves the deploy at its own URL without making it live. */
+  preview?: boolean;
+  /** Content of the `_redirects` file, up to 256 KiB. An unsupported rule is an error. */
+  redirects?: string | null;
+};
+
+/** A custom domain to add to a site. */
+export type NewDomain = {
+  /** Host name, without a scheme or a port. */
+  host: string;
 };
 
 /** A custom event to send to webhooks. */
@@ -1092,6 +1248,14 @@ export type NewSilence = {
   until?: string | null;
 };
 
+/** Settings for a new site. */
+export type NewSite = {
+  /** Site name: 1 to 48 lowercase letters, digits and single hyphens, with no hyphen at either end. */
+  name: string;
+  /** Owner (tenant) of the site. The default is the same as for a new vault. */
+  owner?: string | null;
+};
+
 /** Settings for a new vault. */
 export type NewVault = {
   /**
@@ -1113,6 +1277,8 @@ export type NewVault = {
    * their Walrus IDs slightly later than other files.
    */
   batch?: boolean;
+  /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
+  compress?: boolean;
   /**
    * Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
    * created. Add encryption keys with `POST /vaults/{id}/secrets`.
@@ -1515,6 +1681,11 @@ export type RegionTraffic = {
   requests: number;
 };
 
+/** The result of removing a site, a deploy or a custom domain. */
+export type Removal = {
+  change?: Change | null;
+};
+
 /** The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name. */
 export type ReservedName = {
   name: string;
@@ -1543,6 +1714,12 @@ export type Revoked = {
    * automatically.
    */
   made: string[];
+};
+
+/** The target of a rollback. */
+export type RollbackTarget = {
+  /** ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live. */
+  deploy?: string | null;
 };
 
 /** The result of rotating a vault's URL signing secret. */
@@ -1624,6 +1801,23 @@ export type Silence = {
   /** The resource whose alerts are muted, such as a node or a region. Null for all resources. */
   subject?: string | null;
   until?: string | null;
+};
+
+/** A website that is served at the root of its own host name. */
+export type Site = {
+  createdAt?: string | null;
+  /** Time when the live deploy last changed. Null before the first deploy. */
+  deployedAt?: string | null;
+  /** ID of the live deploy. Null before the first deploy. */
+  liveDeploy?: string | null;
+  /** Name of the site, which is the first label of its host name. */
+  name: string;
+  /** Owner (tenant) of the site. */
+  owner: string;
+  /** URL of the site. Null if the operator has not set `sites.domain`. */
+  url?: string | null;
+  /** ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys. */
+  vaultId: string;
 };
 
 /** The status of a pin. */
@@ -1772,6 +1966,8 @@ export type Vault = {
   batch: boolean;
   /** Total size of all file versions, in bytes. */
   bytes: number;
+  /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
+  compress: boolean;
   createdAt?: string | null;
   createdBy: string;
   /** Whether clients must encrypt files before uploading them. */
@@ -1822,6 +2018,8 @@ export type VaultPatch = {
    */
   backend?: string | null;
   batch?: boolean | null;
+  /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
+  compress?: boolean | null;
   epochs?: number | null;
   /** How long browsers can cache a file requested by name, in seconds (up to one year). */
   maxAge?: number | null;

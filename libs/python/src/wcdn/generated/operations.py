@@ -578,6 +578,25 @@ class Operations(BaseClient):
         result: api.Diagnosis = self._call("POST", "/doctor", body=body)
         return result
 
+    def list_domains(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+        site: str | None = None,
+    ) -> Pages[api.Domain]:
+        """List custom domains
+
+        Returns the domains of the sites that the API key can access, sorted by host name.
+
+        Requires an API key with the scope `files:read`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        - `site`: Only return the domains of the site with this name.
+        """
+        return self._list("GET", "/domains", query={"cursor": cursor, "limit": limit, "site": site})
+
     def list_events(
         self,
         *,
@@ -1417,6 +1436,240 @@ class Operations(BaseClient):
         - `id`: Silence ID.
         """
         self._call("DELETE", f"/silences/{quote_segment(id)}")
+
+    def list_sites(self, *, cursor: str | None = None, limit: int | None = None) -> Pages[api.Site]:
+        """List sites
+
+        Returns the sites that the API key can access, sorted by name.
+
+        Requires an API key with the scope `files:read`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list("GET", "/sites", query={"cursor": cursor, "limit": limit})
+
+    def create_site(self, body: api.NewSite) -> api.Site:
+        """Create a site
+
+        Creates a site and the vault that stores its content. The site serves nothing until a deploy is published.
+
+        Requires an API key with the scope `files:write`.
+        """
+        result: api.Site = self._call("POST", "/sites", body=body)
+        return result
+
+    def delete_site(self, site: str) -> api.Removal:
+        """Delete a site
+
+        Takes the site down on every edge, and permanently deletes its deploys, domains and vault. The name stays reserved
+        for the site's owner. To see which edges have applied the deletion, pass the response's `change.id` to
+        `GET /changes/{id}`.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        """
+        result: api.Removal = self._call("DELETE", f"/sites/{quote_segment(site)}")
+        return result
+
+    def get_site(self, site: str) -> api.Site:
+        """Get a site
+
+        Requires an API key with the scope `files:read`.
+
+        - `site`: Site name.
+        """
+        result: api.Site = self._call("GET", f"/sites/{quote_segment(site)}")
+        return result
+
+    def list_deploys(
+        self,
+        site: str,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.Deploy]:
+        """List deploys
+
+        Returns the deploys of a site, newest first.
+
+        Requires an API key with the scope `files:read`.
+
+        - `site`: Site name.
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list(
+            "GET",
+            f"/sites/{quote_segment(site)}/deploys",
+            query={"cursor": cursor, "limit": limit},
+        )
+
+    def create_deploy(self, site: str, body: api.NewDeploy) -> api.CreatedDeploy:
+        """Create a deploy
+
+        Creates a deploy from a manifest of up to 8 MiB, and returns the files that the site does not have yet. Upload each
+        missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
+        and publish it. A deploy that is not published within 24 hours is deleted.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        """
+        result: api.CreatedDeploy = self._call(
+            "POST",
+            f"/sites/{quote_segment(site)}/deploys",
+            body=body,
+        )
+        return result
+
+    def delete_deploy(self, site: str, deploy: str) -> api.Removal:
+        """Delete a deploy
+
+        Edges stop serving the deploy's URL and its assets. The live deploy cannot be deleted.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        - `deploy`: Deploy ID.
+        """
+        result: api.Removal = self._call(
+            "DELETE",
+            f"/sites/{quote_segment(site)}/deploys/{quote_segment(deploy)}",
+        )
+        return result
+
+    def get_deploy(self, site: str, deploy: str) -> api.Deploy:
+        """Get a deploy
+
+        Requires an API key with the scope `files:read`.
+
+        - `site`: Site name.
+        - `deploy`: Deploy ID.
+        """
+        result: api.Deploy = self._call(
+            "GET",
+            f"/sites/{quote_segment(site)}/deploys/{quote_segment(deploy)}",
+        )
+        return result
+
+    def publish_deploy(self, site: str, deploy: str) -> api.ChangedDeploy:
+        """Publish a deploy
+
+        Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
+        has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
+        serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        - `deploy`: Deploy ID.
+        """
+        result: api.ChangedDeploy = self._call(
+            "POST",
+            f"/sites/{quote_segment(site)}/deploys/{quote_segment(deploy)}/publish",
+        )
+        return result
+
+    def add_domain(self, site: str, body: api.NewDomain) -> api.Domain:
+        """Add a custom domain
+
+        Returns the DNS records to create. The domain serves the site once its TXT record verifies ownership. WCDN then
+        orders and renews a TLS certificate by ACME. Repeating the request returns the same records.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        """
+        result: api.Domain = self._call("POST", f"/sites/{quote_segment(site)}/domains", body=body)
+        return result
+
+    def remove_domain(self, site: str, host: str) -> api.Removal:
+        """Remove a custom domain
+
+        Edges stop serving the site at this host name, and the domain's certificate is deleted.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        - `host`: Host name.
+        """
+        result: api.Removal = self._call(
+            "DELETE",
+            f"/sites/{quote_segment(site)}/domains/{quote_segment(host)}",
+        )
+        return result
+
+    def delete_domain_certificate(self, site: str, host: str) -> api.Domain:
+        """Delete a domain's uploaded certificate
+
+        Returns the domain to automatic certificates.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        - `host`: Host name.
+        """
+        result: api.Domain = self._call(
+            "DELETE",
+            f"/sites/{quote_segment(site)}/domains/{quote_segment(host)}/certificate",
+        )
+        return result
+
+    def set_domain_certificate(self, site: str, host: str, body: api.NewCertificate) -> api.Domain:
+        """Upload a domain's certificate
+
+        Replaces the automatic certificate of a verified domain. An uploaded certificate is not renewed automatically.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        - `host`: Host name.
+        """
+        result: api.Domain = self._call(
+            "PUT",
+            f"/sites/{quote_segment(site)}/domains/{quote_segment(host)}/certificate",
+            body=body,
+        )
+        return result
+
+    def check_domain(self, site: str, host: str) -> api.Domain:
+        """Check a domain's DNS records
+
+        Checks the records now instead of at `nextCheckAt`, and schedules a certificate order if one is needed.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        - `host`: Host name.
+        """
+        result: api.Domain = self._call(
+            "POST",
+            f"/sites/{quote_segment(site)}/domains/{quote_segment(host)}/check",
+        )
+        return result
+
+    def roll_back_site(
+        self,
+        site: str,
+        body: api.RollbackTarget | None = None,
+    ) -> api.ChangedDeploy:
+        """Roll back a site
+
+        Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
+        pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        """
+        result: api.ChangedDeploy = self._call(
+            "POST",
+            f"/sites/{quote_segment(site)}/rollback",
+            body=body,
+        )
+        return result
 
     def get_status(self) -> api.Status:
         """Get the control plane status

@@ -210,6 +210,56 @@ class Changed(TypedDict):
     change: Change
 
 
+class Deploy(TypedDict):
+    """An immutable version of a site."""
+
+    bytes: int
+    """Total size of the files, in bytes."""
+    costFrost: int
+    """Storage cost of the content that was uploaded for this deploy, in FROST (10⁻⁹ WAL)."""
+    createdAt: NotRequired[str | None]
+    createdBy: str
+    """Name of the API key that created the deploy."""
+    expiresAt: NotRequired[str | None]
+    """Estimated time when the first of the deploy's files expires unless it is renewed. Null if unknown."""
+    files: int
+    """Number of files."""
+    id: str
+    message: NotRequired[str | None]
+    """Description of the deploy, such as a commit message."""
+    missingFiles: int
+    """Number of files whose content is not in the site's vault, because it was not uploaded, was deleted or has
+    expired.
+    """
+    problem: NotRequired[str | None]
+    """Reason why storing a file is delayed or has failed."""
+    site: str
+    """Name of the site."""
+    state: str
+    """State of the deploy:
+
+    - `uploading`: files are missing or being stored.
+    - `ready`: every file is stored, and the deploy can be published.
+    - `failed`: a file could not be stored, and `problem` gives the reason.
+    - `live`: the site serves this deploy.
+    - `superseded`: the deploy was live earlier, and the site can be rolled back to it.
+    - `preview`: the deploy is served only at its own URL.
+    - `expired`: the deploy is not live, and some of its files have expired or were deleted.
+    """
+    storingFiles: int
+    """Number of files that are being stored on Walrus or fetched into the regions."""
+    url: NotRequired[str | None]
+    """URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
+    `sites.domain`.
+    """
+
+
+class ChangedDeploy(Deploy):
+    """A deploy that was published or rolled back to."""
+
+    change: NotRequired[Change | None]
+
+
 class Version(TypedDict):
     """A version of a file. The content of a version never changes."""
 
@@ -317,6 +367,8 @@ class Vault(TypedDict):
     """Whether small files are stored together in one Walrus blob, which costs less."""
     bytes: int
     """Total size of all file versions, in bytes."""
+    compress: bool
+    """Whether edges compress responses to named and signed URLs with Brotli or gzip."""
     createdAt: NotRequired[str | None]
     createdBy: str
     encrypted: bool
@@ -400,6 +452,13 @@ class CordonReason(TypedDict):
     reason: NotRequired[str]
 
 
+class CreatedDeploy(Deploy):
+    """A new deploy, and the files to upload for it."""
+
+    missing: list[MissingFile]
+    """The files whose content the site does not have yet. Content that several paths share is listed once."""
+
+
 class DailyReport(TypedDict):
     """A summary of one day's traffic."""
 
@@ -465,6 +524,17 @@ Denylist: TypeAlias = "str"
 """A plain-text list of content to block: one ID per line, optionally followed by a reason."""
 
 
+class DeployFile(TypedDict):
+    """One file in the manifest of a deploy."""
+
+    digest: str
+    """BLAKE3 hash of the content, as 64 hexadecimal digits."""
+    path: str
+    """Path below the site's root, with "/" between folders and no leading "/". Up to 1,024 bytes."""
+    size: int
+    """Size of the content, in bytes."""
+
+
 class DiagnoseRequest(TypedDict):
     """Options for the deployment checks."""
 
@@ -481,6 +551,60 @@ class Diagnosis(TypedDict):
     checks: list[Check]
     ok: bool
     """Whether no check failed. `ok` is still true if some checks only report warnings."""
+
+
+class DnsRecord(TypedDict):
+    """A DNS record that a custom domain needs."""
+
+    expected: str
+    """Value that the record must have."""
+    found: list[str]
+    """Values found at the last check."""
+    name: str
+    """Fully qualified record name."""
+    ok: bool
+    """Whether the last check accepted the record. An ALIAS record that resolves to the same addresses as the expected
+    CNAME target is accepted.
+    """
+    type: str
+    """Record type: `TXT` or `CNAME`."""
+
+
+class Domain(TypedDict):
+    """A custom domain of a site."""
+
+    certificate: NotRequired[DomainCertificate | None]
+    checkedAt: NotRequired[str | None]
+    """Time of the last DNS check. Null if there was none."""
+    createdAt: NotRequired[str | None]
+    host: str
+    """Host name, in lowercase ASCII (Punycode)."""
+    nextCheckAt: NotRequired[str | None]
+    """Time of the next automatic DNS check or certificate order."""
+    problem: NotRequired[str | None]
+    """Reason why the domain is not active, or why its certificate cannot be renewed."""
+    records: list[DnsRecord]
+    """The DNS records that the domain needs, with the values found at the last check."""
+    site: str
+    """Name of the site."""
+    state: str
+    """State of the domain:
+
+    - `pending`: ownership is not verified yet, and the site is not served at this host name.
+    - `verified`: ownership is verified and edges serve the site, but there is no certificate yet.
+    - `active`: edges serve the site with a valid certificate.
+    - `failing`: edges still serve the site, but a DNS check or a certificate order failed.
+    """
+
+
+class DomainCertificate(TypedDict):
+    """The public details of a custom domain's TLS certificate."""
+
+    expiresAt: NotRequired[str | None]
+    issuer: str
+    """Name of the certificate authority."""
+    uploaded: bool
+    """Whether the certificate was uploaded. An uploaded certificate is not renewed automatically."""
 
 
 class Emptied(TypedDict):
@@ -1051,6 +1175,15 @@ class Member(TypedDict):
     until: NotRequired[str | None]
 
 
+class MissingFile(TypedDict):
+    """A file whose content must be uploaded before a deploy can be published."""
+
+    path: str
+    """Path in the manifest."""
+    uploadName: str
+    """File name under which to upload the content to the site's vault."""
+
+
 class MonthlyUsage(TypedDict):
     """Usage per vault for one month."""
 
@@ -1073,6 +1206,37 @@ class NewBlock(TypedDict):
 
     reason: NotRequired[str]
     """Reason to show in the list of blocked content."""
+
+
+class NewCertificate(TypedDict):
+    """A TLS certificate and its private key."""
+
+    certificatePem: str
+    """Certificate chain in PEM format, starting with the certificate for the host name."""
+    keyPem: str
+    """Unencrypted private key in PEM format. The API never returns it."""
+
+
+class NewDeploy(TypedDict):
+    """The manifest and settings of a new deploy."""
+
+    files: list[DeployFile]
+    """1 to 50,000 files, including `index.html` and excluding `_redirects` and `_headers`."""
+    headers: NotRequired[str | None]
+    """Content of the `_headers` file, up to 256 KiB. An unsupported rule is an error."""
+    message: NotRequired[str | None]
+    """Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters."""
+    preview: NotRequired[bool]
+    """Whether publishing serves the deploy at its own URL without making it live."""
+    redirects: NotRequired[str | None]
+    """Content of the `_redirects` file, up to 256 KiB. An unsupported rule is an error."""
+
+
+class NewDomain(TypedDict):
+    """A custom domain to add to a site."""
+
+    host: str
+    """Host name, without a scheme or a port."""
 
 
 class NewEvent(TypedDict):
@@ -1253,6 +1417,15 @@ NewSilence = TypedDict(
 """Settings for a new silence."""
 
 
+class NewSite(TypedDict):
+    """Settings for a new site."""
+
+    name: str
+    """Site name: 1 to 48 lowercase letters, digits and single hyphens, with no hyphen at either end."""
+    owner: NotRequired[str | None]
+    """Owner (tenant) of the site. The default is the same as for a new vault."""
+
+
 class NewVault(TypedDict):
     """Settings for a new vault."""
 
@@ -1272,6 +1445,8 @@ class NewVault(TypedDict):
     """Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
     their Walrus IDs slightly later than other files.
     """
+    compress: NotRequired[bool]
+    """Whether edges compress responses to named and signed URLs with Brotli or gzip."""
     encrypted: NotRequired[bool]
     """Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
     created. Add encryption keys with `POST /vaults/{id}/secrets`.
@@ -1679,6 +1854,12 @@ class RegionTraffic(TypedDict):
     requests: int
 
 
+class Removal(TypedDict):
+    """The result of removing a site, a deploy or a custom domain."""
+
+    change: NotRequired[Change | None]
+
+
 class ReservedName(TypedDict):
     """The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name."""
 
@@ -1708,6 +1889,13 @@ class Revoked(TypedDict):
     """Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
     automatically.
     """
+
+
+class RollbackTarget(TypedDict):
+    """The target of a rollback."""
+
+    deploy: NotRequired[str | None]
+    """ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live."""
 
 
 class RotatedLinks(TypedDict):
@@ -1793,6 +1981,24 @@ class Silence(TypedDict):
     subject: NotRequired[str | None]
     """The resource whose alerts are muted, such as a node or a region. Null for all resources."""
     until: NotRequired[str | None]
+
+
+class Site(TypedDict):
+    """A website that is served at the root of its own host name."""
+
+    createdAt: NotRequired[str | None]
+    deployedAt: NotRequired[str | None]
+    """Time when the live deploy last changed. Null before the first deploy."""
+    liveDeploy: NotRequired[str | None]
+    """ID of the live deploy. Null before the first deploy."""
+    name: str
+    """Name of the site, which is the first label of its host name."""
+    owner: str
+    """Owner (tenant) of the site."""
+    url: NotRequired[str | None]
+    """URL of the site. Null if the operator has not set `sites.domain`."""
+    vaultId: str
+    """ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys."""
 
 
 class Standing(TypedDict):
@@ -1947,6 +2153,8 @@ class VaultPatch(TypedDict):
     uploads will be stored.
     """
     batch: NotRequired[bool | None]
+    compress: NotRequired[bool | None]
+    """Whether edges compress responses to named and signed URLs with Brotli or gzip."""
     epochs: NotRequired[int | None]
     maxAge: NotRequired[int | None]
     """How long browsers can cache a file requested by name, in seconds (up to one year)."""

@@ -1,0 +1,79 @@
+//! REST handlers for sites.
+
+pub(crate) mod deploys;
+
+use axum::{
+    Json,
+    body::Body,
+    response::{IntoResponse, Response},
+};
+use http::{StatusCode, header::LOCATION};
+use wcdn_core::{auth::Operation, services::Services, sites::ops};
+use wcdn_json::{
+    Page,
+    sites::{NewSite, Removal, Site},
+};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::server::{
+    error::Problem, id::PathParams, paths::HOME, read, read::Cursor, request::ApiCall,
+};
+
+/// List sites
+///
+/// Returns the sites that the API key can access, sorted by name.
+#[utoipa::path(get, path = "/sites", tag = "sites", operation_id = "listSites", params(Cursor),
+    responses((status = 200, body = Page<Site>)))]
+pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Site>>, Problem> {
+    let (caller, query) = call.admit_asking::<Cursor>(Operation::ListSites).await?;
+    let request = admin::ListSitesRequest { page_size: query.limit.0, page_token: query.cursor };
+    let Services { records, sites, .. } = &*call.services;
+    let list = ops::list(records, sites, &caller, request).await?;
+    Ok(Json(Page::new(list.sites, list.next_page_token)))
+}
+
+/// Create a site
+///
+/// Creates a site and the vault that stores its content. The site serves nothing until a deploy is published.
+#[utoipa::path(post, path = "/sites", tag = "sites", operation_id = "createSite",
+    request_body = NewSite,
+    responses((status = 201, body = Site, headers(("location" = String)))))]
+pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::CreateSite).await?;
+    let params: NewSite = read::json(&call.head, body, read::BODY).await?;
+    let Services { records, sites, .. } = &*call.services;
+    let created = ops::create(records, sites, &caller, params.into()).await?;
+    let site = Site::from(created.site.unwrap_or_default());
+    let location = [(LOCATION, format!("{HOME}/sites/{}", site.name))];
+    Ok((StatusCode::CREATED, location, Json(site)).into_response())
+}
+
+/// Get a site
+#[utoipa::path(get, path = "/sites/{site}", tag = "sites", operation_id = "getSite",
+    params(("site" = String, Path, description = "Site name.")),
+    responses((status = 200, body = Site)))]
+pub(crate) async fn get(call: ApiCall, site: PathParams<String>) -> Result<Json<Site>, Problem> {
+    let caller = call.admit(Operation::GetSite).await?;
+    let request = admin::GetSiteRequest { site: site.read()? };
+    let Services { records, sites, .. } = &*call.services;
+    let response = ops::get(records, sites, &caller, request).await?;
+    Ok(Json(response.site.unwrap_or_default().into()))
+}
+
+/// Delete a site
+///
+/// Takes the site down on every edge, and permanently deletes its deploys, domains and vault. The name stays reserved
+/// for the site's owner. To see which edges have applied the deletion, pass the response's `change.id` to
+/// `GET /changes/{id}`.
+#[utoipa::path(delete, path = "/sites/{site}", tag = "sites", operation_id = "deleteSite",
+    params(("site" = String, Path, description = "Site name.")),
+    responses((status = 200, body = Removal)))]
+pub(crate) async fn delete(
+    call: ApiCall,
+    site: PathParams<String>,
+) -> Result<Json<Removal>, Problem> {
+    let caller = call.admit(Operation::DeleteSite).await?;
+    let request = admin::DeleteSiteRequest { site: site.read()? };
+    let Services { records, sites, .. } = &*call.services;
+    Ok(Json(ops::delete(records, sites, &caller, request).await?.change.into()))
+}

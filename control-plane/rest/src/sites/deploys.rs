@@ -1,0 +1,140 @@
+//! REST handlers for the deploys of a site.
+
+use axum::{
+    Json,
+    body::Body,
+    response::{IntoResponse, Response},
+};
+use http::{StatusCode, header::LOCATION};
+use wcdn_core::{auth::Operation, services::Services, sites::ops::deploys as ops};
+use wcdn_json::{
+    Page,
+    sites::{ChangedDeploy, CreatedDeploy, Deploy, NewDeploy, Removal, RollbackTarget},
+};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::server::{
+    error::Problem, id::PathParams, paths::HOME, read, read::Cursor, request::ApiCall,
+};
+
+/// List deploys
+///
+/// Returns the deploys of a site, newest first.
+#[utoipa::path(get, path = "/sites/{site}/deploys", tag = "sites", operation_id = "listDeploys",
+    params(("site" = String, Path, description = "Site name."), Cursor),
+    responses((status = 200, body = Page<Deploy>)))]
+pub(crate) async fn list(
+    call: ApiCall,
+    site: PathParams<String>,
+) -> Result<Json<Page<Deploy>>, Problem> {
+    let (caller, query) = call.admit_asking::<Cursor>(Operation::ListDeploys).await?;
+    let request = admin::ListDeploysRequest {
+        site: site.read()?,
+        page_size: query.limit.0,
+        page_token: query.cursor,
+    };
+    let Services { records, sites, .. } = &*call.services;
+    let list = ops::list(records, sites, &caller, request).await?;
+    Ok(Json(Page::new(list.deploys, list.next_page_token)))
+}
+
+/// Create a deploy
+///
+/// Creates a deploy from a manifest of up to 8 MiB, and returns the files that the site does not have yet. Upload each
+/// missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
+/// and publish it. A deploy that is not published within 24 hours is deleted.
+#[utoipa::path(post, path = "/sites/{site}/deploys", tag = "sites", operation_id = "createDeploy",
+    params(("site" = String, Path, description = "Site name.")),
+    request_body = NewDeploy,
+    responses((status = 201, body = CreatedDeploy, headers(("location" = String)))))]
+pub(crate) async fn create(
+    call: ApiCall,
+    site: PathParams<String>,
+    body: Body,
+) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::CreateDeploy).await?;
+    let site = site.read()?;
+    let params: NewDeploy = read::manifest(&call.head, body).await?;
+    let Services { records, sites, .. } = &*call.services;
+    let created = ops::create(records, sites, &caller, params.into_request(site)?).await?;
+    let created = CreatedDeploy::from(created);
+    let Deploy { site, id, .. } = &created.deploy;
+    let location = [(LOCATION, format!("{HOME}/sites/{site}/deploys/{id}"))];
+    Ok((StatusCode::CREATED, location, Json(created)).into_response())
+}
+
+/// Get a deploy
+#[utoipa::path(get, path = "/sites/{site}/deploys/{deploy}", tag = "sites", operation_id = "getDeploy",
+    params(("site" = String, Path, description = "Site name."), ("deploy" = String, Path, description = "Deploy ID.")),
+    responses((status = 200, body = Deploy)))]
+pub(crate) async fn get(
+    call: ApiCall,
+    path: PathParams<(String, String)>,
+) -> Result<Json<Deploy>, Problem> {
+    let caller = call.admit(Operation::GetDeploy).await?;
+    let (site, deploy) = path.read()?;
+    let Services { records, sites, .. } = &*call.services;
+    let response =
+        ops::get(records, sites, &caller, admin::GetDeployRequest { site, deploy }).await?;
+    Ok(Json(response.deploy.unwrap_or_default().into()))
+}
+
+/// Publish a deploy
+///
+/// Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
+/// has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
+/// serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
+#[utoipa::path(post, path = "/sites/{site}/deploys/{deploy}/publish", tag = "sites", operation_id = "publishDeploy",
+    params(("site" = String, Path, description = "Site name."), ("deploy" = String, Path, description = "Deploy ID.")),
+    responses((status = 200, body = ChangedDeploy)))]
+pub(crate) async fn publish(
+    call: ApiCall,
+    path: PathParams<(String, String)>,
+) -> Result<Json<ChangedDeploy>, Problem> {
+    let caller = call.admit(Operation::PublishDeploy).await?;
+    let (site, deploy) = path.read()?;
+    let Services { records, sites, .. } = &*call.services;
+    let response =
+        ops::publish(records, sites, &caller, admin::PublishDeployRequest { site, deploy }).await?;
+    Ok(Json(ChangedDeploy::new(response.deploy, response.change)))
+}
+
+/// Roll back a site
+///
+/// Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
+/// pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
+#[utoipa::path(post, path = "/sites/{site}/rollback", tag = "sites", operation_id = "rollBackSite",
+    params(("site" = String, Path, description = "Site name.")),
+    request_body(content = Option<RollbackTarget>),
+    responses((status = 200, body = ChangedDeploy)))]
+pub(crate) async fn roll_back(
+    call: ApiCall,
+    site: PathParams<String>,
+    body: Body,
+) -> Result<Json<ChangedDeploy>, Problem> {
+    let caller = call.admit(Operation::RollBackSite).await?;
+    let site = site.read()?;
+    let RollbackTarget { deploy } = read::json_or_nothing(&call.head, body).await?;
+    let request = admin::RollBackSiteRequest { site, deploy: deploy.unwrap_or_default() };
+    let Services { records, sites, .. } = &*call.services;
+    let response = ops::roll_back(records, sites, &caller, request).await?;
+    Ok(Json(ChangedDeploy::new(response.deploy, response.change)))
+}
+
+/// Delete a deploy
+///
+/// Edges stop serving the deploy's URL and its assets. The live deploy cannot be deleted.
+#[utoipa::path(delete, path = "/sites/{site}/deploys/{deploy}", tag = "sites", operation_id = "deleteDeploy",
+    params(("site" = String, Path, description = "Site name."), ("deploy" = String, Path, description = "Deploy ID.")),
+    responses((status = 200, body = Removal)))]
+pub(crate) async fn delete(
+    call: ApiCall,
+    path: PathParams<(String, String)>,
+) -> Result<Json<Removal>, Problem> {
+    let caller = call.admit(Operation::DeleteDeploy).await?;
+    let (site, deploy) = path.read()?;
+    let Services { records, sites, .. } = &*call.services;
+    let response =
+        ops::delete(records, sites, &caller, admin::DeleteDeployRequest { site, deploy }).await?;
+    Ok(Json(response.change.into()))
+}

@@ -1,0 +1,266 @@
+//! JSON types for sites and their deploys.
+
+use data_encoding::HEXLOWER_PERMISSIVE;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::{InvalidField, purge::Change, some, time, word};
+
+/// Length of a BLAKE3 hash, in bytes.
+const DIGEST_BYTES: usize = 32;
+
+/// A website that is served at the root of its own host name.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Site {
+    /// Name of the site, which is the first label of its host name.
+    #[schema(example = "blog")]
+    pub name: String,
+    /// Owner (tenant) of the site.
+    pub owner: String,
+    /// ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys.
+    #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
+    pub vault_id: String,
+    /// URL of the site. Null if the operator has not set `sites.domain`.
+    #[schema(example = "https://blog.sites.example.com/")]
+    pub url: Option<String>,
+    /// ID of the live deploy. Null before the first deploy.
+    pub live_deploy: Option<String>,
+    #[schema(format = DateTime)]
+    pub created_at: Option<String>,
+    /// Time when the live deploy last changed. Null before the first deploy.
+    #[schema(format = DateTime)]
+    pub deployed_at: Option<String>,
+}
+
+/// Settings for a new site.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewSite {
+    /// Site name: 1 to 48 lowercase letters, digits and single hyphens, with no hyphen at either end.
+    #[schema(example = "blog")]
+    name: String,
+    /// Owner (tenant) of the site. The default is the same as for a new vault.
+    #[serde(default)]
+    owner: Option<String>,
+}
+
+/// An immutable version of a site.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Deploy {
+    #[schema(example = "4f8k2m9q1r7t")]
+    pub id: String,
+    /// Name of the site.
+    pub site: String,
+    /// State of the deploy:
+    ///
+    /// - `uploading`: files are missing or being stored.
+    /// - `ready`: every file is stored, and the deploy can be published.
+    /// - `failed`: a file could not be stored, and `problem` gives the reason.
+    /// - `live`: the site serves this deploy.
+    /// - `superseded`: the deploy was live earlier, and the site can be rolled back to it.
+    /// - `preview`: the deploy is served only at its own URL.
+    /// - `expired`: the deploy is not live, and some of its files have expired or were deleted.
+    #[schema(example = "live")]
+    pub state: String,
+    /// URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
+    /// `sites.domain`.
+    pub url: Option<String>,
+    /// Description of the deploy, such as a commit message.
+    pub message: Option<String>,
+    /// Number of files.
+    pub files: u32,
+    /// Total size of the files, in bytes.
+    pub bytes: u64,
+    #[schema(format = DateTime)]
+    pub created_at: Option<String>,
+    /// Name of the API key that created the deploy.
+    pub created_by: String,
+    /// Storage cost of the content that was uploaded for this deploy, in FROST (10⁻⁹ WAL).
+    pub cost_frost: u64,
+    /// Estimated time when the first of the deploy's files expires unless it is renewed. Null if unknown.
+    #[schema(format = DateTime)]
+    pub expires_at: Option<String>,
+    /// Number of files whose content is not in the site's vault, because it was not uploaded, was deleted or has
+    /// expired.
+    pub missing_files: u32,
+    /// Number of files that are being stored on Walrus or fetched into the regions.
+    pub storing_files: u32,
+    /// Reason why storing a file is delayed or has failed.
+    pub problem: Option<String>,
+}
+
+/// The manifest and settings of a new deploy.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewDeploy {
+    /// 1 to 50,000 files, including `index.html` and excluding `_redirects` and `_headers`.
+    #[schema(example = json!([{
+        "path": "index.html",
+        "digest": "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f",
+        "size": 5,
+    }]))]
+    files: Vec<DeployFile>,
+    /// Content of the `_redirects` file, up to 256 KiB. An unsupported rule is an error.
+    #[serde(default)]
+    redirects: Option<String>,
+    /// Content of the `_headers` file, up to 256 KiB. An unsupported rule is an error.
+    #[serde(default)]
+    headers: Option<String>,
+    /// Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters.
+    #[serde(default)]
+    message: Option<String>,
+    /// Whether publishing serves the deploy at its own URL without making it live.
+    #[serde(default)]
+    preview: bool,
+}
+
+/// One file in the manifest of a deploy.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct DeployFile {
+    /// Path below the site's root, with "/" between folders and no leading "/". Up to 1,024 bytes.
+    path: String,
+    /// BLAKE3 hash of the content, as 64 hexadecimal digits.
+    digest: String,
+    /// Size of the content, in bytes.
+    size: u64,
+}
+
+/// A new deploy, and the files to upload for it.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CreatedDeploy {
+    #[serde(flatten)]
+    pub deploy: Deploy,
+    /// The files whose content the site does not have yet. Content that several paths share is listed once.
+    pub missing: Vec<MissingFile>,
+}
+
+/// A file whose content must be uploaded before a deploy can be published.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MissingFile {
+    /// Path in the manifest.
+    pub path: String,
+    /// File name under which to upload the content to the site's vault.
+    pub upload_name: String,
+}
+
+/// A deploy that was published or rolled back to.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChangedDeploy {
+    #[serde(flatten)]
+    pub deploy: Deploy,
+    /// The change that switches the edges to the deploy. Null if the edges could not be notified yet (WCDN retries
+    /// automatically).
+    pub change: Option<Change>,
+}
+
+/// The target of a rollback.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RollbackTarget {
+    /// ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live.
+    #[serde(default)]
+    #[schema(example = "4f8k2m9q1r7t")]
+    pub deploy: Option<String>,
+}
+
+/// The result of removing a site, a deploy or a custom domain.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Removal {
+    /// The change that applies the removal on the edges. Null if the edges need no update, or if they could not be
+    /// notified yet (WCDN retries automatically).
+    pub change: Option<Change>,
+}
+
+impl From<admin::Site> for Site {
+    fn from(site: admin::Site) -> Self {
+        Self {
+            name: site.name,
+            owner: site.owner,
+            vault_id: site.vault_id,
+            url: some(site.url),
+            live_deploy: some(site.live_deploy),
+            created_at: time(site.created_at_ms),
+            deployed_at: time(site.deployed_at_ms),
+        }
+    }
+}
+
+impl From<NewSite> for admin::CreateSiteRequest {
+    fn from(site: NewSite) -> Self {
+        Self { name: site.name, owner: site.owner.unwrap_or_default() }
+    }
+}
+
+impl From<admin::Deploy> for Deploy {
+    fn from(deploy: admin::Deploy) -> Self {
+        Self {
+            state: word(deploy.state().as_str_name(), "DEPLOY_STATE_"),
+            id: deploy.id,
+            site: deploy.site,
+            url: some(deploy.url),
+            message: some(deploy.message),
+            files: deploy.files,
+            bytes: deploy.bytes,
+            created_at: time(deploy.created_at_ms),
+            created_by: deploy.created_by,
+            cost_frost: deploy.cost_frost,
+            expires_at: time(deploy.expires_at_ms),
+            missing_files: deploy.missing_files,
+            storing_files: deploy.storing_files,
+            problem: some(deploy.problem),
+        }
+    }
+}
+
+impl NewDeploy {
+    /// Converts to the gRPC request.
+    ///
+    /// # Errors
+    /// If a digest is not 64 hexadecimal digits.
+    pub fn into_request(self, site: String) -> Result<admin::CreateDeployRequest, InvalidField> {
+        let convert = |(index, file): (usize, DeployFile)| {
+            let digest = HEXLOWER_PERMISSIVE.decode(file.digest.as_bytes()).ok();
+            let digest = digest.filter(|digest| digest.len() == DIGEST_BYTES).ok_or_else(|| {
+                let problem = "must be a BLAKE3 hash of 64 hexadecimal digits";
+                InvalidField::new(format!("files[{index}].digest"), problem)
+            })?;
+            Ok(admin::DeployFile { path: file.path, digest: digest.into(), size: file.size })
+        };
+        Ok(admin::CreateDeployRequest {
+            site,
+            files: self.files.into_iter().enumerate().map(convert).collect::<Result<_, _>>()?,
+            redirects: self.redirects.unwrap_or_default().into(),
+            headers: self.headers.unwrap_or_default().into(),
+            message: self.message.unwrap_or_default(),
+            preview: self.preview,
+        })
+    }
+}
+
+impl From<admin::CreateDeployResponse> for CreatedDeploy {
+    fn from(response: admin::CreateDeployResponse) -> Self {
+        let convert = |admin::MissingFile { path, upload_name }| MissingFile { path, upload_name };
+        Self {
+            deploy: response.deploy.unwrap_or_default().into(),
+            missing: response.missing.into_iter().map(convert).collect(),
+        }
+    }
+}
+
+impl ChangedDeploy {
+    /// Builds the result of a publish or a rollback.
+    pub fn new(deploy: Option<admin::Deploy>, change: Option<admin::Change>) -> Self {
+        Self { deploy: deploy.unwrap_or_default().into(), change: change.map(Change::from) }
+    }
+}
+
+impl From<Option<admin::Change>> for Removal {
+    fn from(change: Option<admin::Change>) -> Self {
+        Self { change: change.map(Change::from) }
+    }
+}
