@@ -8,8 +8,6 @@ CREATE TABLE sites (
     owner TEXT NOT NULL,
     -- The ID of the live deploy; empty before the first one.
     live TEXT NOT NULL,
-    -- The ID of the deploy that was last announced as the next one.
-    announced TEXT NOT NULL DEFAULT '',
     -- Random parts of manifest IDs. Each is replaced when the manifests that it identifies change.
     content_tag TEXT NOT NULL,
     fallback_tag TEXT NOT NULL,
@@ -39,6 +37,8 @@ CREATE TABLE deploys (
     published_at_ms BIGINT NOT NULL,
     -- Until when the site serves its assets while another deploy is live; 0 if it does not.
     fallback_until_ms BIGINT NOT NULL,
+    -- When it was last announced or replaced.
+    fallback_since_ms BIGINT NOT NULL DEFAULT 0,
     -- When a background job removes its rows: 1 once it is deleted, 0 while it is retained.
     remove_at_ms BIGINT NOT NULL
 );

@@ -115,7 +115,15 @@ pub async fn delete(
     // The takedown has its own receipt, which does not wait for a large vault to be emptied.
     let change = try_notify_edges(records, caller).await;
     let vault = admin::DeleteVaultRequest { vault: site.vault.id.to_string(), files: true };
-    vaults::ops::delete(records, caller, vault).await?;
+    // The site is gone, so the call cannot be repeated. The files go to the trash with their deploys in any case.
+    if let Err(refusal) = vaults::ops::delete(records, caller, vault).await {
+        let (vault, reason) = (site.vault.name, refusal.reason());
+        tracing::warn!(
+            vault,
+            reason,
+            "cannot delete the vault of a deleted site; delete it with `wcdn vaults`"
+        );
+    }
     Ok(admin::DeleteSiteResponse { change })
 }
 

@@ -104,7 +104,8 @@ impl Store {
     ) -> Result<DeployProgress, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let row: ProgressRow = sqlx::query_as(concat!(
-            "SELECT COUNT(CASE WHEN b.id IS NULL OR b.state = 5 THEN 1 END) AS missing, \
+            "SELECT COALESCE((SELECT files FROM deploys WHERE id = $1), 0) \
+             - COUNT(CASE WHEN b.state < 5 THEN 1 END) AS missing, \
              COUNT(CASE WHEN b.state < 3 THEN 1 END) AS storing, \
              COUNT(CASE WHEN b.state = 3 AND r.served_at_ms = 0 AND b.certified_at_ms > $3 THEN 1 END) AS warming, \
              COUNT(CASE WHEN b.state = 4 THEN 1 END) AS failed, \

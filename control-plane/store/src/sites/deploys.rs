@@ -6,7 +6,7 @@ use wcdn_proto::site::is_asset_path;
 
 use super::{
     DELETED, SiteResult, invalidate, lock,
-    model::{Deploy, NewDeploy, Site, SiteRefused},
+    model::{Deploy, NewDeploy, NewDeployFile, Site, SiteRefused},
     record, retention,
 };
 use crate::{
@@ -100,14 +100,49 @@ impl Store {
         author: &Author,
     ) -> SiteResult<Deploy> {
         let names = self.choose_file_names(site, &new.files).await?;
-        retry_deadlocks(|| self.try_add_deploy(site, new, &names, author)).await
+        let deploy = match retry_deadlocks(|| self.try_add_deploy(site, new, author)).await? {
+            Ok(deploy) => deploy,
+            refused => return Ok(refused),
+        };
+        // Short transactions let purges pass. If the process dies between them, the rest counts as missing.
+        let entries: Vec<_> = new.files.iter().zip(&names).collect();
+        for entries in entries.chunks(ROWS) {
+            let added = retry_deadlocks(|| self.try_add_entries(site, &deploy.id, entries));
+            if let Err(refused) = added.await? {
+                return Ok(Err(refused));
+            }
+        }
+        Ok(Ok(deploy))
+    }
+
+    async fn try_add_entries(
+        &self,
+        site: &Site,
+        id: &str,
+        entries: &[(&NewDeployFile, &String)],
+    ) -> SiteResult<()> {
+        let mut tx = self.write().await?;
+        if let Err(refused) = lock_with_deploy(&mut tx, site, id).await? {
+            return Ok(Err(refused));
+        }
+        let insert = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) VALUES ";
+        let mut insert = Statement::new(&tx, insert);
+        insert.rows(entries, |row, (file, name)| {
+            row.bind(id.to_owned())
+                .bind(file.path.as_str().as_bytes().to_vec())
+                .bind(name.as_bytes().to_vec())
+                .bind(file.digest.to_vec())
+                .bind(i64::from(is_asset_path(file.path.as_str())));
+        });
+        insert.build().execute(&mut *tx).await?;
+        tx.commit().await?;
+        Ok(Ok(()))
     }
 
     async fn try_add_deploy(
         &self,
         site: &Site,
         new: &NewDeploy,
-        names: &[String],
         author: &Author,
     ) -> SiteResult<Deploy> {
         let mut id = base32::encode(&rand::random::<[u8; 10]>());
@@ -140,19 +175,6 @@ impl Store {
         .bind(sql(now + UNPUBLISHED_LIFETIME_MS))
         .execute(&mut *tx)
         .await?;
-        let entries: Vec<_> = new.files.iter().zip(names).collect();
-        for entries in entries.chunks(ROWS) {
-            let insert = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) VALUES ";
-            let mut insert = Statement::new(&tx, insert);
-            insert.rows(entries, |row, (file, name)| {
-                row.bind(id.clone())
-                    .bind(file.path.as_str().as_bytes().to_vec())
-                    .bind(name.as_bytes().to_vec())
-                    .bind(file.digest.to_vec())
-                    .bind(i64::from(is_asset_path(file.path.as_str())));
-            });
-            insert.build().execute(&mut *tx).await?;
-        }
         retention::limit_unpublished(&mut tx, &site).await?;
         let deploy =
             load(&mut tx, &site, &id).await?.ok_or(StoreError::Damaged { what: "deploy" })?;

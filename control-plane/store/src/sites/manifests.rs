@@ -115,7 +115,7 @@ async fn fallback_files(
     let sources: Vec<String> = sqlx::query_scalar(
         "SELECT p.id FROM sites s CROSS JOIN deploys p WHERE s.vault = $1 AND p.vault = $1 \
          AND p.id <> $2 AND (p.id = s.live OR p.fallback_until_ms > 0) \
-         ORDER BY CASE WHEN p.id IN (s.live, s.announced) THEN 0 ELSE 1 END, p.fallback_until_ms DESC LIMIT $3",
+         ORDER BY CASE WHEN p.id = s.live THEN 0 ELSE 1 END, p.fallback_since_ms DESC LIMIT $3",
     )
     .bind(vault)
     .bind(base)

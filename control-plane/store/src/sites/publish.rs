@@ -42,13 +42,7 @@ impl Store {
                 Ok((site, _)) => return Ok(Err(SiteRefused::Conflict { live: site.live })),
                 Err(refused) => return Ok(Err(refused)),
             };
-            // The manifest takes the latest times first, so the announced deploy must not lose to many replaced ones.
-            sqlx::query("UPDATE sites SET announced = $1 WHERE name = $2")
-                .bind(id)
-                .bind(&site.name)
-                .execute(&mut *tx)
-                .await?;
-            serve_assets_until(&mut tx, &site, id, now_ms() + ANNOUNCEMENT_MS).await?;
+            serve_assets_for(&mut tx, &site, id, ANNOUNCEMENT_MS).await?;
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
             tx.commit().await?;
             Ok(Ok(()))
@@ -83,6 +77,8 @@ impl Store {
                 None if deploy.is_published => return Ok(Ok((site, deploy))),
                 None => AuditAction::SITE_PREVIEW,
                 Some(live) if live != site.live => {
+                    withdraw_announcement(&mut tx, &site, &deploy.id).await?;
+                    tx.commit().await?;
                     return Ok(Err(SiteRefused::Conflict { live: site.live }));
                 }
                 Some(_) if deploy.is_published && !deploy.is_preview => AuditAction::SITE_ROLLBACK,
@@ -111,7 +107,7 @@ impl Store {
                     .bind(&site.name)
                     .execute(&mut *tx)
                     .await?;
-                serve_assets_until(&mut tx, &site, &previous, now + REPLACED_ASSETS_MS).await?;
+                serve_assets_for(&mut tx, &site, &previous, REPLACED_ASSETS_MS).await?;
                 (site.live, site.deployed_at_ms) = (deploy.id.clone(), now);
             }
             retention::limit_published(&mut tx, &site, &deploy, retained).await?;
@@ -138,20 +134,36 @@ impl Store {
 }
 
 /// Extends the time for which a site serves the assets of a deploy.
-async fn serve_assets_until(
+async fn serve_assets_for(
     tx: &mut Tx,
     site: &Site,
     deploy: &str,
-    until_ms: u64,
+    duration_ms: u64,
 ) -> Result<(), StoreError> {
+    let now = now_ms();
     sqlx::query(
-        "UPDATE deploys SET fallback_until_ms = $1 WHERE id = $2 AND fallback_until_ms < $1",
+        "UPDATE deploys SET fallback_since_ms = $1, \
+         fallback_until_ms = CASE WHEN fallback_until_ms < $2 THEN $2 ELSE fallback_until_ms END WHERE id = $3",
     )
-    .bind(sql(until_ms))
+    .bind(sql(now))
+    .bind(sql(now + duration_ms))
     .bind(deploy)
     .execute(&mut **tx)
     .await?;
     invalidate::replace_fallback_tag(tx, site.vault.id.as_str()).await
+}
+
+/// Stops serving the assets of a deploy that was announced but did not go live.
+async fn withdraw_announcement(tx: &mut Tx, site: &Site, deploy: &str) -> Result<(), StoreError> {
+    sqlx::query(
+        "UPDATE deploys SET fallback_until_ms = 0 WHERE id = $1 AND fallback_until_ms <= $2",
+    )
+    .bind(deploy)
+    .bind(sql(now_ms() + ANNOUNCEMENT_MS))
+    .execute(&mut **tx)
+    .await?;
+    invalidate::replace_fallback_tag(tx, site.vault.id.as_str()).await?;
+    names::enqueue_vault(tx, &[site.vault.id.as_str()]).await
 }
 
 async fn custom_hosts(tx: &mut Tx, site: &Site) -> Result<Vec<String>, StoreError> {

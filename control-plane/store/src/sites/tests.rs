@@ -139,6 +139,12 @@ async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
     let lagging = scene.store.manifest(&site.live_route().unwrap().fallback_manifest).await;
     assert_eq!(lagging.unwrap().unwrap().files[0].path, "b.js");
 
+    let (loser, _) = scene.upload(&[("index.html", 1), ("c.js", 5)]).await;
+    scene.store.announce_deploy(&site, &loser.id, &second.id).await.unwrap().unwrap();
+    let refused = scene.store.publish_deploy(&site, &loser, Some(&first.id), 2, &author()).await;
+    assert_eq!(refused.unwrap().unwrap_err(), SiteRefused::Conflict { live: second.id });
+    assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
+
     let before = scene.site().await.live_route();
     scene.prune(6).await;
     assert_eq!(scene.site().await.live_route(), before);

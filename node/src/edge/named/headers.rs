@@ -43,7 +43,7 @@ pub(in crate::edge) struct NamedHeaders {
     file: Arc<FileVersion>,
     status: StatusCode,
     cache_control: HeaderValue,
-    /// Opaque `ETag` that replaces the content's own, if the vault is not public.
+    /// Opaque `ETag` that replaces the content's own, if the vault is not public or a site sets headers.
     opaque_etag: Option<Box<HeaderValue>>,
     sandbox: Option<&'static str>,
     allows_compression: bool,
@@ -70,7 +70,10 @@ impl ResolvedFile {
         content_etag: &HeaderValue,
     ) -> HeaderValue {
         match self.audience {
-            ResponseAudience::Public => content_etag.clone(),
+            ResponseAudience::Public => match self.site_headers() {
+                Some(headers) => etag::with_metadata_suffix(content_etag, fingerprint(headers)),
+                None => content_etag.clone(),
+            },
             ResponseAudience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
             ResponseAudience::PrivateUntil(_) => {
                 let Some(pepper) = names.pepper() else { return etag::NONE };
@@ -80,6 +83,13 @@ impl ResolvedFile {
                 etag::etag(&hasher.finalize().to_hex())
             }
         }
+    }
+
+    /// Returns the headers that a site on its own host sets. They are part of the `ETag`, so that a deploy that changes only
+    /// `_headers` reaches browsers that revalidate.
+    fn site_headers(&self) -> Option<&HeaderMap> {
+        let overrides = self.overrides.as_deref().filter(|_| self.vault.route().is_some())?;
+        Some(&overrides.headers).filter(|headers| !headers.is_empty())
     }
 
     /// Returns the `Cache-Control` header. A website can override it only for public, verified content.
@@ -107,7 +117,8 @@ impl ResolvedFile {
     ) -> NamedHeaders {
         let cache_control = self.cache_control(names, is_verified);
         let is_private = self.audience != ResponseAudience::Public;
-        let opaque_etag = is_private.then(|| Box::new(self.response_etag(names, content_etag)));
+        let has_own_etag = is_private || self.site_headers().is_some();
+        let opaque_etag = has_own_etag.then(|| Box::new(self.response_etag(names, content_etag)));
         let allows_compression = self.allows_compression();
         let Self { vault, file, status, audience: _, is_signed_url, overrides } = self;
         let sandbox = match vault.route() {
@@ -127,6 +138,16 @@ impl ResolvedFile {
             overrides,
         }
     }
+}
+
+/// Returns a short hash of headers that is the same on every edge.
+fn fingerprint(headers: &HeaderMap) -> u32 {
+    let mut hasher = blake3::Hasher::new();
+    for (name, value) in headers {
+        hasher.update(name.as_ref()).update(b":").update(value.as_bytes()).update(b"\n");
+    }
+    let [a, b, c, d, ..] = *hasher.finalize().as_bytes();
+    u32::from_le_bytes([a, b, c, d])
 }
 
 impl HeaderOverrides {

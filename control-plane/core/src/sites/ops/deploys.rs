@@ -24,7 +24,7 @@ pub async fn create(
     let new = manifest::parse(request)?;
     let deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
     let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id)).await?;
-    let progress = progress(records, &site, &deploy).await?;
+    let progress = progress(records, sites, &site, &deploy).await?;
     Ok(admin::CreateDeployResponse {
         deploy: Some(to_wire(sites, &site, deploy, progress)),
         missing,
@@ -39,7 +39,7 @@ pub async fn get(
 ) -> Result<admin::GetDeployResponse, Refusal> {
     let site = find_site(records, caller, &request.site).await?;
     let deploy = find(records, &site, &request.deploy).await?;
-    let progress = progress(records, &site, &deploy).await?;
+    let progress = progress(records, sites, &site, &deploy).await?;
     Ok(admin::GetDeployResponse { deploy: Some(to_wire(sites, &site, deploy, progress)) })
 }
 
@@ -59,7 +59,7 @@ pub async fn list(
         let mut batch = Vec::new();
         for deploy in records.store.in_time(records.store.list_deploys(&site, before, rows)).await?
         {
-            let progress = progress(records, &site, &deploy).await?;
+            let progress = progress(records, sites, &site, &deploy).await?;
             batch.push((
                 deploy.number.to_be_bytes().to_vec(),
                 to_wire(sites, &site, deploy, progress),
@@ -79,9 +79,9 @@ pub async fn publish(
 ) -> Result<admin::PublishDeployResponse, Refusal> {
     let mut site = find_site(records, caller, &request.site).await?;
     let mut deploy = find(records, &site, &request.deploy).await?;
-    let progress = progress(records, &site, &deploy).await?;
+    let progress = progress(records, sites, &site, &deploy).await?;
     if !deploy.is_published {
-        if !is_stored(sites, &progress) {
+        if !is_stored(&progress) {
             let DeployProgress { missing, storing, failed, .. } = progress;
             return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
         }
@@ -112,8 +112,8 @@ pub async fn roll_back(
             format!("is {:?}, which was never published", deploy.id),
         ));
     }
-    let progress = progress(records, &site, &deploy).await?;
-    if !is_stored(sites, &progress) {
+    let progress = progress(records, sites, &site, &deploy).await?;
+    if !is_stored(&progress) {
         return Err(Refusal::DeployExpired { deploy: deploy.id });
     }
     let (site, deploy) = switch(records, sites, caller, &site, &deploy, Some(&site.live)).await?;
@@ -178,17 +178,26 @@ async fn find_replaced(records: &Records, site: &Site) -> Result<Deploy, Refusal
 
 async fn progress(
     records: &Records,
+    sites: &SiteHosting,
     site: &Site,
     deploy: &Deploy,
 ) -> Result<DeployProgress, Refusal> {
-    Ok(records.store.in_time(records.store.deploy_progress(site, &deploy.id)).await?)
+    let mut progress =
+        records.store.in_time(records.store.deploy_progress(site, &deploy.id)).await?;
+    // Files are marked as expired with a delay.
+    if sites.committees.epoch().is_some_and(|epoch| (1..=epoch).contains(&progress.end_epoch)) {
+        progress.missing = progress.missing.max(1);
+    }
+    if deploy.is_published && progress.missing > 0 && progress.problem.is_empty() {
+        progress.problem =
+            "some files have expired or were deleted; deploy this build again".to_owned();
+    }
+    Ok(progress)
 }
 
-/// Returns whether Walrus has every file. The epoch is checked too, because files are marked as expired with a delay.
-fn is_stored(sites: &SiteHosting, progress: &DeployProgress) -> bool {
-    let has_ended = |epoch| (1..=epoch).contains(&progress.end_epoch);
-    progress.missing + progress.storing + progress.failed == 0
-        && !sites.committees.epoch().is_some_and(has_ended)
+/// Returns whether Walrus has every file.
+fn is_stored(progress: &DeployProgress) -> bool {
+    [progress.missing, progress.storing, progress.failed] == [0; 3]
 }
 
 fn to_wire(
@@ -201,7 +210,7 @@ fn to_wire(
     let storing = progress.storing + if is_warming { progress.warming } else { 0 };
     let state = match deploy.is_published {
         true if site.live == deploy.id => DeployState::Live,
-        true if !is_stored(sites, &progress) => DeployState::Expired,
+        true if !is_stored(&progress) => DeployState::Expired,
         true if deploy.is_preview => DeployState::Preview,
         true => DeployState::Superseded,
         false if progress.failed > 0 => DeployState::Failed,

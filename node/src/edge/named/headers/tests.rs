@@ -201,3 +201,21 @@ fn compression_needs_the_vault_setting_and_no_rule_against_it() {
         assert_eq!(file.allows_compression(), expected, "{compress} {rule}");
     }
 }
+
+#[test]
+fn changing_a_hosted_sites_headers_changes_the_etag() {
+    let etag = |headers: &str| {
+        let route = Some(SiteRoute::default());
+        let vault = NamedVault { id: "vlt_1".to_owned(), route, ..NamedVault::default() };
+        let overrides = HeaderOverrides::for_path(&Rules::parse(b"", headers.as_bytes()), "a");
+        let vault = Arc::new(VaultSettings::new(vault).unwrap());
+        let file = ResolvedFile { vault, ..lead(ResponseAudience::Public, true, overrides) };
+        let revalidated = file.response_etag(&names(), &HeaderValue::from_static(BLOB));
+        assert_eq!(said(file).0[ETAG], revalidated);
+        revalidated
+    };
+    assert_eq!(etag(""), BLOB);
+    assert_eq!(etag("/*\n X-A: 1"), etag("/a\n X-A: 1"));
+    assert_ne!(etag("/*\n X-A: 1"), etag("/*\n X-A: 2"));
+    assert_ne!(etag("/*\n X-A: 1"), BLOB);
+}

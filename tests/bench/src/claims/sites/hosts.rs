@@ -46,7 +46,7 @@ async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()> {
     let tables = [
         ("deploys", "id = suffix"),
         ("deploy_files", "deploy = suffix"),
-        ("sites", "name = 'site-' || suffix, live = suffix, announced = ''"),
+        ("sites", "name = 'site-' || suffix, live = suffix"),
     ];
     let statements = tables.map(|(table, changes)| {
         format!(
