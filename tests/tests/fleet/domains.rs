@@ -181,6 +181,7 @@ async fn pebble_issues_certificates_through_any_edge_despite_failures() {
     seat.set("WCDN_SITES__DOMAIN", "localhost");
     seat.set("WCDN_SITES__DNS_SERVERS", &json!([dns.address()]).to_string());
     seat.set("WCDN_SITES__ACME__AGREE_TO_TERMS", "true");
+    seat.set("WCDN_SITES__ACME__RETRY", "1s");
     seat.set("WCDN_SITES__ACME__DIRECTORY", &pebble.directory());
     seat.set("WCDN_SITES__ACME__CA_FILE", pebble.ca_file().to_str().unwrap());
     fleet.cluster.stop_control_plane().await;

@@ -25,7 +25,7 @@ use wcdn_store::{
 use super::{
     DomainManager,
     certificate::{self, InvalidCertificate},
-    schedule::{backoff, jitter, to_ms, update_backoff},
+    schedule::{jitter, to_ms, update_backoff},
 };
 
 const RENEWAL_INFO_TIMEOUT: Duration = Duration::from_secs(60);
@@ -60,8 +60,8 @@ impl AcmeClient {
     /// The attempt is stored as failed before it starts, so an interrupted order is retried after the backoff.
     pub(super) async fn order(&self, domain: &Domain) -> Result<(), StoreError> {
         // Naming the replaced certificate lifts rate limits, but may be why the previous attempt was rejected.
-        let names_replaced =
-            domain.status.suggested_renewal_at_ms.is_some() && !backoff(domain).have_failed();
+        let names_replaced = domain.status.suggested_renewal_at_ms.is_some()
+            && domain.certificate_failure().is_none();
         let replaced = domain.certificate.as_ref().filter(|_| names_replaced).and_then(ari_id);
         let begin = |current: &mut Domain| {
             update_backoff(current, |tries| tries.begun(SystemTime::now()));

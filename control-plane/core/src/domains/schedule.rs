@@ -119,7 +119,7 @@ impl Schedule<'_> {
 }
 
 /// Returns the backoff state of the domain's orders.
-pub(super) fn backoff(domain: &Domain) -> Tries {
+fn backoff(domain: &Domain) -> Tries {
     Tries::deserialize(&domain.status.order_backoff).unwrap_or_default()
 }
 
