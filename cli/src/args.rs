@@ -53,6 +53,7 @@ mod members;
 mod nodes;
 mod origins;
 mod pins;
+pub(crate) mod sites;
 mod stats;
 #[cfg(test)]
 mod tests;
@@ -139,6 +140,8 @@ pub(crate) enum Command {
         "wcdn login https://control.example.com:4501 --profile prod --api-key-file prod.key",
     ]) + help::LOGIN)]
     Login(LoginArgs),
+    #[command(flatten)]
+    Hosting(sites::HostingCommand),
     /// Upload files and folders to Walrus, and serve them in every region
     ///
     /// A trailing slash leaves the folder's name out of the uploaded file names: `wcdn upload dist/` creates app.js,

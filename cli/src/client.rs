@@ -17,10 +17,11 @@ use tonic::{
 use wcdn_proto::pb::admin::v1::{
     admin_service_client::AdminServiceClient, alert_service_client::AlertServiceClient,
     analytics_service_client::AnalyticsServiceClient, audit_service_client::AuditServiceClient,
-    doctor_service_client::DoctorServiceClient, file_service_client::FileServiceClient,
-    hook_service_client::HookServiceClient, import_service_client::ImportServiceClient,
-    key_service_client::KeyServiceClient, link_service_client::LinkServiceClient,
-    member_service_client::MemberServiceClient, vault_service_client::VaultServiceClient,
+    doctor_service_client::DoctorServiceClient, domain_service_client::DomainServiceClient,
+    file_service_client::FileServiceClient, hook_service_client::HookServiceClient,
+    import_service_client::ImportServiceClient, key_service_client::KeyServiceClient,
+    link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
+    site_service_client::SiteServiceClient, vault_service_client::VaultServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -47,6 +48,8 @@ pub(crate) struct Admin {
     pub(crate) imports: ImportServiceClient<Keyed>,
     pub(crate) vaults: VaultServiceClient<Keyed>,
     pub(crate) members: MemberServiceClient<Keyed>,
+    pub(crate) sites: SiteServiceClient<Keyed>,
+    pub(crate) domains: DomainServiceClient<Keyed>,
     pub(crate) files: FileServiceClient<Keyed>,
 }
 
@@ -72,6 +75,10 @@ impl Admin {
                 .max_decoding_message_size(MAX_ANSWER),
             members: MemberServiceClient::with_interceptor(channel.clone(), key.clone()),
             vaults: VaultServiceClient::with_interceptor(channel.clone(), key.clone())
+                .max_decoding_message_size(MAX_ANSWER),
+            sites: SiteServiceClient::with_interceptor(channel.clone(), key.clone())
+                .max_decoding_message_size(MAX_ANSWER),
+            domains: DomainServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             files: FileServiceClient::with_interceptor(channel, key)
                 .max_decoding_message_size(MAX_ANSWER),

@@ -37,6 +37,7 @@ mod preload;
 mod propagation;
 mod purge;
 mod secrets;
+mod sites;
 mod stats;
 mod status;
 mod upload;
@@ -58,6 +59,7 @@ pub(crate) async fn run(
     let output = &output;
     match command {
         Command::Login(args) => Box::pin(login::run(&connection, output, args)).await,
+        Command::Hosting(command) => Box::pin(sites::run(connect, output, command)).await,
         // What can be wrong with the arguments is told before there is a connection.
         Command::Upload(args) => {
             let asked = upload::PreparedUpload::prepare(*args)?;

@@ -3,6 +3,7 @@
 mod encryption;
 mod fetch;
 mod pool;
+mod site;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -18,6 +19,7 @@ pub(crate) use self::{
     encryption::EncryptionError,
     fetch::{FetchError, SignedUrlFallbackError},
     pool::OriginPoolError,
+    site::SiteError,
     upload::UploadError,
     verify::AuditVerifyError,
 };
@@ -40,6 +42,8 @@ pub(crate) enum Failure {
     Secrecy(#[from] EncryptionError),
     #[error(transparent)]
     Upload(#[from] UploadError),
+    #[error(transparent)]
+    Site(#[from] SiteError),
     #[error(transparent)]
     Verify(#[from] AuditVerifyError),
     #[error("cannot reach {address}")]
@@ -86,10 +90,12 @@ impl Failure {
             Self::Config(_) | Self::Ids(_) | Self::List(_) => USAGE,
             Self::Pool(error) if error.is_usage_error() => USAGE,
             Self::Upload(error) if error.is_usage_error() => USAGE,
+            Self::Site(error) if error.is_usage_error() => USAGE,
             Self::Secrecy(error) if error.is_usage_error() => USAGE,
             Self::Output(_) if self.is_closed_pipe() => 0,
             Self::Pool(_)
             | Self::Upload(_)
+            | Self::Site(_)
             | Self::Fetch(_)
             | Self::Secrecy(_)
             | Self::Verify(_)

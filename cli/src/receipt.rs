@@ -71,18 +71,29 @@ pub(crate) async fn settled(
     wait: &WaitArgs,
     committed: Option<&Change>,
 ) -> Result<CommandOutcome, Failure> {
+    let show = |receipt: Option<&Receipt>| match (receipt, committed) {
+        (Some(_), Some(_)) if output.is_quiet() && !output.is_json() => Ok(()),
+        (Some(receipt), _) => print(output, receipt),
+        (None, Some(change)) if output.is_json() => output.document(&Committed::from(change)),
+        (None, _) => Ok(()),
+    };
+    wait_and_show(client, output, change, wait, show).await
+}
+
+/// Waits for the receipt of a change, and passes its latest state to `show` even if the wait fails.
+pub(crate) async fn wait_and_show(
+    client: &mut Client,
+    output: &Output,
+    change: &str,
+    wait: &WaitArgs,
+    show: impl FnOnce(Option<&Receipt>) -> io::Result<()>,
+) -> Result<CommandOutcome, Failure> {
     let progress = Progress::new(output.is_quiet());
     let mut waiting = Wait { client, change, progress, receipt: None };
     let ended = waiting.follow(wait.timeout.duration()).await;
     waiting.progress.clear();
-    // Whatever happened, the caller learns what is known.
-    match (&waiting.receipt, committed) {
-        (Some(_), Some(_)) if output.is_quiet() && !output.is_json() => {}
-        (Some(receipt), _) => print(output, receipt)?,
-        (None, Some(change)) if output.is_json() => output.document(&Committed::from(change))?,
-        (None, _) => {}
-    }
     let known = waiting.receipt.as_ref();
+    show(known)?;
     let standing =
         known.map_or_else(|| "no acknowledgements received yet".to_owned(), table::standing);
     match ended? {

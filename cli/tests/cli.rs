@@ -17,6 +17,7 @@ mod cli {
     mod preload;
     mod program;
     mod secrecy;
+    mod sites;
     mod syncing;
     mod terminal;
     mod uploads;

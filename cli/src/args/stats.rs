@@ -9,7 +9,7 @@ const DAY_MS: u64 = 86_400_000;
 #[derive(Debug, ClapArgs)]
 pub(crate) struct StatsArgs {
     /// Show live traffic, updated every second, until interrupted
-    #[arg(long, conflicts_with_all = ["from", "until", "day", "top", "usage", "csv", "vault", "content", "key"])]
+    #[arg(long, conflicts_with_all = ["from", "until", "day", "top", "usage", "csv", "vault", "site", "content", "key"])]
     pub(crate) live: bool,
     /// Start of the time range: a timestamp, or a duration before now, such as 24h [default: one day before --until]
     #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
@@ -22,6 +22,9 @@ pub(crate) struct StatsArgs {
     pub(crate) day: Option<u64>,
     #[command(flatten)]
     pub(crate) of: StatsFilterArgs,
+    /// Count only traffic for this site
+    #[arg(long, value_name = "NAME", conflicts_with = "vault", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) site: Option<String>,
     /// Instead of totals, rank content, vaults, countries or another dimension by number of requests
     #[arg(long, value_name = "KIND", value_enum, conflicts_with = "usage")]
     pub(crate) top: Option<TopKindArg>,
@@ -33,7 +36,7 @@ pub(crate) struct StatsArgs {
     pub(crate) limit: u32,
     /// Show each vault's usage for a month, such as 2026-12. If you omit the month, the current month is shown
     #[arg(long, value_name = "MONTH", num_args = 0..=1, default_missing_value = "",
-        conflicts_with_all = ["from", "until", "region", "node", "vault", "content", "key"])]
+        conflicts_with_all = ["from", "until", "region", "node", "vault", "site", "content", "key"])]
     pub(crate) usage: Option<String>,
     /// Print CSV
     #[arg(long)]

@@ -191,6 +191,10 @@ pub(crate) struct VaultSettingsArgs {
     /// _headers files [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) site: Option<bool>,
+    /// Compress responses to named and signed URLs with Brotli or gzip. A compressed response has a different ETag
+    /// [default for a new vault: false]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) compress: Option<bool>,
 }
 
 /// Access mode of a vault.

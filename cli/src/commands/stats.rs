@@ -39,8 +39,11 @@ const DAILY_TOP_LIMIT: u32 = 5;
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
-    args: StatsArgs,
+    mut args: StatsArgs,
 ) -> Result<CommandOutcome, Failure> {
+    if let Some(site) = &args.site {
+        args.of.vault = Some(super::sites::fetch_site(client, site).await?.vault_id);
+    }
     if args.live {
         return live::show_live_traffic(client, output, &args.of).await;
     }

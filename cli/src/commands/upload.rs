@@ -10,6 +10,7 @@ mod prune;
 mod scan;
 mod sending;
 mod sensitive;
+pub(super) mod site_files;
 mod site_rules;
 mod source;
 mod stdin;
@@ -17,20 +18,17 @@ mod summary;
 mod waiting;
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     time::Duration,
 };
 
 use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
+pub(super) use self::scan::LocalFile;
 use self::{
-    inspect::UploadOrderAndWarnings,
-    pool::UploadPool,
-    prune::RemoteOnlyFile,
-    scan::{FileSelection, LocalFile},
-    source::EncryptionKeys,
-    waiting::UploadWaiter,
+    inspect::UploadOrderAndWarnings, pool::UploadPool, prune::RemoteOnlyFile, scan::FileSelection,
+    source::EncryptionKeys, waiting::UploadWaiter,
 };
 use super::{
     confirm::confirm,
@@ -168,15 +166,7 @@ impl PreparedUpload {
         for warning in ignored_rules.iter().filter(|_| vault.is_none_or(|vault| vault.site)) {
             complain(&format!("warning: {warning}"));
         }
-        for file in sensitive.iter().take(MAX_LISTED_SENSITIVE_FILES) {
-            complain(&format!("warning: sensitive: {file}"));
-        }
-        if sensitive.len() > MAX_LISTED_SENSITIVE_FILES {
-            complain(&format!(
-                "warning: and {} more",
-                sensitive.len() - MAX_LISTED_SENSITIVE_FILES
-            ));
-        }
+        print_sensitive_files(sensitive);
         if !sensitive.is_empty() {
             complain(&format!(
                 "warning: {} is not encrypted, so its files are public and permanent on Walrus; skip sensitive files \
@@ -315,6 +305,15 @@ impl PreparedUpload {
             }
             outcome => outcome,
         }
+    }
+}
+
+fn print_sensitive_files(sensitive: &BTreeSet<String>) {
+    for file in sensitive.iter().take(MAX_LISTED_SENSITIVE_FILES) {
+        complain(&format!("warning: sensitive: {file}"));
+    }
+    if sensitive.len() > MAX_LISTED_SENSITIVE_FILES {
+        complain(&format!("warning: and {} more", sensitive.len() - MAX_LISTED_SENSITIVE_FILES));
     }
 }
 

@@ -93,6 +93,7 @@ pub(super) async fn run(
                 access: change.access.map(|arg| VaultAccess::from(arg).into()),
                 max_age_s: change.max_age.map(ceil_seconds),
                 site: change.site,
+                compress: change.compress,
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
             let response = client.call(VAULT_LABEL, request, rpc).await?;
@@ -187,6 +188,7 @@ async fn create(
         access: args.access.map_or(VaultAccess::Unspecified, VaultAccess::from).into(),
         max_age_s: args.max_age.map_or(0, ceil_seconds),
         site: args.site.unwrap_or(false),
+        compress: args.compress.unwrap_or(false),
     };
     let vault = match encryption {
         Some(recovery_file) => {
@@ -330,6 +332,7 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         ("access", vault.access.clone().unwrap_or_default()),
         ("max age", max_age),
         ("website", yes_no(vault.site)),
+        ("compression", yes_no(vault.compress)),
         ("created", vault.created_at.clone().unwrap_or_default()),
         ("created by", vault.created_by.clone()),
     ] {

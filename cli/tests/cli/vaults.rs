@@ -11,7 +11,7 @@ async fn control_plane() -> (ControlPlane, Shell) {
     let shell = Shell::of(&control_plane);
     let line = "vaults create photos --owner shop --epochs 10 --renew --max-bytes 50GiB -q";
     assert_eq!(shell.run(line).await.done(), "vlt_1\n");
-    shell.run("vaults create site --tag web --batch=true").await.done();
+    shell.run("vaults create site --tag web --batch=true --compress").await.done();
     (control_plane, shell)
 }
 
@@ -22,12 +22,12 @@ async fn a_vault_is_made_as_it_was_said() {
         control_plane.state().asked[0],
         "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: true, \
          max_bytes: 53687091200, batch: false, backend: \"\", \
-         encrypted: false, access: Unspecified, max_age_s: 0, site: false }"
+         encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,
         "renew": false, "maxBytes": null, "batch": true, "backend": null, "encrypted": false,
-        "access": "public", "maxAge": 0, "site": false, "files": 2, "bytes": 3 << 20,
+        "access": "public", "maxAge": 0, "site": false, "compress": true, "files": 2, "bytes": 3 << 20,
         "createdAt": "2026-11-25T12:00:00.250Z", "createdBy": "ci",
     });
     assert_eq!(shell.run("vaults show site --json").await.json(), expected);
@@ -62,6 +62,13 @@ async fn what_is_not_said_of_a_vault_stays() {
     let vault = control_plane.state().vaults[0].clone();
     assert_eq!((vault.name.as_str(), vault.renew, vault.epochs), ("pictures", false, 10));
     assert_eq!(vault.tags, ["a", "b"]);
+    assert!(
+        shell.run("vaults update site --renew").await.done().contains("\ncompression     yes\n")
+    );
+    assert_eq!(
+        shell.run("vaults update site --compress=false --json").await.json()["compress"],
+        false
+    );
     shell.run("vaults update vlt_1 --no-tags").await.done();
     assert!(control_plane.state().vaults[0].tags.is_empty());
 }

@@ -23,18 +23,18 @@ const PLACEHOLDER_FILE_NAMES: [&str; 5] =
 
 /// A file, or standard input, to upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct LocalFile {
+pub(crate) struct LocalFile {
     /// Name in the vault.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// `-` for standard input.
-    pub(super) path: PathBuf,
+    pub(crate) path: PathBuf,
     /// `None` for standard input, whose length is unknown.
-    pub(super) stamp: Option<FileSizeAndTimestamps>,
+    pub(crate) stamp: Option<FileSizeAndTimestamps>,
 }
 
 /// Size and timestamps, used to detect that a file has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct FileSizeAndTimestamps {
+pub(crate) struct FileSizeAndTimestamps {
     pub(super) size: u64,
     /// Seconds and nanoseconds of mtime, then of ctime. The mtime alone can be set back.
     timestamps: [i64; 4],
@@ -281,7 +281,7 @@ impl FileSelection {
 
 impl LocalFile {
     /// Returns the size in bytes; 0 for standard input.
-    pub(super) fn size(&self) -> u64 {
+    pub(crate) fn size(&self) -> u64 {
         self.stamp.map_or(0, |stamp| stamp.size)
     }
 
@@ -324,7 +324,7 @@ impl LocalFile {
     }
 
     /// Opens the file at `offset`, after checking that it has not changed.
-    pub(super) fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
+    pub(crate) fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
         if self.stamp.is_none() {
             return Ok(Box::new(ReplayableStdin::default()));
         }
@@ -346,7 +346,7 @@ impl LocalFile {
     }
 
     /// Converts a read error. An `UploadError` that the reader wrapped in it is passed through.
-    pub(super) fn to_upload_read_error(&self, cause: io::Error) -> UploadError {
+    pub(crate) fn to_upload_read_error(&self, cause: io::Error) -> UploadError {
         let unreadable = |cause| UploadError::Unreadable { path: self.path.clone(), cause };
         cause.downcast::<UploadError>().unwrap_or_else(unreadable)
     }
@@ -355,7 +355,7 @@ impl LocalFile {
     ///
     /// # Errors
     /// [`UploadError::Changed`] if it has.
-    pub(super) fn check_unchanged(&self) -> Result<(), UploadError> {
+    pub(crate) fn check_unchanged(&self) -> Result<(), UploadError> {
         let Some(stamp) = self.stamp else { return Ok(()) };
         match FileSizeAndTimestamps::from_metadata(&read_metadata(&self.path)?) == stamp {
             true => Ok(()),

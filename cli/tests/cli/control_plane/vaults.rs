@@ -57,6 +57,7 @@ impl VaultService for Service {
             access: access.into(),
             max_age_s: asked.max_age_s,
             site: asked.site,
+            compress: asked.compress,
         };
         state.vaults.push(vault.clone());
         Ok(Response::new(CreateVaultResponse { vault: Some(vault) }))
@@ -108,6 +109,7 @@ impl VaultService for Service {
         vault.access = asked.access.unwrap_or(vault.access);
         vault.max_age_s = asked.max_age_s.unwrap_or(vault.max_age_s);
         vault.site = asked.site.unwrap_or(vault.site);
+        vault.compress = asked.compress.unwrap_or(vault.compress);
         Ok(Response::new(UpdateVaultResponse { vault: Some(vault.clone()), change }))
     }
 

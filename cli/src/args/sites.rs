@@ -1,0 +1,203 @@
+//! Arguments of the website hosting commands.
+
+mod domains;
+
+use std::path::PathBuf;
+
+use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
+use wcdn_proto::Span;
+
+pub(crate) use self::domains::{DomainArgs, DomainsArgs, DomainsCommand};
+use super::{WaitArgs, help::examples};
+
+const DEPLOY_HELP: &str = "\
+JSON output:
+  {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}
+
+  `url` is the URL of the site, or of the preview. `receipt` is the output of `wcdn receipt`, or null with --no-wait. \
+  `wcdn deployments --help` lists the fields of a deploy.";
+
+const DEPLOYMENTS_HELP: &str = "\
+JSON output:
+  A deploy: {id, site, state, url, message, files, bytes, createdAt, createdBy, costFrost, expiresAt, missingFiles, \
+  storingFiles, problem}
+  No subcommand: {deploys: [DEPLOY]}
+  delete: {change}; with --wait, the same as for `wcdn receipt`
+
+  A deploy's `state` is one of:
+    uploading   Files are missing or being stored
+    ready       Every file is stored, but the deploy was not published
+    failed      A file could not be stored
+    live        The site serves this deploy
+    superseded  The deploy was live earlier, and you can roll back to it
+    preview     The deploy is served only at its own URL
+    expired     Some of the deploy's files have expired or were deleted";
+
+const ROLLBACK_HELP: &str = "\
+JSON output:
+  {url, deploy: DEPLOY, change, receipt}
+
+  The fields are the same as for `wcdn deploy`.";
+
+const SITES_HELP: &str = "\
+JSON output:
+  A site: {name, owner, vaultId, url, liveDeploy, createdAt, deployedAt}
+  No subcommand: {sites: [SITE]}
+  delete: {change}; with --wait, the same as for `wcdn receipt`";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum HostingCommand {
+    /// Publish a folder as a website with its own host name
+    ///
+    /// Creates the site if it does not exist, uploads the content that the site does not have yet, and switches every
+    /// edge to the new version. The site does not change until every file is stored. To resume an interrupted deploy,
+    /// run the same command again.
+    ///
+    /// The folder must contain index.html, and at most 50,000 files. Its _redirects and _headers files are applied, and
+    /// an unsupported rule is an error. Hidden files are skipped, except for the .well-known folder. Symbolic links to
+    /// files are followed, but links to folders are not.
+    ///
+    /// Deployed files are public and cannot be removed from Walrus. A new file that looks sensitive, such as a private
+    /// key, needs confirmation on a terminal, and --yes in a script. So does a folder that looks like source
+    /// code, such as one that contains node_modules.
+    ///
+    /// The exit code is 5 if the files are not stored before --timeout expires, or if an edge has not confirmed the
+    /// deploy. With --quiet, only the deploy ID is printed.
+    #[command(after_long_help = examples(&[
+        "wcdn deploy dist --site blog",
+        "wcdn deploy dist --site blog --preview --message 'New landing page'",
+    ]) + DEPLOY_HELP)]
+    Deploy(DeployArgs),
+    /// List a site's deploys, newest first, or delete one
+    #[command(after_long_help = examples(&["wcdn deployments blog"]) + DEPLOYMENTS_HELP)]
+    Deployments(DeploymentsArgs),
+    /// Switch a site to an earlier deploy, or make a preview live
+    ///
+    /// Nothing is uploaded. The exit code is 5 if an edge has not confirmed the rollback. With --quiet, only the deploy
+    /// ID is printed.
+    #[command(after_long_help = examples(&["wcdn rollback blog", "wcdn rollback blog k3v9q2m7x4ab"]) + ROLLBACK_HELP)]
+    Rollback(RollbackArgs),
+    /// List, create and delete sites
+    ///
+    /// Without a subcommand, lists sites.
+    #[command(after_long_help = examples(&["wcdn sites"]) + SITES_HELP)]
+    Sites {
+        #[command(subcommand)]
+        command: Option<SitesCommand>,
+    },
+    /// List and manage the custom domains of sites
+    ///
+    /// Without a subcommand, lists each domain's state, and the DNS records that were expected and found.
+    #[command(after_long_help = examples(&[
+        "wcdn domains",
+        "wcdn domains add www.example.com --site blog",
+    ]) + domains::HELP)]
+    Domains(DomainsArgs),
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DeployArgs {
+    /// Folder that contains the built website, such as dist
+    #[arg(value_name = "DIR")]
+    pub(crate) folder: PathBuf,
+    /// Name of the site, which is the first label of its host name: lowercase letters, digits and hyphens
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) site: String,
+    /// Serve the deploy only at its own URL, without changing the live site
+    #[arg(long)]
+    pub(crate) preview: bool,
+    /// Description of the deploy, such as a commit message
+    #[arg(long, short, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    pub(crate) message: String,
+    /// Skip files and folders that match this gitignore pattern; can be repeated
+    ///
+    /// Patterns are relative to DIR. You can list more patterns in a .wcdnignore file.
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) exclude: Vec<String>,
+    /// Publish sensitive files or source code without a confirmation prompt
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+    /// Number of files to upload in parallel
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) jobs: u16,
+    #[command(flatten)]
+    pub(crate) wait: NoWaitArgs,
+}
+
+/// Options of the commands that wait for their receipt by default.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct NoWaitArgs {
+    /// Exit once the change is committed, without waiting for the edges to confirm it
+    #[arg(long)]
+    pub(crate) no_wait: bool,
+    /// Maximum time to wait for the edges to confirm the change. A deploy also waits this long for its files to be
+    /// stored
+    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(600))]
+    pub(crate) timeout: Span,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DeploymentsArgs {
+    /// Name of the site
+    #[arg(value_name = "NAME")]
+    pub(crate) site: String,
+    #[command(subcommand)]
+    pub(crate) command: Option<DeploymentsCommand>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeploymentsCommand {
+    /// Permanently delete a deploy that is not live, and stop serving its URL
+    #[command(name = "delete", alias = "rm")]
+    #[command(after_long_help = examples(&["wcdn deployments blog delete k3v9q2m7x4ab --wait"]))]
+    Rm {
+        /// Deploy ID
+        deploy: String,
+        #[command(flatten)]
+        deletion: DeletionArgs,
+    },
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct RollbackArgs {
+    /// Name of the site
+    #[arg(value_name = "NAME")]
+    pub(crate) site: String,
+    /// ID of the deploy to make live, from `wcdn deployments` [default: the deploy that the live one replaced]
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) deploy: Option<String>,
+    #[command(flatten)]
+    pub(crate) wait: NoWaitArgs,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SitesCommand {
+    /// Create an empty site, for example to restrict an API key to it before the first deploy
+    #[command(after_long_help = examples(&["wcdn sites create blog --owner shop"]))]
+    Create {
+        /// Name of the site: 1 to 48 lowercase letters, digits and single hyphens
+        name: String,
+        /// Tenant that owns the site [default: the tenant of your API key]
+        #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
+        owner: String,
+    },
+    /// Take a site down on every edge, and permanently delete its deploys, domains and files
+    #[command(name = "delete", alias = "rm")]
+    #[command(after_long_help = examples(&["wcdn sites delete blog --wait"]))]
+    Rm {
+        /// Name of the site
+        name: String,
+        #[command(flatten)]
+        deletion: DeletionArgs,
+    },
+}
+
+/// Options for deleting a site, a deploy or a domain.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DeletionArgs {
+    /// Skip the confirmation prompt, which appears only on a terminal
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}

@@ -1,0 +1,217 @@
+//! The website hosting commands, and `wcdn sites` itself.
+
+mod deploy;
+mod deployments;
+mod domains;
+mod published;
+
+use std::io;
+
+use serde::Serialize;
+use wcdn_json::sites as json;
+use wcdn_proto::pb::admin::v1::{
+    Change, CreateSiteRequest, DeleteSiteRequest, GetSiteRequest, ListSitesRequest, Site,
+};
+
+use super::{confirm::confirm, propagation};
+use crate::{
+    args::{
+        WaitArgs,
+        sites::{DeletionArgs, HostingCommand, SitesCommand},
+    },
+    client::{Admin, Client},
+    failure::Failure,
+    outcome::CommandOutcome,
+    output::{Output, complain},
+    receipt::ChangeDocument,
+    table::Table,
+    text::{self, NOTHING},
+};
+
+const SITE_LABEL: &str = "the site";
+const SITE_LIST_LABEL: &str = "the list of sites";
+
+/// The API's largest page size, and the maximum number of pages.
+const PAGE_SIZE: u32 = 1_000;
+const MAX_PAGES: usize = 10_000;
+
+const NO_URL_WARNING: &str = "warning: sites have no URL, because the operator has not set sites.domain in the \
+                              control plane's configuration";
+
+#[derive(Debug, Serialize)]
+struct SiteListJson {
+    sites: Vec<json::Site>,
+}
+
+#[derive(Debug, Serialize)]
+struct DeletionJson {
+    change: Option<ChangeDocument>,
+}
+
+/// Runs a hosting command. A deploy checks its folder before it connects.
+pub(super) async fn run(
+    connect: impl AsyncFnOnce() -> Result<Client, Failure>,
+    output: &Output,
+    command: HostingCommand,
+) -> Result<CommandOutcome, Failure> {
+    use HostingCommand as C;
+    match command {
+        C::Deploy(args) => {
+            let deploy = deploy::PreparedDeploy::prepare(args, output)?;
+            Box::pin(deploy.execute(&mut connect().await?, output)).await
+        }
+        C::Deployments(args) => deployments::run(&mut connect().await?, output, args).await,
+        C::Rollback(args) => deployments::roll_back(&mut connect().await?, output, args).await,
+        C::Domains(args) => domains::run(&mut connect().await?, output, args).await,
+        C::Sites { command: None } => list(&mut connect().await?, output).await,
+        C::Sites { command: Some(SitesCommand::Create { name, owner }) } => {
+            let site = create_site(&mut connect().await?, name, owner).await?;
+            print_site(output, site)?;
+            Ok(CommandOutcome::Done)
+        }
+        C::Sites { command: Some(SitesCommand::Rm { name, deletion }) } => {
+            delete(&mut connect().await?, output, &name, &deletion).await
+        }
+    }
+}
+
+/// Returns the site with this name.
+pub(super) async fn fetch_site(client: &mut Client, name: &str) -> Result<Site, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.sites.get_site(request).await;
+    let response = client.call(SITE_LABEL, GetSiteRequest { site: name.to_owned() }, rpc).await?;
+    client.present(SITE_LABEL, response.site, "no site")
+}
+
+async fn create_site(client: &mut Client, name: String, owner: String) -> Result<Site, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.sites.create_site(request).await;
+    let response = client.call(SITE_LABEL, CreateSiteRequest { name, owner }, rpc).await?;
+    client.present(SITE_LABEL, response.site, "no site")
+}
+
+async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
+    let sites = fetch_pages(client, SITE_LIST_LABEL, async |client, page_token| {
+        let request = ListSitesRequest { page_size: PAGE_SIZE, page_token };
+        let rpc = async |admin: &mut Admin, request| admin.sites.list_sites(request).await;
+        let page = client.call(SITE_LIST_LABEL, request, rpc).await?;
+        Ok((page.sites, page.next_page_token))
+    })
+    .await?;
+    if sites.iter().any(|site| site.url.is_empty()) {
+        complain(NO_URL_WARNING);
+    }
+    if output.is_json() {
+        output.document(&SiteListJson { sites: sites.into_iter().map(Into::into).collect() })?;
+        return Ok(CommandOutcome::Done);
+    }
+    let mut table = Table::new(["NAME", "OWNER", "LIVE DEPLOY", "DEPLOYED", "VAULT", "URL"]);
+    for site in &sites {
+        table.row([
+            (&site.name).into(),
+            or_dash(&site.owner).into(),
+            or_dash(&site.live_deploy).into(),
+            time_or_dash(site.deployed_at_ms).into(),
+            (&site.vault_id).into(),
+            or_dash(&site.url).into(),
+        ]);
+    }
+    output.table(&table)?;
+    if sites.is_empty() {
+        output.remark(
+            "no sites are visible to this API key; to create one, run: wcdn deploy DIR --site NAME",
+        )?;
+    }
+    Ok(CommandOutcome::Done)
+}
+
+/// Prints one site, or only its name in quiet mode.
+fn print_site(output: &Output, site: Site) -> io::Result<()> {
+    if site.url.is_empty() {
+        complain(NO_URL_WARNING);
+    }
+    if output.is_json() {
+        return output.document(&json::Site::from(site));
+    }
+    if output.is_quiet() {
+        return output.line(&text::plain(&site.name));
+    }
+    let Site { name, owner, vault_id, url, .. } = site;
+    print_fields(output, [("name", name), ("owner", owner), ("vault", vault_id), ("URL", url)])
+}
+
+async fn delete(
+    client: &mut Client,
+    output: &Output,
+    name: &str,
+    args: &DeletionArgs,
+) -> Result<CommandOutcome, Failure> {
+    let name = fetch_site(client, name).await?.name;
+    confirm_deletion(args, &format!("site {name:?} with its deploys, domains and files"))?;
+    let rpc = async |admin: &mut Admin, request| admin.sites.delete_site(request).await;
+    let response = client.call(SITE_LABEL, DeleteSiteRequest { site: name.clone() }, rpc).await?;
+    report_deletion(client, output, &format!("site {name:?}"), response.change, &args.wait).await
+}
+
+fn confirm_deletion(args: &DeletionArgs, subject: &str) -> Result<(), Failure> {
+    if args.yes {
+        return Ok(());
+    }
+    confirm(&format!("This permanently deletes {subject}."), "cancelled; nothing was deleted")
+}
+
+/// Prints a deletion and, if requested, waits for its receipt.
+async fn report_deletion(
+    client: &mut Client,
+    output: &Output,
+    subject: &str,
+    change: Option<Change>,
+    wait: &WaitArgs,
+) -> Result<CommandOutcome, Failure> {
+    let show = |change: Option<&Change>| match change {
+        _ if output.is_json() => output.document(&DeletionJson { change: change.map(Into::into) }),
+        Some(change) if output.is_quiet() => output.line(&text::plain(&change.id)),
+        _ => output.remark(&format!("deleted {subject}")),
+    };
+    propagation::report_change(client, output, change, wait, show).await
+}
+
+/// Collects every page of a list. `fetch_page` takes a page token, and returns the items and the next token.
+async fn fetch_pages<T>(
+    client: &mut Client,
+    label: &'static str,
+    fetch_page: impl AsyncFn(&mut Client, String) -> Result<(Vec<T>, String), Failure>,
+) -> Result<Vec<T>, Failure> {
+    let (mut items, mut page_token) = (Vec::new(), String::new());
+    for _ in 0..MAX_PAGES {
+        let (page, next_page_token) = fetch_page(client, page_token).await?;
+        items.extend(page);
+        if next_page_token.is_empty() {
+            return Ok(items);
+        }
+        page_token = next_page_token;
+    }
+    client.present(label, None, "no last page")
+}
+
+fn print_fields(
+    output: &Output,
+    fields: impl IntoIterator<Item = (&'static str, String)>,
+) -> io::Result<()> {
+    for (label, value) in fields {
+        output.line(&text::plain(&format!("{label:<8} {}", or_dash(&value))))?;
+    }
+    Ok(())
+}
+
+fn or_dash(value: &str) -> &str {
+    if value.is_empty() { NOTHING } else { value }
+}
+
+/// Formats a Unix time in milliseconds, where 0 means none.
+fn time_or_dash(unix_ms: u64) -> String {
+    text::time(unix_ms).filter(|_| unix_ms > 0).unwrap_or_else(|| NOTHING.to_owned())
+}
+
+/// Formats the date of a Unix time in milliseconds, where 0 means none.
+fn date(unix_ms: u64) -> Option<String> {
+    Some(time_or_dash(unix_ms).split_once('T')?.0.to_owned())
+}

@@ -1,0 +1,345 @@
+//! `wcdn deploy`: sends the manifest, uploads the missing content, waits until it is stored, and publishes it.
+
+mod manifest;
+
+use std::{
+    collections::{HashMap, HashSet},
+    ffi::OsStr,
+    io::{self, IsTerminal as _},
+    time::Duration,
+};
+
+use blake3::Hash;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::Code;
+use wcdn_proto::pb::admin::v1::{
+    CreateDeployRequest, CreateDeployResponse, Deploy, DeployFile, DeployState, GetDeployRequest,
+    MissingFile, PublishDeployRequest, PublishDeployResponse, Site,
+};
+
+use self::manifest::{Manifest, find_build_folder};
+use super::{
+    create_site, fetch_site,
+    published::{Published, UploadSummary},
+};
+use crate::{
+    args::sites::DeployArgs,
+    client::{Admin, Client},
+    commands::{
+        confirm::confirm,
+        upload::{LocalFile, site_files},
+    },
+    failure::{Failure, SiteError, UploadError},
+    outcome::CommandOutcome,
+    output::{Output, complain},
+    progress::Progress,
+    text::count,
+};
+
+pub(super) const DEPLOY_LABEL: &str = "the deploy";
+
+/// Minimum call timeout. A manifest can have several megabytes, and publishing waits up to 10 s for the edges.
+pub(super) const MIN_CALL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Time to keep retrying the publish call after a dropped connection. Long enough for a control plane restart.
+const PUBLISH_RETRY_TIME: Duration = Duration::from_secs(60);
+
+/// First and longest interval between two polls of the deploy.
+const POLL_INTERVALS: [Duration; 2] = [Duration::from_millis(50), Duration::from_secs(1)];
+
+/// Skipped paths that the notice lists.
+const MAX_LISTED_SKIPPED_PATHS: usize = 10;
+
+/// A deploy whose folder was validated and hashed.
+#[derive(Debug)]
+pub(super) struct PreparedDeploy {
+    args: DeployArgs,
+    manifest: Manifest,
+    progress: Progress,
+}
+
+impl PreparedDeploy {
+    /// Reads the folder, and prints the paths that were skipped.
+    pub(super) fn prepare(args: DeployArgs, output: &Output) -> Result<Self, Failure> {
+        let manifest = Manifest::read(&args.folder, &args.exclude).map_err(reword_changed_file)?;
+        if let Some(marker) = manifest.source_code_marker().filter(|_| !args.yes) {
+            let (path, suggestion) = (args.folder.clone(), find_build_folder(&args.folder));
+            let error = SiteError::SourceCode { path, marker, suggestion };
+            if !can_prompt() {
+                return Err(error.into());
+            }
+            complain(&format!("warning: {error}"));
+            confirm_publication()?;
+        }
+        let skipped = &manifest.skipped;
+        if !skipped.is_empty() && !output.is_quiet() {
+            let listed = skipped.iter().take(MAX_LISTED_SKIPPED_PATHS);
+            let mut names: Vec<String> = listed.map(|path| path.display().to_string()).collect();
+            if skipped.len() > names.len() {
+                names.push(format!("and {} more", skipped.len() - names.len()));
+            }
+            let paths = count(skipped.len() as u64, "hidden or excluded path");
+            complain(&format!("skipped {paths}: {}", names.join(", ")));
+        }
+        Ok(Self { args, manifest, progress: Progress::new(output.is_quiet()) })
+    }
+
+    /// Uploads and publishes the deploy, and prints the result.
+    pub(super) async fn execute(
+        &self,
+        client: &mut Client,
+        output: &Output,
+    ) -> Result<CommandOutcome, Failure> {
+        // Only new content is inspected, which keeps a redeploy fast. For a new site, that is every file.
+        let (site, is_inspected) = match fetch_site(client, &self.args.site).await {
+            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => {
+                self.confirm_sensitive_files(self.manifest.files.values().map(|(file, _)| file))?;
+                (self.create_site(client, output).await?, true)
+            }
+            site => (site?, false),
+        };
+        client.raise_call_timeout(MIN_CALL_TIMEOUT);
+        let created = self.create_deploy(client).await?;
+        let mut deploy = client.present(DEPLOY_LABEL, created.deploy, "no deploy")?;
+        let find = |missing: &MissingFile| self.manifest.files.get(&missing.path);
+        let missing: Option<Vec<_>> = created.missing.iter().map(find).collect();
+        let missing =
+            client.present(DEPLOY_LABEL, missing, "a file that is not in the manifest")?;
+        if !is_inspected {
+            self.confirm_sensitive_files(missing.iter().map(|(file, _)| file))?;
+        }
+        let uploads = missing
+            .iter()
+            .zip(created.missing)
+            .map(|((file, _), missing)| LocalFile { name: missing.upload_name, ..file.clone() });
+        let uploads: Vec<LocalFile> = uploads.collect();
+
+        // The handler is installed only now, so that Ctrl-C still ends the confirmation prompt.
+        let store = Box::pin(async {
+            self.upload(client, &site, &uploads).await?;
+            let limit = self.args.wait.timeout.duration();
+            match timeout(limit, self.wait_until_ready(client, &mut deploy)).await {
+                Ok(ready) => ready.map(|()| CommandOutcome::Done),
+                Err(_elapsed) => Ok(CommandOutcome::Incomplete),
+            }
+        });
+        let stored = tokio::select! {
+            stored = store => stored,
+            _signal = tokio::signal::ctrl_c() => Ok(CommandOutcome::Interrupted),
+        };
+        self.progress.clear();
+        let outcome = stored?;
+        if outcome != CommandOutcome::Done {
+            let cause = match outcome {
+                CommandOutcome::Interrupted => "interrupted".to_owned(),
+                _ => format!(
+                    "timed out after {} {}",
+                    self.args.wait.timeout,
+                    storing_status(&deploy)
+                ),
+            };
+            complain(&format!(
+                "{cause}; nothing was published; run the same command again to resume"
+            ));
+            return Ok(outcome);
+        }
+
+        let Some(response) = publish(client, &deploy).await? else {
+            return Ok(CommandOutcome::Interrupted);
+        };
+        let deploy = client.present(DEPLOY_LABEL, response.deploy, "no deploy")?;
+        // One upload supplies every file with the same content and extension.
+        let key = |(file, hash): &(LocalFile, Hash)| {
+            (*hash, file.path.extension().map(OsStr::to_ascii_lowercase))
+        };
+        let new_content: HashSet<_> = missing.into_iter().map(key).collect();
+        let files = &self.manifest.files;
+        let uploaded = files.values().filter(|entry| new_content.contains(&key(entry))).count();
+        let upload = Some(UploadSummary {
+            uploaded,
+            unchanged: files.len() - uploaded,
+            uploaded_bytes: uploads.iter().map(LocalFile::size).sum(),
+            skipped: self.manifest.skipped.clone(),
+        });
+        let published = Published { site, deploy, change: response.change, upload };
+        published.report(client, output, &self.args.wait).await
+    }
+
+    /// Succeeds if no file looks sensitive, or if the user agrees to publish those that do.
+    fn confirm_sensitive_files<'a>(
+        &self,
+        files: impl Iterator<Item = &'a LocalFile>,
+    ) -> Result<(), Failure> {
+        if !site_files::print_warnings(files) || self.args.yes {
+            return Ok(());
+        }
+        if !can_prompt() {
+            return Err(SiteError::Sensitive.into());
+        }
+        confirm_publication()
+    }
+
+    /// Creates the site, or returns it if a concurrent deploy has just created it.
+    async fn create_site(&self, client: &mut Client, output: &Output) -> Result<Site, Failure> {
+        match create_site(client, self.args.site.clone(), String::new()).await {
+            Err(taken) if taken.is_refused_for("SITE_NAME_TAKEN") => {
+                fetch_site(client, &self.args.site).await.map_err(|_other_tenant| taken)
+            }
+            Ok(site) if !output.is_quiet() => {
+                complain(&format!("created site {}", site.name));
+                Ok(site)
+            }
+            created => created,
+        }
+    }
+
+    async fn create_deploy(&self, client: &mut Client) -> Result<CreateDeployResponse, Failure> {
+        let Manifest { files, redirects, headers, .. } = &self.manifest;
+        let entries = files.iter().map(|(path, (file, hash))| DeployFile {
+            path: path.clone(),
+            digest: hash.as_bytes().to_vec().into(),
+            size: file.size(),
+        });
+        let request = CreateDeployRequest {
+            site: self.args.site.clone(),
+            files: entries.collect(),
+            redirects: redirects.clone().into(),
+            headers: headers.clone().into(),
+            message: self.args.message.clone(),
+            preview: self.args.preview,
+        };
+        let rpc = async |admin: &mut Admin, request| admin.sites.create_deploy(request).await;
+        client.call(DEPLOY_LABEL, request, rpc).await.map_err(|failure| match failure {
+            // The gRPC server rejects an oversized message with this code and no details.
+            Failure::Refused { status, .. }
+                if status.code() == Code::OutOfRange && status.details().is_empty() =>
+            {
+                let detail = status.message().to_owned();
+                SiteError::ManifestTooLarge { files: files.len(), detail }.into()
+            }
+            failure => failure,
+        })
+    }
+
+    /// Uploads the missing content, and checks that the folder has not changed meanwhile.
+    async fn upload(
+        &self,
+        client: &Client,
+        site: &Site,
+        files: &[LocalFile],
+    ) -> Result<(), Failure> {
+        let failed =
+            site_files::upload(client, &site.vault_id, files, self.args.jobs, &self.progress)
+                .await?;
+        self.manifest.check_unchanged()?;
+        if failed.is_empty() {
+            return Ok(());
+        }
+        let paths: HashMap<_, _> = files.iter().map(|file| (&file.name, &file.path)).collect();
+        for (name, failure) in &failed {
+            complain(&format!("{}: {}", paths[name].display(), failure.line()));
+        }
+        let what = "files were not uploaded, so nothing was published";
+        Err(Failure::NotAll { failed: failed.len(), of: files.len(), what })
+    }
+
+    /// Polls the deploy until every file is stored. Retries after a dropped connection; the caller sets the deadline.
+    ///
+    /// # Cancel safety
+    /// `deploy` has its latest known state.
+    async fn wait_until_ready(
+        &self,
+        client: &mut Client,
+        deploy: &mut Deploy,
+    ) -> Result<(), Failure> {
+        let (mut interval, mut reported_at) = (POLL_INTERVALS[0], Instant::now());
+        let request = GetDeployRequest { site: deploy.site.clone(), deploy: deploy.id.clone() };
+        let rpc = async |admin: &mut Admin, request| admin.sites.get_deploy(request).await;
+        while deploy.state() != DeployState::Ready {
+            *deploy = match client.call(DEPLOY_LABEL, request.clone(), rpc).await {
+                Err(failure) if failure.may_heal() => {
+                    deploy.problem = failure.line();
+                    client.turn().await;
+                    continue;
+                }
+                response => client.present(DEPLOY_LABEL, response?.deploy, "no deploy")?,
+            };
+            let failed = |problem| SiteError::NotStored { deploy: deploy.id.clone(), problem };
+            match deploy.state() {
+                DeployState::Failed => return Err(failed(deploy.problem.clone()).into()),
+                // Every upload has finished, so waiting would not help.
+                DeployState::Uploading if deploy.missing_files > 0 => {
+                    let files = count(deploy.missing_files.into(), "file");
+                    return Err(failed(format!("the site's vault no longer has {files}")).into());
+                }
+                DeployState::Uploading => {}
+                _ => break,
+            }
+            if reported_at.elapsed() >= POLL_INTERVALS[1] {
+                reported_at = Instant::now();
+                self.progress.elapsed(&storing_status(deploy));
+            } else {
+                self.progress.changed(&storing_status(deploy));
+            }
+            sleep(interval).await;
+            interval = POLL_INTERVALS[1].min(interval * 3 / 2);
+        }
+        Ok(())
+    }
+}
+
+/// Publishes a ready deploy, and retries after a dropped connection. Returns `None` if the user pressed Ctrl-C.
+async fn publish(
+    client: &mut Client,
+    deploy: &Deploy,
+) -> Result<Option<PublishDeployResponse>, Failure> {
+    let request = PublishDeployRequest { site: deploy.site.clone(), deploy: deploy.id.clone() };
+    let rpc = async |admin: &mut Admin, request| admin.sites.publish_deploy(request).await;
+    let started = Instant::now();
+    let call = async {
+        loop {
+            match client.call(DEPLOY_LABEL, request.clone(), rpc).await {
+                Err(failure) if failure.may_heal() && started.elapsed() < PUBLISH_RETRY_TIME => {
+                    client.turn().await;
+                }
+                result => return result.map(Some),
+            }
+        }
+    };
+    let result = tokio::select! {
+        result = call => result,
+        _signal = tokio::signal::ctrl_c() => Ok(None),
+    };
+    if result.as_ref().map_or_else(Failure::may_heal, Option::is_none) {
+        complain(&format!(
+            "deploy {} may have been published; to check, run: wcdn deployments {}",
+            deploy.id, deploy.site
+        ));
+    }
+    result
+}
+
+fn can_prompt() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+fn confirm_publication() -> Result<(), Failure> {
+    confirm(
+        "These files will be public, and cannot be removed from Walrus.",
+        "cancelled; nothing was deployed",
+    )
+}
+
+fn storing_status(deploy: &Deploy) -> String {
+    let files = count(u64::from(deploy.storing_files) + u64::from(deploy.missing_files), "file");
+    let separator = if deploy.problem.is_empty() { "" } else { ": " };
+    format!("waiting for {files} to be stored{separator}{}", deploy.problem)
+}
+
+/// Replaces the upload command's error for a changed file with the one for a deploy.
+fn reword_changed_file(failure: Failure) -> Failure {
+    match failure {
+        Failure::Upload(UploadError::Changed { path }) => SiteError::Changed { path }.into(),
+        failure => failure,
+    }
+}

@@ -1,0 +1,181 @@
+//! `wcdn domains`: the custom domains of sites, their DNS records and their certificates.
+
+use std::{io, path::Path, time::Duration};
+
+use serde::Serialize;
+use wcdn_json::domains as json;
+use wcdn_proto::pb::admin::v1::{
+    AddDomainRequest, CheckDomainRequest, Domain, DomainState, ListDomainsRequest,
+    RemoveDomainRequest, SetDomainCertificateRequest,
+};
+
+use super::{PAGE_SIZE, confirm_deletion, date, fetch_pages, or_dash, report_deletion};
+use crate::{
+    args::sites::{DomainArgs, DomainsArgs, DomainsCommand},
+    client::{Admin, Client},
+    failure::{Failure, SiteError, UploadError},
+    files,
+    outcome::CommandOutcome,
+    output::Output,
+    table::{Cell, Table, Tone},
+    text::NOTHING,
+};
+
+const DOMAIN_LABEL: &str = "the domain";
+const DOMAIN_LIST_LABEL: &str = "the list of domains";
+
+/// Minimum timeout of a check, which may wait for unresponsive DNS servers.
+const MIN_CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+
+const MAX_PEM_BYTES: u64 = 1 << 20;
+
+#[derive(Debug, Serialize)]
+struct DomainListJson {
+    domains: Vec<json::Domain>,
+}
+
+pub(super) async fn run(
+    client: &mut Client,
+    output: &Output,
+    args: DomainsArgs,
+) -> Result<CommandOutcome, Failure> {
+    use DomainsCommand as C;
+    let is_check = matches!(args.command, Some(C::Check(_)));
+    let domain = match args.command {
+        None => return list(client, output, &args.site.unwrap_or_default()).await,
+        Some(C::Add(DomainArgs { host, site })) => {
+            let rpc = async |admin: &mut Admin, request| admin.domains.add_domain(request).await;
+            client.call(DOMAIN_LABEL, AddDomainRequest { site, host }, rpc).await?.domain
+        }
+        Some(C::Check(DomainArgs { host, site })) => {
+            client.raise_call_timeout(MIN_CHECK_TIMEOUT);
+            let rpc = async |admin: &mut Admin, request| admin.domains.check_domain(request).await;
+            client.call(DOMAIN_LABEL, CheckDomainRequest { site, host }, rpc).await?.domain
+        }
+        Some(C::Certificate { domain: DomainArgs { host, site }, cert, key, clear }) => {
+            let (certificate_pem, key_pem) = match cert.zip(key).filter(|_| !clear) {
+                Some((cert, key)) => (read_pem(&cert)?, read_pem(&key)?),
+                None => Default::default(),
+            };
+            let request = SetDomainCertificateRequest { site, host, certificate_pem, key_pem };
+            let rpc = async |admin: &mut Admin, request| {
+                admin.domains.set_domain_certificate(request).await
+            };
+            client.call(DOMAIN_LABEL, request, rpc).await?.domain
+        }
+        Some(C::Rm { domain: DomainArgs { host, site }, deletion }) => {
+            let subject = format!("domain {host} of site {site:?}");
+            confirm_deletion(&deletion, &subject)?;
+            let rpc = async |admin: &mut Admin, request| admin.domains.remove_domain(request).await;
+            let response =
+                client.call(DOMAIN_LABEL, RemoveDomainRequest { site, host }, rpc).await?;
+            return report_deletion(client, output, &subject, response.change, &deletion.wait)
+                .await;
+        }
+    };
+    let domain = client.present(DOMAIN_LABEL, domain, "no domain")?;
+    let is_healthy = matches!(domain.state(), DomainState::Verified | DomainState::Active);
+    print_domain(output, domain)?;
+    Ok(if is_check && !is_healthy { CommandOutcome::Incomplete } else { CommandOutcome::Done })
+}
+
+/// Reads a PEM file. An empty one is an error, because the API treats empty fields as a deletion.
+fn read_pem(path: &Path) -> Result<String, Failure> {
+    let pem = files::read_text(path, MAX_PEM_BYTES)
+        .map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })?;
+    if pem.trim().is_empty() {
+        return Err(SiteError::EmptyPem { path: path.to_owned() }.into());
+    }
+    Ok(pem)
+}
+
+async fn list(client: &mut Client, output: &Output, site: &str) -> Result<CommandOutcome, Failure> {
+    let domains = fetch_pages(client, DOMAIN_LIST_LABEL, async |client, page_token| {
+        let request =
+            ListDomainsRequest { site: site.to_owned(), page_size: PAGE_SIZE, page_token };
+        let rpc = async |admin: &mut Admin, request| admin.domains.list_domains(request).await;
+        let page = client.call(DOMAIN_LIST_LABEL, request, rpc).await?;
+        Ok((page.domains, page.next_page_token))
+    })
+    .await?;
+    if output.is_json() {
+        let domains = domains.into_iter().map(Into::into).collect();
+        output.document(&DomainListJson { domains })?;
+    } else if domains.is_empty() {
+        output.remark("no domains; to add one, run: wcdn domains add HOST --site NAME")?;
+    } else {
+        print_tables(output, &domains)?;
+    }
+    Ok(CommandOutcome::Done)
+}
+
+/// Prints one domain, and the next step if a DNS record is missing.
+fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
+    if output.is_json() {
+        return output.document(&json::Domain::from(domain));
+    }
+    print_tables(output, std::slice::from_ref(&domain))?;
+    let Domain { host, site, records, .. } = domain;
+    if records.iter().all(|record| record.ok) {
+        return Ok(());
+    }
+    output.remark("")?;
+    output.remark(&format!(
+        "create these records at your DNS provider, then run: wcdn domains check {host} --site {site}"
+    ))?;
+    if records.iter().any(|record| !record.ok && record.r#type == "CNAME") {
+        output.remark(
+            "an apex domain, such as example.com, cannot have a CNAME record; use ALIAS or ANAME instead",
+        )?;
+    }
+    Ok(())
+}
+
+/// Prints a table of the domains, then one of their DNS records.
+fn print_tables(output: &Output, domains: &[Domain]) -> io::Result<()> {
+    let mut states = Table::new(["HOST", "SITE", "STATE", "CERTIFICATE", "PROBLEM"]);
+    let mut records = Table::new(["TYPE", "NAME", "EXPECTED", "STATUS", "FOUND"]);
+    for domain in domains {
+        states.row([
+            (&domain.host).into(),
+            (&domain.site).into(),
+            state_cell(domain.state()),
+            describe_certificate(domain).into(),
+            or_dash(&domain.problem).into(),
+        ]);
+        for record in &domain.records {
+            let status = match record.ok {
+                true => Cell::toned("ok", Tone::Good),
+                false if domain.checked_at_ms == 0 => Cell::toned("unchecked", Tone::Doubtful),
+                false if record.found.is_empty() => Cell::toned("missing", Tone::Bad),
+                false => Cell::toned("mismatch", Tone::Bad),
+            };
+            records.row([
+                (&record.r#type).into(),
+                (&record.name).into(),
+                (&record.expected).into(),
+                status,
+                or_dash(&record.found.join(", ")).into(),
+            ]);
+        }
+    }
+    output.uncut_table(&states)?;
+    output.line("")?;
+    output.uncut_table(&records)
+}
+
+fn state_cell(state: DomainState) -> Cell {
+    match state {
+        DomainState::Unspecified => Cell::toned("unknown", Tone::Plain),
+        DomainState::Pending => Cell::toned("pending", Tone::Doubtful),
+        DomainState::Verified => Cell::toned("verified", Tone::Doubtful),
+        DomainState::Active => Cell::toned("active", Tone::Good),
+        DomainState::Failing => Cell::toned("failing", Tone::Bad),
+    }
+}
+
+fn describe_certificate(domain: &Domain) -> String {
+    let Some(certificate) = &domain.certificate else { return NOTHING.to_owned() };
+    let source = if certificate.uploaded { "uploaded" } else { "automatic" };
+    format!("{source}, expires {}", or_dash(&date(certificate.expires_at_ms).unwrap_or_default()))
+}

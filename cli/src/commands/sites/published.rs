@@ -1,0 +1,136 @@
+//! The output of a deploy or a rollback: the receipt, then a summary.
+
+use std::{io, path::PathBuf};
+
+use serde::Serialize;
+use wcdn_json::sites as json;
+use wcdn_proto::pb::admin::v1::{Change, Deploy, DeployState, Receipt, Site};
+
+use super::{NO_URL_WARNING, date, print_fields};
+use crate::{
+    args::{WaitArgs, sites::NoWaitArgs},
+    client::Client,
+    commands::files::signed,
+    failure::Failure,
+    outcome::CommandOutcome,
+    output::{Output, complain},
+    receipt::{self, ChangeDocument, ReceiptDocument},
+    text::{self, bytes, wal},
+};
+
+/// A deploy that was just published or rolled back to.
+#[derive(Debug)]
+pub(super) struct Published {
+    pub(super) site: Site,
+    pub(super) deploy: Deploy,
+    pub(super) change: Option<Change>,
+    /// `None` for a rollback.
+    pub(super) upload: Option<UploadSummary>,
+}
+
+/// The files that a deploy uploaded, reused and skipped.
+#[derive(Debug, Serialize)]
+pub(super) struct UploadSummary {
+    pub(super) uploaded: usize,
+    pub(super) unchanged: usize,
+    #[serde(skip)]
+    pub(super) uploaded_bytes: u64,
+    #[serde(serialize_with = "serialize_paths")]
+    pub(super) skipped: Vec<PathBuf>,
+}
+
+#[derive(Debug, Serialize)]
+struct PublishedJson<'a> {
+    url: Option<&'a str>,
+    deploy: json::Deploy,
+    #[serde(flatten)]
+    upload: Option<&'a UploadSummary>,
+    change: Option<ChangeDocument>,
+    receipt: Option<ReceiptDocument>,
+}
+
+impl Published {
+    /// Waits for the receipt unless `--no-wait` was given. Prints the result even if the wait fails.
+    pub(super) async fn report(
+        &self,
+        client: &mut Client,
+        output: &Output,
+        args: &NoWaitArgs,
+    ) -> Result<CommandOutcome, Failure> {
+        if self.url().is_empty() {
+            complain(NO_URL_WARNING);
+        }
+        if let Some(change) = self.change.as_ref().filter(|_| !output.is_quiet()) {
+            receipt::announce(output, change)?;
+        }
+        let renews = !output.is_json()
+            && !output.is_quiet()
+            && signed::vault(client, &self.site.vault_id).await.is_ok_and(|vault| vault.renew);
+        if let Some(change) = self.change.as_ref().filter(|_| !args.no_wait) {
+            let wait = WaitArgs { wait: true, timeout: args.timeout };
+            let show = |receipt: Option<&Receipt>| self.print(output, receipt, renews);
+            return receipt::wait_and_show(client, output, &change.id, &wait, show).await;
+        }
+        self.print(output, None, renews)?;
+        if args.no_wait {
+            return Ok(CommandOutcome::Done);
+        }
+        complain(
+            "the change is saved and will reach the edges shortly, but it has no receipt to wait for",
+        );
+        Ok(CommandOutcome::Incomplete)
+    }
+
+    fn is_live(&self) -> bool {
+        self.deploy.state() == DeployState::Live
+    }
+
+    fn url(&self) -> &str {
+        if self.is_live() { &self.site.url } else { &self.deploy.url }
+    }
+
+    fn print(&self, output: &Output, receipt: Option<&Receipt>, renews: bool) -> io::Result<()> {
+        let Self { deploy, change, upload, .. } = self;
+        if output.is_json() {
+            return output.document(&PublishedJson {
+                url: Some(self.url()).filter(|url| !url.is_empty()),
+                deploy: deploy.clone().into(),
+                upload: upload.as_ref(),
+                change: change.as_ref().map(Into::into),
+                receipt: receipt.map(Into::into),
+            });
+        }
+        if output.is_quiet() {
+            return output.line(&text::plain(&deploy.id));
+        }
+        if let Some(receipt) = receipt {
+            receipt::print(output, receipt)?;
+        }
+        let state = match deploy.state() {
+            DeployState::Preview => {
+                format!(
+                    "preview; to make it live, run: wcdn rollback {} {}",
+                    deploy.site, deploy.id
+                )
+            }
+            state => super::deployments::state_label(state).0.to_owned(),
+        };
+        let mut fields = vec![("deploy", format!("{} ({state})", deploy.id))];
+        if let Some(UploadSummary { uploaded, unchanged, uploaded_bytes, .. }) = upload {
+            let size = bytes(*uploaded_bytes);
+            fields.push(("files", format!("{uploaded} uploaded ({size}), {unchanged} unchanged")));
+            fields.push(("cost", wal(deploy.cost_frost)));
+        }
+        let expiry = date(deploy.expires_at_ms)
+            .map_or_else(|| "not known yet".to_owned(), |date| format!("about {date}"));
+        let renewal = if renews { "; storage renews automatically" } else { "" };
+        fields.push(("expires", format!("{expiry}{renewal}")));
+        fields.push(("URL", self.url().to_owned()));
+        print_fields(output, fields)
+    }
+}
+
+/// Serializes paths as strings. A skipped file's name may be invalid UTF-8.
+fn serialize_paths<S: serde::Serializer>(paths: &[PathBuf], to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(paths.iter().map(|path| path.to_string_lossy()))
+}

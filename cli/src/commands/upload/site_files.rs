@@ -1,0 +1,86 @@
+//! The parts of an upload that `wcdn deploy` uses: the scanner, the check for sensitive files and the transfer.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use wcdn_proto::Span;
+
+use super::{
+    LocalFile, UploadResults, exclude::ExclusionRules, inspect, pool::UploadPool,
+    print_sensitive_files,
+};
+use crate::{
+    args::UploadArgs,
+    client::Client,
+    failure::{Failure, UploadError},
+    output::complain,
+    progress::Progress,
+};
+
+/// Returns a folder's files by their names in NFC, and the skipped paths. Hidden files are skipped, except for the
+/// `.well-known` folder.
+pub(crate) fn scan(
+    folder: &Path,
+    exclude: &[String],
+) -> Result<(BTreeMap<String, LocalFile>, Vec<PathBuf>), UploadError> {
+    let mut patterns = vec![".*".to_owned()];
+    // These patterns take precedence over `.wcdnignore`, which must still be able to exclude the folder.
+    if !ExclusionRules::new(folder, exclude)?.excludes(".well-known", true) {
+        patterns.push("!/.well-known/".to_owned());
+    }
+    patterns.extend_from_slice(exclude);
+    // The trailing slash leaves the folder's name out of the file names.
+    let args = UploadArgs { paths: vec![folder.join("")], exclude: patterns, ..default_args() };
+    let selection = super::scan::collect_files(&args)?;
+    Ok((selection.files, selection.excluded))
+}
+
+/// Warns of sensitive files and misplaced rule files, and returns whether any file looks sensitive.
+pub(crate) fn print_warnings<'a>(files: impl Iterator<Item = &'a LocalFile>) -> bool {
+    let inspection = inspect::inspect_files(files);
+    for warning in &inspection.ignored_rules {
+        complain(&format!("warning: {warning}"));
+    }
+    print_sensitive_files(&inspection.sensitive);
+    !inspection.sensitive.is_empty()
+}
+
+/// Uploads files to an unencrypted vault, and returns the name and the failure of each rejected file.
+///
+/// # Errors
+/// A failure that is not specific to one file.
+pub(crate) async fn upload(
+    client: &Client,
+    vault: &str,
+    files: &[LocalFile],
+    jobs: u16,
+    progress: &Progress,
+) -> Result<Vec<(String, Failure)>, Failure> {
+    let args = UploadArgs { vault: vault.to_owned(), jobs, ..default_args() };
+    let total = (files.len(), files.iter().map(LocalFile::size).sum());
+    let pool = UploadPool { args: &args, keys: None, needs_tokens: false, progress, total };
+    let mut results = UploadResults::default();
+    pool.upload_files(client, files, &mut results).await?;
+    Ok(results.failed)
+}
+
+fn default_args() -> UploadArgs {
+    UploadArgs {
+        paths: Vec::new(),
+        vault: String::new(),
+        encrypt: false,
+        prefix: String::new(),
+        name: None,
+        exclude: Vec::new(),
+        delete: false,
+        dry_run: false,
+        yes: false,
+        tags: Vec::new(),
+        epochs: 0,
+        jobs: 1,
+        wait: false,
+        timeout: Span::secs(0),
+    }
+}

@@ -1,0 +1,67 @@
+//! Errors of the website hosting commands.
+
+use std::path::{Path, PathBuf};
+
+use crate::text::{count, quoted};
+
+/// The reason why a deploy or a certificate upload was stopped.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SiteError {
+    #[error("{} is not a folder; pass the folder that contains index.html", path.display())]
+    NotFolder { path: PathBuf },
+    #[error(
+        "{} has no files to deploy{}; build the website first, or check the path",
+        path.display(), if *all_skipped { " that are not hidden or excluded" } else { "" }
+    )]
+    EmptyFolder { path: PathBuf, all_skipped: bool },
+    #[error(
+        "{} contains {marker}, so it looks like source code, which would become public and permanent on Walrus \
+         (--yes publishes it anyway); {}",
+        path.display(), suggest(suggestion.as_deref())
+    )]
+    SourceCode { path: PathBuf, marker: &'static str, suggestion: Option<PathBuf> },
+    #[error("{} has no index.html; {}", path.display(), suggest(suggestion.as_deref()))]
+    NoIndex { path: PathBuf, suggestion: Option<PathBuf> },
+    #[error(
+        "{} has {files} files, and a deploy can have at most {limit}; skip some with --exclude or .wcdnignore",
+        path.display()
+    )]
+    TooManyFiles { path: PathBuf, files: usize, limit: usize },
+    #[error("found {} in the rule files; nothing was deployed", count(*errors as u64, "error"))]
+    InvalidRules { errors: usize },
+    #[error(
+        "sensitive files would become public and permanent on Walrus, so nothing was deployed; skip them with \
+         --exclude or .wcdnignore, or pass --yes to publish them"
+    )]
+    Sensitive,
+    #[error(
+        "the list of {files} files exceeds the control plane's limits.max_message ({detail}); deploy fewer files, \
+         or ask the operator to raise the limit"
+    )]
+    ManifestTooLarge { files: usize, detail: String },
+    #[error("{} is empty; pass a PEM file", path.display())]
+    EmptyPem { path: PathBuf },
+    #[error(
+        "{} changed during the deploy, so nothing was published; deploy again when the build has finished",
+        path.display()
+    )]
+    Changed { path: PathBuf },
+    #[error(
+        "deploy {deploy} failed, so nothing was published: {problem}; run the same command again to retry"
+    )]
+    NotStored { deploy: String, problem: String },
+}
+
+fn suggest(build_folder: Option<&Path>) -> String {
+    match build_folder {
+        Some(folder) => format!("did you mean {}?", quoted(&folder.to_string_lossy())),
+        None => "pass the folder that contains the built website".to_owned(),
+    }
+}
+
+impl SiteError {
+    /// Returns whether this is a usage error: an invalid argument or input.
+    pub(crate) fn is_usage_error(&self) -> bool {
+        !matches!(self, Self::Changed { .. } | Self::NotStored { .. })
+    }
+}
