@@ -3,6 +3,7 @@
 //! - [`Fleet`]: the whole system on free ports, with the doors users have
 //! - [`operator`]: an operator, with a key to the control plane
 //! - [`uploader`]: a REST client that uploads files
+//! - [`sites`]: a gRPC client that deploys sites, and requests for a site's host
 //! - [`origins`]: how origins do, as an operator sees it
 //! - [`forged`]: a node that says whatever a test makes it say
 //! - [`program`]: our programs as processes, to be stopped and killed
@@ -69,6 +70,7 @@ pub mod region;
 pub mod relay;
 pub mod script;
 pub mod signal;
+pub mod sites;
 pub mod slack;
 pub mod slowhttptest;
 pub mod storm;

@@ -28,6 +28,8 @@ use wcdn_proto::pb::{
 pub struct Operator {
     pub(crate) admin: AdminServiceClient<InterceptedService<Channel, Key>>,
     keys: KeyServiceClient<InterceptedService<Channel, Key>>,
+    /// The authenticated channel, for clients of other services.
+    pub(crate) channel: InterceptedService<Channel, Key>,
     /// Without a key.
     anybody: KeyServiceClient<Channel>,
 }
@@ -58,7 +60,8 @@ impl Operator {
         let key = Key(key.parse().expect("a key is text"));
         let keys = KeyServiceClient::with_interceptor(channel.clone(), key.clone());
         let anybody = KeyServiceClient::new(channel.clone());
-        Self { admin: AdminServiceClient::with_interceptor(channel, key), keys, anybody }
+        let channel = InterceptedService::new(channel, key);
+        Self { admin: AdminServiceClient::new(channel.clone()), keys, channel, anybody }
     }
 
     /// Waits until so many nodes are live.

@@ -21,13 +21,13 @@ pub fn tool(file: &str) -> PathBuf {
 ///
 /// # Panics
 /// When it is not installed.
-pub(crate) fn in_python(home: &str, program: &str) -> Command {
+pub fn in_python(home: &str, program: &str) -> Command {
     let mut python = Command::new(tool(&format!("{home}/bin/python")));
     python.arg(tool(&format!("{home}/bin/{program}")));
     python
 }
 
 /// Where this script of ours is.
-pub(crate) fn script(name: &str) -> PathBuf {
+pub fn script(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tools").join(name)
 }

@@ -20,6 +20,8 @@ mod peers;
 mod proto_lint;
 #[path = "clients/python.rs"]
 mod python;
+#[path = "clients/sites.rs"]
+mod sites;
 #[path = "clients/tusky.rs"]
 mod tusky;
 #[path = "clients/typescript.rs"]

@@ -23,12 +23,16 @@ mod bad_input;
 mod block;
 #[path = "fleet/cached_aggregators.rs"]
 mod cached_aggregators;
+#[path = "fleet/cli_sites.rs"]
+mod cli_sites;
 #[path = "fleet/cli_transfers.rs"]
 mod cli_transfers;
 #[path = "fleet/columns.rs"]
 mod columns;
 #[path = "fleet/committee.rs"]
 mod committee;
+#[path = "fleet/compression.rs"]
+mod compression;
 #[path = "fleet/conditions.rs"]
 mod conditions;
 #[path = "fleet/control_planes.rs"]
@@ -41,6 +45,8 @@ mod denylists;
 mod departures;
 #[path = "fleet/doctor.rs"]
 mod doctor;
+#[path = "fleet/domains.rs"]
+mod domains;
 #[path = "fleet/fills.rs"]
 mod fills;
 #[path = "fleet/healing.rs"]
@@ -111,6 +117,8 @@ mod rotation;
 mod serving;
 #[path = "fleet/shared_bytes.rs"]
 mod shared_bytes;
+#[path = "fleet/sites.rs"]
+mod sites;
 #[path = "fleet/smuggling.rs"]
 mod smuggling;
 #[path = "fleet/smuggling_elsewhere.rs"]
