@@ -90,7 +90,8 @@ edge:
   # -- A stopping edge accepts connections for `delay` seconds, then has `timeout` seconds to finish requests in progress. Set
   # `delay` higher than the time that your load balancer takes to remove a backend.
   drain: {delay: 35, timeout: 30}
-  # -- Volume for each edge's blocklist, purge history and ACME certificates. Used only if `edge.kind` is `StatefulSet`.
+  # -- Volume for each edge's blocklist, purge history, site manifests, and the TLS certificates and keys of ACME and custom
+  # domains. Used only if `edge.kind` is `StatefulSet`.
   persistence: {enabled: true, size: 1Gi, storageClass: ""}
 
   service:
@@ -122,6 +123,9 @@ edge:
     # -- Settings with which the edge obtains its own certificate through ACME, such as
     # `{names: [cdn.example.com], agree_to_terms: true}`. ACME works only with a single edge replica.
     acme: {}
+    # -- Name of a Secret with the wildcard certificate (`tls.crt`) and key (`tls.key`) for the subdomains of
+    # `controlPlane.config.sites.domain`. Set it in every region. It can be combined with the other `edge.tls` values.
+    sitesSecret: ""
 
   # -- Ingress for viewers. To use the Ingress, set `edge.config.proxy.trusted` to the network of the ingress controller's pods.
   ingress: {enabled: false, className: "", annotations: {}, hosts: [], tlsSecret: ""}
@@ -185,7 +189,8 @@ controlPlane:
   maintenance: false
   # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
-  # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`.
+  # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`. To host sites, set
+  # `{sites: {domain: example.net}}`.
   config: {}
   # -- Resource requests and limits.
   resources:

@@ -65,7 +65,7 @@ fn values_that_an_older_release_lacks_are_optional() {
     let absent = "global=null,serviceAccount=null,configCheck=null,podLabels=null,logLevel=null,\
                   podSecurityContext=null,securityContext=null,image.repository=null,\
                   edge.podLabels=null,edge.podDisruptionBudget=null,edge.podSecurityContext=null,\
-                  controlPlane.postgres.keepEpochOnFailover=null,\
+                  controlPlane.postgres.keepEpochOnFailover=null,edge.tls.sitesSecret=null,\
                   controlPlane.maintenance=null,controlPlane.podDisruptionBudget=null";
     let without_keys = ["--set=region=us-west,keys.existingSecret=keys", "--set", absent];
     for major in MAJORS {
@@ -132,6 +132,30 @@ fn network_policies_allow_the_test_pod_and_private_walrus_servers() {
 }
 
 #[test]
+fn sites_get_their_wildcard_certificate_and_egress_for_custom_domains() {
+    let values = helm::file("wcdn/ci/sites-values.yaml");
+    for (other, keys) in [
+        ("edge.replicas=1", &["sites_certificate", "sites_key"][..]),
+        ("edge.tls.existingSecret=cdn", &["certificate", "key", "sites_certificate", "sites_key"]),
+    ] {
+        let release = Release::with(&["--values", values.to_str().unwrap(), "--set", other]);
+        let edge = programs(&release).into_iter().find(|one| one.image == "wcdn-node").unwrap();
+        let config: Table = edge.config().parse().unwrap();
+        assert_eq!(config["tls"].as_table().unwrap().keys().collect::<Vec<_>>(), keys);
+        let volumes = spec(&release, "wcdn-edge")["template"]["spec"]["volumes"].to_string();
+        assert!(volumes.contains("sites-wildcard") && !volumes.contains("wcdn-edge-tls"));
+        let ports = &release.find("Service", "wcdn-edge").unwrap()["spec"]["ports"];
+        assert_eq!([&ports[0]["port"], &ports[1]["port"]], [80, 443]);
+
+        let policy = release.find("NetworkPolicy", "wcdn-control-plane").unwrap();
+        let rule = policy["spec"]["egress"].as_array().unwrap().last().unwrap();
+        for port in [9000, 1053] {
+            assert!(rule["ports"].as_array().unwrap().contains(&json!({"port": port})), "{rule}");
+        }
+    }
+}
+
+#[test]
 fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
     let notes = |values: &str| {
         let mut helm = helm::helm(4);
@@ -145,6 +169,10 @@ fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
         assert!(four.contains(words), "{words} is not in {four}");
     }
     assert!(!notes("edge.url=https://cdn.example.com").contains("WARNING"));
+    let acme =
+        "edge.url=https://cdn.example.com,controlPlane.config.sites.acme.agree_to_terms=true";
+    assert!(notes(acme).contains("layer 4 load balancer"));
+    assert!(!notes(&format!("{acme},edge.tls.sitesSecret=sites")).contains("WARNING"));
     assert!(notes("controlPlane.maintenance=true").contains("restore - < backup.db"));
 }
 

@@ -14,6 +14,7 @@ const MISTAKES: &[(&str, &[&str])] = &[
     ("edge.config.cache.memroy=1GiB", &["memroy", "pinned_memory"]),
     ("edge.config.listen.edge=0.0.0.0:80", &["listen"]),
     ("edge.config.cache.memory=2GiB", &["edge.resources.limits.memory is 2Gi", "three quarters"]),
+    ("controlPlane.config.sites.acme.agree=true", &["agree_to_terms"]),
     ("edge.resources=null", &["resources"]),
     (
         "edge.tls.acme.names={a.example}",
@@ -155,7 +156,14 @@ fn let_through(part: &str) -> BTreeSet<String> {
     for (section, schema) in schema["$defs"][part]["properties"].as_object().unwrap() {
         let table = if schema["type"] == "array" { &schema["items"] } else { schema };
         let names = table["propertyNames"]["enum"].as_array().unwrap();
-        keys.extend(names.iter().map(|name| format!("{section}.{}", name.as_str().unwrap())));
+        for name in names.iter().map(|name| name.as_str().unwrap()) {
+            let key = format!("{section}.{name}");
+            if let Some(nested) = table["properties"][name]["propertyNames"]["enum"].as_array() {
+                keys.extend(nested.iter().map(|name| format!("{key}.{}", name.as_str().unwrap())));
+            } else {
+                keys.insert(key);
+            }
+        }
     }
     keys
 }

@@ -11,8 +11,11 @@
 {{- $_ := set $listen "tls" (include "wcdn.everywhere" (dict "root" . "port" 4543 "values" $values)) -}}
 {{- if $values.tls.acme -}}
 {{- $tls = dict "acme" $values.tls.acme -}}
-{{- else -}}
+{{- else if or $values.tls.existingSecret $values.tls.issuer -}}
 {{- $tls = dict "certificate" "/run/secrets/tls/tls.crt" "key" "/run/secrets/tls/tls.key" -}}
+{{- end -}}
+{{- if $values.tls.sitesSecret -}}
+{{- $tls = merge $tls (dict "sites_certificate" "/run/secrets/sites-tls/tls.crt" "sites_key" "/run/secrets/sites-tls/tls.key") -}}
 {{- end -}}
 {{- end -}}
 {{- $endpoints := include "wcdn.controlPlane.endpoints" . | fromJsonArray -}}
@@ -51,7 +54,7 @@
 {{- if $values.ingress.enabled -}}
 {{- $names = $values.ingress.hosts -}}
 {{- $scheme = $values.ingress.tlsSecret | empty | ternary "http" "https" -}}
-{{- else if include "wcdn.edge.tls" . -}}
+{{- else if or $values.tls.existingSecret $values.tls.issuer $values.tls.acme -}}
 {{- $names = $values.tls.names -}}
 {{- with $values.tls.acme }}{{ $names = .names }}{{ end -}}
 {{- $port = eq (int $values.service.ports.https) 443 | ternary "" (printf ":%v" $values.service.ports.https) -}}
@@ -65,5 +68,5 @@
 
 {{/* Whether viewers are served over TLS by the edge itself. */}}
 {{- define "wcdn.edge.tls" -}}
-{{- with .Values.edge.tls }}{{ if or .existingSecret .issuer .acme }}yes{{ end }}{{ end -}}
+{{- with .Values.edge.tls }}{{ if or .existingSecret .issuer .acme .sitesSecret }}yes{{ end }}{{ end -}}
 {{- end }}

@@ -87,8 +87,11 @@ spec:
             {{- if include "wcdn.controlPlane.isEncrypted" . }}
             - {name: control-plane, mountPath: /run/secrets/control-plane, readOnly: true}
             {{- end }}
-            {{- if and (include "wcdn.edge.tls" .) (not $values.tls.acme) }}
+            {{- if or $values.tls.existingSecret $values.tls.issuer }}
             - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
+            {{- end }}
+            {{- if $values.tls.sitesSecret }}
+            - {name: sites-tls, mountPath: /run/secrets/sites-tls, readOnly: true}
             {{- end }}
             {{- if .Values.redis.existingSecret }}
             - {name: redis, mountPath: /run/secrets/redis, readOnly: true}
@@ -113,9 +116,13 @@ spec:
         - name: control-plane
           secret: {secretName: {{ include "wcdn.controlPlane.certificate" . }}, defaultMode: 0440, items: [{key: ca.crt, path: ca.crt}]}
         {{- end }}
-        {{- if and (include "wcdn.edge.tls" .) (not $values.tls.acme) }}
+        {{- if or $values.tls.existingSecret $values.tls.issuer }}
         - name: tls
           secret: {secretName: {{ $values.tls.existingSecret | default (printf "%s-tls" $name) }}, defaultMode: 0440}
+        {{- end }}
+        {{- with $values.tls.sitesSecret }}
+        - name: sites-tls
+          secret: {secretName: {{ . }}, defaultMode: 0440}
         {{- end }}
         {{- with .Values.redis.existingSecret }}
         - name: redis
