@@ -180,6 +180,7 @@ pages! {
     migration: "docs/guides/migration.md",
     monitoring: "docs/operations/monitoring.md",
     key_rotation: "docs/operations/key-rotation.md",
+    website_vaults: "docs/reference/websites.md",
     signed_url_format: "docs/reference/http.md",
     fault_injection: "docs/internals/fault-injection.md",
     process_failures: "docs/internals/process-failures.md",
