@@ -23,6 +23,7 @@ import { Route as PartsRouteImport } from "./routes/parts";
 import { Route as PinsRouteImport } from "./routes/pins";
 import { Route as PurgesRouteImport } from "./routes/purges";
 import { Route as SettingsRouteImport } from "./routes/settings";
+import { Route as SitesRouteImport } from "./routes/sites";
 import { Route as UploadsRouteImport } from "./routes/uploads";
 import { Route as WallRouteImport } from "./routes/wall";
 import { Route as WebhooksRouteImport } from "./routes/webhooks";
@@ -97,6 +98,11 @@ const SettingsRoute = SettingsRouteImport.update({
   path: "/settings",
   getParentRoute: () => rootRouteImport,
 } as any);
+const SitesRoute = SitesRouteImport.update({
+  id: "/sites",
+  path: "/sites",
+  getParentRoute: () => rootRouteImport,
+} as any);
 const UploadsRoute = UploadsRouteImport.update({
   id: "/uploads",
   path: "/uploads",
@@ -128,6 +134,7 @@ export interface FileRoutesByFullPath {
   "/pins": typeof PinsRoute;
   "/purges": typeof PurgesRoute;
   "/settings": typeof SettingsRoute;
+  "/sites": typeof SitesRoute;
   "/uploads": typeof UploadsRoute;
   "/wall": typeof WallRoute;
   "/webhooks": typeof WebhooksRoute;
@@ -147,6 +154,7 @@ export interface FileRoutesByTo {
   "/pins": typeof PinsRoute;
   "/purges": typeof PurgesRoute;
   "/settings": typeof SettingsRoute;
+  "/sites": typeof SitesRoute;
   "/uploads": typeof UploadsRoute;
   "/wall": typeof WallRoute;
   "/webhooks": typeof WebhooksRoute;
@@ -167,6 +175,7 @@ export interface FileRoutesById {
   "/pins": typeof PinsRoute;
   "/purges": typeof PurgesRoute;
   "/settings": typeof SettingsRoute;
+  "/sites": typeof SitesRoute;
   "/uploads": typeof UploadsRoute;
   "/wall": typeof WallRoute;
   "/webhooks": typeof WebhooksRoute;
@@ -188,6 +197,7 @@ export interface FileRouteTypes {
     | "/pins"
     | "/purges"
     | "/settings"
+    | "/sites"
     | "/uploads"
     | "/wall"
     | "/webhooks";
@@ -207,6 +217,7 @@ export interface FileRouteTypes {
     | "/pins"
     | "/purges"
     | "/settings"
+    | "/sites"
     | "/uploads"
     | "/wall"
     | "/webhooks";
@@ -226,6 +237,7 @@ export interface FileRouteTypes {
     | "/pins"
     | "/purges"
     | "/settings"
+    | "/sites"
     | "/uploads"
     | "/wall"
     | "/webhooks";
@@ -246,6 +258,7 @@ export interface RootRouteChildren {
   PinsRoute: typeof PinsRoute;
   PurgesRoute: typeof PurgesRoute;
   SettingsRoute: typeof SettingsRoute;
+  SitesRoute: typeof SitesRoute;
   UploadsRoute: typeof UploadsRoute;
   WallRoute: typeof WallRoute;
   WebhooksRoute: typeof WebhooksRoute;
@@ -351,6 +364,13 @@ declare module "@tanstack/react-router" {
       preLoaderRoute: typeof SettingsRouteImport;
       parentRoute: typeof rootRouteImport;
     };
+    "/sites": {
+      id: "/sites";
+      path: "/sites";
+      fullPath: "/sites";
+      preLoaderRoute: typeof SitesRouteImport;
+      parentRoute: typeof rootRouteImport;
+    };
     "/uploads": {
       id: "/uploads";
       path: "/uploads";
@@ -390,6 +410,7 @@ const rootRouteChildren: RootRouteChildren = {
   PinsRoute: PinsRoute,
   PurgesRoute: PurgesRoute,
   SettingsRoute: SettingsRoute,
+  SitesRoute: SitesRoute,
   UploadsRoute: UploadsRoute,
   WallRoute: WallRoute,
   WebhooksRoute: WebhooksRoute,

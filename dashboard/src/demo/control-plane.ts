@@ -51,6 +51,7 @@ const defaultStreams: MockStreams = Object.assign(
 export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
   const handlers = { ...defaultHandlers, ...overrides };
   return async (input, init) => {
+    init?.signal?.throwIfAborted();
     const url = new URL(String(input), "http://demo");
     const match = matchOperation(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
     if (!match) return errorResponse(new MockApiError(404, "NO_PATH", "path not found"));

@@ -24,6 +24,7 @@ export const vault = (
   maxBytes: null,
   renew: true,
   site: false,
+  compress: false,
   tags: [],
   createdAt: isoTimeAgo(90 * DAY),
   createdBy: "ops-oncall",

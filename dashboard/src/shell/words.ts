@@ -11,6 +11,7 @@ export const words = selectTranslation({
       explorer: "Explorer",
       files: "Files",
       uploads: "Uploads",
+      sites: "Sites",
       purges: "Purges",
       pins: "Pins",
       blocks: "Blocks",

@@ -7,6 +7,7 @@ use wcdn_tests::{
     browser::Browser,
     bytes,
     control_plane::{Seat, quiet_ports},
+    dns::NameServer,
     eventually,
     operator::Operator,
     receiver::Receiver,
@@ -25,7 +26,7 @@ const TURNED_SHOWN: &str = "invoice_[U+202E]fdp.exe";
 const RIGHT_TO_LEFT: &str = "صورة الغلاف";
 
 /// Pages that the sidebar leads to.
-const PAGES: usize = 15;
+const PAGES: usize = 16;
 
 pub(crate) async fn has(uploader: &Uploader, method: Method, path: &str, what: Value) -> Value {
     let reply = uploader.ask(method, path, "application/json", what.to_string()).await;
@@ -159,5 +160,32 @@ async fn somebody_new_brings_a_file_purges_it_gives_a_key_and_waits_for_the_cont
     browser.tells("start").await;
     let _process = seat.start().await;
     browser.go_on().await;
+    browser.ends().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sites_page_deploys_a_folder_rolls_back_and_adds_a_domain() {
+    let dns = NameServer::start().await;
+    let (fleet, uploader) =
+        fleet(|topology| topology.control.sites.dns_servers = vec![dns.address()]).await;
+    let builds = tempfile::tempdir().unwrap();
+    let [first, second] = ["first", "second"].map(|version| {
+        let folder = builds.path().join(version);
+        std::fs::create_dir_all(folder.join("assets")).unwrap();
+        let page = format!("<body>{version}<script src=\"/assets/app.js\"></script>");
+        let script = "document.body.append(' with script')";
+        // The hidden file and the private key must not be deployed.
+        let files =
+            [("index.html", &*page), ("assets/app.js", script), (".env", "a"), ("tls.key", "b")];
+        for (path, content) in files {
+            std::fs::write(folder.join(path), content).unwrap();
+        }
+        folder.to_str().unwrap().to_owned()
+    });
+    let arguments = [first.as_str(), second.as_str(), MARKUP];
+    let mut browser = Browser::open(&fleet, "sites.mjs", &uploader.key, &arguments).await;
+    // The site after each deploy and after the rollback, then the second deploy at its own URL.
+    let expected = ["first", "second", "first", "second"].map(|it| format!("{it} with script"));
+    assert_eq!(browser.tells("visits").await, json!(expected));
     browser.ends().await;
 }

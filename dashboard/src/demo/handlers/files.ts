@@ -96,6 +96,7 @@ export const handlers: MockHandlers = {
     const created = vault(body.name, 0, 0, {
       access: body.access ?? "public",
       site: body.site ?? false,
+      compress: body.compress ?? false,
       epochs: body.epochs ?? null,
     });
     mockVaultStore.value.push(created);

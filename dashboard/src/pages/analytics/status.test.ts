@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { mockTrafficMetrics, REGIONS, sumMetrics } from "@/demo/scenario";
+import { formatWal } from "@/format/cost";
 import { activeFilter, availableRankings } from "./filter";
 import { isMonthlyUsageFinal, monthName, recentMonths, usageRows } from "./months";
 import { analyticsStatus } from "./status";
 import { countryName } from "./top";
-import { formatWal } from "./usage";
 
 const [region] = REGIONS;
 if (!region) throw new Error("the demo has regions");

@@ -2,6 +2,7 @@
 
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
+import { formatWal } from "@/format/cost";
 import { formatInteger } from "@/format/numbers";
 import { appendTimeZone, formatDate, formatTimeOfDay } from "@/format/times";
 import { Badge } from "@/ui/badge";
@@ -23,8 +24,6 @@ interface Props {
 
 /** Number of months in the picker. Older months are available by URL: `?month=2024-01`. */
 const SELECTABLE_MONTHS = 13;
-
-const FROST_PER_WAL = 1_000_000_000;
 
 export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
   const months = recentMonths(SELECTABLE_MONTHS);
@@ -187,9 +186,4 @@ const COLUMNS: readonly Column<UsageRow>[] = [
 
 function BoldIfTotal({ row, children }: { row: UsageRow; children: React.ReactNode }) {
   return row.vaults ? <b>{children}</b> : children;
-}
-
-/** Formats a cost in FROST as WAL, with up to four decimals: "0.1801 WAL". */
-export function formatWal(frost: number): string {
-  return `${(frost / FROST_PER_WAL).toLocaleString("en", { maximumFractionDigits: 4 })} WAL`;
 }

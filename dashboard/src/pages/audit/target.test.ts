@@ -22,6 +22,8 @@ it.each([
   [entry("file.upload", "fil_1", { vault: "docs", name: "a.txt" }), "docs/a.txt"],
   [entry("file.update", "fil_1", { after: { vault: "docs", name: "b.txt" } }), "docs/b.txt"],
   [entry("webhook.update", "whk_1", { after: { name: "cms" } }), "cms"],
+  [entry("site.rollback", "vlt_1", { site: "blog" }), "blog"],
+  [entry("domain.add", "vlt_1", { site: "blog", host: "a.example" }), "a.example (blog)"],
   [entry("alert.end", "alr_1", { rule: "node-lost", subject: "eu" }), "node-lost: eu"],
   [entry("silence.create", "sil_1", { rule: "", subject: "" }), "All alerts"],
   [entry("alert_rule.set", "slow"), "slow"],

@@ -35,6 +35,11 @@ export function recordedTargetName({ action, detail }: AuditEntry): string | und
     const parts = [stringOrEmpty(fields.rule), stringOrEmpty(fields.subject)].filter(Boolean);
     return parts.join(": ") || labels.allAlerts;
   }
+  if (/^(site|domain)\./.test(action)) {
+    // The target is the site's vault, so a domain's entry names both the host and the site.
+    const [site, host] = [stringOrEmpty(fields.site), stringOrEmpty(fields.host)];
+    return (host ? `${host} (${site})` : site) || undefined;
+  }
   const [vault, name] = [stringOrEmpty(fields.vault), stringOrEmpty(fields.name)];
   if (action.startsWith("file.") && vault && name) return `${vault}/${name}`;
   return name || undefined;
@@ -44,7 +49,8 @@ export function recordedTargetName({ action, detail }: AuditEntry): string | und
 export function collectTargetNamesById(entries: readonly AuditEntry[]): Map<string, string> {
   const names = new Map<string, string>();
   for (const entry of entries.toReversed()) {
-    const name = recordedTargetName(entry);
+    // A host name must not replace the name of the site's vault.
+    const name = entry.action.startsWith("domain.") ? undefined : recordedTargetName(entry);
     if (name && entry.target) names.set(entry.target, name);
   }
   return names;

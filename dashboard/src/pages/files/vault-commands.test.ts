@@ -11,6 +11,7 @@ const values: VaultFormValues = {
   name: "",
   access: "public",
   site: false,
+  compress: false,
   maxBytes: null,
   renew: false,
   epochs: null,
@@ -32,6 +33,9 @@ it("a line changes what the form changes, and nothing else", () => {
   const vault = { ...values, name: "photos", site: true, maxBytes: 5e10, epochs: 12 } as Vault;
   const same = { ...values, name: "photos", site: true, maxBytes: 5e10, epochs: 12 };
   expect(updateVaultCommand(vault, same)).toBe("");
+  expect(updateVaultCommand(vault, { ...same, compress: true })).toBe(
+    "wcdn vaults update photos --compress",
+  );
   expect(updateVaultCommand(vault, { ...same, renew: true })).toBe(
     "wcdn vaults update photos --renew",
   );

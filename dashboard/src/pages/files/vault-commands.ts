@@ -8,6 +8,7 @@ export interface VaultFormValues {
   name: string;
   access: string;
   site: boolean;
+  compress: boolean;
   maxBytes: number | null;
   renew?: boolean;
   epochs?: number | null;
@@ -17,6 +18,7 @@ export interface VaultFormValues {
 const VAULT_DEFAULTS: Omit<VaultFormValues, "name"> = {
   access: "public",
   site: false,
+  compress: false,
   maxBytes: null,
   renew: false,
   epochs: null,
@@ -56,6 +58,7 @@ function vaultCliOptions({
   name,
   access,
   site,
+  compress,
   maxBytes,
   renew,
   epochs,
@@ -64,6 +67,7 @@ function vaultCliOptions({
     name,
     access,
     ...booleanCliOption("site", site),
+    ...booleanCliOption("compress", compress),
     ...booleanCliOption("renew", renew),
     epochs: epochs === null ? 0 : epochs,
     "max-bytes": maxBytes === null ? 0 : maxBytes && `${maxBytes}B`,

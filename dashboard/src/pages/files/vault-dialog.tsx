@@ -28,6 +28,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
   const [name, setName] = useState(vault?.name ?? "");
   const [access, setAccess] = useState(vault?.access ?? "public");
   const [site, setSite] = useState(vault?.site ?? false);
+  const [compress, setCompress] = useState(vault?.compress ?? false);
   const [renew, setRenew] = useState(vault?.renew ?? false);
   const [epochs, setEpochs] = useState(String(vault?.epochs ?? ""));
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
@@ -40,6 +41,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     name,
     access,
     site,
+    compress,
     // The field shows a rounded quota, which must not replace the exact one.
     maxBytes: quotaInput === quota ? (vault?.maxBytes ?? null) : enteredBytes,
     // A Tusky backend manages these settings itself.
@@ -104,6 +106,9 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
       </Field>
       <LabeledCheckbox checked={site} onCheckedChange={setSite}>
         {words.siteLabel}
+      </LabeledCheckbox>
+      <LabeledCheckbox checked={compress} onCheckedChange={setCompress}>
+        {words.compressLabel}
       </LabeledCheckbox>
       {!vault?.backend && (
         <>

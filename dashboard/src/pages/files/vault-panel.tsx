@@ -22,7 +22,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
   const [dialog, setDialog] = useState<"change" | "link">();
   const canWrite = useCanCall("updateVault");
   const close = () => setDialog(undefined);
-  const { access, site, epochs, tags, owner } = vault;
+  const { access, site, compress, epochs, tags, owner } = vault;
   return (
     <>
       <Panel title={<UntrustedText truncate="line" text={vault.name} />}>
@@ -33,6 +33,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
               [words.access, words.accessLevels[access] ?? access],
               [words.website, site ? words.yes : words.no],
               [words.siteUrl, site ? <SiteAddress key="site" vault={vault} /> : undefined],
+              [words.compression, compress ? words.yes : words.no],
               [
                 words.retentionLabel,
                 vault.backend ? undefined : <RetentionPeriod key="kept" epochs={epochs} />,

@@ -7,15 +7,16 @@ import type { SelectedFile } from "./queue";
 import { words } from "./words";
 
 interface Props {
-  /** The destination vault, or undefined if none is selected yet. */
-  vault: string | undefined;
-  onFiles: (files: SelectedFile[]) => void;
+  /** Text shown while files are dragged over the page. */
+  message: string;
+  /** Receives the dropped files. If undefined, drops are ignored. */
+  onFiles: ((files: SelectedFile[]) => void) | undefined;
 }
 
-export function FullPageDropZone({ vault, onFiles }: Props) {
+export function FullPageDropZone({ message, onFiles }: Props) {
   const [isDraggingOver, setDraggingOver] = useState(false);
-  const latest = useRef({ vault, onFiles });
-  latest.current = { vault, onFiles };
+  const latest = useRef(onFiles);
+  latest.current = onFiles;
   useEffect(() => {
     const stop = new AbortController();
     const listen = (name: "dragover" | "dragleave" | "drop", run: (event: DragEvent) => void) =>
@@ -31,8 +32,8 @@ export function FullPageDropZone({ vault, onFiles }: Props) {
       if (!event.dataTransfer?.types.includes("Files")) return;
       event.preventDefault();
       setDraggingOver(false);
-      if (latest.current.vault === undefined) return;
-      filesFromDrop(event.dataTransfer).then(latest.current.onFiles, (error) =>
+      if (!latest.current) return;
+      filesFromDrop(event.dataTransfer).then(latest.current, (error) =>
         toast.error(words.readFailed, error),
       );
     });
@@ -41,9 +42,7 @@ export function FullPageDropZone({ vault, onFiles }: Props) {
   if (!isDraggingOver) return null;
   return (
     <div className="pointer-events-none fixed inset-2 z-30 grid place-items-center rounded-lg border-2 border-dashed border-primary bg-accent/90 text-xl font-semibold">
-      <span className="max-w-[80vw] break-words">
-        {vault === undefined ? words.dropNeedsVault : words.dropHere(vault)}
-      </span>
+      <span className="max-w-[80vw] break-words">{message}</span>
     </div>
   );
 }

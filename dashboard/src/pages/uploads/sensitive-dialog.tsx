@@ -4,9 +4,9 @@ import { useState } from "react";
 import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { Dialog } from "@/ui/dialog";
-import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { enqueueUploads, type SelectedFile } from "./queue";
 import type { SensitivePath } from "./sensitive";
+import { SensitivePathList } from "./sensitive-list";
 import { words } from "./words";
 
 export interface UploadSelection {
@@ -23,9 +23,6 @@ interface Props {
 /** Skips each sensitive file or folder unless the user selects it. */
 export function SensitiveFilesDialog({ selection: { vault, files }, close }: Props) {
   const [included, setIncluded] = useState<readonly string[]>([]);
-  const reasons = new Map(
-    files.flatMap(({ finding }) => (finding ? [[finding.path, finding.reason] as const] : [])),
-  );
   const accepted = files.filter(({ finding }) => !finding || included.includes(finding.path));
   const upload = () => {
     enqueueUploads(accepted, vault);
@@ -44,20 +41,7 @@ export function SensitiveFilesDialog({ selection: { vault, files }, close }: Pro
   return (
     <Dialog isOpen wide close={close} title={words.sensitive.title} actions={actions}>
       <p>{words.sensitive.detail(escapeInvisible(vault.name))}</p>
-      <div>
-        {[...reasons].map(([path, reason]) => (
-          <LabeledCheckbox
-            key={path}
-            checked={included.includes(path)}
-            onCheckedChange={(isOn) =>
-              setIncluded(isOn ? [...included, path] : included.filter((value) => value !== path))
-            }
-          >
-            <span className="wrap-anywhere">{escapeInvisible(path)}</span>{" "}
-            <span className="text-muted-foreground">({words.sensitive.reasons[reason]})</span>
-          </LabeledCheckbox>
-        ))}
-      </div>
+      <SensitivePathList files={files} included={included} setIncluded={setIncluded} />
     </Dialog>
   );
 }

@@ -54,7 +54,10 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   if (vaults?.length === 0) return <NoVaults />;
   return (
     <>
-      <FullPageDropZone vault={vault && escapeInvisible(vault.name)} onFiles={onFiles} />
+      <FullPageDropZone
+        message={vault ? words.dropHere(escapeInvisible(vault.name)) : words.dropNeedsVault}
+        onFiles={vault && onFiles}
+      />
       {unconfirmed[0] && (
         <SensitiveFilesDialog
           key={unconfirmed[0].id}

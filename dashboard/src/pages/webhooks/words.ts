@@ -103,6 +103,8 @@ export const words = selectTranslation({
     eventGroups: {
       "file.*": "File uploaded, certified, updated or expiring",
       "vault.*": "Vault created, updated or deleted",
+      "site.*": "Site created, deployed, previewed, rolled back or deleted",
+      "domain.*": "Domain verified, failing or removed, or its certificate issued",
       "cache.*": "Blob purged, pinned or blocked",
       "key.*": "API key created, rotated, revoked or expiring",
       "system.*": "Node, origin and alert events",

@@ -1,0 +1,108 @@
+/** Dialogs that show a deploy's progress, and its result with the receipt. */
+
+import { Link } from "@tanstack/react-router";
+import type { DeployProgress, DeployResult } from "@wcdn/client";
+import { useEffect } from "react";
+import { formatWal } from "@/format/cost";
+import { formatInteger } from "@/format/numbers";
+import { VisitSiteLink } from "@/pages/files/site";
+import { useReceipt } from "@/pages/purges/receipt";
+import { receiptStatus } from "@/pages/purges/status";
+import { Button } from "@/ui/button";
+import { CopyableId } from "@/ui/copy";
+import { DescriptionList, Meter } from "@/ui/description-list";
+import { Dialog } from "@/ui/dialog";
+import { ErrorNotice } from "@/ui/error-notice";
+import { Notice } from "@/ui/notice";
+import { Expiry } from "./expiry";
+import { SiteUrl } from "./url";
+import { words } from "./words";
+
+const { deploy: text } = words;
+
+interface ProgressProps {
+  site: string;
+  /** Undefined until the first file is read. */
+  progress: DeployProgress | undefined;
+  cancel: () => void;
+}
+
+export function DeployProgressDialog({ site, progress, cancel }: ProgressProps) {
+  const { stage, done, total } = progress ?? { stage: "hashing", done: 0, total: 0 };
+  useEffect(() => {
+    const confirmUnload = (event: Event) => event.preventDefault();
+    window.addEventListener("beforeunload", confirmUnload);
+    return () => window.removeEventListener("beforeunload", confirmUnload);
+  }, []);
+  const isPublishing = stage === "publishing";
+  const actions = (
+    <Button disabled={isPublishing} onClick={cancel}>
+      {text.cancel}
+    </Button>
+  );
+  return (
+    // Only the button cancels the deploy, not the Escape key.
+    <Dialog isOpen wide close={() => {}} title={text.runningTitle(site)} actions={actions}>
+      <p className="flex justify-between gap-3">
+        <b role="status">{text.stages[stage]}</b>
+        {!isPublishing && total > 0 && text.count(formatInteger(done), formatInteger(total))}
+      </p>
+      <Meter label={text.progress} value={done} max={total} />
+      <p className="text-muted-foreground">{text.keepOpen}</p>
+    </Dialog>
+  );
+}
+
+interface ResultProps {
+  result: DeployResult;
+  /** The site's own URL, which serves the deploy unless it is a preview. */
+  siteUrl: string | null | undefined;
+  close: () => void;
+}
+
+export function DeployResultDialog({ result, siteUrl, close }: ResultProps) {
+  const { id, site, state, change, uploaded, files, costFrost, expiresAt } = result;
+  const isPreview = state === "preview";
+  const url = isPreview ? result.url : (siteUrl ?? result.url);
+  const actions = (
+    <>
+      {url && <VisitSiteLink url={url} />}
+      <Button kind="primary" onClick={close}>
+        {text.close}
+      </Button>
+    </>
+  );
+  const title = (isPreview ? text.previewTitle : text.liveTitle)(site);
+  return (
+    <Dialog isOpen wide close={close} title={title} actions={actions}>
+      <DescriptionList
+        items={[
+          [words.url, <SiteUrl key="url" url={url} />],
+          [words.deploys.id, <CopyableId key="id" value={id} />],
+          [text.uploaded, text.count(formatInteger(uploaded), formatInteger(files))],
+          [words.deploys.cost, formatWal(costFrost)],
+          [words.deploys.expires, <Expiry key="expiry" at={expiresAt} />],
+        ]}
+      />
+      {change ? <ReceiptNotice id={change.id} /> : <Notice>{words.receipt.delayed}</Notice>}
+    </Dialog>
+  );
+}
+
+/** Shows how many nodes have applied a change, and updates until all of them have. */
+function ReceiptNotice({ id }: { id: string }) {
+  const { data, error } = useReceipt(id);
+  if (!data && error) return <ErrorNotice title={words.receipt.failed} error={error} />;
+  if (!data) return <Notice>{words.receipt.loading}</Notice>;
+  const { tone, summary, detail } = receiptStatus(data);
+  const link = (
+    <Link to="/purges" search={{ id }} className="link">
+      {words.receipt.view}
+    </Link>
+  );
+  return (
+    <Notice tone={tone} action={link}>
+      {summary}. {detail}
+    </Notice>
+  );
+}

@@ -1,0 +1,177 @@
+/** The deploys of a site, and the action that makes one of them live. */
+
+import type { Deploy } from "@wcdn/client";
+import { CircleDashed, Eye, History, type LucideIcon } from "lucide-react";
+import { useMemo, useState } from "react";
+import { useApiList, useApiMutation } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { formatWal } from "@/format/cost";
+import { wcdnCommand } from "@/format/shell";
+import { Badge } from "@/ui/badge";
+import { Button } from "@/ui/button";
+import { ConfirmDialog } from "@/ui/confirm-dialog";
+import { type Column, DataTable } from "@/ui/data-table";
+import { Panel } from "@/ui/panel";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
+import { UntrustedText } from "@/ui/untrusted-text";
+import { FormattedByteSize, FormattedTimestamp } from "@/ui/value";
+import { INVALIDATED_BY_SITE_CHANGE, useChangeToast } from "./change";
+import { Expiry } from "./expiry";
+import { words } from "./words";
+
+const { deploys: text } = words;
+
+/** States in which a deploy is served at its own URL. */
+const SERVED_STATES = ["live", "superseded", "preview"];
+
+const STATE_ICONS: Record<string, LucideIcon> = {
+  uploading: CircleDashed,
+  ready: CircleDashed,
+  superseded: History,
+  preview: Eye,
+};
+
+const NOTE_CLASS = "text-xs text-muted-foreground";
+
+const COLUMNS: readonly Column<Deploy>[] = [
+  {
+    id: "id",
+    header: text.id,
+    cell: ({ id, url, state, message }) => (
+      <>
+        {url && SERVED_STATES.includes(state) ? (
+          <a href={url} title={url} target="_blank" rel="noreferrer" className="link font-mono">
+            {id}
+          </a>
+        ) : (
+          <span className="font-mono">{id}</span>
+        )}
+        {message && <UntrustedText truncate="lines" text={message} className={NOTE_CLASS} />}
+      </>
+    ),
+  },
+  {
+    id: "state",
+    header: text.state,
+    cell: ({ state, problem }) => (
+      <>
+        <Badge
+          tone={state === "failed" || state === "expired" ? "warn" : "ok"}
+          icon={STATE_ICONS[state]}
+          className={state === "live" ? "font-semibold" : undefined}
+        >
+          {text.states[state] ?? state}
+        </Badge>
+        {problem && <UntrustedText truncate="lines" text={problem} className={NOTE_CLASS} />}
+      </>
+    ),
+  },
+  {
+    id: "created",
+    header: text.created,
+    hidePriority: 3,
+    cell: ({ createdAt, createdBy }) => (
+      <>
+        <FormattedTimestamp at={createdAt} />
+        <UntrustedText truncate="lines" text={text.by(createdBy)} className={NOTE_CLASS} />
+      </>
+    ),
+  },
+  {
+    id: "size",
+    header: text.size,
+    isNumeric: true,
+    hidePriority: 4,
+    cell: ({ bytes }) => <FormattedByteSize value={bytes} />,
+  },
+  {
+    id: "cost",
+    header: text.cost,
+    isNumeric: true,
+    hidePriority: 2,
+    cell: ({ costFrost }) => formatWal(costFrost),
+  },
+  {
+    id: "expires",
+    header: text.expires,
+    hidePriority: 2,
+    cell: ({ expiresAt }) => <Expiry at={expiresAt} />,
+  },
+];
+
+const getId = ({ id }: Deploy) => id;
+
+const switchText = ({ state }: Deploy) => (state === "preview" ? words.promote : words.rollBack);
+
+export function DeploysPanel({ site }: { site: string }) {
+  const deploys = useApiList("listDeploys", { site }, { pollSeconds: 10 });
+  const canSwitch = useCanCall("rollBackSite");
+  const [target, setTarget] = useState<Deploy>();
+  const columns = useMemo(() => {
+    const actions: Column<Deploy> = {
+      id: "actions",
+      header: text.actions,
+      isNumeric: true,
+      cell: (deploy) =>
+        (deploy.state === "superseded" || deploy.state === "preview") && (
+          <Button onClick={() => setTarget(deploy)}>{switchText(deploy).open}</Button>
+        ),
+    };
+    return canSwitch ? [...COLUMNS, actions] : COLUMNS;
+  }, [canSwitch]);
+  return (
+    <Panel title={text.title} note={canSwitch && words.dropNote}>
+      <QueryStateView
+        query={{ ...deploys, data: deploys.items }}
+        resourceName={text.noun}
+        empty={(items) =>
+          items.length === 0 && (
+            <EmptyState
+              icon={History}
+              title={text.none}
+              command={wcdnCommand("deploy", ["DIR"], { site })}
+            />
+          )
+        }
+      >
+        {(items) => (
+          <DataTable
+            label={text.title}
+            items={items}
+            columns={columns}
+            getId={getId}
+            pagination={deploys}
+          />
+        )}
+      </QueryStateView>
+      {target && <SwitchDialog deploy={target} close={() => setTarget(undefined)} />}
+    </Panel>
+  );
+}
+
+function SwitchDialog({ deploy, close }: { deploy: Deploy; close: () => void }) {
+  const { site, id } = deploy;
+  const showChange = useChangeToast();
+  const rollBack = useApiMutation("rollBackSite", {
+    invalidates: INVALIDATED_BY_SITE_CHANGE,
+    errorMessage: words.switchFailed,
+  });
+  const confirm = () =>
+    rollBack.mutate(
+      { site, body: { deploy: id } },
+      { onSuccess: ({ change }) => showChange(words.switched(id), change), onSettled: close },
+    );
+  return (
+    <ConfirmDialog
+      isOpen
+      close={close}
+      title={switchText(deploy).title(site, id)}
+      confirmLabel={switchText(deploy).action}
+      onConfirm={confirm}
+      isRunning={rollBack.isPending}
+      command={wcdnCommand("rollback", [site, id])}
+    >
+      {words.switchDetail}
+    </ConfirmDialog>
+  );
+}

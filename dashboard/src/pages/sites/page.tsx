@@ -1,0 +1,97 @@
+/** The Sites page: deploy a folder, and manage each site's deploys and custom domains. */
+
+import { useNavigate, useSearch } from "@tanstack/react-router";
+import { FolderUp, Globe } from "lucide-react";
+import { useState } from "react";
+import { useApiList } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { FilePickerButton } from "@/pages/uploads/choose";
+import { FullPageDropZone } from "@/pages/uploads/drop";
+import type { SelectedFile } from "@/pages/uploads/queue";
+import { words as shellWords } from "@/shell/words";
+import { PageHeader } from "@/ui/page-header";
+import { Panel, TwoColumnLayout } from "@/ui/panel";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
+import { DeployDialog } from "./deploy-dialog";
+import { DeploysPanel } from "./deploys";
+import { SiteDetails } from "./details";
+import { DomainsPanel } from "./domains";
+import { type SiteFolder, toSiteFolder } from "./folder";
+import { SiteList } from "./list";
+import { sitesStatus } from "./status";
+import { words } from "./words";
+
+/** The largest page that the API returns. */
+const PAGE_SIZE = 1_000;
+
+export function SitesPage() {
+  const { site: openName } = useSearch({ from: "/sites" });
+  const navigate = useNavigate({ from: "/sites" });
+  const canDeploy = useCanCall("createDeploy");
+  const [folder, setFolder] = useState<SiteFolder>();
+  const sites = useApiList("listSites", { limit: PAGE_SIZE }, { pollSeconds: 10 });
+  const domains = useApiList("listDomains", { limit: PAGE_SIZE }, { pollSeconds: 30 });
+  const selected = sites.items?.find(({ name }) => name === openName);
+  const status = sites.items && sitesStatus(sites.items, domains.items ?? [], sites.hasNextPage);
+  const open = (site?: string) => void navigate({ search: (search) => ({ ...search, site }) });
+  const review = (files: SelectedFile[]) => setFolder(toSiteFolder(files));
+  return (
+    <>
+      <PageHeader
+        name={shellWords.pages.sites}
+        tone={status?.tone ?? "ok"}
+        summary={status?.summary}
+        detail={status?.detail}
+        actions={
+          canDeploy && (
+            <FilePickerButton pickerType="folder" kind="primary" choose={review}>
+              <FolderUp /> {words.chooseFolder}
+            </FilePickerButton>
+          )
+        }
+      />
+      {selected ? (
+        <TwoColumnLayout
+          key={selected.name}
+          aside={<SiteDetails site={selected} close={() => open()} />}
+        >
+          <DeploysPanel site={selected.name} />
+          <DomainsPanel site={selected.name} />
+        </TwoColumnLayout>
+      ) : (
+        <Panel title={words.list} note={canDeploy && words.dropNote}>
+          <QueryStateView
+            query={{ ...sites, data: sites.items }}
+            resourceName={words.sitesNoun}
+            empty={(items) =>
+              items.length === 0 && (
+                <EmptyState icon={Globe} title={words.none} command="wcdn deploy DIR --site NAME">
+                  {canDeploy ? words.noneDetail : words.noneReadOnly}
+                </EmptyState>
+              )
+            }
+          >
+            {(items) => (
+              <SiteList items={items} pagination={sites} open={({ name }) => open(name)} />
+            )}
+          </QueryStateView>
+        </Panel>
+      )}
+      {canDeploy && (
+        <FullPageDropZone
+          message={folder ? words.dropBlocked : words.dropHere}
+          onFiles={folder ? undefined : review}
+        />
+      )}
+      {folder && (
+        <DeployDialog
+          folder={folder}
+          sites={sites.items ?? []}
+          initialSite={selected?.name}
+          onDeployed={open}
+          close={() => setFolder(undefined)}
+        />
+      )}
+    </>
+  );
+}

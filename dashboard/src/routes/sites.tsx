@@ -1,0 +1,8 @@
+import { createFileRoute } from "@tanstack/react-router";
+import { stringParamsValidator } from "@/format/search";
+import { SitesPage } from "@/pages/sites/page";
+
+export const Route = createFileRoute("/sites")({
+  validateSearch: stringParamsValidator("site"),
+  component: SitesPage,
+});
