@@ -1,6 +1,7 @@
 /** Calls API operations by name: `client.call("getBlob", { id })`. */
 
 import type { CallArgs, RequestOptions } from "./calls.js";
+import { type DeployOptions, type DeployResult, deploy, type SiteFile } from "./deploys.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
 import type { File } from "./generated/schemas.js";
@@ -107,6 +108,21 @@ export class Client {
    */
   waitForFile(file: File, options: WaitOptions = {}): Promise<File> {
     return waitForFile(this, file, options);
+  }
+
+  /**
+   * Deploys files to an existing site, and resolves once the edges serve them. Only content that the site lacks is
+   * uploaded. Hidden files are skipped, except in `.well-known/`. Needs the scopes `files:read`, `files:write` and
+   * `files:upload`.
+   *
+   * @throws {DeployFailed} if the files cannot be stored, or are not stored in time
+   */
+  deploy(
+    site: string,
+    files: Iterable<SiteFile>,
+    options: DeployOptions = {},
+  ): Promise<DeployResult> {
+    return deploy(this, site, files, options);
   }
 
   async #send(name: keyof Operations, params: object, options?: RequestOptions): Promise<Response> {

@@ -1,6 +1,6 @@
 /** Errors that the client throws. */
 
-import type { FieldProblem, File, ProblemDocument } from "./generated/schemas.js";
+import type { Deploy, FieldProblem, File, ProblemDocument } from "./generated/schemas.js";
 
 /** The control plane returned an error response. */
 export class ApiError extends Error {
@@ -79,5 +79,17 @@ export class WaitTimeout extends Error {
         cause,
       },
     );
+  }
+}
+
+/** A deploy was created but not published. The site is unchanged. */
+export class DeployFailed extends Error {
+  override readonly name = "DeployFailed";
+
+  constructor(
+    readonly deploy: Deploy,
+    reason: string,
+  ) {
+    super(`deploy ${deploy.id} of ${deploy.site} was not published: ${reason}`);
   }
 }

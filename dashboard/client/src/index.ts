@@ -6,7 +6,8 @@ import type { Operations } from "./generated/operations.js";
 
 export type { CallArgs } from "./calls.js";
 export { Client, type ClientOptions } from "./client.js";
-export { ApiError, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
+export type { DeployOptions, DeployProgress, DeployResult, SiteFile } from "./deploys.js";
+export { ApiError, DeployFailed, Unreachable, UploadFailed, WaitTimeout } from "./errors.js";
 export { OPERATIONS, type Operations } from "./generated/operations.js";
 export type * from "./generated/schemas.js";
 export type { LiveNode, LiveTraffic, NodeLoad } from "./live.js";

@@ -81,7 +81,7 @@ export async function waitForFile(
 }
 
 /** Rejects values that the `Blob` constructor would turn into text such as "[object Promise]". */
-function checkContent(content: unknown): void {
+export function checkContent(content: unknown): void {
   if (typeof content === "string" || content instanceof Blob || ArrayBuffer.isView(content)) return;
   // Unlike `instanceof`, the tag also matches an ArrayBuffer from another realm.
   const type = Object.prototype.toString.call(content).slice("[object ".length, -1);
@@ -98,24 +98,24 @@ function isServed(file: File): boolean {
   return Object.keys(file.urls).every((region) => file.served.includes(region));
 }
 
-function isTransient(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (error instanceof Unreachable) return true;
   return error instanceof ApiError && [429, 502, 503, 504].includes(error.status);
 }
 
-function deadlineIn(seconds: number): number {
+export function deadlineIn(seconds: number): number {
   if (typeof seconds !== "number" || !(seconds >= 0)) {
     throw new RangeError(`the time to wait is ${seconds}; use a number of seconds`);
   }
   return performance.now() + seconds * 1_000;
 }
 
-function serverWait(deadline: number): string {
+export function serverWait(deadline: number): string {
   return `${Math.ceil(Math.max(1, Math.min(MAX_WAIT_MS, deadline - performance.now())))}ms`;
 }
 
 /** Resolves early on abort; the next request then rejects. */
-function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = () => {
       clearTimeout(timer);

@@ -47,6 +47,7 @@ async fn examples_of_our_client_in_python() {
     python.arg(script("readme.py")).arg(format!("{PACKAGE}/README.md"));
     let said = printed(python.arg(format!("http://{}", control_plane.http))).await;
     assert!(said.contains("2000000 2000000\n2000000\n"), "it is sent, and served: {said}");
+    assert!(said.contains("live 1 "), "the site is deployed: {said}");
     assert!(said.contains("b'42 EUR'"), "the signed URL works: {said}");
 }
 

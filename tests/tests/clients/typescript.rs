@@ -23,6 +23,8 @@ async fn install_client(home: &Path) {
         (Path::new(DASHBOARD).join("client"), home.join("node_modules/@wcdn/client"));
     fs::create_dir_all(&package).unwrap();
     fs::copy(source.join("package.json"), package.join("package.json")).unwrap();
+    let dependencies = Path::new(DASHBOARD).join("node_modules/@noble");
+    std::os::unix::fs::symlink(dependencies, home.join("node_modules/@noble")).unwrap();
     let mut compiling = Command::new("node");
     compiling.arg(compiler).arg("--project").arg(source.join("tsconfig.json"));
     printed(compiling.arg("--outDir").arg(package.join("dist"))).await;
@@ -38,7 +40,8 @@ async fn examples_of_our_client_in_typescript() {
     node.current_dir(&home).env("WCDN_API_KEY", &control_plane.key);
     node.arg(script("readme.mjs")).arg(format!("{DASHBOARD}/client/README.md"));
     let said = printed(node.arg(format!("http://{}", control_plane.http))).await;
-    for told in ["on every edge: true\n", "cat.txt a cat\n", "42 EUR\n", "begin {"] {
+    for told in ["on every edge: true\n", "cat.txt a cat\n", "live 1 true ", "42 EUR\n", "begin {"]
+    {
         assert!(said.contains(told), "{told:?}: {said}");
     }
 }

@@ -2,7 +2,8 @@
 
 from .calls import etag
 from .client import Client
-from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
+from .deploys import DeployProgress, DeployResult
+from .errors import ApiError, DeployFailed, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated import schemas
 from .messages import Message
@@ -13,6 +14,9 @@ from .uploads import Progress
 __all__ = [
     "ApiError",
     "Client",
+    "DeployFailed",
+    "DeployProgress",
+    "DeployResult",
     "Form",
     "FormFile",
     "Message",

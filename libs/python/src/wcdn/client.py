@@ -3,11 +3,12 @@
 import math
 import os
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import nullcontext
 from io import SEEK_END, BytesIO, TextIOBase
 from typing import BinaryIO
 
+from .deploys import Deployment, DeployProgress, DeployResult, SiteFiles
 from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
@@ -102,6 +103,31 @@ class Client(Operations):
             if remaining <= 0:
                 raise WaitTimeout(file) from cause
             time.sleep(min(delay, remaining))
+
+    def deploy(
+        self,
+        site: str,
+        files: SiteFiles,
+        *,
+        message: str | None = None,
+        preview: bool = False,
+        progress: Callable[[DeployProgress], object] | None = None,
+        timeout: float = 600,
+    ) -> DeployResult:
+        """Deploys files to an existing site, and waits until the edges serve them.
+
+        Only content that the site lacks is uploaded. Hidden files are skipped, except in
+        `.well-known/`. Needs the `blake3` package, and the scopes `files:read`, `files:write` and
+        `files:upload`. Raises `DeployFailed` if the files are not stored.
+
+        - `files`: a folder, or a mapping from paths in the site to bytes or `Path` objects
+        - `message`: description of the deploy, such as a commit message
+        - `preview`: serve the deploy at its own URL without making it live
+        - `progress`: callback that receives a `DeployProgress`
+        - `timeout`: seconds to wait, after the uploads, for the files to be stored and served
+        """
+        check_seconds(timeout)
+        return Deployment(self, site, progress).run(files, message, preview, timeout)
 
 
 def is_served(file: File) -> bool:

@@ -3,7 +3,7 @@
 import json
 from http.client import HTTPResponse
 
-from .generated.schemas import FieldProblem, File
+from .generated.schemas import Deploy, FieldProblem, File
 
 
 class ApiError(Exception):
@@ -91,6 +91,19 @@ class WaitTimeout(TimeoutError):
     def __str__(self) -> str:
         name, state = f"{self.file['vault']}/{self.file['name']}", describe_status(self.file)
         return f"{name} is not served yet ({state}); call wait_for_file to wait longer"
+
+
+class DeployFailed(Exception):
+    """A deploy was created but not published. The site is unchanged."""
+
+    def __init__(self, deploy: Deploy, reason: str) -> None:
+        super().__init__(deploy, reason)
+        self.deploy = deploy
+        self.reason = reason
+
+    def __str__(self) -> str:
+        name = f"deploy {self.deploy['id']} of {self.deploy['site']}"
+        return f"{name} was not published: {self.reason}"
 
 
 def describe_status(file: File) -> str:

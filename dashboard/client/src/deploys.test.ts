@@ -1,0 +1,69 @@
+import { expect, it } from "vitest";
+import { Client } from "./client.js";
+import { DeployFailed } from "./errors.js";
+
+const HELLO_DIGEST = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
+
+/** Returns a client whose control plane lacks every file that starts with "new", and reports `stored` for the deploy. */
+function mock(stored: object) {
+  const sent = { manifest: undefined as unknown, batches: [] as number[], published: false };
+  const respond = (url: string, body: unknown) => {
+    if (url.endsWith("/deploys")) {
+      const manifest = JSON.parse(body as string) as { files: { path: string }[] };
+      sent.manifest = manifest;
+      const missing = manifest.files.filter(({ path }) => path.startsWith("new"));
+      return { id: "d1", missing: missing.map(({ path }) => ({ path, uploadName: `u/${path}` })) };
+    }
+    if (url.endsWith("/files")) return sent.batches.push((body as FormData).getAll("file").length);
+    if (url.endsWith("/d1")) return { id: "d1", site: "blog", missingFiles: 0, ...stored };
+    if (url.includes("/changes/")) return { settled: true };
+    sent.published ||= url.endsWith("/publish");
+    return { vaultId: "v1", change: { id: "c1" } };
+  };
+  const client = new Client({
+    fetch: async (url, request) => Response.json(respond(String(url), request?.body)),
+  });
+  return { client, sent };
+}
+
+it("skips hidden files, and sends rule files as rules", async () => {
+  const { client, sent } = mock({ state: "ready" });
+  const kept = ["index.html", ".well-known/a", "./left-to-the-server"];
+  const paths = [...kept, ".env", "a/.git/config", ".well-known/.b", "_redirects"];
+  await client.deploy(
+    "blog",
+    paths.map((path) => ({ path, content: "hello" })),
+  );
+  expect(sent.manifest).toMatchObject({
+    files: kept.map((path) => ({ path, digest: HELLO_DIGEST, size: 5 })),
+    redirects: "hello",
+    headers: null,
+  });
+  expect(sent.batches).toEqual([]);
+});
+
+it("uploads only missing files, in batches", async () => {
+  const { client, sent } = mock({ state: "ready" });
+  const paths = ["index.html", ...Array.from({ length: 60 }, (_, n) => `new${n}`)];
+  const stages = new Set<string>();
+  const result = await client.deploy(
+    "blog",
+    paths.map((path) => ({ path, content: path })),
+    { onProgress: ({ stage }) => stages.add(stage) },
+  );
+  expect(sent.batches).toEqual([50, 10]);
+  expect(result).toMatchObject({ uploaded: 60, receipt: { settled: true } });
+  expect([...stages]).toEqual(["hashing", "uploading", "storing", "publishing"]);
+});
+
+it.each([
+  [{ state: "failed", problem: "the wallet is empty" }, "the wallet is empty"],
+  [{ state: "uploading", missingFiles: 1 }, "changed or were deleted"],
+  [{ state: "uploading", storingFiles: 1 }, "still being stored"],
+])("does not publish a deploy that is %o", async (stored, reason) => {
+  const { client, sent } = mock(stored);
+  const deploying = client.deploy("blog", [{ path: "index.html", content: "" }], { timeout: 0 });
+  await expect(deploying).rejects.toThrow(DeployFailed);
+  await expect(deploying).rejects.toThrow(reason);
+  expect(sent.published).toBe(false);
+});

@@ -1,0 +1,217 @@
+/** Deploying a set of files to a site. */
+
+import type { ApiCaller } from "./calls.js";
+import { ApiError, DeployFailed } from "./errors.js";
+import type { ChangedDeploy, Deploy, NewDeploy, Receipt } from "./generated/schemas.js";
+import { checkContent, deadlineIn, isTransient, serverWait, sleep } from "./uploads.js";
+
+/** One file of a site. */
+export interface SiteFile {
+  /** Path below the site's root, such as "assets/app.js". */
+  path: string;
+  content: Blob | Uint8Array | string;
+}
+
+/** Progress of `Client.deploy`. It counts files, except that the "publishing" stage is one step. */
+export interface DeployProgress {
+  stage: "hashing" | "uploading" | "storing" | "publishing";
+  done: number;
+  total: number;
+}
+
+/** Options of `Client.deploy`. */
+export interface DeployOptions {
+  /** Description of the deploy, such as a commit message. */
+  message?: string | undefined;
+  /** Serve the deploy at its own URL without making it live. */
+  preview?: boolean | undefined;
+  /** Seconds to wait, after the uploads, for the files to be stored and served. The default is 600. */
+  timeout?: number | undefined;
+  onProgress?: ((progress: DeployProgress) => void) | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+/** A published deploy. */
+export type DeployResult = ChangedDeploy & {
+  /** Number of files that had to be uploaded. */
+  uploaded: number;
+  /** Shows which edges serve the deploy. Null if it was not available in time. */
+  receipt: Receipt | null;
+};
+
+/** Small files share a request, so that a large site stays within the API key's rate limit. */
+const BATCH_FILES = 50;
+const BATCH_BYTES = 8 << 20;
+const PARALLEL_UPLOADS = 4;
+const HASH_CHUNK_BYTES = 1 << 20;
+const POLL_DELAY_MS = 500;
+
+/** Retry delays. They total one minute, which is longer than a control plane takes to restart. */
+const RETRY_DELAYS_S = [0.5, 1, 3, 5, 10, 20, 20];
+
+/** Implements `Client.deploy`. */
+export async function deploy(
+  client: ApiCaller,
+  site: string,
+  files: Iterable<SiteFile>,
+  options: DeployOptions,
+): Promise<DeployResult> {
+  const { message = null, preview = false, timeout = 600, onProgress, signal } = options;
+  // Rejects an invalid timeout before any request.
+  deadlineIn(timeout);
+  const { contents, rules } = await collect(files);
+  const { vaultId } = await client.call("getSite", { site }, { signal });
+  const body = { files: await buildManifest(contents, options), ...rules, message, preview };
+  const { id, missing } = await client.call("createDeploy", { site, body }, { signal });
+  const uploads = missing.map(({ path, uploadName }) => ({
+    name: uploadName,
+    content: contents.get(path) as Blob,
+  }));
+  await uploadAll(client, vaultId, uploads, options);
+
+  const deadline = deadlineIn(timeout);
+  const target = { site, deploy: id };
+  await waitUntilReady(client, target, deadline, options);
+  onProgress?.({ stage: "publishing", done: 0, total: 1 });
+  const published = await retry(() => client.call("publishDeploy", target, { signal }), signal);
+  const change = published.change?.id;
+  const receipt = change ? await waitForReceipt(client, change, deadline, signal) : null;
+  onProgress?.({ stage: "publishing", done: 1, total: 1 });
+  return { ...published, uploaded: missing.length, receipt };
+}
+
+/** Skips hidden files, and separates the rule files from the content. */
+async function collect(files: Iterable<SiteFile>) {
+  const contents = new Map<string, Blob>();
+  for (const { path, content } of files) {
+    if (isHidden(path)) continue;
+    checkContent(content);
+    if (contents.has(path)) throw new TypeError(`the path ${path} is listed twice`);
+    contents.set(path, new Blob([content as Blob]));
+  }
+  const rules: Pick<NewDeploy, "redirects" | "headers"> = {};
+  for (const name of ["redirects", "headers"] as const) {
+    rules[name] = (await contents.get(`_${name}`)?.text()) ?? null;
+    contents.delete(`_${name}`);
+  }
+  return { contents, rules };
+}
+
+/** "." and ".." are not hidden, so that the control plane rejects them instead of files being dropped silently. */
+function isHidden(path: string): boolean {
+  const segments = path.replace(/^\.well-known\//, "").split("/");
+  return segments.some((segment) => segment.startsWith(".") && !/^\.\.?$/.test(segment));
+}
+
+async function buildManifest(
+  contents: Map<string, Blob>,
+  { onProgress, signal }: DeployOptions,
+): Promise<NewDeploy["files"]> {
+  // Loaded on demand, so that bundles which never deploy stay small.
+  const { blake3 } = await import("@noble/hashes/blake3.js");
+  const manifest: NewDeploy["files"] = [];
+  onProgress?.({ stage: "hashing", done: 0, total: contents.size });
+  for (const [path, content] of contents) {
+    const hasher = blake3.create();
+    for (let start = 0; start < content.size; start += HASH_CHUNK_BYTES) {
+      signal?.throwIfAborted();
+      const chunk = await content.slice(start, start + HASH_CHUNK_BYTES).arrayBuffer();
+      hasher.update(new Uint8Array(chunk));
+    }
+    const hex = Array.from(hasher.digest(), (byte) => byte.toString(16).padStart(2, "0"));
+    manifest.push({ path, digest: hex.join(""), size: content.size });
+    onProgress?.({ stage: "hashing", done: manifest.length, total: contents.size });
+  }
+  return manifest;
+}
+
+async function uploadAll(
+  client: ApiCaller,
+  vault: string,
+  uploads: { name: string; content: Blob }[],
+  { onProgress, signal }: DeployOptions,
+): Promise<void> {
+  const total = uploads.length;
+  let [next, done] = [0, 0];
+  const worker = async () => {
+    while (next < total) {
+      const body = new FormData();
+      body.append("vault", vault);
+      let [count, bytes] = [0, 0];
+      for (const { name, content } of uploads.slice(next, next + BATCH_FILES)) {
+        bytes += content.size;
+        if (count > 0 && bytes > BATCH_BYTES) break;
+        body.append("file", content, name);
+        count += 1;
+      }
+      next += count;
+      await retry(() => client.call("uploadFiles", { body }, { signal }), signal);
+      done += count;
+      onProgress?.({ stage: "uploading", done, total });
+    }
+  };
+  onProgress?.({ stage: "uploading", done, total });
+  try {
+    await Promise.all(Array.from({ length: PARALLEL_UPLOADS }, worker));
+  } finally {
+    // After a failure, the other workers must not start more uploads.
+    next = total;
+  }
+}
+
+async function waitUntilReady(
+  client: ApiCaller,
+  target: { site: string; deploy: string },
+  deadline: number,
+  { onProgress, signal }: DeployOptions,
+): Promise<void> {
+  while (true) {
+    const current: Deploy = await retry(() => client.call("getDeploy", target, { signal }), signal);
+    const { state, files, missingFiles, storingFiles, problem } = current;
+    if (state === "failed") throw new DeployFailed(current, problem ?? "a file was not stored");
+    if (missingFiles > 0) {
+      const cause = "changed or were deleted during the upload; deploy again";
+      throw new DeployFailed(current, `${missingFiles} of its files ${cause}`);
+    }
+    onProgress?.({ stage: "storing", done: files - storingFiles, total: files });
+    if (state !== "uploading") return;
+    if (performance.now() >= deadline) {
+      const cause = `are still being stored${problem ? ` (${problem})` : ""}; deploy again`;
+      throw new DeployFailed(current, `${storingFiles} of its files ${cause}`);
+    }
+    await sleep(POLL_DELAY_MS, signal);
+  }
+}
+
+async function waitForReceipt(
+  client: ApiCaller,
+  id: string,
+  deadline: number,
+  signal?: AbortSignal,
+): Promise<Receipt | null> {
+  let receipt: Receipt | null = null;
+  while (true) {
+    try {
+      receipt = await client.call("getReceipt", { id, wait: serverWait(deadline) }, { signal });
+    } catch (error) {
+      // The deploy is already published, so an outage only delays its confirmation.
+      if (!isTransient(error)) throw error;
+    }
+    if (receipt?.settled || performance.now() >= deadline) return receipt;
+    await sleep(POLL_DELAY_MS, signal);
+  }
+}
+
+/** Sends a request that is safe to repeat, and retries transient errors with backoff. */
+async function retry<Result>(send: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+  for (const delay of RETRY_DELAYS_S) {
+    try {
+      return await send();
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      const retryAfter = error instanceof ApiError ? (error.retryAfter ?? 0) : 0;
+      await sleep(Math.max(delay, retryAfter) * 1_000, signal);
+    }
+  }
+  return send();
+}

@@ -1,0 +1,46 @@
+"""Choosing the files of a deploy, and deciding whether to publish it."""
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest import TestCase
+from unittest.mock import Mock
+
+from wcdn import DeployFailed
+from wcdn.deploys import BATCH_BYTES, Content, Deployment, batches, collect
+
+
+class Deploys(TestCase):
+    def test_hidden_files_are_skipped_and_links_stay_inside_the_folder(self) -> None:
+        home = Path(self.enterContext(TemporaryDirectory()))
+        root, kept = home / "dist", [".well-known/a", "a/b.js", "index.html"]
+        for path in [*kept, ".env", "a/.git/config", ".well-known/.b", "../private"]:
+            (root / path).parent.mkdir(parents=True, exist_ok=True)
+            (root / path).touch()
+        (root / "link.html").symlink_to("index.html")
+        self.assertEqual(list(collect(root)), [*kept, "link.html"])
+        (root / "outside").symlink_to(home / "private")
+        self.assertRaisesRegex(ValueError, "outside is not a file inside", collect, root)
+        self.assertRaises(FileNotFoundError, collect, home / "build")
+        self.assertEqual(list(collect({".env": b"", "./a": b""})), ["./a"])
+        self.assertRaisesRegex(TypeError, "pass bytes or a Path", collect, {"a": "text"})
+
+    def test_small_files_share_a_request(self) -> None:
+        files: dict[str, Content] = {str(n): b"x" for n in range(60)}
+        files |= {"large": bytes(BATCH_BYTES + 1), "last": b""}
+        self.assertEqual([len(batch) for batch in batches(files)], [50, 10, 1, 1])
+
+    def test_a_deploy_that_is_not_ready_is_not_published(self) -> None:
+        base = {"id": "d1", "site": "blog", "files": 1, "missingFiles": 0, "storingFiles": 0}
+        states: list[tuple[dict[str, object], str]] = [
+            ({"state": "failed", "problem": "the wallet is empty"}, "the wallet is empty"),
+            ({"state": "uploading", "missingFiles": 1}, "changed or were deleted"),
+            ({"state": "uploading", "storingFiles": 1}, "still being stored"),
+        ]
+        for state, reason in states:
+            api = Mock()
+            api.get_site.return_value = {"vaultId": "v1"}
+            api.create_deploy.return_value = {"id": "d1", "missing": []}
+            api.get_deploy.return_value = base | state
+            with self.assertRaisesRegex(DeployFailed, reason):
+                Deployment(api, "blog", None).run({"index.html": b"hello"}, None, False, 0)
+            api.publish_deploy.assert_not_called()
