@@ -11,12 +11,13 @@ use futures_util::future::join_all;
 use http::Method;
 use rand::random_range;
 use tokio::time::sleep;
+use wcdn_dev::topology::REGIONS;
 use wcdn_proto::{Span, pb::admin::v1::Deploy};
 use wcdn_tests::{
     Fleet,
     client::{Client, Protocol},
     eventually,
-    far::Far,
+    far::{Far, in_wan},
     sites::{self, Deployer, manifest},
     wan::Weather,
 };
@@ -26,7 +27,10 @@ use super::HOST;
 const CLIENTS: u8 = 200;
 const SWITCHES: usize = 20;
 const LAGGING_EDGE: usize = 2;
-const LAG: Duration = Duration::from_millis(200);
+const LAG: Duration = Duration::from_millis(400);
+
+/// The edge whose confirmation of an announcement is held back, which lets the test choose when a switch happens.
+const GATING_EDGE: usize = 1;
 
 /// Returns the path and content of each asset of a build. As with a bundler, the name has a hash of the content.
 fn assets(build: usize) -> [(String, String); 2] {
@@ -84,6 +88,9 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
     let far = Far::start(Weather::fine(), 1, |topology| {
         sites::configure(topology);
         topology.control.storing.quilt_delay = Span::millis(500);
+        // Receipts must wait for a disconnected edge, even on a busy machine.
+        topology.control.receipts.lease = Span::secs(30);
+        topology.control.receipts.lost_after = Span::secs(60);
         // The client's pool keeps spare connections that it has never used. Unlike a browser, it does not retry a
         // request if the edge closes one of them at that moment.
         topology.edge.limits.first_byte_timeout = Span::secs(600);
@@ -95,9 +102,6 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
     deployer.create_site("blog").await;
     store_all_builds(&deployer).await;
     let mut deploys = vec![deployer.publish(&stage(&deployer, 0).await).await];
-    // Each region has one edge. Gossip to the last region and its edge's session are both delayed.
-    far.wan.change(|weather| weather.delays = vec![vec![Duration::ZERO, Duration::ZERO, LAG]; 3]);
-    far.way(LAGGING_EDGE).delay(LAG);
 
     let (is_done, builds_seen) = (Cell::new(false), RefCell::new(BTreeSet::new()));
     let browse = async |number: u8| {
@@ -113,15 +117,31 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
     };
 
     let viewer = Viewer { fleet, client: Client::default() };
-    // Loads the new assets from the lagging edge as soon as another edge has switched. Returns whether the lagging edge
-    // still served the previous page.
-    let probe = async |build: usize| {
+    let operator = &deployer.operator;
+    // Disconnects the lagging edge between the announcement, which follows position `before`, and the switch.
+    let lag = async |before: u64, previous: usize, build: usize| {
+        eventually("the lagging edge confirms the announcement", async || {
+            let (head, nodes) = (operator.head().await.seq, operator.nodes().await);
+            let node = nodes.iter().find(|node| node.region == REGIONS[LAGGING_EDGE].0).unwrap();
+            head > before && node.applied.is_some_and(|applied| applied.seq >= head)
+        })
+        .await;
+        // A disconnected edge cannot load routes or manifests, so it must have them by now.
+        viewer.load_assets(LAGGING_EDGE, build).await;
+        far.cut_off(LAGGING_EDGE);
+        far.wan.change(|weather| {
+            let lagging = in_wan(LAGGING_EDGE);
+            weather.cuts.retain(|&(from, to)| from == lagging || to == lagging);
+        });
+        far.way(GATING_EDGE).heal();
         eventually("the first edge switches", async || viewer.load_page(0).await == build).await;
-        let page = viewer.load_page(LAGGING_EDGE);
-        tokio::join!(page, viewer.load_assets(LAGGING_EDGE, build)).0 != build
+        sleep(LAG).await;
+        assert_eq!(viewer.load_page(LAGGING_EDGE).await, previous, "the edge lags");
+        viewer.load_assets(LAGGING_EDGE, build).await;
+        far.heal();
     };
-    let mut lagged = 0;
     let switch = async {
+        let mut previous = 0;
         for step in 1..=SWITCHES {
             let is_rollback = step % 3 == 0;
             let build = if is_rollback { deploys.len() - 3 } else { deploys.len() };
@@ -135,16 +155,18 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
                     deployer.publish(&deploys[build]).await
                 }
             };
-            lagged += usize::from(tokio::join!(change, probe(build)).1);
+            let before = operator.head().await.seq;
+            far.cut_off(GATING_EDGE);
+            tokio::join!(change, lag(before, previous, build));
             for edge in 0..3 {
                 assert_eq!(viewer.load_page(edge).await, build, "edge {edge} after the receipt");
+                viewer.load_assets(edge, previous).await;
             }
+            previous = build;
         }
         is_done.set(true);
     };
     tokio::join!(switch, join_all((1..=CLIENTS).map(browse)));
 
-    println!("the lagging edge served the previous page in {lagged} of {SWITCHES} switches");
-    assert!(lagged > 0, "the lagging edge never served an older page than the first edge");
     assert_eq!(builds_seen.borrow().len(), deploys.len(), "the clients load every build");
 }
