@@ -55,7 +55,8 @@ pub(crate) enum SiteError {
 fn suggest(build_folder: Option<&Path>) -> String {
     match build_folder {
         Some(folder) => format!("did you mean {}?", quoted(&folder.to_string_lossy())),
-        None => "pass the folder that contains the built website".to_owned(),
+        None => "pass the folder that contains the built website, with that name in lowercase"
+            .to_owned(),
     }
 }
 

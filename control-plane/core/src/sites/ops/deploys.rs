@@ -109,7 +109,10 @@ pub async fn roll_back(
     if !deploy.is_published {
         return Err(Refusal::invalid(
             "deploy",
-            format!("is {:?}, which was never published", deploy.id),
+            format!(
+                "is {:?}, which was never published; run `wcdn deploy` again to finish it",
+                deploy.id
+            ),
         ));
     }
     let progress = progress(records, sites, &site, &deploy).await?;
