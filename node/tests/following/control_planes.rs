@@ -143,7 +143,10 @@ async fn of_the_pools_of_several_control_planes_that_of_the_newest_log_is_in_for
     };
     let status = async || viewer::get(node.edge(), &format!("/cdn/{id}")).await.status;
     second.send(pool(7, "http://127.0.0.1:9")).await;
-    eventually("that one is asked", async || status().await == 502).await;
+    // A request before the pool is applied would cache the blob from the configured origin.
+    second.ask(1, vec![1; 32]).await;
+    eventually("the pool was read", async || second.said(|said| said.answers.len()) == 1).await;
+    assert_eq!(status().await, 502, "the new pool is used");
     scene.control_plane.send(pool(6, &scene.origin.url)).await;
     scene.control_plane.ask(1, vec![1; 32]).await;
     let answers = || scene.control_plane.said(|said| said.answers.len());
