@@ -310,7 +310,7 @@ impl Entry {
         self.held.is_from(budget)
     }
 
-    /// What the entry weighs in memory, but for its file and its variants.
+    /// Returns the entry's size in memory, excluding its file and its variants.
     pub fn weight(&self) -> u64 {
         self.held.bytes()
     }
