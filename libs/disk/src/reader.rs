@@ -1,0 +1,225 @@
+//! The read queue, and the threads that read and verify records.
+
+use std::{collections::VecDeque, io, mem, ops::Range, sync::Arc};
+
+use bytes::Bytes;
+use parking_lot::{Condvar, Mutex};
+use tokio::sync::oneshot;
+
+use crate::{
+    Chunk, Key, MAX_RECORD,
+    catalog::Found,
+    device::{Buffer, Device},
+    format::{BLOCK, DIGEST_SPAN, Header, MAX_EXTENT, blocks, header_len},
+    segment::{Volume, is_erased},
+    store::Shared,
+};
+
+pub(crate) const THREADS: usize = 8;
+const MAX_QUEUED: usize = 4096;
+const MAX_IDLE_BUFFERS: usize = 32;
+/// The index does not store the size of the metadata. More than this costs a second read.
+const EXPECTED_METADATA: usize = 512;
+
+struct Request {
+    key: Key,
+    range: Range<u64>,
+    reply: oneshot::Sender<Chunk>,
+}
+
+type Pool = Arc<Mutex<Vec<Buffer>>>;
+
+#[derive(Default)]
+pub(crate) struct ReadQueue {
+    requests: Mutex<VecDeque<Request>>,
+    wakeup: Condvar,
+    pool: Pool,
+}
+
+impl ReadQueue {
+    /// Queues a read, unless the queue is full. A miss drops the sender.
+    pub(crate) fn push(&self, key: Key, range: Range<u64>) -> Option<oneshot::Receiver<Chunk>> {
+        let (reply, receiver) = oneshot::channel();
+        let mut requests = self.requests.lock();
+        if requests.len() >= MAX_QUEUED {
+            return None;
+        }
+        requests.push_back(Request { key, range, reply });
+        drop(requests);
+        self.wakeup.notify_one();
+        Some(receiver)
+    }
+
+    /// Turns all queued reads into misses, and lets idle threads check whether to stop.
+    pub(crate) fn clear(&self) {
+        self.requests.lock().clear();
+        self.wakeup.notify_all();
+    }
+
+    /// Frees one idle buffer, so that the pool shrinks after a burst.
+    pub(crate) fn trim(&self) {
+        let buffer = self.pool.lock().pop();
+        drop(buffer);
+    }
+
+    fn buffer(&self) -> PooledBuffer {
+        let idle = self.pool.lock().pop();
+        let buffer = idle.unwrap_or_else(|| Buffer::zeroed(MAX_EXTENT + 2 * BLOCK));
+        PooledBuffer { buffer, pool: Arc::clone(&self.pool) }
+    }
+}
+
+/// A buffer for the largest record, which returns to its pool when dropped.
+struct PooledBuffer {
+    buffer: Buffer,
+    pool: Pool,
+}
+
+impl AsRef<[u8]> for PooledBuffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.buffer
+    }
+}
+
+impl Drop for PooledBuffer {
+    fn drop(&mut self) {
+        let mut pool = self.pool.lock();
+        if pool.len() < MAX_IDLE_BUFFERS {
+            pool.push(mem::take(&mut self.buffer));
+        }
+    }
+}
+
+/// Serves reads until the store stops.
+pub(crate) fn run(shared: &Shared) {
+    loop {
+        let mut requests = shared.reads.requests.lock();
+        shared
+            .reads
+            .wakeup
+            .wait_while(&mut requests, |list| list.is_empty() && !shared.has_stopped());
+        let Some(Request { key, range, reply }) = requests.pop_front() else { return };
+        drop(requests);
+        if !reply.is_closed()
+            && let Some(chunk) = serve(shared, key, &range)
+        {
+            // The caller may have timed out.
+            drop(reply.send(chunk));
+        }
+    }
+}
+
+enum Failure {
+    /// The record is intact, but belongs to another ID with the same fingerprint.
+    OtherKey,
+    Erased,
+    Corrupt,
+    Io(io::Error),
+}
+
+fn serve(shared: &Shared, key: Key, range: &Range<u64>) -> Option<Chunk> {
+    let volume = shared.volume.get().filter(|_| shared.health.is_ready())?;
+    let found = shared.catalog.lock().find(key, range)?;
+    // The writer is about to discard everything if the event log was rolled back.
+    if shared.policy.applied().is_some_and(|applied| applied < found.checkpoint) {
+        return None;
+    }
+    let failure = match read(volume, shared.reads.buffer(), key, range, found) {
+        Ok(chunk) => return Some(chunk),
+        // Anyone can request such an ID, so this must not evict the record.
+        Err(Failure::OtherKey) => return None,
+        Err(failure) => failure,
+    };
+    // A record that is no longer indexed was erased or overwritten during the read.
+    let was_indexed = shared.catalog.lock().remove_record(found.entry, found.generation);
+    match failure {
+        Failure::Corrupt if was_indexed => shared.report_corruption(found.entry),
+        Failure::Io(error) => shared.fail(&error),
+        _ => {}
+    }
+    None
+}
+
+fn read(
+    volume: &Volume,
+    mut pooled: PooledBuffer,
+    key: Key,
+    range: &Range<u64>,
+    Found { entry, generation, checkpoint }: Found,
+) -> Result<Chunk, Failure> {
+    // Both ranges are relative to the body: the requested bytes, and the spans that contain them.
+    let wanted = (range.start - entry.offset()) as usize..(range.end - entry.offset()) as usize;
+    let spans = if wanted.is_empty() {
+        0..0
+    } else {
+        let end = wanted.end.next_multiple_of(DIGEST_SPAN).min(entry.len());
+        wanted.start / DIGEST_SPAN * DIGEST_SPAN..end
+    };
+
+    let mut record = PartialRecord {
+        device: &volume.device,
+        buffer: &mut pooled.buffer,
+        location: entry.location(),
+        limit: volume.geometry.segment(generation).end,
+        read_until: 0,
+    };
+    let adjacent_body = if spans.start == 0 { spans.end } else { 0 };
+    let bytes = record.fetch(0..header_len(entry.len(), EXPECTED_METADATA) + adjacent_body)?;
+    if is_erased(bytes) {
+        return Err(Failure::Erased);
+    }
+    let (body, _) = Header::lengths(bytes).ok_or(Failure::Corrupt)?;
+    record.fetch(0..body)?;
+    let bytes = record.fetch(body + spans.start..body + spans.end)?;
+
+    let header = Header::decode(bytes, &volume.key, generation, entry.location())
+        .filter(|header| (header.record.offset, header.body_len) == (entry.offset(), entry.len()))
+        .ok_or(Failure::Corrupt)?;
+    if header.record.key != key {
+        return Err(Failure::OtherKey);
+    }
+    if !header.verify(spans.start, &bytes[body + spans.start..]) {
+        return Err(Failure::Corrupt);
+    }
+    let metadata = Bytes::copy_from_slice(header.record.metadata);
+    let token = header.record.token.max(checkpoint);
+
+    let body = (entry.location() % BLOCK) as usize + body;
+    let wanted = body + wanted.start..body + wanted.end;
+    let bytes = if wanted.len() < MAX_RECORD {
+        // The caller accounts only for the result, so a shorter one must not keep the buffer alive.
+        Bytes::copy_from_slice(&pooled.buffer[wanted])
+    } else {
+        Bytes::from_owner(pooled).slice(wanted)
+    };
+    Ok(Chunk { bytes, metadata, token })
+}
+
+/// A buffer that mirrors the blocks of one record, of which only some have been read.
+struct PartialRecord<'a> {
+    device: &'a Device,
+    buffer: &'a mut [u8],
+    location: u64,
+    /// End of the segment, which a damaged length could exceed.
+    limit: u64,
+    read_until: u64,
+}
+
+impl PartialRecord<'_> {
+    /// Reads the missing blocks of a range, and returns the record up to the end of that range.
+    /// Ranges must be fetched in the order of their start.
+    fn fetch(&mut self, range: Range<usize>) -> Result<&[u8], Failure> {
+        let base = self.location / BLOCK * BLOCK;
+        let needed = blocks(self.location + range.start as u64..self.location + range.end as u64);
+        if needed.end > self.limit {
+            return Err(Failure::Corrupt);
+        }
+        let start = needed.start.max(self.read_until);
+        if start < needed.end {
+            let target = &mut self.buffer[(start - base) as usize..(needed.end - base) as usize];
+            self.device.read_into(target, start).map_err(Failure::Io)?;
+            self.read_until = needed.end;
+        }
+        Ok(&self.buffer[(self.location - base) as usize..][..range.end])
+    }
+}
