@@ -32,6 +32,7 @@ use super::{
     signals::{Aside, Signal, Signals},
     socket::{Plain, ResetFlag, Socket},
     timeouts::{Action, Progress, Timeouts},
+    tls_writer::TlsWriter,
 };
 use crate::{
     clients::{Account, Admitted},
@@ -170,7 +171,7 @@ async fn converse(
     let opened = match transport {
         Transport::Plain => sniffed(edge, viewer, peeked, &limits, shutdown).await,
         Transport::Tls(acceptor) => {
-            encrypted(edge, viewer, acceptor, peeked, &limits, shutdown).await
+            Box::pin(encrypted(edge, viewer, acceptor, peeked, &limits, shutdown)).await
         }
     };
     if let Err(error) = opened {
@@ -201,11 +202,12 @@ async fn encrypted(
     let stream = timeout(limits.handshake_timeout.duration(), acceptor.accept(peeked)).await??;
     viewer.server_name = stream.get_ref().1.server_name().map(Box::from);
     let agreed = match stream.get_ref().1.alpn_protocol() {
-        Some(b"h2") => Protocol::Http2,
-        Some(_) => Protocol::Http1,
-        None => return sniffed(edge, viewer, Peeked::new(stream), limits, shutdown).await,
+        Some(b"h2") => Some(Protocol::Http2),
+        Some(_) => Some(Protocol::Http1),
+        None => None,
     };
-    let mut peeked = Peeked::new(stream);
+    let mut peeked = Peeked::new(TlsWriter::new(stream));
+    let Some(agreed) = agreed else { return sniffed(edge, viewer, peeked, limits, shutdown).await };
     // The library for HTTP/2 closes a connection of which it has read nothing when it is told to end it,
     // though a request may be under way. Whoever does not speak as was agreed is refused.
     peeked.protocol(limits).await?;
@@ -240,7 +242,7 @@ async fn drive<S: AsyncRead + AsyncWrite + Plain + Unpin + Send + 'static>(
             Box::pin(http1::drive(edge, viewer.over_http1(), peeked, limits, shutdown)).await;
         }
         Protocol::Http2 => {
-            http2::drive(edge, viewer.over_http2(), peeked, limits, shutdown).await;
+            Box::pin(http2::drive(edge, viewer.over_http2(), peeked, limits, shutdown)).await;
         }
     }
 }

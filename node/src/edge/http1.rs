@@ -16,7 +16,7 @@ use std::{
 };
 
 use bytes::{Buf, BytesMut};
-use http::header::{CONNECTION, DATE};
+use http::header::CONNECTION;
 use http_body::Body as _;
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
@@ -186,7 +186,7 @@ impl<S: AsyncRead + AsyncWrite + Plain + Unpin> Conversation<'_, S> {
             Stays::Yes => {}
             Stays::Told => line(head, &CONNECTION, b"keep-alive"),
         }
-        line(head, &DATE, self.date.at(now));
+        line(head, "date", self.date.at(now));
         head.extend_from_slice(b"\r\n");
         outgoing.response.into_body()
     }
@@ -200,6 +200,9 @@ impl<S: AsyncRead + AsyncWrite + Plain + Unpin> Conversation<'_, S> {
         }
         self.write(&head, piece).await?;
         while !body.is_end_stream() {
+            // Sends what TLS has buffered, in case the body fails next. A full socket is not waited for.
+            let _flushed =
+                poll_fn(|cx| Poll::Ready(Pin::new(&mut self.stream).poll_flush(cx))).await?;
             // Others have their turn, however fast this viewer reads.
             yield_now().await;
             let piece = self.piece(&mut body, true).await?;

@@ -72,7 +72,10 @@ pub(super) async fn drive<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     let streams = streams.unwrap_or_default();
     let counted = Counted::new(stream, Arc::clone(&progress));
     let tracked = TokioIo::new(Tracked::new(counted, Arc::clone(&progress)));
-    let io = WriteBuffer::new(tracked, Arc::clone(&streams));
+    let io = match connection.is_encrypted {
+        true => WriteBuffer::over_buffered(tracked, Arc::clone(&streams)),
+        false => WriteBuffer::new(tracked, Arc::clone(&streams)),
+    };
     let service = Service { edge: Arc::clone(edge), connection: Arc::clone(&connection) };
     let requests = Requests(edge.viewers.streams.clone());
     let serving = builder(limits, requests).serve_connection(io.clone(), service);

@@ -132,7 +132,9 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
     let (key, keyed) = api_key::of_request(edge, &head.headers);
     let (client, instead) = admission::client(edge, connection, &head.headers, keyed);
     (asked.client, asked.instead, asked.key) = (client, instead, key);
-    asked.log = Pending::begin(&edge.access_log, client, &head, asked.id.as_str(), asked.began);
+    if !edge.access_log.is_off() {
+        asked.log = Pending::begin(&edge.access_log, client, &head, asked.id.as_str(), asked.began);
+    }
     asked.headers = std::mem::take(&mut head.headers);
     if let Some(site) = edge.hosting.find_site(|| admission::host(&head, &asked.headers)) {
         asked.log.iter_mut().for_each(|log| log.set_site(site.name()));

@@ -2,7 +2,7 @@
 
 use std::{
     fs::File,
-    io,
+    io::{self, IoSlice},
     pin::Pin,
     sync::{
         Arc,
@@ -14,13 +14,12 @@ use std::{
 use rustix::{
     fs::sendfile,
     io::Errno,
-    net::{SendFlags, send},
+    net::{SendAncillaryBuffer, SendFlags, send, sendmsg},
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::TcpStream,
 };
-use tokio_rustls::server::TlsStream;
 
 /// A socket that ends as its [`ResetFlag`] says.
 ///
@@ -63,12 +62,6 @@ impl Plain for Socket {
     }
 }
 
-impl<S> Plain for TlsStream<S> {
-    fn socket(&self) -> Option<&TcpStream> {
-        None
-    }
-}
-
 /// Sends a head, and only then `body`, which begins in the file at `offset`, without copying it; how many bytes were
 /// sent.
 pub(super) fn poll_send_file(
@@ -78,24 +71,32 @@ pub(super) fn poll_send_file(
     (file, mut offset): (&File, u64),
     body: &[u8],
 ) -> Poll<io::Result<usize>> {
+    poll_send(socket, cx, || {
+        // The head leaves with the first bytes of the file.
+        if !head.is_empty() {
+            return Ok(send(socket, head, SendFlags::MORE | SendFlags::NOSIGNAL)?);
+        }
+        match sendfile(socket, file, Some(&mut offset), body.len()) {
+            // Some sandboxes do not let it; no viewer is to notice.
+            Err(Errno::NOSYS | Errno::PERM | Errno::ACCESS | Errno::INVAL) => {
+                Ok(send(socket, body, SendFlags::NOSIGNAL)?)
+            }
+            sent => Ok(sent?),
+        }
+    })
+}
+
+/// Runs a system call that writes to the socket, once the socket is writable.
+fn poll_send(
+    socket: &TcpStream,
+    cx: &mut Context<'_>,
+    mut call: impl FnMut() -> io::Result<usize>,
+) -> Poll<io::Result<usize>> {
     loop {
         ready!(socket.poll_write_ready(cx))?;
         // Fewer bytes than wanted do not mean that the socket is full: a signal may have stopped the system. So
         // it is asked until it says so.
-        let sent = socket.try_io(Interest::WRITABLE, || {
-            // The head leaves with the first bytes of the file.
-            if !head.is_empty() {
-                return Ok(send(socket, head, SendFlags::MORE | SendFlags::NOSIGNAL)?);
-            }
-            match sendfile(socket, file, Some(&mut offset), body.len()) {
-                // Some sandboxes do not let it; no viewer is to notice.
-                Err(Errno::NOSYS | Errno::PERM | Errno::ACCESS | Errno::INVAL) => {
-                    Ok(send(socket, body, SendFlags::NOSIGNAL)?)
-                }
-                sent => Ok(sent?),
-            }
-        });
-        match sent {
+        match socket.try_io(Interest::WRITABLE, &mut call) {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
             sent => return Poll::Ready(sent),
         }
@@ -123,7 +124,35 @@ impl AsyncRead for Socket {
 }
 
 impl AsyncWrite for Socket {
-    wcdn_daemon::write_through!(stream);
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
+    }
+
+    /// Uses `sendmsg`. Tokio uses `writev`, which also runs the kernel's permission and notification hooks for files.
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let (socket, mut control) = (&self.stream, SendAncillaryBuffer::default());
+        poll_send(socket, cx, || Ok(sendmsg(socket, slices, &mut control, SendFlags::NOSIGNAL)?))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
 }
 
 #[cfg(test)]

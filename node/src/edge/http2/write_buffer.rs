@@ -2,11 +2,12 @@
 //!
 //! The library hands over each frame of a body by itself, and flushes after it: a system call, and
 //! packets of its own, for every response, where a viewer has asked for many at once. So what it writes
-//! is copied here, and leaves when there is much of it, or when the connection has been polled.
+//! is copied here, and leaves when there is much of it, or when the connection has been polled. A TLS
+//! stream has a buffer of its own, so its writes pass through and only the flush is deferred.
 
 use std::{
     future::Future,
-    io,
+    io::{self, IoSlice},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -28,6 +29,8 @@ pub(crate) struct WriteBuffer<S>(Arc<Mutex<Buffered<S>>>);
 #[derive(Debug)]
 struct Buffered<S> {
     stream: S,
+    /// Whether `stream` buffers writes itself. If so, `bytes` stays empty.
+    passes_through: bool,
     /// Written here, of which the first `sent` have left.
     bytes: Vec<u8>,
     sent: usize,
@@ -58,6 +61,7 @@ impl<S> WriteBuffer<S> {
     pub(crate) fn new(stream: S, streams: Arc<Streams>) -> Self {
         Self(Arc::new(Mutex::new(Buffered {
             stream,
+            passes_through: false,
             bytes: Vec::new(),
             sent: 0,
             is_unsent: false,
@@ -65,6 +69,13 @@ impl<S> WriteBuffer<S> {
             failure: None,
             streams,
         })))
+    }
+
+    /// Wraps a stream that buffers writes until it is flushed.
+    pub(crate) fn over_buffered(stream: S, streams: Arc<Streams>) -> Self {
+        let buffer = Self::new(stream, streams);
+        buffer.0.lock().passes_through = true;
+        buffer
     }
 
     /// Sends for a connection that writes to this.
@@ -97,7 +108,6 @@ impl<S: Write + Unpin> Buffered<S> {
         }
         let taken = bytes.len().min(MOST - self.bytes.len());
         self.bytes.extend_from_slice(&bytes[..taken]);
-        self.is_unsent = true;
         taken
     }
 }
@@ -140,11 +150,27 @@ impl<S: Write + Unpin> Write for WriteBuffer<S> {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         let mut buffered = self.0.lock();
         if buffered.is_full || buffered.bytes.len() == MOST {
             ready!(buffered.send(cx))?;
         }
-        Poll::Ready(Ok(buffered.push(bytes)))
+        buffered.is_unsent = true;
+        if buffered.passes_through {
+            return Pin::new(&mut buffered.stream).poll_write_vectored(cx, slices);
+        }
+        Poll::Ready(Ok(slices.iter().map(|slice| buffered.push(slice)).sum()))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
     }
 
     /// Sends nothing yet, and fails where that failed.
