@@ -4,14 +4,18 @@ pub mod author;
 pub(crate) mod change_entries;
 mod list;
 pub mod model;
+pub(crate) mod queue;
 
-use serde_json::json;
+use serde_json::{json, value::RawValue};
 use wcdn_proto::audit::{AuditEntry, AuditHash, AuditLink};
 
 pub use self::list::{Filter, Forgotten, Order};
 use self::model::{AuditAction, AuditDraft};
 use crate::{
-    ROWS, Store, StoreError, Tx, db::statement::Statement, jobs::FencingToken, number, sql,
+    ROWS, Store, StoreError, Tx,
+    db::{row::from_row, statement::Statement},
+    jobs::FencingToken,
+    number, sql,
     webhooks::outbox,
 };
 
@@ -44,69 +48,139 @@ pub(crate) async fn begin(tx: &mut Tx) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Writes entries at the end, and what they are for webhooks. Whoever writes the log holds its lock already.
+/// Records entries and their webhook events, to commit with `tx`. A writer of the event log must already hold its lock.
 pub(crate) async fn append(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), StoreError> {
     if drafts.is_empty() {
         return Ok(());
     }
-    let (seq, hash, at, clock, wanted): (i64, Vec<u8>, i64, i64, String) = sqlx::query_as(
+    // Boxed to keep the future of every audited write small.
+    if queue::is_enabled(tx) {
+        Box::pin(queue::push(tx, drafts)).await
+    } else {
+        Box::pin(append_to_chain(tx, drafts)).await
+    }
+}
+
+/// Chains entries without queueing them. Holds the lock on the head until `tx` ends.
+async fn append_to_chain(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), StoreError> {
+    let head = lock_head(tx).await?;
+    let now = head.clock_ms.max(head.at_ms);
+    let entries = drafts.iter().map(|draft| UnchainedEntry::new(draft, now)).collect();
+    extend_chain(tx, &head, entries).await?;
+    outbox::enqueue_for_audit(tx, drafts, &head.wanted, now).await
+}
+
+from_row! {
+    struct Head {
+        seq: i64,
+        hash: Vec<u8>,
+        /// Timestamp of the last entry.
+        at_ms: i64,
+        /// The database's current time.
+        clock_ms: i64,
+        /// The event patterns of all webhooks.
+        wanted: String,
+    }
+}
+
+from_row! {
+    struct UnchainedEntry {
+        at_ms: i64,
+        class: String,
+        action: String,
+        outcome: String,
+        key_id: String,
+        key_name: String,
+        address: String,
+        request_id: String,
+        target: String,
+        count: i64,
+        detail: String,
+    }
+}
+
+impl UnchainedEntry {
+    fn new(draft: &AuditDraft, at_ms: i64) -> Self {
+        let AuditDraft { class, action, outcome, author, target, count, detail, files: _ } = draft;
+        Self {
+            at_ms,
+            class: class.as_str().to_owned(),
+            action: action.as_str().to_owned(),
+            outcome: outcome.as_str().to_owned(),
+            key_id: author.key_id.clone(),
+            key_name: author.name.clone(),
+            address: author.address.clone(),
+            request_id: author.request_id.clone(),
+            target: target.clone(),
+            count: sql(*count),
+            detail: detail.to_string(),
+        }
+    }
+
+    /// Numbers and hashes the entry as the successor of `after`.
+    fn into_chained(self, after: AuditLink, at_ms: i64) -> Result<AuditEntry, StoreError> {
+        let detail = RawValue::from_string(self.detail);
+        let mut entry = AuditEntry {
+            seq: after.seq + 1,
+            at_ms: number(at_ms),
+            class: self.class,
+            action: self.action,
+            outcome: self.outcome,
+            key_id: self.key_id,
+            key_name: self.key_name,
+            address: self.address,
+            request_id: self.request_id,
+            target: self.target,
+            count: number(self.count),
+            detail: detail.map_err(|_| StoreError::Damaged { what: "audit detail" })?,
+            previous: after.hash,
+            hash: AuditHash::default(),
+        };
+        entry.hash = entry.digest();
+        Ok(entry)
+    }
+}
+
+/// Locks the end of the chain until `tx` ends.
+async fn lock_head(tx: &mut Tx) -> Result<Head, StoreError> {
+    let lock = sqlx::query_as(
         "UPDATE audit_head SET seq = seq WHERE one = 1 \
-         RETURNING seq, hash, at_ms, CAST(unixepoch('subsec') * 1000 AS BIGINT), wanted",
-    )
-    .fetch_one(&mut **tx)
-    .await?;
-    if at - clock > CLOCK_STEP_MS {
+         RETURNING seq, hash, at_ms, CAST(unixepoch('subsec') * 1000 AS BIGINT) AS clock_ms, wanted",
+    );
+    Ok(lock.fetch_one(&mut **tx).await?)
+}
+
+/// Adds entries after the locked `head`. Timestamps never decrease along the chain.
+async fn extend_chain(
+    tx: &mut Tx,
+    head: &Head,
+    unchained: Vec<UnchainedEntry>,
+) -> Result<(), StoreError> {
+    if head.at_ms - head.clock_ms > CLOCK_STEP_MS {
         tracing::warn!(
-            by_ms = at - clock,
+            by_ms = head.at_ms - head.clock_ms,
             "the database clock moved backwards; new audit entries use the latest entry's timestamp until it \
              catches up"
         );
     }
-    let now = clock.max(at);
-    let mut last = link(seq, hash)?;
-    for drafts in drafts.chunks(ROWS) {
-        let mut entries = Vec::with_capacity(drafts.len());
-        for draft in drafts {
-            let entry = entry(draft, last, number(now))?;
-            last = AuditLink { seq: entry.seq, hash: entry.hash };
-            entries.push(entry);
-        }
-        insert(tx, &entries).await?;
+    let (mut last, mut at_ms) = (link(head.seq, head.hash.clone())?, head.at_ms);
+    let mut entries = Vec::with_capacity(unchained.len());
+    for entry in unchained {
+        at_ms = at_ms.max(entry.at_ms);
+        let entry = entry.into_chained(last, at_ms)?;
+        last = AuditLink { seq: entry.seq, hash: entry.hash };
+        entries.push(entry);
+    }
+    for entries in entries.chunks(ROWS) {
+        insert(tx, entries).await?;
     }
     sqlx::query("UPDATE audit_head SET seq = $1, hash = $2, at_ms = $3")
         .bind(sql(last.seq))
         .bind(&last.hash.0[..])
-        .bind(now)
+        .bind(at_ms)
         .execute(&mut **tx)
         .await?;
-    if wanted.is_empty() {
-        return Ok(());
-    }
-    // Apart, or whoever writes anything would have room for it.
-    Box::pin(outbox::enqueue_for_audit(tx, drafts, &wanted, now)).await
-}
-
-fn entry(draft: &AuditDraft, after: AuditLink, at_ms: u64) -> Result<AuditEntry, StoreError> {
-    let AuditDraft { class, action, outcome, author, target, count, detail, files: _ } = draft;
-    let detail = serde_json::value::to_raw_value(detail);
-    let mut entry = AuditEntry {
-        seq: after.seq + 1,
-        at_ms,
-        class: class.as_str().to_owned(),
-        action: action.as_str().to_owned(),
-        outcome: outcome.as_str().to_owned(),
-        key_id: author.key_id.clone(),
-        key_name: author.name.clone(),
-        address: author.address.clone(),
-        request_id: author.request_id.clone(),
-        target: target.clone(),
-        count: *count,
-        detail: detail.map_err(|_| StoreError::Damaged { what: "audit detail" })?,
-        previous: after.hash,
-        hash: AuditHash::default(),
-    };
-    entry.hash = entry.digest();
-    Ok(entry)
+    Ok(())
 }
 
 /// What stands before the dot of an action, by which those of one kind are found.
@@ -153,6 +227,8 @@ impl Store {
         number: u64,
         drafts: &[AuditDraft],
     ) -> Result<(), StoreError> {
+        // No request waits for this transaction, so it bypasses the queue, after the entries that are already there.
+        self.chain_audit().await?;
         let mut tx = self.write().await?;
         // One that is still under way, though whoever began it gave up, is waited for here.
         let is_new = sqlx::query(
@@ -168,13 +244,14 @@ impl Store {
         if is_new.rows_affected() == 0 {
             return Ok(());
         }
-        append(&mut tx, drafts).await?;
+        Box::pin(append_to_chain(&mut tx, drafts)).await?;
         Ok(tx.commit().await?)
     }
 
     /// Where the chain ends and begins, and what is there of an entry.
     pub async fn audit_ends(&self, known: u64) -> Result<Ends, StoreError> {
         type Row = (i64, Vec<u8>, i64, Vec<u8>, Option<Vec<u8>>);
+        self.chain_audit().await?;
         let (seq, hash, floor_seq, floor_hash, known): Row = sqlx::query_as(
             "SELECT seq, hash, floor_seq, floor_hash, CASE WHEN floor_seq = $1 THEN floor_hash \
              ELSE (SELECT a.hash FROM audit a WHERE a.seq = $1) END FROM audit_head",
@@ -194,6 +271,7 @@ impl Store {
         before_ms: u64,
         fence: FencingToken,
     ) -> Result<bool, StoreError> {
+        self.chain_audit().await?;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let (floor, end): (i64, i64) = sqlx::query_as(
@@ -228,7 +306,8 @@ impl Store {
             .await?;
         let detail = json!({"first": floor + 1, "last": upto, "beforeMs": before_ms});
         let pruned = AuditDraft::system(AuditAction::AUDIT_PRUNED, "", detail);
-        append(&mut tx, &[AuditDraft { count: number(upto - floor), ..pruned }]).await?;
+        let pruned = AuditDraft { count: number(upto - floor), ..pruned };
+        Box::pin(append_to_chain(&mut tx, &[pruned])).await?;
         tx.commit().await?;
         Ok(upto == floor + FORGOTTEN)
     }

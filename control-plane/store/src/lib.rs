@@ -48,7 +48,7 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use sqlx::{Any, AnyConnection, AnyPool, Transaction};
-use tokio::time::timeout;
+use tokio::{sync::Mutex, time::timeout};
 use wcdn_daemon::secret::SecretError;
 use wcdn_proto::Position;
 
@@ -77,6 +77,8 @@ pub struct Store {
     pub readers: AnyPool,
     traffic: Arc<analytics::TrafficWriteQueue>,
     head_queries: LogHeadQueries,
+    /// Held while this process moves queued audit entries into the chain.
+    chaining: Arc<Mutex<()>>,
 }
 
 /// The end of the log, and what is known of it at one moment.
@@ -190,8 +192,15 @@ impl Store {
         let (teller, traffic) = (rand::random(), Arc::default());
         to_postgres::reject_incomplete_migration(location, &writer).await?;
         let head_queries = LogHeadQueries::probe(location, &writer).await?;
-        let store =
-            Self { location: location.clone(), teller, writer, readers, traffic, head_queries };
+        let store = Self {
+            location: location.clone(),
+            teller,
+            writer,
+            readers,
+            traffic,
+            head_queries,
+            chaining: Arc::default(),
+        };
         store.begin_log().await?;
         Ok(store)
     }

@@ -177,7 +177,7 @@ pub(crate) fn author(name: &str) -> Author {
 
 /// Direct database access that bypasses the store's rules.
 pub(crate) trait StoreExt {
-    /// Executes one statement.
+    /// Executes one statement, after chaining the queued audit entries.
     async fn run(&self, statement: &'static str);
 
     /// Returns the webhook events in the outbox, in order.
@@ -190,10 +190,12 @@ pub(crate) trait StoreExt {
 
 impl StoreExt for Store {
     async fn run(&self, statement: &'static str) {
+        self.chain_audit().await.unwrap();
         sqlx::query(statement).execute(&self.writer).await.unwrap();
     }
 
     async fn outbox(&self) -> Vec<serde_json::Value> {
+        self.chain_audit().await.unwrap();
         let bodies = sqlx::query_scalar("SELECT body FROM outbox ORDER BY number");
         let bodies: Vec<String> = bodies.fetch_all(&self.readers).await.unwrap();
         bodies.iter().map(|body| serde_json::from_str(body).unwrap()).collect()

@@ -118,8 +118,11 @@ fn join_with_newlines<T: ToString>(items: &[T]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
-/// Stores the union of all subscribed event patterns, which later audit log writers use to filter events.
-async fn update_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
+/// Audits a change to the webhooks, and stores the union of all subscribed event patterns, which later audit log writers use to
+/// filter events.
+async fn update_subscriptions(tx: &mut Tx, entries: &[AuditDraft]) -> Result<(), StoreError> {
+    audit::queue::lock_subscriptions(tx).await?;
+    audit::append(tx, entries).await?;
     let subscriptions: Vec<String> =
         sqlx::query_scalar("SELECT events FROM webhooks WHERE enabled = 1")
             .fetch_all(&mut **tx)
@@ -211,12 +214,11 @@ impl Store {
         if inserted.rows_affected() == 0 {
             return Ok(Err(WebhookRefused::NameTaken));
         }
-        audit::append(
+        update_subscriptions(
             &mut tx,
             &[audit_entry(AuditAction::WEBHOOK_CREATE, &webhook.id, audit_detail(webhook), author)],
         )
         .await?;
-        update_subscriptions(&mut tx).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }

@@ -323,8 +323,7 @@ mod tests {
         let log = log.await.unwrap();
         // It is the log that is undone: the other one does not look before a minute is over.
         let mut other = store.write().await.unwrap();
-        for statement in ["SET LOCAL deadlock_timeout = '1min'", "UPDATE audit_head SET seq = seq"]
-        {
+        for statement in ["SET LOCAL deadlock_timeout = '1min'", "LOCK TABLE audit_queue"] {
             sqlx::query(statement).execute(&mut *other).await.unwrap();
         }
         let action = Action::Purge(Purge::Ids(vec![BlobId::from_bytes([1; 32])]));

@@ -63,6 +63,7 @@ impl Store {
         now_ms: u64,
     ) -> Result<(u64, String), StoreError> {
         let from_ms = now_ms.saturating_sub(u64::try_from(window.as_millis()).unwrap_or(u64::MAX));
+        self.chain_audit().await?;
         // Times never decrease, so convert the start time to a sequence number, which the action index can search.
         let first: Option<i64> =
             sqlx::query_scalar("SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit WHERE at_ms >= $1)")

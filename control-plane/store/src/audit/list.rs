@@ -142,6 +142,7 @@ impl Store {
         order: Order,
         most: u32,
     ) -> Result<Vec<AuditEntry>, StoreError> {
+        self.chain_audit().await?;
         read(&mut *self.readers.acquire().await?, filter, order, most).await
     }
 

@@ -47,6 +47,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0031_expiry"
     "0032_sites"
     "0033_domains"
+    "0034_audit_queue"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -46,9 +46,8 @@ pub(super) async fn disable_webhook(
     .fetch_optional(&mut **tx)
     .await?;
     let Some((name, creator)) = found else { return Ok(()) };
-    audit::append(tx, &[webhook_disabled_audit_entry(id.as_str(), &name, &creator, reason)])
-        .await?;
-    update_subscriptions(tx).await
+    update_subscriptions(tx, &[webhook_disabled_audit_entry(id.as_str(), &name, &creator, reason)])
+        .await
 }
 
 /// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
@@ -67,8 +66,7 @@ pub(crate) async fn disable_webhooks_of_api_key(tx: &mut Tx, key: &str) -> Resul
     let draft = |(id, name): &(String, String)| {
         webhook_disabled_audit_entry(id, name, key, API_KEY_INVALID_REASON)
     };
-    audit::append(tx, &disabled.iter().map(draft).collect::<Vec<_>>()).await?;
-    update_subscriptions(tx).await
+    update_subscriptions(tx, &disabled.iter().map(draft).collect::<Vec<_>>()).await
 }
 
 fn webhook_disabled_audit_entry(id: &str, name: &str, creator: &str, reason: &str) -> AuditDraft {
@@ -120,9 +118,11 @@ impl Store {
             .await?;
         }
         let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
-        audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_UPDATE, id, detail, author)])
-            .await?;
-        update_subscriptions(&mut tx).await?;
+        update_subscriptions(
+            &mut tx,
+            &[audit_entry(AuditAction::WEBHOOK_UPDATE, id, detail, author)],
+        )
+        .await?;
         let after = find_by_id_or_name(&mut tx, id.as_str()).await?.ok_or(CORRUPT_WEBHOOK_ERROR)?;
         tx.commit().await?;
         Ok(Ok(after))
@@ -165,12 +165,11 @@ impl Store {
                 .fetch_optional(&mut *tx)
                 .await?;
         let Some(name) = name else { return Ok(false) };
-        audit::append(
+        update_subscriptions(
             &mut tx,
             &[audit_entry(AuditAction::WEBHOOK_DELETE, id, json!({"name": name}), author)],
         )
         .await?;
-        update_subscriptions(&mut tx).await?;
         tx.commit().await?;
         Ok(true)
     }

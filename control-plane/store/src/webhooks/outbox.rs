@@ -11,8 +11,11 @@ use self::files::VersionSnapshot;
 use super::model::{AffectedFile, Event, build_payload, events::event_types_for_audit_action};
 use crate::{
     ROWS, StoreError, Tx,
-    audit::model::{AuditAction, AuditDraft, AuditOutcome},
-    db::statement::Statement,
+    audit::{
+        model::{AuditAction, AuditDraft, AuditOutcome},
+        queue,
+    },
+    db::statement::{Row, Statement},
     number,
 };
 
@@ -23,6 +26,9 @@ pub(crate) async fn enqueue_for_audit(
     subscriptions: &str,
     at_ms: i64,
 ) -> Result<(), StoreError> {
+    if subscriptions.is_empty() {
+        return Ok(());
+    }
     let subscriptions = super::parse_event_patterns(subscriptions);
     let is_subscribed = |kind: &str| subscriptions.iter().any(|pattern| pattern.matches(kind));
     let mut events = Vec::new();
@@ -36,9 +42,20 @@ pub(crate) async fn enqueue_for_audit(
     append_events(tx, &events.collect::<Result<Vec<_>, _>>()?).await
 }
 
-/// Appends events to the outbox.
+/// Appends events to the outbox, or on PostgreSQL to its queue.
 pub(super) async fn append_events(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError> {
     if events.is_empty() {
+        return Ok(());
+    }
+    if queue::is_enabled(tx) {
+        for events in events.chunks(ROWS) {
+            let mut insert = Statement::new(
+                tx,
+                "INSERT INTO outbox_queue (kind, subject, vault, owner, key, body) VALUES ",
+            );
+            insert.rows(events, bind_event);
+            insert.build().execute(&mut **tx).await?;
+        }
         return Ok(());
     }
     let count = i64::try_from(events.len()).unwrap_or(i64::MAX);
@@ -55,18 +72,15 @@ pub(super) async fn append_events(tx: &mut Tx, events: &[Event]) -> Result<(), S
             tx,
             "INSERT INTO outbox (number, kind, subject, vault, owner, key, body) VALUES ",
         );
-        insert.rows(events, |row, (number, event)| {
-            row.bind(*number)
-                .bind(&event.kind)
-                .bind(&event.subject)
-                .bind(&event.vault)
-                .bind(&event.owner)
-                .bind(&event.key)
-                .bind(&event.body);
-        });
+        insert.rows(events, |row, (number, event)| bind_event(row.bind(*number), event));
         insert.build().execute(&mut **tx).await?;
     }
     Ok(())
+}
+
+fn bind_event(row: &mut Row<'_>, event: &Event) {
+    let Event { kind, subject, vault, owner, key, body } = event;
+    row.bind(kind).bind(subject).bind(vault).bind(owner).bind(key).bind(body);
 }
 
 /// An event and its payload, before serialization.

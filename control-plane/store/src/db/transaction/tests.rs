@@ -115,7 +115,7 @@ async fn a_deadlocked_transaction_is_retried_and_other_errors_are_not() {
     // This transaction breaks the lock order. Its long timeout makes PostgreSQL abort the other one.
     let mut blocker = other.write().await.unwrap();
     blocker.execute("SET LOCAL deadlock_timeout = '1min'").await.unwrap();
-    blocker.execute("UPDATE audit_head SET seq = seq").await.unwrap();
+    blocker.execute("LOCK TABLE audit_queue").await.unwrap();
     let deadlock = async {
         wait_for_blocked(&other, 1).await;
         blocker.execute("UPDATE vaults SET files = files").await.unwrap();

@@ -12,6 +12,7 @@ on_both!(
 
 /// What webhooks are to hear: why a file is not stored.
 async fn told(store: &Store) -> Vec<String> {
+    store.chain_audit().await.unwrap();
     let bodies: Vec<String> =
         sqlx::query_scalar("SELECT body FROM outbox WHERE kind = 'file.delayed' ORDER BY number")
             .fetch_all(&store.readers)

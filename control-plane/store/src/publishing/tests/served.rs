@@ -14,6 +14,7 @@ on_both!(
 
 /// What webhooks are to hear, by the names of files and the numbers of their versions.
 async fn told(store: &Store) -> Vec<(String, u64)> {
+    store.chain_audit().await.unwrap();
     let bodies: Vec<String> =
         sqlx::query_scalar("SELECT body FROM outbox WHERE kind = 'file.served' ORDER BY number")
             .fetch_all(&store.readers)
