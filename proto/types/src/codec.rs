@@ -82,7 +82,7 @@ impl<R: RequestTable, T: Message + 'static, U: Name + Default + 'static> Codec
     type Decoder = CountingDecoder<U>;
 
     fn encoder(&mut self) -> Self::Encoder {
-        ProstEncoder::new(BufferSettings::default())
+        ProstEncoder::new(buffer_settings())
     }
 
     fn decoder(&mut self) -> Self::Decoder {
@@ -101,6 +101,15 @@ impl<U: Message + Default> Decoder for CountingDecoder<U> {
         }
         U::decode(bytes).map(Some).map_err(malformed_status)
     }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        buffer_settings()
+    }
+}
+
+/// Returns the buffer sizes of a call. tonic allocates two buffers for every call, 8 KiB each by default, and grows them as needed.
+fn buffer_settings() -> BufferSettings {
+    BufferSettings::new(512, 32 << 10)
 }
 
 /// Adds the entries of an encoded message to `entries`.

@@ -46,8 +46,8 @@ pub(crate) fn recognise_edge(access: &AccessControl, head: &Parts) -> Result<Mem
 }
 
 /// Lets an operator in.
-pub(crate) fn operator<T>(request: Request<T>) -> Result<(Caller, T), Refusal> {
-    let caller: Caller = request.extensions().get().cloned().ok_or(Refusal::KeyMissing)?;
+pub(crate) fn operator<T>(mut request: Request<T>) -> Result<(Caller, T), Refusal> {
+    let caller: Caller = request.extensions_mut().remove().ok_or(Refusal::KeyMissing)?;
     let deadline = deadline(request.metadata());
     Ok((Caller { deadline, ..caller }, request.into_inner()))
 }

@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-use serde_json::json;
+use serde_json::{Value, json};
+use wcdn_proto::Purge;
 
 use super::{
     author::Author,
@@ -22,7 +23,15 @@ const ONE_BY_ONE: usize = 8;
 pub(crate) struct ChangeEntries {
     /// In order, with what kind of many it is of.
     drafts: Vec<(AuditDraft, Option<Many>)>,
-    counts: HashMap<Many, usize>,
+    groups: HashMap<Many, Group>,
+}
+
+/// The changes of one caller and kind.
+#[derive(Debug, Default)]
+struct Group {
+    count: usize,
+    /// Index of the group's latest draft.
+    last_draft: usize,
 }
 
 /// Changes that can be told together: by one key, from one address, of one kind.
@@ -44,8 +53,6 @@ impl ChangeEntries {
         files: Vec<AffectedFile>,
     ) {
         let Some(kind) = request.action.audit_action() else { return };
-        let done = AuditDraft::new_successful(AuditCategory::Operation, kind, request.by.clone());
-        let detail = detail::of(&request.action, change, before);
         let target = match &request.action {
             Action::Key(key) => key.id().to_string(),
             _ => change.id.clone(),
@@ -56,8 +63,29 @@ impl ChangeEntries {
             Many { key_id, name, address, kind }
         });
         if let Some(many) = &many {
-            *self.counts.entry(many.clone()).or_default() += 1;
+            let group = match self.groups.get_mut(many) {
+                Some(group) => group,
+                None => self.groups.entry(many.clone()).or_default(),
+            };
+            group.count += 1;
+            // The group will become one entry, so this change needs no draft of its own.
+            if group.count > ONE_BY_ONE
+                && let Some((last, _)) = self.drafts.get_mut(group.last_draft)
+            {
+                let ids = match &request.action {
+                    Action::Purge(Purge::Ids(ids)) => ids.len() as u64,
+                    action => id_count(&detail::of_action(action, before)),
+                };
+                last.count += 1;
+                last.detail["ids"] = json!(id_count(&last.detail) + ids);
+                last.target = target;
+                last.files.extend(files);
+                return;
+            }
+            group.last_draft = self.drafts.len();
         }
+        let done = AuditDraft::new_successful(AuditCategory::Operation, kind, request.by.clone());
+        let detail = detail::of(&request.action, change, before);
         self.drafts.push((AuditDraft { target, detail, files, ..done }, many));
     }
 
@@ -66,7 +94,8 @@ impl ChangeEntries {
         let mut told = Vec::new();
         let mut together: HashMap<Many, usize> = HashMap::new();
         for (draft, many) in std::mem::take(&mut self.drafts) {
-            match many.filter(|many| self.counts.get(many).is_some_and(|it| *it > ONE_BY_ONE)) {
+            match many.filter(|many| self.groups.get(many).is_some_and(|it| it.count > ONE_BY_ONE))
+            {
                 None => told.push(draft),
                 Some(many) => match together.get(&many).and_then(|at| told.get_mut(*at)) {
                     Some(all) => join(all, draft),
@@ -83,22 +112,25 @@ impl ChangeEntries {
 
 /// The first of many: what is told of each is in the log.
 fn first(draft: AuditDraft) -> AuditDraft {
-    let ids = draft.detail["ids"].as_u64().unwrap_or(0);
+    let ids = id_count(&draft.detail);
     let detail = json!({"ids": ids, "first": draft.target, "last": draft.target});
     AuditDraft { detail, author: Author { request_id: String::new(), ..draft.author }, ..draft }
 }
 
 fn join(all: &mut AuditDraft, next: AuditDraft) {
     all.count += next.count;
-    let ids = |draft: &AuditDraft| draft.detail["ids"].as_u64().unwrap_or(0);
-    all.detail["ids"] = json!(ids(all) + ids(&next));
+    all.detail["ids"] = json!(id_count(&all.detail) + id_count(&next.detail));
     all.detail["last"] = json!(next.target);
     all.files.extend(next.files);
 }
 
+fn id_count(detail: &Value) -> u64 {
+    detail["ids"].as_u64().unwrap_or(0)
+}
+
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::{BlobId, Position, Purge};
+    use wcdn_proto::{BlobId, Position};
 
     use super::*;
 

@@ -216,12 +216,16 @@ impl Store {
                     .bind(&ours.bytes)
                     .bind(i64::from(ours.receipt.complete));
             });
-            // The row is held until the end, and says what is in it.
-            insert.push(
-                " ON CONFLICT (change_id) DO UPDATE SET change_id = excluded.change_id \
-                 RETURNING change_id, bytes",
-            );
-            let kept: Vec<(String, Vec<u8>)> = insert.build_as().fetch_all(&mut *tx).await?;
+            // Unlike DO NOTHING, this locks the existing rows. It counts only the new ones.
+            insert
+                .push(" ON CONFLICT (change_id) DO UPDATE SET bytes = excluded.bytes WHERE FALSE");
+            if insert.build().execute(&mut *tx).await?.rows_affected() == receipts.len() as u64 {
+                continue;
+            }
+            let mut select =
+                Statement::new(&tx, "SELECT change_id, bytes FROM receipts WHERE change_id IN ");
+            select.list(receipts.iter().map(|ours| ours.id));
+            let kept: Vec<(String, Vec<u8>)> = select.build_as().fetch_all(&mut *tx).await?;
             for (id, theirs) in kept {
                 let ours = receipts.binary_search_by_key(&id.as_str(), |ours| ours.id);
                 let ours = ours.ok().and_then(|n| receipts.get(n));

@@ -26,7 +26,8 @@ pub(super) struct Open {
     pub(super) log: u64,
     /// When it was committed.
     pub(super) since: Instant,
-    pub(super) lines: BTreeMap<NodeId, Line>,
+    /// Sorted by node. A `BTreeMap` would allocate over 1 KiB for each receipt.
+    pub(super) lines: Vec<(NodeId, Line)>,
     /// Lines of nodes that have not applied it, and were not given up.
     waiting: usize,
     /// Lines of nodes that have, but have not told of every event.
@@ -55,7 +56,7 @@ impl Open {
             log: change.last.epoch,
             change,
             since,
-            lines: BTreeMap::new(),
+            lines: Vec::new(),
             waiting: 0,
             untold: 0,
             settled: None,
@@ -65,28 +66,33 @@ impl Open {
 
     /// Waits for this node too. Says whether it has a line only since then.
     pub(super) fn wait_for(&mut self, name: &NodeId, region: &Region) -> bool {
-        if let Some(line) = self.lines.get_mut(name) {
+        if let Some(line) = find_line(&mut self.lines, name) {
             // It was lost, and is there again.
             self.waiting += usize::from(line.given_up.take().is_some());
             return false;
         }
-        self.lines.insert(name.clone(), Line::new(region, None));
+        self.insert_line(name, Line::new(region, None));
         self.waiting += 1;
         true
     }
 
     /// Names a node that was lost already, and does not wait for it.
     pub(super) fn name_lost(&mut self, name: &NodeId, region: &Region) {
-        self.lines.insert(name.clone(), Line::new(region, Some(NodeState::Lost)));
+        self.insert_line(name, Line::new(region, Some(NodeState::Lost)));
+    }
+
+    fn insert_line(&mut self, name: &NodeId, line: Line) {
+        let index = self.lines.partition_point(|(node, _)| node < name);
+        self.lines.insert(index, (name.clone(), line));
     }
 
     /// Removes a node that left without applying the change, unless the receipt is settled. Returns whether a
     /// line was removed.
     pub(super) fn release(&mut self, name: &NodeId, now: Instant) -> bool {
-        let line = self.lines.get(name).filter(|line| line.applied_after.is_none());
+        let line = find_line(&mut self.lines, name).filter(|line| line.applied_after.is_none());
         let Some(line) = line.filter(|_| self.settled.is_none()) else { return false };
         self.waiting -= usize::from(line.given_up.is_none());
-        self.lines.remove(name);
+        self.lines.retain(|(node, _)| node != name);
         self.settle(now, |_| None);
         self.notify();
         true
@@ -106,7 +112,7 @@ impl Open {
     /// This node has applied it.
     pub(super) fn applied(&mut self, name: &NodeId, now: Instant) {
         let events = self.change.events();
-        let Some(line) = self.lines.get_mut(name) else { return };
+        let Some(line) = find_line(&mut self.lines, name) else { return };
         if line.applied_after.is_some() {
             return;
         }
@@ -120,7 +126,7 @@ impl Open {
     /// This node tells what one of its events did. It may tell twice of one that it applied twice.
     pub(super) fn note_outcome(&mut self, name: &NodeId, outcome: &edge::Outcome) {
         let events = self.change.events();
-        let Some(line) = self.lines.get_mut(name) else { return };
+        let Some(line) = find_line(&mut self.lines, name) else { return };
         line.add(outcome, self.change.last);
         line.told += 1;
         if line.told == events && line.applied_after.is_some() {
@@ -163,6 +169,11 @@ impl Open {
         self.settled = Some(now);
         self.notify();
     }
+}
+
+fn find_line<'a>(lines: &'a mut [(NodeId, Line)], name: &NodeId) -> Option<&'a mut Line> {
+    let index = lines.binary_search_by(|(node, _)| node.cmp(name)).ok()?;
+    lines.get_mut(index).map(|(_, line)| line)
 }
 
 impl Line {
@@ -247,7 +258,7 @@ pub(super) fn given_up(
 
 /// A receipt as it travels.
 pub(super) fn wire(open: &Open) -> admin::Receipt {
-    let line = |(name, line): (&NodeId, &Line)| {
+    let line = |(name, line): &(NodeId, Line)| {
         let after = line.applied_after.unwrap_or_default().as_micros();
         admin::NodeReceipt {
             node: name.to_string(),

@@ -63,13 +63,15 @@ async fn execute_purge(
         check_purge_all(caller).inspect_err(audit_rejection)?;
     }
     if let Some(files) = request.files.take() {
-        return purge_files(records, caller, request, files).await;
+        // The large branches are boxed, so that a purge by ID does not allocate and copy their state.
+        return Box::pin(purge_files(records, caller, request, files)).await;
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
-            return purge_ids_for_tenant(records, caller, &request, sent, content, token).await;
+            return Box::pin(purge_ids_for_tenant(records, caller, &request, sent, content, token))
+                .await;
         }
         Some(content) => Action::purge(content, request.force),
         None if request.force => Action::ForcedPurge(Purge::All),

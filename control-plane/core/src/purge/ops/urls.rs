@@ -74,7 +74,7 @@ pub(crate) async fn resolve_all(
             *text = VaultUrl::redact(text).into_owned();
             continue;
         };
-        match resolver.resolve(&url).await? {
+        match Box::pin(resolver.resolve(&url)).await? {
             Ok(contents) => {
                 let mut contents = contents.iter().map(ToString::to_string);
                 *text = contents.next().unwrap_or_default();
