@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod cold;
+pub(crate) mod disk;
 pub(crate) mod events;
 pub(crate) mod files;
 pub(crate) mod first_byte;

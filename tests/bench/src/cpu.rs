@@ -1,8 +1,8 @@
 //! Processor time of processes and of the machine, from `/proc`.
 
-use std::{collections::HashMap, fs, thread};
+use std::{collections::HashMap, fs, path::PathBuf, thread};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
 /// Clock ticks a second: 100 on every Linux of the last twenty years, whatever the kernel's own.
@@ -39,6 +39,11 @@ pub(crate) fn undisturbed<T>(
 
 /// Seconds of processor time that a process and its descendants have used.
 pub(crate) fn of_tree(root: u32) -> f64 {
+    tree(root).iter().map(|(_, ticks)| ticks).sum::<u64>() as f64 / TICKS
+}
+
+/// Returns the ID and the CPU ticks of a process and of each descendant.
+pub(crate) fn tree(root: u32) -> Vec<(u32, u64)> {
     let mut children: HashMap<u32, Vec<u32>> = HashMap::new();
     let mut ticks = HashMap::new();
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
@@ -49,12 +54,46 @@ pub(crate) fn of_tree(root: u32) -> f64 {
             ticks.insert(pid, used);
         }
     }
-    let (mut sum, mut open) = (0, vec![root]);
+    let (mut found, mut open) = (Vec::new(), vec![root]);
     while let Some(pid) = open.pop() {
-        sum += ticks.get(&pid).copied().unwrap_or(0);
+        found.push((pid, ticks.get(&pid).copied().unwrap_or(0)));
         open.extend(children.remove(&pid).unwrap_or_default());
     }
-    sum as f64 / TICKS
+    found
+}
+
+/// Measures the CPU time of a process and its descendants from the scheduler's nanosecond counters.
+///
+/// Threads that exit before [`Self::seconds`] is called are not counted.
+#[derive(Debug)]
+pub(crate) struct Stopwatch {
+    root: u32,
+    start: HashMap<PathBuf, u64>,
+}
+
+impl Stopwatch {
+    pub(crate) fn start(root: u32) -> Self {
+        Self { root, start: nanos_by_thread(root) }
+    }
+
+    pub(crate) fn seconds(&self) -> anyhow::Result<f64> {
+        let used = nanos_by_thread(self.root).into_iter().map(|(thread, nanos)| {
+            nanos.saturating_sub(self.start.get(&thread).copied().unwrap_or(0))
+        });
+        let nanos: u64 = used.sum();
+        ensure!(nanos > 0, "/proc/{}/schedstat reports no CPU time", self.root);
+        Ok(nanos as f64 / 1e9)
+    }
+}
+
+fn nanos_by_thread(root: u32) -> HashMap<PathBuf, u64> {
+    let tasks =
+        tree(root).into_iter().flat_map(|(pid, _)| fs::read_dir(format!("/proc/{pid}/task")));
+    let threads = tasks.flatten().flatten().filter_map(|thread| {
+        let text = fs::read_to_string(thread.path().join("schedstat")).ok()?;
+        Some((thread.path(), text.split(' ').next()?.parse().ok()?))
+    });
+    threads.collect()
 }
 
 /// Seconds of processor time that this process has used, and those that it started and waited for.

@@ -7,6 +7,7 @@ use tempfile::TempDir;
 
 use crate::{
     process::{Process, free_port, sibling, wait_until},
+    target::certificate::Certificate,
     viewer::Viewer,
 };
 
@@ -15,6 +16,8 @@ use crate::{
 pub(crate) struct Edge {
     process: Process,
     pub(crate) port: u16,
+    /// Only open after [`Self::start_with_tls`].
+    pub(crate) tls_port: u16,
     admin: u16,
     _home: TempDir,
 }
@@ -43,11 +46,33 @@ impl Edge {
 
     /// The same, by a program with arguments that takes those after them for what it is to run.
     pub(crate) fn start_under(program: &[OsString], setup: &Setup<'_>) -> anyhow::Result<Self> {
+        Self::launch(program, setup, None)
+    }
+
+    /// Starts an edge that also accepts TLS connections.
+    pub(crate) fn start_with_tls(
+        setup: &Setup<'_>,
+        certificate: &Certificate,
+    ) -> anyhow::Result<Self> {
+        Self::launch(&[], setup, Some(certificate))
+    }
+
+    fn launch(
+        program: &[OsString],
+        setup: &Setup<'_>,
+        certificate: Option<&Certificate>,
+    ) -> anyhow::Result<Self> {
         let home = tempfile::tempdir()?;
-        let (port, admin) = (free_port()?, free_port()?);
+        let (port, tls_port, admin) = (free_port()?, free_port()?, free_port()?);
+        let tls = certificate.map_or_else(String::new, |files| {
+            let (chain, key) = (files.chain(), files.key());
+            format!(
+                "tls = \"127.0.0.1:{tls_port}\"\n[tls]\ncertificate = {chain:?}\nkey = {key:?}\n"
+            )
+        });
         let mut text = format!(
             "[listen]\nedge = \"127.0.0.1:{port}\"\nadmin = \"127.0.0.1:{admin}\"\n\
-             {NO_LIMITS}{}\n",
+             {tls}{NO_LIMITS}{}\n",
             setup.tables
         );
         for (n, origin) in setup.origins.iter().enumerate() {
@@ -73,7 +98,12 @@ impl Edge {
             has_ended || Viewer::text(admin, "/readyz").is_ok()
         })?;
         ensure!(!has_ended, "{command:?} exited before it was ready");
-        Ok(Self { process, port, admin, _home: home })
+        Ok(Self { process, port, tls_port, admin, _home: home })
+    }
+
+    /// Stops the edge with `SIGKILL`.
+    pub(crate) fn kill(mut self) -> anyhow::Result<()> {
+        self.process.kill()
     }
 
     pub(crate) fn process(&self) -> &Process {

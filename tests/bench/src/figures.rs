@@ -2,23 +2,36 @@
 
 use std::{fmt, time::Duration};
 
+use serde::{Deserialize, Serialize};
+
 /// A small table.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Figures {
-    title: String,
+    pub(crate) title: String,
     rows: Vec<Row>,
+    /// Whether the page shows only the highest of the results that have a target.
+    is_condensed: bool,
+    /// Why the measurement failed.
+    pub(crate) error: Option<String>,
 }
 
-#[derive(Debug)]
-struct Row {
-    what: String,
-    value: String,
-    target: Option<(String, bool)>,
+/// One result.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Row {
+    pub(crate) what: String,
+    number: f64,
+    pub(crate) value: String,
+    /// The target, and whether it was met.
+    pub(crate) target: Option<(String, bool)>,
+    /// The figures behind the value, such as both sides of a ratio.
+    pub(crate) detail: String,
+    is_on_page: bool,
 }
 
 /// How a figure is written.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Unit {
+    Micros,
     Millis,
     Seconds,
     Times,
@@ -33,6 +46,7 @@ pub(crate) enum Unit {
 impl Unit {
     fn text(self, value: f64) -> String {
         match self {
+            Self::Micros => format!("{value:.1} µs"),
             Self::Millis => format!("{value:.2} ms"),
             Self::Seconds => format!("{value:.2} s"),
             Self::Times => format!("{value:.2}x"),
@@ -48,52 +62,123 @@ impl Unit {
 
 impl Figures {
     pub(crate) fn new(title: impl Into<String>) -> Self {
-        Self { title: title.into(), rows: Vec::new() }
+        Self { title: title.into(), rows: Vec::new(), is_condensed: false, error: None }
     }
 
-    pub(crate) fn title(&self) -> &str {
-        &self.title
+    /// Records that a measurement failed.
+    pub(crate) fn failed(title: impl Into<String>, error: &anyhow::Error) -> Self {
+        Self { error: Some(format!("{error:#}")), ..Self::new(title) }
     }
 
-    /// What was measured, its value, and its target with whether it was met.
-    pub(crate) fn rows(&self) -> impl Iterator<Item = (&str, &str, Option<(&str, bool)>)> {
-        self.rows.iter().map(|row| {
-            let target = row.target.as_ref().map(|(text, is_met)| (text.as_str(), *is_met));
-            (row.what.as_str(), row.value.as_str(), target)
-        })
+    /// Shows only the highest result on the page, for many variants that share one upper limit.
+    pub(crate) fn condensed(self) -> Self {
+        Self { is_condensed: true, ..self }
+    }
+
+    /// Returns whether each target was met.
+    pub(crate) fn verdicts(&self) -> impl Iterator<Item = bool> {
+        self.rows.iter().filter_map(|row| Some(row.target.as_ref()?.1))
+    }
+
+    /// Returns the rows for the benchmark page.
+    pub(crate) fn page_rows(&self) -> Vec<Row> {
+        let rows = self.rows.iter().filter(|row| row.is_on_page).cloned();
+        if !self.is_condensed {
+            return rows.collect();
+        }
+        let (count, met) = (self.verdicts().count(), self.verdicts().filter(|met| *met).count());
+        let detail = format!("highest of {count} results, of which {met} met the target");
+        let highest = rows.max_by(|a, b| a.number.total_cmp(&b.number));
+        highest.map(|row| Row { detail, ..row }).into_iter().collect()
     }
 
     /// A figure of which nothing was promised.
     pub(crate) fn note(&mut self, what: impl Into<String>, value: f64, unit: Unit) {
-        self.rows.push(Row { what: what.into(), value: unit.text(value), target: None });
+        self.push(what.into(), value, unit, None).is_on_page = false;
+    }
+
+    /// Adds a result without a target that the page needs to explain the others.
+    pub(crate) fn context(&mut self, what: impl Into<String>, value: f64, unit: Unit) {
+        self.push(what.into(), value, unit, None);
     }
 
     /// A figure that should be at most `most`.
     pub(crate) fn at_most(&mut self, what: impl Into<String>, value: f64, most: f64, unit: Unit) {
-        let target = Some((format!("≤ {}", unit.text(most)), value <= most));
-        self.rows.push(Row { what: what.into(), value: unit.text(value), target });
+        let target = (format!("≤ {}", unit.text(most)), value <= most);
+        self.push(what.into(), value, unit, Some(target));
     }
 
     /// A figure that should be at least `least`.
     pub(crate) fn at_least(&mut self, what: impl Into<String>, value: f64, least: f64, unit: Unit) {
-        let target = Some((format!("≥ {}", unit.text(least)), value >= least));
-        self.rows.push(Row { what: what.into(), value: unit.text(value), target });
+        let target = (format!("≥ {}", unit.text(least)), value >= least);
+        self.push(what.into(), value, unit, Some(target));
+    }
+
+    /// Explains the last row.
+    pub(crate) fn detail(&mut self, detail: String) {
+        self.last().detail = detail;
+    }
+
+    /// Appends the quartiles of the rounds to the last row's value.
+    pub(crate) fn spread(&mut self, rounds: &Rounds) {
+        if rounds.0.len() > 1 {
+            let (low, high) = (rounds.quantile(0.25), rounds.quantile(0.75));
+            self.last().value += &format!(" ({low:.2}–{high:.2})");
+        }
+    }
+
+    fn push(
+        &mut self,
+        what: String,
+        value: f64,
+        unit: Unit,
+        target: Option<(String, bool)>,
+    ) -> &mut Row {
+        // JSON has no infinity or NaN.
+        let number = if value.is_finite() { value } else { f64::MAX };
+        let (value, detail) = (unit.text(value), String::new());
+        self.rows.push(Row { what, number, value, target, detail, is_on_page: true });
+        self.last()
+    }
+
+    fn last(&mut self) -> &mut Row {
+        self.rows.last_mut().expect("a row was added first")
     }
 }
 
 impl fmt::Display for Figures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}\n  {:<58} {:>11}  {:>13}", self.title, "", "measured", "target")?;
-        for Row { what, value, target } in &self.rows {
-            match target {
-                None => writeln!(f, "  {what:<58} {value:>11}")?,
-                Some((target, true)) => writeln!(f, "  {what:<58} {value:>11}  {target:>13}")?,
-                Some((target, false)) => {
-                    writeln!(f, "  {what:<58} {value:>11}  {target:>13}  missed")?;
-                }
+        if let Some(error) = &self.error {
+            return writeln!(f, "{}: not measured: {error}", self.title);
+        }
+        writeln!(f, "{}\n  {:<58} {:>18}  {:>13}", self.title, "", "measured", "target")?;
+        for Row { what, value, target, detail, .. } in &self.rows {
+            write!(f, "  {what:<58} {value:>18}")?;
+            if let Some((target, is_met)) = target {
+                write!(f, "  {target:>13}{}", if *is_met { "" } else { "  missed" })?;
             }
+            writeln!(f, "{}{detail}", if detail.is_empty() { "" } else { "  " })?;
         }
         Ok(())
+    }
+}
+
+/// One value for each round of a measurement.
+#[derive(Debug, Default)]
+pub(crate) struct Rounds(pub(crate) Vec<f64>);
+
+impl Rounds {
+    pub(crate) fn median(&self) -> f64 {
+        self.quantile(0.5)
+    }
+
+    /// Divides by `other` round by round, which cancels drift in the speed of the machine.
+    pub(crate) fn relative_to(&self, other: &Self) -> Self {
+        Self(self.0.iter().zip(&other.0).map(|(this, other)| this / other).collect())
+    }
+
+    fn quantile(&self, share: f64) -> f64 {
+        quantile(&mut self.0.clone(), share)
     }
 }
 

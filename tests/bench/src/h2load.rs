@@ -1,8 +1,10 @@
 //! The load generator h2load, which speaks HTTP/2, and what it says.
 
-use std::process::Command;
+use std::{process::Command, time::Duration};
 
 use anyhow::{Context, ensure};
+
+use crate::target::Door;
 
 /// Connections, and requests at once on each of them.
 const CONNECTIONS: u32 = 16;
@@ -15,17 +17,34 @@ pub(crate) struct Load {
     pub(crate) per_second: f64,
 }
 
-/// Runs h2load on processor 1 against a URL that is not https.
-pub(crate) fn run(url: &str, seconds: u32) -> anyhow::Result<Load> {
-    let output = Command::new("taskset")
-        .args(["-c", "1", "h2load", "-p", "h2c", "-t", "1"])
-        .args(["-c", &CONNECTIONS.to_string(), "-m", &STREAMS.to_string()])
-        .args(["-D", &seconds.to_string(), url])
-        .output()
-        .context("cannot run h2load; `make bench` installs it")?;
+/// Runs h2load over HTTP/2 for `time`.
+pub(crate) fn run(url: &str, time: Duration) -> anyhow::Result<Load> {
+    let mut command = command();
+    command.args(["-c", &CONNECTIONS.to_string(), "-m", &STREAMS.to_string()]);
+    read(command.arg(format!("-D{}ms", time.as_millis())).arg(url))
+}
+
+/// Requests `urls` in turn on one connection, until `count` responses are complete.
+pub(crate) fn fetch(urls: &[String], door: Door, count: usize) -> anyhow::Result<()> {
+    let mut command = command();
+    command.arg(if door.is_http2() { format!("-m{STREAMS}") } else { "--h1".to_owned() });
+    let load = read(command.args(["-n", &count.to_string()]).args(urls))?;
+    ensure!(load.requests == count as u64, "{} of {count} requests completed", load.requests);
+    Ok(())
+}
+
+/// Returns a command that runs on CPU 1, with the same cipher suite as wrk.
+fn command() -> Command {
+    let mut command = Command::new("taskset");
+    command.args(["-c", "1", "h2load", "-t", "1", "--tls13-ciphers=TLS_AES_128_GCM_SHA256"]);
+    command
+}
+
+fn read(command: &mut Command) -> anyhow::Result<Load> {
+    let output = command.output().context("cannot run h2load; `make bench` installs it")?;
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "h2load failed: {}", String::from_utf8_lossy(&output.stderr));
-    parse(&text).with_context(|| format!("{url} returned errors:\n{text}"))
+    parse(&text).with_context(|| format!("the server returned errors:\n{text}"))
 }
 
 /// Nothing where a single request failed, other statuses than those of success included.

@@ -1,6 +1,6 @@
 //! Hot hits: every target in turn, round by round, so that a drifting machine hurts all alike.
 
-pub(crate) mod outcome;
+mod outcome;
 mod question;
 pub(crate) mod row;
 
@@ -11,22 +11,25 @@ use serde::Serialize;
 
 use crate::{
     body::{self, Body},
-    cpu, h2load,
+    cpu::{self, Stopwatch},
+    figures::Figures,
+    h2load,
     hits::{
-        outcome::Outcome,
         question::{Examiner, Question},
         row::Row,
     },
-    process,
     target::{self, Running, Surroundings, Target, certificate::Certificate},
     wrk,
 };
+
+/// Load on each server and workload before the first round.
+const WARM_UP: Duration = Duration::from_millis(200);
 
 /// What is to be measured.
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) rounds: usize,
-    pub(crate) seconds: u32,
+    pub(crate) time: Duration,
     pub(crate) connections: u32,
     pub(crate) rows: Vec<Row>,
     pub(crate) targets: Vec<Target>,
@@ -38,13 +41,11 @@ pub(crate) struct Cell {
     pub(crate) target: Target,
     pub(crate) row: Row,
     pub(crate) round: usize,
-    pub(crate) requests: u64,
     pub(crate) per_second: f64,
     /// Latency, where the load generator tells it.
-    pub(crate) p50_ms: Option<f64>,
     pub(crate) p99_ms: Option<f64>,
-    /// Milliseconds of the server's processor time for a thousand requests.
-    pub(crate) cpu_ms_per_1k: f64,
+    /// The server's CPU time per hit.
+    pub(crate) cpu_micros: f64,
     /// How much of its processor the server used.
     pub(crate) busy: f64,
     /// Cores that something else used of the server's processor meanwhile.
@@ -79,32 +80,34 @@ struct Field {
 }
 
 /// Measures everything. A peer that fails is left out of the row; where the edge does, all ends.
-pub(crate) fn run(plan: &Plan) -> anyhow::Result<(Vec<Outcome>, Vec<Cell>)> {
+pub(crate) fn run(plan: &Plan) -> anyhow::Result<(Vec<Figures>, Vec<Cell>)> {
     let mut field = Field::start(plan)?;
     let mut absences = std::mem::take(&mut field.absences);
-    let contests = field.contests(plan, &mut absences)?;
+    let mut contests = field.contests(plan, &mut absences)?;
     let mut cells = Vec::new();
     for round in 0..plan.rounds {
+        eprintln!("hits: round {} of {}", round + 1, plan.rounds);
         for contest in &contests {
             let (row, target) = (contest.row, contest.target.target());
-            if absences.iter().any(|absence| (absence.row, absence.target) == (row, target)) {
+            let is_absent = absences.iter().any(|it| (it.row, it.target) == (row, target));
+            if is_absent || !outcome::runs_in_round(round, row, target, &cells) {
                 continue;
             }
-            let measure = || contest.measure(plan, round, &field);
-            match cpu::undisturbed(|cell: &Cell| cell.foreign, measure) {
-                Ok(cell) => {
-                    cell.tell();
-                    cells.push(cell);
-                }
-                Err(error) if target.is_peer() => {
+            match contest.measure(plan, round, &field) {
+                Ok(cell) => cells.push(cell),
+                Err(error) if target != Target::Edge => {
                     absences.push(Absence { row, target, why: format!("{error:#}") });
                 }
                 Err(error) => return Err(error),
             }
         }
+        // Alternates which server of a pair goes first.
+        contests.reverse();
     }
-    let outcomes = plan.rows.iter().map(|row| Outcome::new(*row, plan, &cells, &absences));
-    Ok((outcomes.collect(), cells))
+    for Absence { row, target, why } in &absences {
+        eprintln!("hits: {}: skipped {}: {why}", row.name(), target.name());
+    }
+    Ok((outcome::figures(plan, &cells, &absences), cells))
 }
 
 impl Field {
@@ -172,65 +175,50 @@ impl Field {
 
 impl Contest<'_> {
     fn measure(&self, plan: &Plan, round: usize, field: &Field) -> anyhow::Result<Cell> {
-        let pid = self.target.pid();
-        self.load(plan, &field.certificate, 1)?;
-        process::pause(Duration::from_millis(100));
+        if round == 0 {
+            self.load(plan, &field.certificate, WARM_UP)?;
+        }
+        // Large bodies yield few responses, and wrk's TLS handshakes must stay a small part of the total.
+        let factor = if self.row.is_large() || self.row == Row::Tls { 2 } else { 1 };
         let fetches = field.origin.fetches()?;
-        let (server, busy) = (cpu::of_tree(pid), cpu::busy(0)?);
-        let load = self.load(plan, &field.certificate, plan.seconds)?;
-        let server = cpu::of_tree(pid) - server;
-        let foreign = (cpu::busy(0)? - busy - server).max(0.0) / f64::from(plan.seconds);
+        let (stopwatch, busy) = (Stopwatch::start(self.target.pid()), cpu::busy(0)?);
+        let load = self.load(plan, &field.certificate, plan.time * factor)?;
+        let (used, seconds) = (stopwatch.seconds()?, (plan.time * factor).as_secs_f64());
+        let foreign = (cpu::busy(0)? - busy - used).max(0.0) / seconds;
         Ok(Cell {
             target: self.target.target(),
             row: self.row,
             round,
-            requests: load.requests,
             per_second: load.per_second,
-            p50_ms: load.latency.map(|(p50, _)| p50),
-            p99_ms: load.latency.map(|(_, p99)| p99),
-            cpu_ms_per_1k: server * 1e6 / load.requests.max(1) as f64,
-            busy: server / f64::from(plan.seconds),
+            p99_ms: load.p99_ms,
+            cpu_micros: used * 1e6 / load.hits.max(1.0),
+            busy: used / seconds,
             foreign,
             fetched: field.origin.fetches()? != fetches,
         })
     }
 
-    fn load(&self, plan: &Plan, certificate: &Certificate, seconds: u32) -> anyhow::Result<Load> {
+    fn load(&self, plan: &Plan, certificate: &Certificate, time: Duration) -> anyhow::Result<Load> {
         let Question { url, header } = &self.question;
-        if self.row == Row::H2c {
-            let h2load::Load { requests, per_second } = h2load::run(url, seconds)?;
-            return Ok(Load { requests, per_second, latency: None });
+        if self.row.door().is_http2() {
+            let h2load::Load { requests, per_second } = h2load::run(url, time)?;
+            return Ok(Load { hits: requests as f64, per_second, p99_ms: None });
         }
         let header = header.as_ref().map(|(name, value)| format!("{name}: {value}"));
         let (header, openssl) = (header.as_deref(), certificate.client());
-        let load = wrk::run_with(url, header, &openssl, plan.connections, seconds)?;
-        let wrk::Load { requests, per_second, p50_ms, p99_ms } = load;
-        Ok(Load { requests, per_second, latency: Some((p50_ms, p99_ms)) })
+        let load = wrk::run_with(url, header, &openssl, plan.connections, time)?;
+        let hits = if self.row.is_large() {
+            load.bytes / self.row.size() as f64
+        } else {
+            load.requests as f64
+        };
+        Ok(Load { hits, per_second: load.per_second, p99_ms: Some(load.p99_ms) })
     }
 }
 
-/// What either load generator measured; the latency is the median and that of one in a hundred.
+/// The result of either load generator.
 struct Load {
-    requests: u64,
+    hits: f64,
     per_second: f64,
-    latency: Option<(f64, f64)>,
-}
-
-impl Cell {
-    /// Whether something else used much of the server's processor.
-    pub(crate) fn is_disturbed(&self) -> bool {
-        cpu::is_disturbed_by(self.foreign)
-    }
-
-    /// Says how far the run is.
-    fn tell(&self) {
-        eprintln!(
-            "round {} {:<16} {:<12} {:>9.0} req/s {:>8.2} CPU-ms/1k",
-            self.round + 1,
-            self.row.name(),
-            self.target.name(),
-            self.per_second,
-            self.cpu_ms_per_1k
-        );
-    }
+    p99_ms: Option<f64>,
 }

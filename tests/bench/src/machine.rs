@@ -2,6 +2,8 @@
 
 use std::{fs, thread};
 
+use crate::process;
+
 /// Processor, cores and kernel in one line, and where `kdamond` may run, if there is one: it takes a core for
 /// milliseconds without a break.
 pub(crate) fn description() -> String {
@@ -10,9 +12,10 @@ pub(crate) fn description() -> String {
     let model = model.map_or("unknown CPU", |(_, name)| name);
     let cores = thread::available_parallelism().map_or(0, usize::from);
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let memory = process::kib("/proc/meminfo", "MemTotal:").unwrap_or(0.0) / 1_048_576.0;
     let kdamond = kdamond_cores().map(|cores| format!("; kdamond on CPU {cores}"));
     format!(
-        "{model}, {cores} cores, Linux {}; loopback{}",
+        "{model}, {cores} cores, {memory:.0} GiB of RAM, Linux {}; loopback{}",
         kernel.trim(),
         kdamond.unwrap_or_default()
     )

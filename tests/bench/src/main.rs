@@ -14,20 +14,20 @@ mod paced;
 mod process;
 mod report;
 mod server;
-mod svg;
-mod table;
 mod target;
 mod viewer;
 mod wrk;
 
-use std::path::PathBuf;
+use std::{panic::catch_unwind, path::PathBuf, time::Duration};
 
-use anyhow::ensure;
+use anyhow::{Context, anyhow, ensure};
 use clap::{Parser, Subcommand, ValueEnum};
+use tokio::time::Instant;
 
 use crate::{
     claims::{Claim, scale},
-    hits::{Plan, outcome::Outcome, row::Row},
+    figures::Figures,
+    hits::{Plan, row::Row},
     report::Report,
     target::Target,
 };
@@ -44,12 +44,12 @@ struct Args {
     /// Scenarios to run [default: all].
     #[arg(value_enum)]
     scenarios: Vec<Scenario>,
-    /// Rounds of the `hits` scenario. Each round runs every workload on every server; the report shows the median.
-    #[arg(long, default_value_t = 3)]
+    /// Rounds of the `hits` scenario. The first three run every server; the rest run the edge and the two best peers.
+    #[arg(long, default_value_t = 11)]
     rounds: usize,
-    /// Seconds of load for each workload, server and round.
-    #[arg(long, default_value_t = 3)]
-    seconds: u32,
+    /// Seconds of load for each workload, server and round; doubled for large bodies and for HTTP/1.1 over TLS.
+    #[arg(long, default_value_t = 0.5)]
+    seconds: f64,
     /// Number of concurrent client connections.
     #[arg(long, default_value_t = 64)]
     connections: u32,
@@ -68,76 +68,92 @@ struct Args {
     /// Write the raw measurements of the `hits` scenario to this file as JSON.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write the report to `performance.md` and `performance.svg` in this directory.
+    /// Rewrite `benchmarks.md` in this directory after each scenario.
     #[arg(long, value_name = "DIR")]
     write: Option<PathBuf>,
+    /// Save all results to this file as JSON after each scenario.
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
+    /// Continue an interrupted run: keep the results in the --save file, and run only missing or failed scenarios.
+    #[arg(long, requires = "save")]
+    resume: bool,
     #[command(subcommand)]
     role: Option<Role>,
 }
 
-/// What can be measured.
+/// What can be measured, in the order of a full run: headline results first, and the slowest scenarios last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scenario {
     /// Memory cache hits, compared with other caches.
     Hits,
-    /// Time and memory needed to compute a blob ID.
-    Id,
+    /// The disk cache: cold reads, index memory, restarts, origin traffic and a hung disk.
+    Disk,
+    /// 10,000 purges per second, and their effect on cache hits.
+    Flood,
+    /// CPU instructions per cache hit.
+    Instructions,
+    /// 500 concurrent viewers of one uncached blob.
+    Herd,
+    /// Time until every edge has applied and acknowledged a purge.
+    Propagation,
     /// Memory used per cached byte.
     Memory,
     /// Cache hit rate under a Zipf popularity distribution.
     Zipf,
+    /// Latency that the edge adds to a streamed blob.
+    FirstByte,
+    /// Memory use under a flood of cache misses.
+    Storm,
+    /// Purge latency with two control planes on PostgreSQL.
+    Replicas,
+    /// Hits by named URL and signed URL compared with blob URL, and memory for one million file names.
+    Names,
+    /// Time and memory needed to compute a blob ID.
+    Id,
+    /// Hits in the regional Redis, and memory hits while Redis is down.
+    Redis,
+    /// Miss latency while one of three origins is intermittently slow.
+    Hedge,
+    /// Latency of fetching through a peer edge, and 300 viewers of one uncached blob on nine edges.
+    Region,
+    /// Memory per viewer of a blob that is too large to cache whole.
+    Huge,
     /// Hit latency at half of peak throughput, with and without concurrent misses.
     Half,
     /// Cache misses, compared with other caches.
     Cold,
     /// Verified cache misses: many small blobs, and one large blob.
     Proof,
-    /// Memory per viewer of a blob that is too large to cache whole.
-    Huge,
-    /// CPU instructions per cache hit.
-    Instructions,
-    /// Hits in the regional Redis, and memory hits while Redis is down.
-    Redis,
-    /// 500 concurrent viewers of one uncached blob.
-    Herd,
-    /// Latency that the edge adds to a streamed blob.
-    FirstByte,
-    /// Miss latency while one of three origins is intermittently slow.
-    Hedge,
-    /// Memory use under a flood of cache misses.
-    Storm,
-    /// Latency of fetching through a peer edge, and 300 viewers of one uncached blob on nine edges.
-    Region,
-    /// Time until every edge has applied and acknowledged a purge.
-    Propagation,
-    /// 10,000 purges per second, and their effect on cache hits.
-    Flood,
-    /// Purge latency with two control planes on PostgreSQL.
-    Replicas,
-    /// Query latency of a large audit log, on SQLite and PostgreSQL.
-    Audit,
-    /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
-    Events,
-    /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
-    Uploads,
-    /// Listing latency with one million files, on SQLite and PostgreSQL.
-    Files,
-    /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
-    Scale,
-    /// Hits by named URL and signed URL compared with blob URL, and memory for one million file names.
-    Names,
     /// Hits by site host, compressed hits compared with nginx and Caddy, redeploys and rollbacks.
     Sites,
+    /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
+    Uploads,
+    /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
+    Events,
+    /// Query latency of a large audit log, on SQLite and PostgreSQL.
+    Audit,
+    /// Listing latency with one million files, on SQLite and PostgreSQL.
+    Files,
     /// Ingestion of a day of analytics from 100 edges and one million blobs, on SQLite and PostgreSQL.
     Traffic,
+    /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
+    Scale,
 }
 
 impl Scenario {
-    /// What measures it, if it has targets.
-    fn claim(self) -> Option<Claim> {
-        Some(match self {
+    fn name(self) -> String {
+        self.to_possible_value().expect("no scenario is hidden").get_name().to_owned()
+    }
+
+    fn measure(self, args: &Args) -> anyhow::Result<Vec<Figures>> {
+        let measure: Claim = match self {
             // These have options of their own.
-            Self::Hits | Self::Scale => return None,
+            Self::Hits => return hits(args),
+            Self::Scale => {
+                let default = if args.quick { scale::QUICK_FILES } else { scale::FILES };
+                return scale::measure(args.files.unwrap_or(default));
+            }
+            Self::Disk => claims::disk::measure,
             Self::Id => claims::id::measure,
             Self::Memory => claims::memory::measure,
             Self::Zipf => claims::zipf::measure,
@@ -162,7 +178,8 @@ impl Scenario {
             Self::Names => claims::names::measure,
             Self::Sites => claims::sites::measure,
             Self::Traffic => claims::traffic::measure,
-        })
+        };
+        measure(args.quick)
     }
 }
 
@@ -195,58 +212,49 @@ fn main() -> anyhow::Result<()> {
 }
 
 fn measure(args: &Args) -> anyhow::Result<()> {
-    if let Some(folder) = &args.write {
-        // Now rather than after twenty minutes.
-        std::fs::create_dir_all(folder)?;
-    }
     let all = Scenario::value_variants();
     let scenarios = if args.scenarios.is_empty() { all } else { &args.scenarios };
-    let plan = plan(args);
-    let mut report = Report::new(&plan);
+    let mut report = match &args.save {
+        Some(file) if args.resume => Report::load(file)?,
+        _ => Report::new(),
+    };
+    let save = |report: &Report| -> anyhow::Result<()> {
+        args.save.iter().try_for_each(|file| report.save(file))?;
+        let names: Vec<String> = all.iter().map(|scenario| scenario.name()).collect();
+        args.write.iter().try_for_each(|folder| report.write_page(folder, &names))
+    };
+    // A bad path fails now, not after the first scenario.
+    save(&report)?;
     println!("{}\n", machine::description());
     for scenario in scenarios {
-        let measured = match scenario.claim() {
-            Some(measure) => measure(args.quick),
-            None if *scenario == Scenario::Scale => {
-                let default = if args.quick { scale::QUICK_FILES } else { scale::FILES };
-                scale::measure(args.files.unwrap_or(default))
-            }
-            None => {
-                report.hits = hits(args, &plan)?;
-                continue;
-            }
-        };
-        match measured {
-            Ok(all) => {
-                all.iter().for_each(|figures| println!("{figures}"));
-                report.figures.extend(all);
-            }
-            // The others take half an hour, and are worth it without this one.
-            Err(error) => {
-                let failure = format!("{scenario:?}: {error:#}");
-                println!("not measured: {failure}\n");
-                report.failures.push(failure);
-            }
+        let (name, started) = (scenario.name(), Instant::now());
+        if report.is_measured(&name) {
+            continue;
         }
+        // One failure must not cost the results of the other scenarios.
+        let measured = catch_unwind(|| scenario.measure(args));
+        let measured = measured.unwrap_or_else(|_| Err(anyhow!("the scenario panicked")));
+        let tables = measured.unwrap_or_else(|error| vec![Figures::failed(&name, &error)]);
+        tables.iter().for_each(|figures| println!("{figures}"));
+        println!("{name} took {} s\n", started.elapsed().as_secs());
+        report.add(name, started.elapsed(), tables);
+        save(&report)?;
     }
-    if let Some(folder) = &args.write {
-        report.write(folder)?;
-    }
-    ensure!(report.failures.is_empty(), "not measured:\n{}", report.failures.join("\n"));
+    let failures = report.failures();
+    ensure!(failures.is_empty(), "not measured:\n{}", failures.join("\n"));
     Ok(())
 }
 
-fn plan(args: &Args) -> Plan {
-    let (rounds, seconds) = if args.quick { (1, 1) } else { (args.rounds, args.seconds) };
-    let (rows, targets) = (args.rows.clone(), args.targets.clone());
-    Plan { rounds, seconds, connections: args.connections, rows, targets }
-}
-
-fn hits(args: &Args, plan: &Plan) -> anyhow::Result<Vec<Outcome>> {
-    let (outcomes, cells) = hits::run(plan)?;
-    println!("{}", table::text(&outcomes));
+fn hits(args: &Args) -> anyhow::Result<Vec<Figures>> {
+    let (figures, cells) = hits::run(&Plan {
+        rounds: if args.quick { 1 } else { args.rounds },
+        time: Duration::try_from_secs_f64(args.seconds).context("invalid --seconds")?,
+        connections: args.connections,
+        rows: args.rows.clone(),
+        targets: args.targets.clone(),
+    })?;
     if let Some(path) = &args.json {
         std::fs::write(path, serde_json::to_vec_pretty(&cells)?)?;
     }
-    Ok(outcomes)
+    Ok(figures)
 }

@@ -28,6 +28,13 @@ impl Process {
         !matches!(self.0.try_wait(), Ok(None))
     }
 
+    /// Sends `SIGKILL`, and waits until the process has exited.
+    pub(crate) fn kill(&mut self) -> anyhow::Result<()> {
+        self.0.kill()?;
+        self.0.wait()?;
+        Ok(())
+    }
+
     pub(crate) fn pid(&self) -> u32 {
         self.0.id()
     }
@@ -46,6 +53,10 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
+        // The ID of a reaped process may belong to another one by now.
+        if self.has_ended() {
+            return;
+        }
         // SIGTERM, so that a parent takes its workers with it.
         let asked = Command::new("kill").arg(self.0.id().to_string()).status();
         if !asked.is_ok_and(|status| status.success()) {
@@ -57,10 +68,15 @@ impl Drop for Process {
 
 /// The memory of a process in MiB, as [`Process::resident`] has it.
 pub(crate) fn resident(pid: u32, field: &str) -> anyhow::Result<f64> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix(field));
-    let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<f64>().ok());
-    Ok(kib.with_context(|| format!("cannot read {field} of process {pid}"))? / 1_024.0)
+    Ok(kib(&format!("/proc/{pid}/status"), field)? / 1_024.0)
+}
+
+/// Returns a size in KiB from a `/proc` file of `Field: value` lines.
+pub(crate) fn kib(file: &str, field: &str) -> anyhow::Result<f64> {
+    let text = fs::read_to_string(file)?;
+    let line = text.lines().find_map(|line| line.strip_prefix(field));
+    let kib = line.and_then(|line| line.split_whitespace().next()?.parse().ok());
+    kib.with_context(|| format!("cannot read {field} in {file}"))
 }
 
 /// The number that this program writes in another role, in a process of its own.
@@ -79,11 +95,11 @@ pub(crate) fn wait_until_it_listens(port: u16, name: &str) -> anyhow::Result<()>
 
 /// Returns once something holds.
 pub(crate) fn wait_until(what: &str, mut holds: impl FnMut() -> bool) -> anyhow::Result<()> {
-    for _ in 0..400 {
+    for _ in 0..2_000 {
         if holds() {
             return Ok(());
         }
-        pause(Duration::from_millis(50));
+        pause(Duration::from_millis(10));
     }
     bail!("timed out after 20 s waiting until {what}")
 }

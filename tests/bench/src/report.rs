@@ -1,301 +1,180 @@
-//! What a run measured, as a page with a chart.
+//! The results of a run, saved as JSON and rendered as the benchmark page.
 
 use std::{
     fmt::{self, Write as _},
     fs,
     path::Path,
+    time::Duration,
 };
 
 use anyhow::Context;
 use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
 
 use crate::{
-    figures::Figures,
-    hits::{
-        Plan,
-        outcome::{Outcome, Standing},
-    },
-    machine, svg, table,
+    figures::{Figures, Row},
+    machine,
     target::Target,
 };
 
-/// Everything of one run.
-#[derive(Debug)]
-pub(crate) struct Report<'a> {
-    plan: &'a Plan,
-    pub(crate) hits: Vec<Outcome>,
-    pub(crate) figures: Vec<Figures>,
-    /// What could not be measured, and why.
-    pub(crate) failures: Vec<String>,
+/// The part of the page that does not depend on the results.
+const METHOD: &str = include_str!("method.md");
+
+/// The results of one run.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Report {
+    date: String,
+    machine: String,
+    peers: String,
+    /// The command that started the run, then those that resumed it.
+    commands: Vec<String>,
+    scenarios: Vec<Scenario>,
 }
 
-/// Nothing in it depends on what was measured.
-const METHOD: &str = "\
-## Method\n\n\
-All servers run in one session against one origin, over loopback. The server has one worker on core 0. The \
-client (wrk, or h2load for HTTP/2) and the origin run on core 1. Before timing starts, each server has every \
-body in memory, and its status, protocol and response body are checked for each workload. Each measurement \
-follows one second of warm-up. A round measures every workload on every server in turn, so that drift in machine \
-speed affects all servers equally. The tables show the median across rounds.\n\n\
-CPU time covers the server and its child processes, and is read from `/proc`. At 1 and 10 KiB, the ratio \
-compares CPU time with the more efficient of the two HAProxy configurations. For other workloads, it compares \
-requests per second with the fastest other cache, provided that the edge used at least 95% of its core. \
-Otherwise the client was the bottleneck, and the ratio compares requests per CPU-second with the most efficient \
-other cache. The bare hyper server is a baseline and is excluded from ratios. If other processes use over 10% of \
-the server's core, the measurement is repeated up to twice. A measurement that is still noisy is discarded, \
-unless every round is noisy.\n\n\
-The edge uses its default settings. The other caches are tuned: nginx with `tcp_nopush off` and \
-`proxy_force_ranges on`, Varnish with in-memory storage, HAProxy with one thread and 16 or 64 KiB buffers, and \
-Traffic Server (`ats`) with one event thread and a RAM cache that holds every body. Cache files are in memory \
-(`/dev/shm`). Conditional requests use the server's own ETag. Range requests read from the middle of the body. \
-TLS runs use TLS 1.3, `TLS_AES_128_GCM_SHA256` and the same ECDSA P-256 certificate, with persistent connections \
-to exclude handshakes. HTTP/2 runs use 16 connections with 8 streams each, without TLS.\n\n";
+/// The results of one scenario.
+#[derive(Debug, Serialize, Deserialize)]
+struct Scenario {
+    name: String,
+    seconds: u64,
+    tables: Vec<Figures>,
+}
 
-const LIMITS: &str = "\
-## Limitations\n\n\
-Loopback has no latency or packet loss. Each cache hit workload requests a single object, access logging is off, \
-and the client shares the machine. Cache hit latencies come from a closed loop, so they are measured at \
-saturation. Compare ratios within this run only, not absolute values across runs or machines.\n";
-
-impl<'a> Report<'a> {
-    pub(crate) fn new(plan: &'a Plan) -> Self {
-        Self { plan, hits: Vec::new(), figures: Vec::new(), failures: Vec::new() }
+impl Report {
+    pub(crate) fn new() -> Self {
+        let peers = [Target::Nginx, Target::Haproxy, Target::Varnish, Target::TrafficServer];
+        Self {
+            date: Timestamp::now().strftime("%Y-%m-%d").to_string(),
+            machine: machine::description(),
+            peers: peers.map(|peer| format!("{} {}", peer.name(), peer.version())).join(", "),
+            ..Self::default()
+        }
     }
 
-    /// Writes the page and the chart into a folder.
-    pub(crate) fn write(&self, folder: &Path) -> anyhow::Result<()> {
-        let page = self.page().context("writing to a string succeeds")?;
-        for (name, text) in [("performance.md", page), ("performance.svg", svg::chart(&self.hits))]
-        {
-            let file = folder.join(name);
-            fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
-        }
-        Ok(())
+    pub(crate) fn load(file: &Path) -> anyhow::Result<Self> {
+        let json = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+        serde_json::from_slice(&json).with_context(|| format!("cannot parse {}", file.display()))
     }
 
-    fn page(&self) -> Result<String, fmt::Error> {
-        let mut page = String::new();
-        let day = Timestamp::now().strftime("%Y-%m-%d");
-        let machine = machine::description();
-        writeln!(page, "# Performance\n")?;
-        writeln!(
-            page,
-            "This page is generated by `wcdn-bench --write docs/internals` from a single run.\nRun: {day}; \
-             {machine}.\n"
-        )?;
-        if !self.hits.is_empty() {
-            self.summary(&mut page)?;
-        }
-        self.behind(&mut page)?;
-        if !self.hits.is_empty() {
-            self.details(&mut page)?;
-        }
-        self.promised(&mut page)?;
-        if !self.hits.is_empty() {
-            page.push_str(METHOD);
-            self.noise(&mut page)?;
-        }
-        page.push_str(LIMITS);
-        Ok(page)
+    pub(crate) fn save(&self, file: &Path) -> anyhow::Result<()> {
+        write(file, &serde_json::to_string_pretty(self)?)
     }
 
-    /// A line for each row of hits.
-    fn summary(&self, page: &mut String) -> fmt::Result {
-        let Plan { rounds, seconds, connections, .. } = self.plan;
-        writeln!(
-            page,
-            "## Cache hits compared with other caches\n\n![Bar chart of the ratios](performance.svg)\n"
-        )?;
-        writeln!(
-            page,
-            "Rounds: {rounds}; seconds per measurement: {seconds}; wrk connections: {connections}. In the \
-             chart, a longer bar is better. When wrk is the bottleneck, CPU time is more meaningful than \
-             requests per second.\n"
-        )?;
-        writeln!(
-            page,
-            "| workload | edge CPU-ms/1k | compared with | its CPU-ms/1k | metric | ratio | target | result | \
-             req/s ratio |"
-        )?;
-        writeln!(page, "|---|--:|---|--:|---|--:|--:|---|--:|")?;
-        for outcome in &self.hits {
-            summary_of(page, outcome)?;
-        }
-        writeln!(page)
+    /// Adds the results of a scenario, in place of an earlier attempt.
+    pub(crate) fn add(&mut self, name: String, took: Duration, tables: Vec<Figures>) {
+        let arguments: String = std::env::args().skip(1).map(|word| format!(" {word}")).collect();
+        self.commands.push(format!("wcdn-bench{arguments}"));
+        self.commands.dedup();
+        self.scenarios.retain(|scenario| scenario.name != name);
+        self.scenarios.push(Scenario { name, seconds: took.as_secs(), tables });
     }
 
-    /// What a reader who looks for weaknesses should find first.
-    fn behind(&self, page: &mut String) -> fmt::Result {
-        let mut lines = String::new();
-        for outcome in &self.hits {
-            let Some(verdict) = outcome.verdict else { continue };
-            let (name, advantage, peer) =
-                (outcome.row.name(), verdict.advantage(), verdict.peer.name());
-            if advantage < 1.0 {
-                writeln!(lines, "- {name}: {advantage:.2}x the performance of {peer}")?;
-            } else if !verdict.is_met() {
-                let (ratio, bound) = (verdict.ratio, verdict.promise.bound());
-                writeln!(
-                    lines,
-                    "- {name}: ahead of {peer}, but {ratio:.2}x misses the target of {bound}"
-                )?;
-            }
-        }
-        for failure in &self.failures {
-            writeln!(lines, "- not measured: {failure}")?;
-        }
-        for figures in &self.figures {
-            for (what, value, target) in figures.rows() {
-                if let Some((target, false)) = target {
-                    writeln!(lines, "- {}: {what}: {value}, target {target}", figures.title())?;
-                }
-            }
-        }
-        let lines = if lines.is_empty() { "None in this run.\n" } else { &lines };
-        writeln!(page, "## Missed targets and slower results\n\n{lines}")
+    /// Returns whether a scenario has run without errors.
+    pub(crate) fn is_measured(&self, name: &str) -> bool {
+        let scenario = self.scenarios.iter().find(|scenario| scenario.name == name);
+        scenario.is_some_and(|it| it.tables.iter().all(|table| table.error.is_none()))
     }
 
-    /// Every target in every row.
-    fn details(&self, page: &mut String) -> fmt::Result {
-        writeln!(
-            page,
-            "## Cache hits by server\n\n`core` is the server's utilization of its core. A low value means \
-             that the client or another process was the bottleneck. `spread` is the range of CPU time across \
-             rounds, as a percentage of the median.\n"
-        )?;
-        for outcome in &self.hits {
-            writeln!(
-                page,
-                "### {}\n\n| | version | req/s | CPU-ms/1k | spread | core | p50 ms | p99 ms | |\n\
-                 |---|---|--:|--:|--:|--:|--:|--:|---|",
-                outcome.row.name()
-            )?;
-            for standing in &outcome.standings {
-                self::standing(page, standing)?;
-            }
-            writeln!(page)?;
-            for (target, why) in &outcome.absent {
-                writeln!(page, "Skipped {}: {why}.\n", target.name())?;
-            }
-        }
-        Ok(())
-    }
-
-    /// The figures of all scenarios but hits.
-    fn promised(&self, page: &mut String) -> fmt::Result {
-        if self.figures.is_empty() {
-            return Ok(());
-        }
-        writeln!(page, "## Other scenarios\n")?;
-        for figures in &self.figures {
-            writeln!(
-                page,
-                "### {}\n\n| | measured | target | |\n|---|--:|--:|---|",
-                figures.title()
-            )?;
-            for (what, value, target) in figures.rows() {
-                let (bound, verdict) =
-                    target.map_or(("", ""), |(bound, is_met)| (bound, met(is_met)));
-                writeln!(page, "| {what} | {value} | {bound} | {verdict} |")?;
-            }
-            writeln!(page)?;
-        }
-        Ok(())
-    }
-
-    /// How far the cells of this run can be trusted.
-    fn noise(&self, page: &mut String) -> fmt::Result {
-        let all = || {
-            let rows = self.hits.iter();
-            rows.flat_map(|row| row.standings.iter().map(|standing| (row.row, standing)))
+    /// Returns one line for each measurement that failed.
+    pub(crate) fn failures(&self) -> Vec<String> {
+        let failure = |table: &Figures| {
+            Some(format!("{}: {}", table.title, table.error.as_ref()?.lines().next()?))
         };
-        writeln!(page, "## Noise\n")?;
-        let spreads = all().filter_map(|(row, standing)| Some((row, standing, standing.spread?)));
-        if let Some((row, standing, spread)) = spreads.max_by(|a, b| a.2.total_cmp(&b.2)) {
-            let (name, row, spread) = (standing.target.name(), row.name(), spread * 100.0);
-            writeln!(page, "The widest spread across rounds is {spread:.0} %: {name}, {row}.")?;
-        } else {
-            writeln!(page, "The spread is unknown because only one round was run.")?;
+        self.tables().filter_map(failure).collect()
+    }
+
+    /// Writes `benchmarks.md`. `names` lists the scenarios of a full run, in order.
+    pub(crate) fn write_page(&self, folder: &Path, names: &[String]) -> anyhow::Result<()> {
+        fs::create_dir_all(folder)?;
+        write(&folder.join("benchmarks.md"), &self.page(names)?)
+    }
+
+    fn tables(&self) -> impl Iterator<Item = &Figures> {
+        self.scenarios.iter().flat_map(|scenario| &scenario.tables)
+    }
+
+    fn page(&self, names: &[String]) -> Result<String, fmt::Error> {
+        let Self { date, machine, peers, commands, scenarios } = self;
+        let minutes = scenarios.iter().map(|scenario| scenario.seconds).sum::<u64>().div_ceil(60);
+        let commands = commands.join("`, resumed with `");
+        let verdicts: Vec<bool> = self.tables().flat_map(Figures::verdicts).collect();
+        let (count, met) = (verdicts.len(), verdicts.iter().filter(|met| **met).count());
+        let mut page = format!(
+            "# Benchmarks\n\n\
+             This page is generated from one run, which met {met} of {count} targets. The \
+             [benchmark README](../../tests/bench/README.md) describes each scenario and how to run it.\n\n\
+             - Command: `{commands}`, on {date}, for {minutes} minutes.\n\
+             - Hardware: {machine}.\n\
+             - Peers: {peers}.\n"
+        );
+        let find = |name: &String| scenarios.iter().find(|scenario| scenario.name == *name);
+        let missing = names.iter().filter(|name| find(name).is_none());
+        let missing: Vec<&str> = missing.map(String::as_str).collect();
+        if !missing.is_empty() {
+            writeln!(page, "- **Not run:** `{}`.", missing.join("`, `"))?;
         }
-        let cells = all().count();
-        let excluded: usize = all().map(|(_, standing)| standing.excluded).sum();
-        let disturbed = all().filter(|(_, standing)| standing.is_disturbed()).count();
-        let fetched = all().filter(|(_, standing)| standing.fetched).count();
-        writeln!(
-            page,
-            "Measurements discarded because other processes used over 10% of the server's core: {excluded}. \
-             Of {cells} results, {disturbed} had only noisy measurements (marked `~`), and {fetched} included \
-             origin fetches (marked `!`).\n"
-        )
+        for failure in self.failures() {
+            writeln!(page, "- **Not measured:** {failure}")?;
+        }
+        page += "\n## Targets\n\n\
+            A range in parentheses is the interquartile range across rounds.\n\n\
+            | Measurement | Result | Target | Details |\n|---|--:|--:|---|\n";
+        for table in names.iter().filter_map(find).flat_map(|scenario| &scenario.tables) {
+            rows(&mut page, table)?;
+        }
+        Ok(page + "\n" + METHOD)
     }
 }
 
-/// The edge beside the peer that sets the mark; `~` where either was disturbed.
-fn summary_of(page: &mut String, outcome: &Outcome) -> fmt::Result {
-    let name = outcome.row.name();
-    let Some(verdict) = outcome.verdict else {
-        return writeln!(page, "| {name} | | | | no comparison available | | | | |");
-    };
-    let cpu = |target| {
-        let found = outcome.standings.iter().find(|standing| standing.target == target);
-        found.map_or_else(String::new, |standing| format!("{:.2}", standing.cpu))
-    };
-    let (peer, promise) = (verdict.peer, verdict.promise);
-    writeln!(
-        page,
-        "| {name} | {} | {} | {} | {} | {:.2}x | {} | {}{} | {} |",
-        cpu(Target::Edge),
-        peer.name(),
-        cpu(peer),
-        promise.of(),
-        verdict.ratio,
-        promise.bound(),
-        met(verdict.is_met()),
-        if verdict.is_disturbed { " ~" } else { "" },
-        outcome.throughput().map_or_else(String::new, |ratio| format!("{ratio:.2}x"))
-    )
+fn rows(page: &mut String, table: &Figures) -> fmt::Result {
+    let rows = table.page_rows();
+    if !rows.is_empty() {
+        writeln!(page, "| **{}** | | | |", table.title)?;
+    }
+    for Row { what, value, target, detail, .. } in rows {
+        let target = match target {
+            Some((target, false)) => format!("{target}, **missed**"),
+            Some((target, true)) => target,
+            None => String::new(),
+        };
+        writeln!(page, "| {what} | {value} | {target} | {detail} |")?;
+    }
+    Ok(())
 }
 
-fn standing(page: &mut String, standing: &Standing) -> fmt::Result {
-    let Standing { target, version, per_second, cpu, p50, p99, busy, spread, .. } = standing;
-    let (spread, busy) = (table::percent(*spread), busy * 100.0);
-    let (p50, p99) = (table::millis(*p50), table::millis(*p99));
-    writeln!(
-        page,
-        "| {} | {version} | {per_second:.0} | {cpu:.2} | {spread} | {busy:.0} % | {p50} | {p99} \
-         | {} |",
-        target.name(),
-        standing.mark()
-    )
-}
-
-fn met(is_met: bool) -> &'static str {
-    if is_met { "met" } else { "**missed**" }
+fn write(file: &Path, text: &str) -> anyhow::Result<()> {
+    fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        figures::Unit,
-        hits::{outcome::tests::outcome, row::Row},
-    };
+    use crate::figures::Unit;
 
     #[test]
-    fn what_is_behind_is_said_before_the_details() {
-        let plan = Plan { rounds: 3, seconds: 1, connections: 1, rows: vec![], targets: vec![] };
-        let mut report = Report::new(&plan);
-        let costs: &[(Target, &[f64])] = &[(Target::Edge, &[10.0]), (Target::Varnish, &[5.0])];
-        report.hits.push(outcome(Row::Hot1m, costs));
-        let mut figures = Figures::new("herd");
-        figures.at_most("fetches", 2.0, 1.0, Unit::Count);
-        report.figures.push(figures);
-        let page = report.page().unwrap();
-        let place = |text: &str| page.find(text).unwrap_or_else(|| panic!("no {text}: {page}"));
-        let details = place("## Cache hits by server");
-        assert!(place("- 1 MiB: 0.50x the performance of varnish") < details);
-        assert!(place("- herd: fetches: 2, target ≤ 1") < details);
-        place("| fetches | 2 | ≤ 1 | **missed** |");
-        place("| varnish |");
+    fn a_saved_partial_run_lists_missed_targets_failures_and_scenarios_not_run() {
+        let mut pages = Figures::new("audit: pages").condensed();
+        pages.at_most("all", 12.0, 10.0, Unit::Count);
+        pages.at_most("rare", 1.0, 10.0, Unit::Count);
+        pages.note("median", f64::NAN, Unit::Count);
+        let mut report = Report::default();
+        report.add("audit".into(), Duration::ZERO, vec![pages]);
+        let failed = Figures::failed("disk", &anyhow::anyhow!("fio is missing"));
+        report.add("disk".into(), Duration::ZERO, vec![failed]);
+        let file = tempfile::NamedTempFile::new().unwrap();
+        report.save(file.path()).unwrap();
+
+        let report = Report::load(file.path()).unwrap();
+        let names = ["audit", "disk", "herd"].map(String::from);
+        assert_eq!(names.each_ref().map(|name| report.is_measured(name)), [true, false, false]);
+        let page = report.page(&names).unwrap();
+        for text in [
+            "met 1 of 2 targets",
+            "| all | 12 | ≤ 10, **missed** | highest of 2 results, of which 1 met the target |",
+            "**Not measured:** disk: fio is missing",
+            "**Not run:** `herd`.",
+        ] {
+            assert!(page.contains(text), "no {text:?} in {page}");
+        }
+        assert!(!page.contains("| rare") && !page.contains("| median"), "{page}");
     }
 }

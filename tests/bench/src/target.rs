@@ -5,6 +5,7 @@ mod config;
 mod traffic_server;
 
 use std::{
+    ffi::OsString,
     fs,
     io::{Read, Write},
     net::TcpStream,
@@ -48,6 +49,14 @@ pub(crate) enum Door {
     Http2,
     /// HTTP/1.1 over TLS 1.3.
     Tls,
+    /// HTTP/2 over TLS 1.3.
+    Http2Tls,
+}
+
+impl Door {
+    pub(crate) const fn is_http2(self) -> bool {
+        matches!(self, Self::Http2 | Self::Http2Tls)
+    }
 }
 
 /// Where a target listens. Some know HTTP/2 by its first bytes, so that two of these are one.
@@ -93,10 +102,10 @@ impl Target {
         match self {
             Self::Edge => "wcdn edge",
             Self::Nginx => "nginx",
-            Self::Varnish => "varnish",
-            Self::Haproxy => "haproxy",
-            Self::Haproxy64k => "haproxy 64k",
-            Self::TrafficServer => "ats",
+            Self::Varnish => "Varnish",
+            Self::Haproxy => "HAProxy",
+            Self::Haproxy64k => "HAProxy 64k",
+            Self::TrafficServer => "Traffic Server",
             Self::Ceiling => "bare hyper",
         }
     }
@@ -120,10 +129,24 @@ impl Target {
         // Caches that keep files keep them in memory here, as they would have them cached.
         let shm = Path::new("/dev/shm");
         let home = if shm.is_dir() { tempfile::tempdir_in(shm)? } else { tempfile::tempdir()? };
+        self.start_in(home, &[], around)
+    }
+
+    /// Starts it with its files in `home`, under a `wrapper` command such as valgrind, if that is not empty.
+    pub(crate) fn start_in(
+        self,
+        home: TempDir,
+        wrapper: &[OsString],
+        around: &Surroundings<'_>,
+    ) -> anyhow::Result<Running> {
         let ports = self.ports()?;
         let mut command = Command::new("taskset");
-        command.args(["-c", "0"]);
+        command.args(["-c", "0"]).args(wrapper);
         self.say(&mut command, home.path(), ports, around)?;
+        if self == Self::Nginx && !wrapper.is_empty() {
+            // The wrapped process must be the one that serves requests.
+            command.args(["-g", "master_process off;"]);
+        }
         let process = Process::start(&mut command)?;
         let running = Running { process, ports, target: self, _home: home };
         wait_until_it_listens(ports.plain, self.name())?;
@@ -215,12 +238,17 @@ impl Running {
     }
 
     pub(crate) fn url(&self, door: Door, body: &Body) -> String {
+        self.base_url(door) + &self.target.path(body)
+    }
+
+    /// Returns the scheme, host and port.
+    pub(crate) fn base_url(&self, door: Door) -> String {
         let (scheme, port) = match door {
             Door::Plain => ("http", self.ports.plain),
             Door::Http2 => ("http", self.ports.http2),
-            Door::Tls => ("https", self.ports.tls),
+            Door::Tls | Door::Http2Tls => ("https", self.ports.tls),
         };
-        format!("{scheme}://127.0.0.1:{port}{}", self.target.path(body))
+        format!("{scheme}://127.0.0.1:{port}")
     }
 
     /// Fetches the body twice and sees that it is right: from here on it is cached.

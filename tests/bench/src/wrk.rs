@@ -1,14 +1,24 @@
 //! The load generator wrk, and what it says.
 
-use std::{path::Path, process::Command};
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Output, Stdio},
+    time::Duration,
+};
 
 use anyhow::{Context, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
+
+use crate::process::{pause, wait_until};
 
 /// What one run of wrk measured.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub(crate) struct Load {
     pub(crate) requests: u64,
+    /// Bytes received, including incomplete responses.
+    pub(crate) bytes: f64,
     pub(crate) per_second: f64,
     pub(crate) p50_ms: f64,
     pub(crate) p99_ms: f64,
@@ -59,14 +69,32 @@ pub(crate) fn run_with(
     header: Option<&str>,
     openssl: &Path,
     connections: u32,
-    seconds: u32,
+    time: Duration,
 ) -> anyhow::Result<Load> {
-    let mut command = command(1, connections, seconds);
+    // wrk accepts only whole seconds. After SIGINT, it stops at its next 100 ms tick and prints its results.
+    let mut command = command(1, connections, u32::try_from(time.as_secs())? + 1);
     command.env("OPENSSL_CONF", openssl);
     if let Some(header) = header {
         command.args(["-H", header]);
     }
-    read(&mut command, url)
+    let child = command.arg(url).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let child = child.context("cannot run wrk; `make bench` installs it")?;
+    // The signal would kill a process that has not installed its handler yet.
+    let status = format!("/proc/{}/status", child.id());
+    wait_until("wrk has started", || {
+        fs::read_to_string(&status).is_ok_and(|it| handles_sigint(&it))
+    })?;
+    pause(time.saturating_sub(Duration::from_millis(50)));
+    kill_process(Pid::from_child(&child), Signal::INT)?;
+    results(&child.wait_with_output()?, url)
+}
+
+/// Checks the mask of caught signals in the text of `/proc/<pid>/status`. An exited process needs no handler.
+fn handles_sigint(status: &str) -> bool {
+    let mask = status
+        .lines()
+        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigCgt:")?.trim(), 16).ok());
+    status.contains("(zombie)") || mask.is_some_and(|mask| mask & 0b10 != 0)
 }
 
 fn command(processor: usize, connections: u32, seconds: u32) -> Command {
@@ -80,6 +108,10 @@ fn command(processor: usize, connections: u32, seconds: u32) -> Command {
 
 fn read(command: &mut Command, url: &str) -> anyhow::Result<Load> {
     let output = command.arg(url).output().context("cannot run wrk; `make bench` installs it")?;
+    results(&output, url)
+}
+
+fn results(output: &Output, url: &str) -> anyhow::Result<Load> {
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "wrk failed: {}", String::from_utf8_lossy(&output.stderr));
     ensure!(!text.contains("Non-2xx"), "{url} returned errors:\n{text}");
@@ -89,13 +121,21 @@ fn read(command: &mut Command, url: &str) -> anyhow::Result<Load> {
 fn parse(text: &str) -> Option<Load> {
     let after =
         |label: &str| text.lines().find_map(|line| line.trim().strip_prefix(label)).map(str::trim);
-    let requests = text.lines().find_map(|line| line.trim().split_once(" requests in "))?.0;
+    let (requests, rest) = text.lines().find_map(|line| line.trim().split_once(" requests in "))?;
     Some(Load {
         requests: requests.parse().ok()?,
+        bytes: bytes(rest.split_once(", ")?.1.strip_suffix("B read")?)?,
         per_second: after("Requests/sec:")?.parse().ok()?,
         p50_ms: millis(after("50%")?)?,
         p99_ms: millis(after("99%")?)?,
     })
+}
+
+fn bytes(text: &str) -> Option<f64> {
+    let (number, power) = [("K", 1), ("M", 2), ("G", 3), ("", 0)]
+        .into_iter()
+        .find_map(|(prefix, power)| Some((text.strip_suffix(prefix)?, power)))?;
+    Some(number.parse::<f64>().ok()? * 1_024_f64.powi(power))
 }
 
 fn millis(text: &str) -> Option<f64> {
@@ -116,8 +156,13 @@ mod tests {
             Latency Distribution\n     50%  523.00us\n     75%  600.00us\n     90%  700.00us\n\
                  99%    1.19ms\n  316605 requests in 3.00s, 400.00MB read\n\
             Requests/sec: 105535.12\nTransfer/sec:    133.33MB\n";
-        let expected =
-            Load { requests: 316_605, per_second: 105_535.12, p50_ms: 0.523, p99_ms: 1.19 };
+        let expected = Load {
+            requests: 316_605,
+            bytes: 419_430_400.0,
+            per_second: 105_535.12,
+            p50_ms: 0.523,
+            p99_ms: 1.19,
+        };
         assert_eq!(parse(text), Some(expected));
         assert_eq!(parse("unable to connect"), None);
     }

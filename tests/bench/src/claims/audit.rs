@@ -74,5 +74,5 @@ async fn of_store(store: &str, control_planes: u16, entries: usize) -> anyhow::R
         figures.at_most(format!("{what}, p99"), quantile(&mut took, 0.99), P99, Unit::Millis);
     }
     cluster.stop().await;
-    Ok(figures)
+    Ok(figures.condensed())
 }

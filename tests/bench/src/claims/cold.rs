@@ -40,7 +40,7 @@ struct Cold {
 }
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
-    let (rounds, seconds) = if is_quick { (1, 1) } else { (5, 3) };
+    let (rounds, seconds) = if is_quick { (1, 1) } else { (5, 1) };
     // The server that is measured has processor 0, everything else the other.
     cpu::pinned_to(1, || {
         let certificate = Certificate::new()?;
@@ -85,9 +85,9 @@ fn run(server: &Contender, origin: &Origin, number: u64, seconds: u32) -> anyhow
     load(&url, number, 1)?;
     // What the last requests of the warm-up began is over by then.
     pause(Duration::from_millis(200));
-    let (fetches, used, busy) = (origin.requests(), cpu::of_tree(pid), cpu::busy(0)?);
+    let (fetches, used, busy) = (origin.requests(), cpu::Stopwatch::start(pid), cpu::busy(0)?);
     let load = load(&url, number + 1, seconds)?;
-    let used = cpu::of_tree(pid) - used;
+    let used = used.seconds()?;
     let foreign = (cpu::busy(0)? - busy - used).max(0.0) / f64::from(seconds);
     let fetches = origin.requests() - fetches;
     ensure!(fetches >= load.requests, "{fetches} fetches for {} misses", load.requests);

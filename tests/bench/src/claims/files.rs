@@ -49,5 +49,5 @@ async fn list(store: &str, control_planes: u16, files: u32) -> anyhow::Result<Fi
         figures.at_most(format!("{what}, p99"), quantile(&mut took, 0.99), P99, Unit::Millis);
     }
     cluster.stop().await;
-    Ok(figures)
+    Ok(figures.condensed())
 }

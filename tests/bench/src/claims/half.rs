@@ -1,6 +1,6 @@
 //! How late hits are at half of the most that an edge can do, in quiet and during a storm of misses.
 
-mod open_loop;
+pub(super) mod open_loop;
 
 use std::{
     collections::HashMap,

@@ -79,7 +79,7 @@ fn alone(bodies: &[Body]) -> anyhow::Result<Figures> {
         if tables == UNCHECKED {
             figures.at_most(what, total, MOST, Unit::Seconds);
         } else {
-            figures.note(what, total, Unit::Seconds);
+            figures.context(what, total, Unit::Seconds);
         }
     }
     Ok(figures)

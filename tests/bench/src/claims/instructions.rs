@@ -1,5 +1,7 @@
 //! How many instructions a hot hit takes: the same on a busy machine as on a quiet one.
 
+mod peers;
+
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 use anyhow::{Context, ensure};
@@ -35,7 +37,8 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let counted = (count(2 * requests, true)? - count(requests, true)?) / requests as f64;
     figures.note("instructions per hit with analytics", counted, Unit::Count);
     figures.at_most("with analytics, relative to without", counted / each, 1.03, Unit::Times);
-    Ok(vec![figures])
+    let compared = peers::measure(requests / 3);
+    Ok(vec![figures, compared.unwrap_or_else(|error| Figures::failed(peers::TITLE, &error))])
 }
 
 /// Has an edge count for a control plane, which nobody runs.

@@ -52,7 +52,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 }
 
 fn hits(is_quick: bool) -> anyhow::Result<Figures> {
-    let (rounds, seconds) = if is_quick { (1, 1) } else { (7, 3) };
+    let (rounds, seconds) = if is_quick { (1, 1) } else { (7, 1) };
     let runtime = Builder::new_multi_thread().enable_all().build()?;
     let topology = Topology { control_plane: true, ..Topology::for_tests() };
     let region = runtime.block_on(Box::pin(ProcessCluster::start(&topology)))?;
@@ -79,7 +79,7 @@ fn hits(is_quick: bool) -> anyhow::Result<Figures> {
     runtime.block_on(region.stop());
     let [by_id, by_name, by_link] = costs.map(|mut costs| quantile(&mut costs, 0.5));
     let mut figures = Figures::new("names: CPU time per 1000 cache hits of 1 KiB");
-    figures.note("blob URL", by_id, Unit::Millis);
+    figures.context("blob URL", by_id, Unit::Millis);
     figures.at_most("named URL, relative to blob URL", by_name / by_id, 1.10, Unit::Times);
     figures.note("signed URL, relative to blob URL", by_link / by_id, Unit::Times);
     Ok(figures)
@@ -131,9 +131,9 @@ impl Cost {
         headers: &[(&str, &str)],
         seconds: u32,
     ) -> anyhow::Result<Self> {
-        let (edge, busy) = (cpu::of_tree(pid), cpu::busy(0)?);
+        let (edge, busy) = (cpu::Stopwatch::start(pid), cpu::busy(0)?);
         let load = wrk::run_with_headers(url, headers, CONNECTIONS, seconds)?;
-        let edge = cpu::of_tree(pid) - edge;
+        let edge = edge.seconds()?;
         let foreign = (cpu::busy(0)? - busy - edge).max(0.0) / f64::from(seconds);
         Ok(Self { millis: edge * 1e6 / load.requests.max(1) as f64, foreign })
     }

@@ -48,6 +48,7 @@ async fn all(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
                 },
                 _ => Promise::default(),
             };
+            let events = if promise.complete_p99.is_some() { events } else { events.min(50) };
             let what = format!("{nodes} nodes, {:.0} % loss", loss * 100.0);
             let weather = Some(Weather::three_regions(loss));
             cell(&mut figures, &what, nodes, weather, events, promise).await?;

@@ -63,7 +63,7 @@ pub(crate) fn measure(files: u32) -> anyhow::Result<Vec<Figures>> {
         small.cluster.stop().await;
         let purges = large.purges().await?;
         large.cluster.stop().await;
-        Ok(vec![pages, purges])
+        Ok(vec![pages.condensed(), purges])
     }))
 }
 
@@ -170,7 +170,7 @@ impl Seeded {
         timed_purges(&operator, Duration::from_secs(1), std::future::pending()).await?;
         let idle =
             quantile(&mut timed_purges(&operator, limit, std::future::pending()).await?, 0.99);
-        figures.note("idle, p99", idle, Unit::Millis);
+        figures.context("idle, p99", idle, Unit::Millis);
         let mut report = |what: &str, mut times: Vec<f64>, rate: f64| {
             let p99 = quantile(&mut times, 0.99);
             figures.note(format!("{what}: purges timed"), times.len() as f64, Unit::Count);

@@ -151,14 +151,14 @@ fn by_tus(runtime: &Runtime, plane: &Plane, size: usize, rounds: u64) -> anyhow:
         measured.map(|each| each.map(|mut values| quantile(&mut values, 0.5)));
     let mut figures =
         Figures::new(format!("uploads: {} MiB over tus, 8 MiB per request", size / MIB));
-    figures.note("@tus/server: MiB uploaded", reference, Unit::PerSecond);
+    figures.context("@tus/server: MiB uploaded", reference, Unit::PerSecond);
     figures.note(
         "@tus/server: MiB uploaded, excluding the last request",
         reference_before,
         Unit::PerSecond,
     );
     figures.note("@tus/server: last request", reference_last, Unit::Millis);
-    figures.note("control plane: MiB uploaded", ours, Unit::PerSecond);
+    figures.context("control plane: MiB uploaded", ours, Unit::PerSecond);
     figures.note("control plane: MiB synced, excluding the last request", before, Unit::PerSecond);
     figures.note("control plane: last request, including the blob ID", last, Unit::Millis);
     figures.at_least(

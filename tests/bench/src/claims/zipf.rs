@@ -32,7 +32,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let requests = if is_quick { 200_000 } else { 400_000 };
     let blobs = blobs()?;
     let trace: Vec<String> =
-        ranks(requests).map(|rank| format!("/cdn/{}", blobs[rank].id)).collect();
+        ranks(KEYS, 1.0, requests).map(|rank| format!("/cdn/{}", blobs[rank].id)).collect();
     let title = format!(
         "zipf: {requests} requests for {KEYS} blobs of 10 KiB, s = 1, second half measured"
     );
@@ -86,11 +86,11 @@ fn weight(blobs: u64) -> f64 {
 }
 
 /// Which blob each request is for; the same for every run.
-fn ranks(requests: usize) -> impl Iterator<Item = usize> {
+pub(super) fn ranks(keys: u64, exponent: f64, requests: usize) -> impl Iterator<Item = usize> {
     let mut sum = 0.0;
-    let below: Vec<f64> = (1..=KEYS)
+    let below: Vec<f64> = (1..=keys)
         .map(|rank| {
-            sum += 1.0 / rank as f64;
+            sum += (rank as f64).powf(-exponent);
             sum
         })
         .collect();
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn the_first_blob_is_asked_for_as_often_as_the_law_says() {
-        let count = ranks(20_000).filter(|rank| *rank == 0).count();
+        let count = ranks(KEYS, 1.0, 20_000).filter(|rank| *rank == 0).count();
         // One by the harmonic number of 20,000, which is 10.48.
         assert!((1_750..2_100).contains(&count), "{count}");
     }

@@ -36,6 +36,7 @@ pub(crate) struct Examiner {
     plain: Client,
     http2: Client,
     tls: Client,
+    http2_tls: Client,
 }
 
 impl Examiner {
@@ -45,6 +46,7 @@ impl Examiner {
             plain: Client::default(),
             http2: Client::http2(),
             tls: Client::over_tls(Protocol::Http1, &certificate.der, &[&TLS13]),
+            http2_tls: Client::over_tls(Protocol::Http2, &certificate.der, &[&TLS13]),
         })
     }
 
@@ -71,7 +73,7 @@ impl Examiner {
             Row::Range => (StatusCode::PARTIAL_CONTENT, body.bytes.slice(PIECE.0..=PIECE.1)),
             _ => (StatusCode::OK, body.bytes.clone()),
         };
-        let version = if row == Row::H2c { Version::HTTP_2 } else { Version::HTTP_11 };
+        let version = if row.door().is_http2() { Version::HTTP_2 } else { Version::HTTP_11 };
         ensure!(
             answer.status == status,
             "the server returns {} instead of {status}",
@@ -99,6 +101,7 @@ impl Examiner {
             Door::Plain => &self.plain,
             Door::Http2 => &self.http2,
             Door::Tls => &self.tls,
+            Door::Http2Tls => &self.http2_tls,
         };
         self.runtime.block_on(async {
             let mut request = client.request(Method::GET, &question.url);

@@ -27,10 +27,10 @@ pub(super) fn nginx(home: &Path, ports: Ports, around: &Surroundings<'_>) -> Str
          events {{ worker_connections 4096; }}\n\
          http {{\n access_log off; sendfile on; tcp_nopush off; tcp_nodelay on;\n\
          keepalive_requests 1000000000; keepalive_timeout 300s; open_file_cache max=12000 inactive=1h;\n\
-         proxy_cache_path {home}/cache keys_zone=z:32m max_size=1g inactive=1h use_temp_path=off;\n\
+         proxy_cache_path {home}/cache keys_zone=z:32m max_size=2g inactive=1h use_temp_path=off;\n\
          upstream o {{ server 127.0.0.1:{origin}; keepalive 16; }}\n\
          server {{ listen 127.0.0.1:{plain} backlog=4096;\n\
-         listen 127.0.0.1:{http2} http2 backlog=4096; listen 127.0.0.1:{tls} ssl backlog=4096;\n\
+         listen 127.0.0.1:{http2} http2 backlog=4096; listen 127.0.0.1:{tls} ssl http2 backlog=4096;\n\
          ssl_certificate {chain}; ssl_certificate_key {key}; ssl_protocols TLSv1.3;\n\
          location / {{ proxy_pass http://o; proxy_http_version 1.1; proxy_set_header Connection \"\";\n\
          proxy_cache z; proxy_cache_valid 200 1h; proxy_cache_lock on; proxy_force_ranges on; }} }}\n}}\n",
@@ -72,7 +72,7 @@ pub(super) fn haproxy(ports: Ports, around: &Surroundings<'_>, buffer: u32) -> S
          cache c\n total-max-size 512\n max-object-size 20000000\n max-age 3600\n\
          frontend f\n bind 127.0.0.1:{plain} backlog 4096\n\
          bind 127.0.0.1:{http2} proto h2 backlog 4096\n\
-         bind 127.0.0.1:{tls} ssl crt {both} ssl-min-ver TLSv1.3 backlog 4096\n\
+         bind 127.0.0.1:{tls} ssl crt {both} ssl-min-ver TLSv1.3 alpn h2,http/1.1 backlog 4096\n\
          http-request cache-use c\n\
          http-response cache-store c\n default_backend b\n\
          backend b\n server s 127.0.0.1:{origin}\n",

@@ -32,28 +32,28 @@ const MAX_HEAD: usize = 4_096;
 
 /// What is asked for, how often, and how long.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Plan<'a> {
-    pub(super) port: u16,
-    pub(super) path: &'a str,
+pub(crate) struct Plan<'a> {
+    pub(crate) port: u16,
+    pub(crate) path: &'a str,
     /// Bytes of each body.
-    pub(super) size: usize,
-    pub(super) connections: usize,
-    pub(super) per_second: f64,
-    pub(super) time: Duration,
+    pub(crate) size: usize,
+    pub(crate) connections: usize,
+    pub(crate) per_second: f64,
+    pub(crate) time: Duration,
 }
 
 /// What came of it.
 #[derive(Debug)]
-pub(super) struct Answers {
+pub(crate) struct Answers {
     /// Of each request that counts, from when it was due.
-    pub(super) millis: Vec<f64>,
-    pub(super) per_second: f64,
+    pub(crate) millis: Vec<f64>,
+    pub(crate) per_second: f64,
     /// Requests that do not count because this client was interrupted.
-    pub(super) interrupted: usize,
+    pub(crate) interrupted: usize,
 }
 
 /// All connections, and when the next request is due.
-pub(super) struct Client {
+pub(crate) struct Client {
     request: String,
     size: usize,
     time: Duration,
@@ -87,7 +87,7 @@ struct Connection {
 
 impl Client {
     /// Connects, and has an answer over every connection: what a new one costs is not the question.
-    pub(super) fn connect(plan: &Plan<'_>) -> anyhow::Result<Self> {
+    pub(crate) fn connect(plan: &Plan<'_>) -> anyhow::Result<Self> {
         let open = |_| Connection::open(plan.port, plan.size);
         let mut idle = (0..plan.connections).map(open).collect::<anyhow::Result<Vec<_>>>()?;
         let request = format!("GET {} HTTP/1.1\r\nhost: bench\r\n\r\n", plan.path);
@@ -116,7 +116,7 @@ impl Client {
     }
 
     /// Asks for as long as it was planned, and returns when all is answered.
-    pub(super) fn ask(&mut self) -> anyhow::Result<Answers> {
+    pub(crate) fn ask(&mut self) -> anyhow::Result<Answers> {
         let began = Instant::now();
         (self.due, self.end, self.last) = (began, began + self.time, began);
         self.last_used = used()?;

@@ -66,7 +66,7 @@ fn cpu_time(hosting: &Hosting<'_>, root: &Path) -> anyhow::Result<Figures> {
         Workload { pid, url: &url, headers: &[HOST, BROWSER] },
     ])?;
     let mut figures = Figures::new("sites: CPU time per 1000 compressed hits of Bootstrap's CSS");
-    figures.note("nginx gzip_static", nginx, Unit::Millis);
+    figures.context("nginx gzip_static", nginx, Unit::Millis);
     figures.at_most("edge with gzip, relative to nginx", gzip / nginx, 1.0, Unit::Times);
     figures.at_most("edge with Brotli, relative to nginx", brotli / nginx, 1.0, Unit::Times);
     Ok(figures)

@@ -34,7 +34,7 @@ pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figur
     ])?;
     let title = format!("sites: CPU time per 1000 cache hits of 1 KiB, {sites} sites loaded");
     let mut figures = Figures::new(title);
-    figures.note("ID URL", by_id, Unit::Millis);
+    figures.context("ID URL", by_id, Unit::Millis);
     figures.at_most("site host, relative to ID URL", by_host / by_id, 1.15, Unit::Times);
     Ok(figures)
 }
