@@ -3,6 +3,7 @@
 //! Edges and the libraries below them depend on `wcdn-types` only, so a change to the operator API does not recompile them.
 
 mod change;
+mod figures;
 pub mod pb;
 
 pub use wcdn_types::*;

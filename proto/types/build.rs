@@ -6,6 +6,7 @@ mod codegen;
 const PROTO_FILES: &[&str] = &[
     "wcdn/event/v1/event.proto",
     "wcdn/gossip/v1/gossip.proto",
+    "wcdn/edge/v1/disk_cache.proto",
     "wcdn/edge/v1/edge.proto",
     "wcdn/edge/v1/hosting.proto",
     "wcdn/edge/v1/self_test.proto",

@@ -200,7 +200,8 @@ JSON output:
 pub(super) const NODES: &str = "\
 JSON output:
   A node: {node, region, state, applied, confirmedAgoMs, version, hasSession, strict, edgeUrl, cordoned, cordonReason, load: \
-  {cpu, memoryBytes, memoryLimitBytes, diskBytes, diskFreeBytes, cacheBytes, cacheLimitBytes, connections, uptimeS}}
+  {cpu, memoryBytes, memoryLimitBytes, diskBytes, diskFreeBytes, cacheBytes, cacheLimitBytes, connections, uptimeS}, \
+  diskCache: {state, error, capacityBytes, usedBytes}}
   No subcommand: {head, nodes: [NODE]}
   forget: {node, forgotten}
 
@@ -211,7 +212,8 @@ JSON output:
     lost         The node is offline or unreachable
 
   `cpu` ranges from 0 to 1000, where 1000 means that all cores are busy. `load` is null if the node has not reported its load \
-  for three seconds.";
+  for three seconds. `diskCache` is also null if the node has no disk cache. Its `state` is loading, ready, locked (in use by \
+  another process) or failing.";
 
 pub(super) const ALERTS: &str = "\
 JSON output:
@@ -259,13 +261,14 @@ JSON output:
 
 pub(super) const EXPLAIN: &str = "\
 JSON output:
-  {id, blocked, pinned, nodes: [{node, region, unanswered, holding: {tier, blocked, pinned, length, verified, contentType, \
+  {id, blocked, pinned, nodes: [{node, region, unanswered, holding: {tier, partial, blocked, pinned, length, verified, contentType, \
   token, removed, fetchedAt, applied}, pin: {state, reason}}]}
 
-  `tier` shows where the edge has cached the content: memory, redis, filling (being fetched) or null (not cached). `verified` \
+  `tier` shows where the edge has cached the content: memory, disk, redis, filling (being fetched) or null (not cached). \
+  `partial` is true if the disk holds only some ranges of the content. `verified` \
   is full (this edge verified the content), attested (another edge did) or origin (not verified). `pin` is null unless the \
   edge was chosen to hold a pinned copy. `pin.state` is filling (being fetched), held (cached), over_budget (not enough \
-  memory) or failed.
+  capacity) or failed.
 
   `token` is the position in the event log at which the edge fetched the content. `removed` is the event log position of the \
   content's latest purge. An edge does not serve a cached copy that it fetched before the latest purge.";
@@ -335,12 +338,12 @@ Calling a hook:
 pub(super) const STATS: &str = "\
 JSON output:
   Metrics (in total, before and figures): {requests, memoryHits, redisHits, misses, redirects, clientErrors, serverErrors, bytes, \
-  originBytes, p50Us, p95Us, p99Us, uploads, uploadBytes, apiCalls, viewers}
+  originBytes, p50Us, p95Us, p99Us, uploads, uploadBytes, apiCalls, viewers, diskHits}
   Default: {total, before, points: [{at, figures}], stepS, completeUntil}
   With --top: {top: [{name, requests, bytes, file}]}
   With --usage: {month, usages: [{owner, vault, requests, bytes, uploads, uploadBytes, costFrost, estimatedCostFrost, \
   storedBytes}], completeUntil}
-  With --live, one line per second: {at, total, nodes: [{node, region, figures, load}]}";
+  With --live, one line per second: {at, total, nodes: [{node, region, figures, load, diskCache}]}";
 
 pub(super) const WEBHOOKS: &str = "\
 JSON output:

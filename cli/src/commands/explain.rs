@@ -44,6 +44,7 @@ struct PinDocument<'a> {
 #[serde(rename_all = "camelCase")]
 struct HoldingDocument<'a> {
     tier: Option<&'a str>,
+    partial: bool,
     blocked: bool,
     pinned: bool,
     length: u64,
@@ -110,14 +111,17 @@ fn table(output: &Output, nodes: &[NodeHolding]) -> Table<9> {
 
 fn told(output: &Output, holding: &Holding) -> [Cell; 6] {
     let held = holds(holding);
+    // An edge that has a whole quilt on disk does not know the size or type of a file in it.
+    let is_size_known = holding.length > 0 || !holding.content_type.is_empty();
     let of_held = |text: Option<String>| cell(text.filter(|_| held.is_some()));
     [
         match held {
+            Some(tier) if holding.partial => format!("{tier} (partial)").into(),
             Some(tier) if holding.pinned => format!("{tier} (pinned)").into(),
             Some(tier) => tier.into(),
             None => output.wording("none", "nothing").into(),
         },
-        of_held(Some(output.size(holding.length))),
+        of_held(Some(output.size(holding.length)).filter(|_| is_size_known)),
         of_held(some(&holding.verified).map(str::to_owned)),
         of_held(wcdn_json::position(holding.token)),
         cell(wcdn_json::position(holding.removed)),
@@ -177,6 +181,7 @@ impl<'a> From<&'a Holding> for HoldingDocument<'a> {
     fn from(holding: &'a Holding) -> Self {
         Self {
             tier: holds(holding),
+            partial: holding.partial,
             blocked: holding.blocked,
             pinned: holding.pinned,
             length: holding.length,

@@ -74,15 +74,21 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
         output.document(&Document { head: wcdn_json::position(known.head), nodes })?;
         return Ok(CommandOutcome::Done);
     }
-    output.table(&table(&known.nodes, known.head))?;
+    output.table(&table(output, &known.nodes, known.head))?;
     for node in known.nodes.iter().filter(|node| node.cordoned) {
         output.remark(&format!("{} is cordoned: {}", node.node, node.cordon_reason))?;
+    }
+    for node in &known.nodes {
+        if let Some(disk) = node.disk_cache.as_ref().filter(|disk| !disk.error.is_empty()) {
+            output
+                .remark(&format!("the disk cache of {} is failing: {}", node.node, disk.error))?;
+        }
     }
     output.remark(&summary(&known.nodes, known.head))?;
     Ok(CommandOutcome::Done)
 }
 
-fn table(nodes: &[Node], head: Option<Position>) -> Table<12> {
+fn table(output: &Output, nodes: &[Node], head: Option<Position>) -> Table<13> {
     let mut table = Table::new([
         "NODE",
         "REGION",
@@ -96,6 +102,7 @@ fn table(nodes: &[Node], head: Option<Position>) -> Table<12> {
         "CPU",
         "MEMORY",
         "DISK",
+        "DISK CACHE",
     ]);
     for node in nodes {
         let applied = wcdn_json::position(node.applied);
@@ -114,9 +121,23 @@ fn table(nodes: &[Node], head: Option<Position>) -> Table<12> {
             cpu.into(),
             memory.into(),
             disk.into(),
+            disk_cache(output, node),
         ]);
     }
     table
+}
+
+/// Shows the usage of the disk cache if it is ready, and its state otherwise.
+fn disk_cache(output: &Output, node: &Node) -> Cell {
+    let Some(disk) = &node.disk_cache else { return NOTHING.into() };
+    match disk.state.as_str() {
+        "ready" => {
+            let [used, capacity] = [disk.used_bytes, disk.capacity_bytes].map(|it| output.size(it));
+            format!("{used} of {capacity}").into()
+        }
+        "failing" => Cell::toned(&disk.state, Tone::Bad),
+        state => Cell::toned(state, Tone::Doubtful),
+    }
 }
 
 /// How much of its processor, memory and disk is in use, as far as it tells.

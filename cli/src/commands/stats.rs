@@ -232,7 +232,8 @@ mod tests {
             requests: 10_000,
             server_errors: 1,
             memory_hits: 900,
-            redis_hits: 50,
+            disk_hits: 20,
+            redis_hits: 30,
             misses: 50,
             ..Figures::default()
         };

@@ -3,7 +3,7 @@
 use serde_json::json;
 use wcdn_proto::pb::{
     admin::v1::{BlockedId, Node, NodeHolding, NodeLoad},
-    edge::v1::{Holding, Keeping, PinState},
+    edge::v1::{DiskCacheStatus, Holding, Keeping, PinState},
 };
 
 use super::{
@@ -30,6 +30,12 @@ fn nodes() -> Vec<Node> {
             disk_free_bytes: 450,
             ..NodeLoad::default()
         }),
+        disk_cache: Some(DiskCacheStatus {
+            state: "ready".into(),
+            error: String::new(),
+            capacity_bytes: 4 << 30,
+            used_bytes: 1 << 20,
+        }),
         ..Node::default()
     };
     let lost = Node {
@@ -49,9 +55,9 @@ async fn nodes_are_listed_with_how_far_each_is() {
     control_plane.state().nodes = nodes();
     let shell = Shell::of(&control_plane);
     let expected = "\
-NODE       REGION   STATE          APPLIED  BEHIND  CONFIRMED   SESSION  VERSION  URL                   CPU   MEMORY  DISK
-eu-west-1  eu-west  live (strict)  1:42     0       350 ms ago  yes      0.1.0    http://10.0.0.5:8080  25 %  25 %    10 %
-us-1       us       lost           1:30     12      61 s ago    no                                      -     -       -
+NODE       REGION   STATE          APPLIED  BEHIND  CONFIRMED   SESSION  VERSION  URL                   CPU   MEMORY  DISK  DISK CACHE
+eu-west-1  eu-west  live (strict)  1:42     0       350 ms ago  yes      0.1.0    http://10.0.0.5:8080  25 %  25 %    10 %  1 MiB of 4 GiB
+us-1       us       lost           1:30     12      61 s ago    no                                      -     -       -     -
 1 of 2 nodes live; latest event log position: 1:42
 ";
     assert_eq!(shell.run("nodes").await.done(), expected);
@@ -69,6 +75,9 @@ us-1       us       lost           1:30     12      61 s ago    no              
                 "cpu": 257, "memoryBytes": 1_000, "memoryLimitBytes": 4_000,
                 "diskBytes": 500, "diskFreeBytes": 450,
                 "cacheBytes": 0, "cacheLimitBytes": 0, "connections": 0, "uptimeS": 0,
+            },
+            "diskCache": {
+                "state": "ready", "error": null, "capacityBytes": 4_u64 << 30, "usedBytes": 1 << 20,
             },
         })
     );
@@ -157,6 +166,7 @@ async fn explain_tells_what_each_node_holds_and_why_one_is_silent() {
         applied: at(1, 42),
         blocked: false,
         pinned: true,
+        partial: false,
     };
     let failed = PinState {
         keeping: Keeping::Failed.into(),
@@ -190,7 +200,7 @@ eu-4  eu      none             -      -         -         -          -          
         json!({
             "tier": "memory", "blocked": false, "pinned": true, "length": 2_097_152, "verified": "full",
             "contentType": "image/png", "token": "1:42", "removed": "1:40",
-            "fetchedAt": "2026-11-25T12:00:00.250Z", "applied": "1:42",
+            "fetchedAt": "2026-11-25T12:00:00.250Z", "applied": "1:42", "partial": false,
         })
     );
     let silent = json!({

@@ -1,6 +1,6 @@
 /** Types of the messages that `watchTraffic` sends every second. The OpenAPI document does not describe stream contents. */
 
-import type { Figures } from "./generated/schemas.js";
+import type { DiskCache, Figures } from "./generated/schemas.js";
 
 /** Traffic of all edges during one second. */
 export interface LiveTraffic {
@@ -15,6 +15,8 @@ export interface LiveNode {
   region: string;
   figures: Figures;
   load: NodeLoad;
+  /** Status of the edge's disk cache. Null if the edge has none. */
+  diskCache?: DiskCache | null;
 }
 
 /** Resource usage of an edge. */

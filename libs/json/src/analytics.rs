@@ -7,7 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use wcdn_proto::{pb::admin::v1 as admin, written::push_csv_field};
 
-use crate::{some, time};
+use crate::{fleet::DiskCache, some, time};
 
 macro_rules! figures {
     ($($(#[$doc:meta])* $name:ident,)*) => {
@@ -59,6 +59,9 @@ figures! {
     api_calls,
     /// Approximate number of viewers, counted as distinct client IP networks, or 0 if unknown.
     viewers,
+    // New metrics go last, so that CSV columns keep their positions.
+    /// Number of requests served from an edge's disk cache.
+    disk_hits,
 }
 
 /// Traffic statistics for a time range.
@@ -157,11 +160,14 @@ pub struct LiveTraffic {
 
 /// One edge's traffic and resource usage.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct LiveNode {
     node: String,
     region: String,
     figures: Figures,
     load: NodeLoad,
+    /// Status of the edge's disk cache. Null if the edge has none.
+    disk_cache: Option<DiskCache>,
 }
 
 /// The resource usage of a node.
@@ -307,6 +313,7 @@ impl From<admin::LiveNode> for LiveNode {
             region: response.region,
             figures: response.figures.unwrap_or_default().into(),
             load: response.load.unwrap_or_default().into(),
+            disk_cache: response.disk_cache.map(DiskCache::from),
         }
     }
 }

@@ -5,7 +5,7 @@ pub mod preloads;
 
 use serde::Serialize;
 use utoipa::ToSchema;
-use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
 
 use crate::{analytics::NodeLoad, position, some};
 
@@ -49,6 +49,25 @@ pub struct Node {
     cordon_reason: Option<String>,
     /// Resource usage of the node. Null if the node has not reported its resource usage in the last three seconds.
     load: Option<NodeLoad>,
+    /// Status of the node's disk cache. Null if the node has none, or has not reported it in the last three seconds.
+    disk_cache: Option<DiskCache>,
+}
+
+/// The status of an edge's disk cache.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct DiskCache {
+    /// State of the disk cache. The edge serves without the disk unless it is `ready`.
+    ///
+    /// - `loading`: the edge is reading the index from the disk.
+    /// - `ready`: the edge reads from and writes to the disk.
+    /// - `locked`: another process is using the cache file.
+    /// - `failing`: the disk is full, hangs or returns errors. The edge retries in the background.
+    state: String,
+    /// Reason why the disk cache is failing.
+    error: Option<String>,
+    capacity_bytes: u64,
+    used_bytes: u64,
 }
 
 /// The status of the control plane.
@@ -115,7 +134,15 @@ impl From<admin::Node> for Node {
             cordoned: node.cordoned,
             cordon_reason: some(node.cordon_reason),
             load: node.load.map(NodeLoad::from),
+            disk_cache: node.disk_cache.map(DiskCache::from),
         }
+    }
+}
+
+impl From<edge::DiskCacheStatus> for DiskCache {
+    fn from(status: edge::DiskCacheStatus) -> Self {
+        let edge::DiskCacheStatus { state, error, capacity_bytes, used_bytes } = status;
+        Self { state, error: some(error), capacity_bytes, used_bytes }
     }
 }
 

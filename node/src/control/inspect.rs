@@ -1,19 +1,27 @@
 //! What this node holds of an id, for whoever asks the control plane to explain it.
 
-use std::{sync::Arc, time::UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
 
+use tokio::time::timeout;
 use wcdn_types::{
     ContentId,
-    pb::edge::v1::{Answer, Ask, Holding},
+    pb::edge::v1::{Answer, Ask, DiskCacheStatus, Holding, SelfTestResult},
 };
 
 use crate::{
-    cache::{Cache, Lookup, fill::Fills},
+    cache::{Cache, Lookup, disk::Object, fill::Fills},
+    content::etag::etag,
     edge::{Edge, fetch_rule_file},
     entry::{Key, Part, Record},
     quilt,
     self_test::SelfTest,
 };
+
+/// Timeout for reading a record's metadata. It is shorter than the time that the control plane waits for a response.
+const DISK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Looks in every tier.
 #[derive(Debug, Clone)]
@@ -49,12 +57,9 @@ impl Inspector {
             return Answer { id, rules, ..Answer::default() };
         }
         if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {
-            return Answer {
-                id,
-                holding: None,
-                rules: None,
-                self_test: Some(Box::pin(runner.run(request)).await),
-            };
+            let result = Box::pin(runner.run(request)).await;
+            let result = SelfTestResult { disk_cache: disk_cache_status(&self.cache), ..result };
+            return Answer { id, self_test: Some(result), ..Answer::default() };
         }
         let holding = match ContentId::try_from(&content[..]) {
             Ok(content) => self.holding(&content).await,
@@ -80,6 +85,9 @@ impl Inspector {
             let holding = Holding { pinned: self.cache.pinned().get(&key).is_some(), ..holding };
             return of_record(holding, "memory", entry.record());
         }
+        if let Some(holding) = self.on_disk(content, &holding).await {
+            return holding;
+        }
         if self.fills.is_filling(&blob) {
             return Holding { tier: "filling".to_owned(), ..holding };
         }
@@ -90,6 +98,48 @@ impl Inspector {
         };
         record.map_or(holding.clone(), |record| of_record(holding, "redis", &record))
     }
+
+    /// Completes `holding` if the disk cache has any part of the content.
+    async fn on_disk(&self, content: &ContentId, holding: &Holding) -> Option<Holding> {
+        let (disk, blob) = (self.cache.disk()?, content.blob());
+        let file = match content {
+            ContentId::Blob(_) => None,
+            ContentId::Patch(file) => Some(Object::quilt_file(blob, file.start())),
+        };
+        let object = file.filter(|file| disk.contains_any(*file)).unwrap_or(Object::blob(blob));
+        let stored = timeout(DISK_TIMEOUT, disk.describe(object)).await.ok()??;
+        // The object does not depend on the file's end column, but the `ETag` does.
+        if file == Some(object) && stored.etag != etag(content) {
+            return None;
+        }
+        let mut holding = Holding {
+            length: stored.record.total,
+            partial: !disk.contains(object, 0..stored.record.total),
+            pinned: self.cache.pinned().wants(&blob) && self.cache.log().pins.is_retained(&blob),
+            ..of_record(holding.clone(), "disk", &stored.record)
+        };
+        if stored.range.start > 0 {
+            // The media type is detected from the first bytes.
+            holding.content_type.clear();
+        }
+        if file.is_some_and(|file| file != object) {
+            // The file is cut from its quilt on request, which needs the whole quilt. Its size and type are unknown until then.
+            let holding = Holding { length: 0, content_type: String::new(), ..holding };
+            return (!holding.partial).then_some(holding);
+        }
+        Some(holding)
+    }
+}
+
+/// Returns the status of the disk cache, if there is one.
+pub(super) fn disk_cache_status(cache: &Cache) -> Option<DiskCacheStatus> {
+    let stats = cache.disk()?.stats();
+    Some(DiskCacheStatus {
+        state: stats.state.as_str().to_owned(),
+        error: stats.error.unwrap_or_default(),
+        capacity_bytes: stats.capacity_bytes,
+        used_bytes: stats.used_bytes,
+    })
 }
 
 fn of_record(holding: Holding, tier: &str, record: &Record) -> Holding {

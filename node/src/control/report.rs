@@ -18,10 +18,10 @@ use wcdn_types::{
     pb::edge::v1::{Checks, Live, Report, Welcome},
 };
 
-use super::{origin_report::OriginReport, traffic::TrafficMeters};
+use super::{inspect::disk_cache_status, origin_report::OriginReport, traffic::TrafficMeters};
 use crate::{
     cache::Cache,
-    content::Source,
+    content::ServedFrom,
     event_log::Log,
     events::outcome::Outcomes,
     machine::{ResourceSampler, ResourceUsage},
@@ -66,10 +66,15 @@ impl Sources {
         } = machine.latest_usage();
         let (head_classes, heads) = latency_histogram_to_wire(&totals.latency_buckets);
         Live {
-            requests: totals.responses_from_sources(&Source::ALL),
-            memory_hits: totals.responses_from_sources(&[Source::Memory]),
-            redis_hits: totals.responses_from_sources(&[Source::Redis]),
-            misses: totals.responses_from_sources(&[Source::Peer, Source::Walrus, Source::Ipfs]),
+            requests: totals.responses_from_sources(&ServedFrom::ALL),
+            memory_hits: totals.responses_from_sources(&[ServedFrom::Memory]),
+            disk_hits: totals.responses_from_sources(&[ServedFrom::Disk]),
+            redis_hits: totals.responses_from_sources(&[ServedFrom::Redis]),
+            misses: totals.responses_from_sources(&[
+                ServedFrom::Peer,
+                ServedFrom::Walrus,
+                ServedFrom::Ipfs,
+            ]),
             redirects: totals.responses_in_class(1),
             client_errors: totals.responses_in_class(2),
             server_errors: totals.responses_in_class(3),
@@ -86,6 +91,7 @@ impl Sources {
             cache_limit_bytes: cache.budget().limit(),
             connections: u64::try_from(meters.edge.connections.get()).unwrap_or_default(),
             uptime_s: machine.uptime().as_secs(),
+            disk_cache: disk_cache_status(cache),
         }
     }
 }
@@ -288,7 +294,7 @@ mod tests {
         let mut reporter = Reporter::new(sources.clone(), &welcome, Marks::default());
         assert!(reporter.report().0.live.is_some());
         assert_eq!(reporter.report().0.live, None);
-        sources.meters.edge.responded(Source::Memory, StatusCode::OK, 0.001);
+        sources.meters.edge.responded(ServedFrom::Memory.source(), StatusCode::OK, 0.001);
         reporter.news().await;
         let live = reporter.report().0.live.unwrap();
         assert_eq!((live.requests, live.memory_hits, live.misses), (1, 1, 0));

@@ -23,7 +23,7 @@ pub(super) fn format_percentage(part: u64, whole: u64) -> Option<String> {
 
 /// Formats the share of cache lookups that were hits.
 pub(super) fn format_hit_rate(metrics: &Figures) -> Option<String> {
-    let hits = metrics.memory_hits.saturating_add(metrics.redis_hits);
+    let hits = metrics.hits();
     format_percentage(hits, hits.saturating_add(metrics.misses))
 }
 

@@ -96,6 +96,7 @@ fn sum_metrics(nodes: &[LiveNode]) -> Figures {
     metrics.fold(Figures::default(), |sum, more| Figures {
         requests: sum.requests.saturating_add(more.requests),
         memory_hits: sum.memory_hits.saturating_add(more.memory_hits),
+        disk_hits: sum.disk_hits.saturating_add(more.disk_hits),
         redis_hits: sum.redis_hits.saturating_add(more.redis_hits),
         misses: sum.misses.saturating_add(more.misses),
         server_errors: sum.server_errors.saturating_add(more.server_errors),

@@ -77,6 +77,13 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             "Free up space on the file system that contains node.state_dir, or enlarge it.",
         ),
         build_rule(
+            "disk-cache-failing",
+            Warning,
+            threshold_above(AlertMetric::DiskCachesFailing, GroupBy::Node, 0.0, 2 * MINUTE_SECS),
+            "The edge is serving without its disk cache, so origins get more requests. Run `wcdn nodes` to \
+             see the cause, and check the disk that contains cache.disk.path.",
+        ),
+        build_rule(
             "region-busy",
             Warning,
             threshold_above(AlertMetric::Cpu, GroupBy::Region, 85.0, 10 * MINUTE_SECS),

@@ -65,7 +65,7 @@ figures! {
     Requests = "requests", PerSecond [Region Node] "request rate",
         "Viewer requests per second over the last minute";
     HitRate = "hit_rate", Percent [Region Node] "cache hit rate",
-        "Percentage of requests served from memory or Redis; needs at least 20 requests per minute";
+        "Percentage of requests served from memory, disk or Redis; needs at least 20 requests per minute";
     ErrorRate = "error_rate", Percent [Region Node] "error rate",
         "Percentage of requests that returned a 5xx status; needs at least 20 requests per minute";
     P95 = "p95", Millis [Region Node] "p95 TTFB",
@@ -80,6 +80,8 @@ figures! {
     Disk = "disk", Percent [Region Node] "disk usage", "Usage of the file system that contains node.state_dir; the highest value across edges";
     CacheFull = "cache_full", Percent [Region Node] "cache usage",
         "Cache usage as a percentage of capacity; the highest value across edges. A full cache is normal";
+    DiskCachesFailing = "disk_caches_failing", Count [Region Node] "failing disk caches",
+        "Edges whose disk cache was failing, or locked by another process, at any time in the last minute";
     NodesLive = "nodes_live", Count [Region] "live edges", "Edges that are in sync with the event log and not cordoned";
     NodesLost = "nodes_lost", Count [Region Node] "lost edges",
         "Edges that were lost in the last hour and have not reconnected";
@@ -96,7 +98,7 @@ figures! {
     OriginErrors = "origin_errors", Percent [Region Origin] "origin error rate",
         "Percentage of recent requests from edges to origins that failed; needs at least 20 requests";
     PinsDegraded = "pins_degraded", Count [] "degraded pins",
-        "Pinned blobs that are missing from an edge that should cache them, or that do not fit in memory";
+        "Pinned blobs that are missing from an edge that should cache them, or that exceed its capacity for pins";
     UploadsWaiting = "uploads_waiting", Count [] "pending uploads", "Uploads waiting to be stored on Walrus";
     UploadsFailed = "uploads_failed", Count [] "failed uploads", "Uploads that failed permanently in the last 24 hours";
     UploadsRetained = "uploads_retained", Count [] "failed uploads in the spool",

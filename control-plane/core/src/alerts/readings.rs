@@ -89,7 +89,7 @@ pub(crate) fn compute_traffic_metric(
     counters: &Figures,
     seconds: f64,
 ) -> Option<f64> {
-    let hits = counters.memory_hits.saturating_add(counters.redis_hits);
+    let hits = counters.hits();
     let lookups = hits.saturating_add(counters.misses);
     let has_enough_requests = counters.requests >= MIN_REQUESTS_FOR_RATES;
     match metric {
@@ -146,6 +146,7 @@ fn add_counters(sum: &mut Figures, more: &Figures) {
     *sum = Figures {
         requests,
         memory_hits: sum.memory_hits.saturating_add(more.memory_hits),
+        disk_hits: sum.disk_hits.saturating_add(more.disk_hits),
         redis_hits: sum.redis_hits.saturating_add(more.redis_hits),
         misses: sum.misses.saturating_add(more.misses),
         server_errors: sum.server_errors.saturating_add(more.server_errors),
@@ -165,7 +166,7 @@ mod tests {
     fn node(node: &str, region: &str, requests: u64, server_errors: u64) -> LiveNode {
         let counted = Figures {
             requests,
-            memory_hits: requests / 2,
+            disk_hits: requests / 2,
             misses: requests - requests / 2,
             server_errors,
             p95_us: requests * 100,
@@ -178,7 +179,7 @@ mod tests {
             ..NodeLoad::default()
         };
         let (node, region) = (node.to_owned(), region.to_owned());
-        LiveNode { node, region, figures: Some(counted), load: Some(load) }
+        LiveNode { node, region, figures: Some(counted), load: Some(load), disk_cache: None }
     }
 
     fn read(readings: &MetricReadings, figure: AlertMetric, by: GroupBy) -> Vec<(&str, f64)> {
@@ -196,6 +197,7 @@ mod tests {
             read(&readings, AlertMetric::ErrorRate, GroupBy::Node),
             [("a-1", 0.0), ("a-2", 100.0)]
         );
+        assert_eq!(read(&readings, AlertMetric::HitRate, GroupBy::Region), [("a", 50.0)]);
         assert_eq!(read(&readings, AlertMetric::P95, GroupBy::Region), [("a", 5.0)]);
         assert_eq!(read(&readings, AlertMetric::Disk, GroupBy::Region), [("a", 60.0), ("b", 10.0)]);
         assert_eq!(read(&readings, AlertMetric::Cpu, GroupBy::Ungrouped), [("", 50.0)]);

@@ -67,6 +67,11 @@ impl MetricSources {
             &self.live.window_totals(TRAFFIC_WINDOW_SECS),
             TRAFFIC_WINDOW_SECS as f64,
         );
+        let disks = self.live.disk_cache_failures(TRAFFIC_WINDOW_SECS);
+        readings.record_counts(
+            AlertMetric::DiskCachesFailing,
+            disks.iter().map(|(region, node, failed)| (region.as_str(), node.as_str(), *failed)),
+        );
         self.read_node_metrics(&mut readings).await?;
         self.read_origin_metrics(&mut readings, now_ms).await?;
         self.read_store_metrics(&mut readings, now_ms).await?;

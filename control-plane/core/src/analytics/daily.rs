@@ -48,7 +48,7 @@ fn summary_json(tally: &BucketCounters, contents: Vec<Value>) -> Value {
     let metrics = tally.to_metrics();
     json!({
         "requests": metrics.requests,
-        "hits": metrics.memory_hits.saturating_add(metrics.redis_hits),
+        "hits": metrics.hits(),
         "misses": metrics.misses,
         "clientErrors": metrics.client_errors,
         "serverErrors": metrics.server_errors,

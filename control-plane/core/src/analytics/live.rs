@@ -36,6 +36,8 @@ struct NodeTrafficHistory {
     region: Region,
     last_report: edge::Live,
     last_report_at: Instant,
+    /// Time of the last report in which the disk cache was failing or locked.
+    disk_cache_failed_at: Option<Instant>,
     /// Samples, oldest first.
     samples: VecDeque<(Instant, BucketCounters)>,
 }
@@ -43,6 +45,8 @@ struct NodeTrafficHistory {
 impl LiveTrafficStats {
     /// Records a node's report of its cumulative counters.
     pub fn record_report(&self, node: &NodeId, region: &Region, live: &edge::Live, now: Instant) {
+        let disk_state = live.disk_cache.as_ref().map(|disk| disk.state.as_str());
+        let disk_cache_failed_at = matches!(disk_state, Some("failing" | "locked")).then_some(now);
         let entry = self.0.lock().get(node).cloned();
         let Some(entry) = entry else {
             let (region, last_report) = (region.clone(), live.clone());
@@ -50,6 +54,7 @@ impl LiveTrafficStats {
                 region,
                 last_report,
                 last_report_at: now,
+                disk_cache_failed_at,
                 samples: VecDeque::new(),
             };
             let mut nodes = self.0.lock();
@@ -64,6 +69,7 @@ impl LiveTrafficStats {
         if entry.samples.len() > MAX_SAMPLES_PER_NODE {
             entry.samples.pop_front();
         }
+        entry.disk_cache_failed_at = disk_cache_failed_at.or(entry.disk_cache_failed_at);
         (entry.region, entry.last_report, entry.last_report_at) =
             (region.clone(), live.clone(), now);
     }
@@ -82,6 +88,20 @@ impl LiveTrafficStats {
             node.reported_within(now, seconds).then(|| node.to_wire(id, &sum))
         };
         self.sorted_nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
+    }
+
+    /// Returns, for each node that reported in the last `seconds` seconds, whether its disk cache failed in that time.
+    /// The latest state alone would miss a disk that keeps failing and recovering.
+    pub(crate) fn disk_cache_failures(&self, seconds: u64) -> Vec<(Region, NodeId, bool)> {
+        let now = Instant::now();
+        let failure = |(id, node): (NodeId, Arc<Mutex<NodeTrafficHistory>>)| {
+            let node = node.lock();
+            let failed = node
+                .disk_cache_failed_at
+                .is_some_and(|at| is_within_last_seconds(at, now, seconds));
+            node.reported_within(now, seconds).then(|| (node.region.clone(), id, failed))
+        };
+        self.sorted_nodes().into_iter().filter_map(failure).collect()
     }
 
     /// Returns the latest sample of each node, and their total.
@@ -139,6 +159,7 @@ impl NodeTrafficHistory {
                 connections: last_report.connections,
                 uptime_s: last_report.uptime_s,
             }),
+            disk_cache: last_report.disk_cache.clone(),
         }
     }
 }
@@ -175,6 +196,7 @@ fn delta_between_reports(before: &edge::Live, live: &edge::Live) -> Option<Bucke
     Some(BucketCounters {
         requests: increase(|it| it.requests)?,
         memory_hits: increase(|it| it.memory_hits)?,
+        disk_hits: increase(|it| it.disk_hits)?,
         redis_hits: increase(|it| it.redis_hits)?,
         misses: increase(|it| it.misses)?,
         redirects: increase(|it| it.redirects)?,
@@ -247,6 +269,22 @@ mod tests {
             Instant::now(),
         );
         assert_eq!(live.0.lock().len(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_disk_cache_counts_as_failing_until_it_has_worked_for_the_whole_window() {
+        let live = LiveTrafficStats::default();
+        let (node, region) = ("a".parse().unwrap(), "eu".parse().unwrap());
+        let mut failures = Vec::new();
+        for state in ["loading", "locked", "ready", "failing", "ready", "ready"] {
+            let disk_cache =
+                Some(edge::DiskCacheStatus { state: state.to_owned(), ..Default::default() });
+            let report = edge::Live { disk_cache, ..Default::default() };
+            advance(Duration::from_secs(40)).await;
+            live.record_report(&node, &region, &report, Instant::now());
+            failures.push(live.disk_cache_failures(60)[0].2);
+        }
+        assert_eq!(failures, [false, true, true, true, true, false]);
     }
 
     #[tokio::test(start_paused = true)]

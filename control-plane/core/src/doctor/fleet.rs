@@ -170,6 +170,23 @@ pub(super) fn check_redis(edges: &[TestedEdge]) -> Vec<Check> {
     regions.into_iter().map(check).collect()
 }
 
+/// Checks an edge's disk cache, if it has one. A failure is a warning, because the edge serves without it.
+pub(super) fn check_disk_cache(edge: &TestedEdge) -> Option<Check> {
+    let disk = edge.result.disk_cache.as_ref()?;
+    let subject = CheckBuilder::new("disk-cache", &edge.registration.node);
+    Some(match disk.state.as_str() {
+        "failing" => subject.warn(
+            format!("the disk cache is failing: {}", disk.error),
+            "Check the disk that contains cache.disk.path. The edge uses it again as soon as it recovers.",
+        ),
+        "locked" => subject.warn(
+            "the disk cache is locked by another process",
+            "Give each edge its own cache.disk.path, or stop the other process.",
+        ),
+        state => subject.pass(format!("the disk cache is {state}")),
+    })
+}
+
 /// Warns about edges that act as an open proxy for all of Walrus.
 pub(super) fn check_open_proxy(edges: &[TestedEdge]) -> Option<Check> {
     let subject = CheckBuilder::new("exposure", "");

@@ -102,21 +102,19 @@ fn find(nodes: &Nodes, name: String) -> Result<NodeStatus, Refusal> {
     known.ok_or(Refusal::NoNode { node: name })
 }
 
-/// How the machines of nodes are, by their names.
-fn loads(live: &LiveTrafficStats) -> HashMap<String, admin::NodeLoad> {
-    live.window_totals(JUST_NOW)
-        .into_iter()
-        .filter_map(|node| Some((node.node, node.load?)))
-        .collect()
+/// Returns each node's current resource usage and disk cache status, by node name.
+fn loads(live: &LiveTrafficStats) -> HashMap<String, admin::LiveNode> {
+    live.window_totals(JUST_NOW).into_iter().map(|node| (node.node.clone(), node)).collect()
 }
 
 fn to_wire(
     node: NodeStatus,
     cordons: &Cordons,
-    loads: &HashMap<String, admin::NodeLoad>,
+    loads: &HashMap<String, admin::LiveNode>,
 ) -> admin::Node {
     let NodeStatus { who, applied, state, confirmed_ago, has_session } = node;
     let cordon = cordons.get(&who.node);
+    let live = loads.get(who.node.as_str());
     admin::Node {
         node: who.node.to_string(),
         region: who.region.to_string(),
@@ -129,7 +127,8 @@ fn to_wire(
         strict: who.strict,
         cordoned: cordon.is_some(),
         cordon_reason: cordon.map(|cordon| cordon.reason).unwrap_or_default(),
-        load: loads.get(who.node.as_str()).copied(),
+        load: live.and_then(|live| live.load),
+        disk_cache: live.and_then(|live| live.disk_cache.clone()),
     }
 }
 

@@ -24,6 +24,8 @@ pub struct BucketCounters {
     pub memory_hits: u64,
     #[prost(uint64, tag = "3")]
     pub redis_hits: u64,
+    #[prost(uint64, tag = "21")]
+    pub disk_hits: u64,
     #[prost(uint64, tag = "4")]
     pub misses: u64,
     #[prost(uint64, tag = "5")]
@@ -85,6 +87,7 @@ impl BucketCounters {
             (&mut self.requests, other.requests),
             (&mut self.memory_hits, other.memory_hits),
             (&mut self.redis_hits, other.redis_hits),
+            (&mut self.disk_hits, other.disk_hits),
             (&mut self.misses, other.misses),
             (&mut self.redirects, other.redirects),
             (&mut self.client_errors, other.client_errors),
@@ -134,6 +137,7 @@ impl BucketCounters {
             requests: self.requests,
             memory_hits: self.memory_hits,
             redis_hits: self.redis_hits,
+            disk_hits: self.disk_hits,
             misses: self.misses,
             redirects: self.redirects,
             client_errors: self.client_errors,

@@ -140,7 +140,7 @@ export type Blob = {
   /** Size of the blob in bytes, or null if no node has reported a size. */
   length?: number | null;
   pinned: boolean;
-  /** Regions where the blob is cached in memory or in Redis. */
+  /** Regions where the blob is cached in memory, on disk or in Redis. */
   regions: string[];
   /**
    * The strongest integrity check that any node reports for the blob:
@@ -391,6 +391,23 @@ export type Diagnosis = {
   ok: boolean;
 };
 
+/** The status of an edge's disk cache. */
+export type DiskCache = {
+  capacityBytes: number;
+  /** Reason why the disk cache is failing. */
+  error?: string | null;
+  /**
+   * State of the disk cache. The edge serves without the disk unless it is `ready`.
+   *
+   * - `loading`: the edge is reading the index from the disk.
+   * - `ready`: the edge reads from and writes to the disk.
+   * - `locked`: another process is using the cache file.
+   * - `failing`: the disk is full, hangs or returns errors. The edge retries in the background.
+   */
+  state: string;
+  usedBytes: number;
+};
+
 /** A DNS record that a custom domain needs. */
 export type DnsRecord = {
   /** Value that the record must have. */
@@ -503,6 +520,8 @@ export type Figures = {
   /** Bytes sent to viewers. */
   bytes: number;
   clientErrors: number;
+  /** Number of requests served from an edge's disk cache. */
+  diskHits: number;
   /** Number of requests served from an edge's memory cache. */
   memoryHits: number;
   /** Number of cache misses: requests for which the edge fetched the content from another edge or an origin. */
@@ -617,10 +636,15 @@ export type Holding = {
   /** Time when the content was fetched from its origin. */
   insertedAt?: string | null;
   length: number;
+  /** Whether the disk cache holds only some ranges of the blob. `length` is still the size of the whole blob. */
+  partial: boolean;
   pinned: boolean;
   /** Position in the event log of the most recent purge that applies to this blob. */
   removed?: string | null;
-  /** Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached. */
+  /**
+   * Cache tier that has the blob: "memory", "disk", "redis" or "filling" (being fetched). Null if the blob is not
+   * cached.
+   */
   tier?: string | null;
   /** The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob. */
   token?: string | null;
@@ -1334,6 +1358,7 @@ export type Node = {
   cordonReason?: string | null;
   /** Whether the node is cordoned: taken out of service so that it receives no new traffic. */
   cordoned: boolean;
+  diskCache?: DiskCache | null;
   /** Public URL at which viewers reach the node. */
   edgeUrl: string;
   /** Whether the node is connected to this control plane. */
@@ -1534,8 +1559,8 @@ export type PinState = {
    * State of the pinned blob on this node:
    *
    * - `filling`: the node is fetching the blob.
-   * - `held`: the node has the blob in memory.
-   * - `over_budget`: the blob does not fit in the memory reserved for pins.
+   * - `held`: the node has the blob in memory or on disk.
+   * - `over_budget`: the blob does not fit in the capacity reserved for pins.
    * - `failed`: the node could not fetch the blob.
    */
   keeping: string;

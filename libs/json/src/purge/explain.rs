@@ -22,7 +22,7 @@ pub struct Blob {
     /// - `attested`: the node relies on another edge that verified the content.
     /// - `origin`: the content came from an origin and was not verified.
     verified: Option<String>,
-    /// Regions where the blob is cached in memory or in Redis.
+    /// Regions where the blob is cached in memory, on disk or in Redis.
     regions: Vec<String>,
 }
 
@@ -55,8 +55,11 @@ struct NodeHolding {
 struct Holding {
     blocked: bool,
     pinned: bool,
-    /// Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached.
+    /// Cache tier that has the blob: "memory", "disk", "redis" or "filling" (being fetched). Null if the blob is not
+    /// cached.
     tier: Option<String>,
+    /// Whether the disk cache holds only some ranges of the blob. `length` is still the size of the whole blob.
+    partial: bool,
     length: u64,
     /// How the node checked the integrity of its cached copy:
     ///
@@ -82,8 +85,8 @@ struct PinState {
     /// State of the pinned blob on this node:
     ///
     /// - `filling`: the node is fetching the blob.
-    /// - `held`: the node has the blob in memory.
-    /// - `over_budget`: the blob does not fit in the memory reserved for pins.
+    /// - `held`: the node has the blob in memory or on disk.
+    /// - `over_budget`: the blob does not fit in the capacity reserved for pins.
     /// - `failed`: the node could not fetch the blob.
     keeping: String,
     reason: Option<String>,
@@ -118,6 +121,7 @@ impl From<edge::Holding> for Holding {
             blocked: holding.blocked,
             pinned: holding.pinned,
             tier: some(holding.tier),
+            partial: holding.partial,
             length: holding.length,
             verified: some(holding.verified),
             content_type: some(holding.content_type),
@@ -134,7 +138,7 @@ impl From<admin::ExplainResponse> for Blob {
         /// The better comes first.
         const LEVELS: [&str; 3] = ["full", "attested", "origin"];
         let admin::ExplainResponse { id, blocked, pinned, nodes } = response;
-        let held = |tier: &str| matches!(tier, "memory" | "redis");
+        let held = |tier: &str| matches!(tier, "memory" | "disk" | "redis");
         let holdings =
             || nodes.iter().filter_map(|node| node.holding.as_ref().map(|it| (node, it)));
         let there = || holdings().filter(|(_, holding)| held(&holding.tier));

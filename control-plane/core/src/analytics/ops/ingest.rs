@@ -187,6 +187,7 @@ fn parse_traffic_counters(
         tally.requests += total;
         match source.as_str() {
             "memory" => tally.memory_hits += total,
+            "disk" => tally.disk_hits += total,
             "redis" => tally.redis_hits += total,
             "peer" | "walrus" | "ipfs" => tally.misses += total,
             // No lookup was needed, or the source was added in a later version.

@@ -153,7 +153,7 @@ class Blob(TypedDict):
     """Size of the blob in bytes, or null if no node has reported a size."""
     pinned: bool
     regions: list[str]
-    """Regions where the blob is cached in memory or in Redis."""
+    """Regions where the blob is cached in memory, on disk or in Redis."""
     verified: NotRequired[str | None]
     """The strongest integrity check that any node reports for the blob:
 
@@ -553,6 +553,23 @@ class Diagnosis(TypedDict):
     """Whether no check failed. `ok` is still true if some checks only report warnings."""
 
 
+class DiskCache(TypedDict):
+    """The status of an edge's disk cache."""
+
+    capacityBytes: int
+    error: NotRequired[str | None]
+    """Reason why the disk cache is failing."""
+    state: str
+    """State of the disk cache. The edge serves without the disk unless it is `ready`.
+
+    - `loading`: the edge is reading the index from the disk.
+    - `ready`: the edge reads from and writes to the disk.
+    - `locked`: another process is using the cache file.
+    - `failing`: the disk is full, hangs or returns errors. The edge retries in the background.
+    """
+    usedBytes: int
+
+
 class DnsRecord(TypedDict):
     """A DNS record that a custom domain needs."""
 
@@ -670,6 +687,8 @@ class Figures(TypedDict):
     bytes: int
     """Bytes sent to viewers."""
     clientErrors: int
+    diskHits: int
+    """Number of requests served from an edge's disk cache."""
     memoryHits: int
     """Number of requests served from an edge's memory cache."""
     misses: int
@@ -767,11 +786,15 @@ class Holding(TypedDict):
     insertedAt: NotRequired[str | None]
     """Time when the content was fetched from its origin."""
     length: int
+    partial: bool
+    """Whether the disk cache holds only some ranges of the blob. `length` is still the size of the whole blob."""
     pinned: bool
     removed: NotRequired[str | None]
     """Position in the event log of the most recent purge that applies to this blob."""
     tier: NotRequired[str | None]
-    """Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached."""
+    """Cache tier that has the blob: "memory", "disk", "redis" or "filling" (being fetched). Null if the blob is not
+    cached.
+    """
     token: NotRequired[str | None]
     """The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob."""
     verified: NotRequired[str | None]
@@ -1499,6 +1522,7 @@ class Node(TypedDict):
     """Reason why the node was taken out of service (cordoned). Null if the node is not cordoned."""
     cordoned: bool
     """Whether the node is cordoned: taken out of service so that it receives no new traffic."""
+    diskCache: NotRequired[DiskCache | None]
     edgeUrl: str
     """Public URL at which viewers reach the node."""
     hasSession: bool
@@ -1699,8 +1723,8 @@ class PinState(TypedDict):
     """State of the pinned blob on this node:
 
     - `filling`: the node is fetching the blob.
-    - `held`: the node has the blob in memory.
-    - `over_budget`: the blob does not fit in the memory reserved for pins.
+    - `held`: the node has the blob in memory or on disk.
+    - `over_budget`: the blob does not fit in the capacity reserved for pins.
     - `failed`: the node could not fetch the blob.
     """
     reason: NotRequired[str | None]
