@@ -1,6 +1,6 @@
 # Service level objectives (SLOs) for each region over 30 days, with burn rate alerts:
 #   availability  99.9% of requests get a response other than 5xx
-#   latency       99% of cache hits from memory or Redis start their response within 100 ms
+#   latency       99% of cache hits from memory, disk or Redis start their response within 100 ms
 # The allowed failures are the error budget. A burn rate of 1 uses it up in exactly 30 days.
 groups:
   - name: wcdn-slo
@@ -14,11 +14,11 @@ groups:
       - record: region:wcdn_slo_missed:rate5m
         labels: {slo: latency}
         expr: >-
-          sum by (region) (rate(wcdn_response_head_seconds_count{source=~"memory|redis"}[5m]))
-          - sum by (region) (rate(wcdn_response_head_seconds_bucket{source=~"memory|redis",le="0.1"}[5m]))
+          sum by (region) (rate(wcdn_response_head_seconds_count{source=~"memory|disk|redis"}[5m]))
+          - sum by (region) (rate(wcdn_response_head_seconds_bucket{source=~"memory|disk|redis",le="0.1"}[5m]))
       - record: region:wcdn_slo_allowed:rate5m
         labels: {slo: latency}
-        expr: 0.01 * sum by (region) (rate(wcdn_response_head_seconds_count{source=~"memory|redis"}[5m]))
+        expr: 0.01 * sum by (region) (rate(wcdn_response_head_seconds_count{source=~"memory|disk|redis"}[5m]))
       # Longer windows reuse the recorded series, because days of per-edge series exceed Prometheus's query limits.
       - record: region:wcdn_slo_burn:rate5m
         expr: region:wcdn_slo_missed:rate5m / region:wcdn_slo_allowed:rate5m

@@ -47,6 +47,15 @@ groups:
           summary: "{{ $labels.node }} cannot reach some or all Redis servers in {{ $labels.region }}"
           description: "Viewers are still served, but peers and origins get more requests. The edge uses Redis again as soon as it responds."
           runbook: docs/internals/failure-modes.md
+      # The window also catches a disk that keeps failing and recovering.
+      - alert: WcdnDiskCacheFailing
+        expr: max by (region, node) (max_over_time(wcdn_disk_state{state=~"failing|locked"}[2m])) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk cache of {{ $labels.node }} is failing or locked by another process"
+          description: "Viewers are still served, but peers and origins get more requests. `wcdn nodes` shows the cause. The edge uses the disk again as soon as it recovers."
+          runbook: docs/internals/failure-modes.md
       - alert: WcdnHearsNoEvents
         expr: wcdn_gossip_plane_up == 0
         for: 1m

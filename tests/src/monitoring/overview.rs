@@ -55,8 +55,8 @@ fn requests() -> Vec<Panel> {
             .about("Source of the response body. The source edge covers responses that need no content, such as 304 \
                 and rejected requests."),
         lines("Hit rate by tier", "percentunit", tiers, "{{source}}")
-            .about("Share of responses with content, by source. memory, redis and peer are cache hits; walrus and \
-                ipfs are misses."),
+            .about("Share of responses with content, by source. memory, disk, redis and peer are cache hits; walrus \
+                and ipfs are misses."),
         rates("Bandwidth to viewers", "Bps", "region", "wcdn_response_bytes_total{EDGES}"),
         lines("Viewer connections", "short", "sum by (region) (wcdn_connections{EDGES})", "{{region}}"),
     ]

@@ -7,6 +7,7 @@ use std::{
 };
 
 use http::StatusCode;
+use wcdn_proto::ByteSize;
 use wcdn_tests::{
     Fleet, bytes, deploy,
     monitoring::{self, Families},
@@ -60,7 +61,13 @@ fn registered(source: &str) -> impl Iterator<Item = String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_and_dashboards_are_those_of_what_programs_tell() {
-    let fleet = Fleet::with(|topology| topology.control_plane = true).await;
+    let disk = tempfile::tempdir().unwrap();
+    let fleet = Fleet::with(|topology| {
+        topology.control_plane = true;
+        topology.edge.cache.disk.path = disk.path().to_owned();
+        topology.edge.cache.disk.size = ByteSize::mib(16);
+    })
+    .await;
     // Of what never happened nothing is told, so more of it is told after a request.
     let id = fleet.store(bytes(1, 1_000)).await;
     assert_eq!(fleet.get(&format!("/cdn/{id}")).await.status, StatusCode::OK);

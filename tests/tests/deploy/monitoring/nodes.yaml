@@ -12,6 +12,8 @@ tests:
       - {series: 'wcdn_shed_total{region="eu-west",node="eu-west-1",reason="memory"}', values: "0+30x1000"}
       - {series: 'wcdn_origin_passing{region="eu-west",node="eu-west-1",origin="a"}', values: "0x1000"}
       - {series: 'wcdn_origin_passing{region="eu-west",node="eu-west-1",origin="b"}', values: "1x1000"}
+      - {series: 'wcdn_disk_state{region="eu-west",node="eu-west-1",state="ready"}', values: "0 1x10 0 1x1000"}
+      - {series: 'wcdn_disk_state{region="eu-west",node="eu-west-1",state="failing"}', values: "0 0x10 1 0x1000"}
       # This one was never told of a Redis, and 0 is what it says.
       - {series: 'wcdn_redis_available{region="eu-west",node="eu-west-1"}', values: "0x1000"}
       - {series: 'wcdn_gossip_plane_up{region="eu-west",node="eu-west-1"}', values: "1x1000"}
@@ -32,6 +34,7 @@ tests:
       - {series: 'wcdn_origin_passing{region="eu-west",node="eu-west-1",origin="a"}', values: "0x30"}
       - {series: 'wcdn_origin_passing{region="eu-west",node="eu-west-1",origin="b"}', values: "1 0x30"}
       - {series: 'wcdn_redis_available{region="eu-west",node="eu-west-1"}', values: "1 0.5x30"}
+      - {series: 'wcdn_disk_state{region="eu-west",node="eu-west-1",state="failing"}', values: "1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0"}
       - {series: 'wcdn_gossip_plane_up{region="eu-west",node="eu-west-1"}', values: "1 0x30"}
       - {series: 'wcdn_events_known_seq{region="eu-west",node="eu-west-1"}', values: "8 9x30"}
       - {series: 'wcdn_events_applied_seq{region="eu-west",node="eu-west-1"}', values: "8x31"}
@@ -44,6 +47,7 @@ tests:
           - {labels: '{alertname="WcdnRefusesWork"}', value: 1}
           - {labels: '{alertname="WcdnOriginsFail"}', value: 1}
           - {labels: '{alertname="WcdnRedisGone"}', value: 1}
+          - {labels: '{alertname="WcdnDiskCacheFailing"}', value: 1}
           - {labels: '{alertname="WcdnHearsNoEvents"}', value: 1}
           - {labels: '{alertname="WcdnLagsBehind"}', value: 1}
     # Whoever is gone is called by its pod, or else by its address.
