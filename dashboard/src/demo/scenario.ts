@@ -41,6 +41,9 @@ export const NODES: readonly Node[] = REGIONS.flatMap(({ name, nodes }) =>
       edgeUrl: `https://${node}.cdn.example.com`,
       applied: isUnreachable ? "1795733607446:8842" : "1795733607446:8851",
       confirmedAgoMs: isUnreachable ? NOW - NODE_LOST_AT : 400 + index * 90,
+      diskCache: isUnreachable
+        ? null
+        : { state: "ready", capacityBytes: 2e12, usedBytes: 1.4e12 + index * 1e11 },
     };
   }),
 );
@@ -63,12 +66,14 @@ export function mockTrafficMetrics(
     region.rate * seconds * (1 + 0.06 * wave + 0.02 * seededNoise(at / MINUTE_MS)),
   );
   const hits = Math.round(requests * (region.hitRate + 0.004 * wave - (isDegraded ? 0.046 : 0)));
-  const memoryHits = Math.round(hits * 0.93);
+  const memoryHits = Math.round(hits * 0.8);
+  const diskHits = Math.round(hits * 0.157);
   const bytes = requests * 85_000;
   return {
     requests,
     memoryHits,
-    redisHits: hits - memoryHits,
+    diskHits,
+    redisHits: hits - memoryHits - diskHits,
     misses: requests - hits,
     redirects: 0,
     clientErrors: Math.round(requests * 0.004),

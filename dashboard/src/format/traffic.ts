@@ -3,10 +3,16 @@
 import type { Figures } from "@wcdn/client";
 import { microsQuantity, percentQuantity, type Quantity, rateQuantity } from "./numbers";
 
+/** Returns the number of cache hits in all tiers. */
+export function cacheHits({ memoryHits, diskHits, redisHits }: Figures): number {
+  // Control planes of the previous version omit `diskHits`, and respond during a rolling upgrade.
+  return memoryHits + (diskHits ?? 0) + redisHits;
+}
+
 /** Returns the fraction of cache lookups that hit, or null if there were none. */
-export function hitRate({ memoryHits, redisHits, misses }: Figures): number | null {
-  const hits = memoryHits + redisHits;
-  return hits + misses > 0 ? hits / (hits + misses) : null;
+export function hitRate(figures: Figures): number | null {
+  const lookups = cacheHits(figures) + figures.misses;
+  return lookups > 0 ? cacheHits(figures) / lookups : null;
 }
 
 /** Returns the fraction of requests that failed with a server error. */

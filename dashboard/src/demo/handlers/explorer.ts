@@ -14,6 +14,7 @@ function mockNodeCacheState(node: string, region: string): Holding {
   const base = {
     blocked: false,
     pinned: false,
+    partial: false,
     length: BLOB_SIZE_BYTES,
     contentType: "video/webm",
   };
@@ -21,6 +22,8 @@ function mockNodeCacheState(node: string, region: string): Holding {
   if (node === "asia-pacific-4") return { ...base, tier: "filling" };
   // The blob was never requested in this region.
   if (region === "sa-east") return { ...base, length: 0, tier: null };
+  if (region === "us-west" && !isFirst)
+    return { ...fetched, tier: "disk", verified: "full", partial: node === "us-west-4" };
   if (!isFirst || node === "asia-pacific-1") return { ...fetched, tier: "redis", verified: "full" };
   const verified = node === "eu-west-2" ? "full" : "attested";
   return { ...fetched, tier: "memory", verified };
@@ -37,7 +40,7 @@ function mockExplainResponse(id: string): Explanation {
 
 const CACHE_TIER_BY_REGION: Record<string, readonly [source: string, ms: string]> = {
   "eu-west": ["memory", "0.412"],
-  "us-west": ["memory", "0.518"],
+  "us-west": ["disk", "0.918"],
   "asia-pacific": ["redis", "1.704"],
   "sa-east": ["walrus", "212.390"],
 };

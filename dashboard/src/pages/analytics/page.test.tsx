@@ -13,6 +13,12 @@ describe("the page of analytics", () => {
     expect(await screen.findByText("news.example.org")).toBeTruthy();
   });
 
+  it("shows the share of requests served from disk", async () => {
+    await visitPage("/analytics");
+    const meter = await screen.findByRole("meter", { name: "Disk" });
+    expect(meter.getAttribute("aria-valuenow")).toBe("15");
+  });
+
   it("asks about one thing alone", async () => {
     const query: unknown[] = [];
     await visitPage("/analytics?vault=photos&region=eu-west", {

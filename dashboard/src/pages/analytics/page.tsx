@@ -17,6 +17,7 @@ import { HeadlineMetricTiles } from "./key-metrics";
 import { MetricChart } from "./metric-chart";
 import { parseMetricName } from "./metrics";
 import { RegionTrafficPanel } from "./regions";
+import { SourcesPanel } from "./sources";
 import { analyticsStatus } from "./status";
 import { TopItemsPanel } from "./top";
 import { MonthlyUsagePanel } from "./usage";
@@ -94,6 +95,7 @@ export function AnalyticsPage() {
           past={past.data}
         />
       )}
+      {data && <SourcesPanel total={data.total} />}
       {!dimension && !isKeyRestricted && <RegionTrafficPanel from={from} />}
       {kind && (
         <TopItemsPanel

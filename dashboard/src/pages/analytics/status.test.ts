@@ -11,7 +11,8 @@ if (!region) throw new Error("the demo has regions");
 const subset = {
   ...sumMetrics([mockTrafficMetrics(region, 0, 60)]),
   requests: 1_000,
-  memoryHits: 900,
+  memoryHits: 600,
+  diskHits: 300,
   redisHits: 0,
 };
 const total = { ...subset, misses: 100, serverErrors: 1, bytes: 4_000_000, originBytes: 400_000 };

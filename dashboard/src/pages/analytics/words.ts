@@ -33,6 +33,13 @@ export const words = selectTranslation({
     filtered: "Filtered by",
     regionIgnored: (region: string) =>
       `The region filter (${region}) is ignored, because only one filter can apply at a time.`,
+    sourcesTitle: "Requests by source",
+    sources: {
+      memoryHits: "Memory",
+      diskHits: "Disk",
+      redisHits: "Redis",
+      misses: "Peer or origin",
+    },
     regions: "Traffic by region",
     region: "Region",
     top: "Top requests",

@@ -17,9 +17,9 @@ export function CacheStatus({ explanation }: { explanation: Explanation }) {
   const { region } = useViewFilter();
   const nodes = explanation.nodes.filter((node) => !region || node.region === region);
   const regions = [...new Set(nodes.map((node) => node.region))].sort();
-  const { inMemory } = summarizeCache({ nodes });
+  const { inMemory, onDisk } = summarizeCache({ nodes });
   return (
-    <Panel title={words.cacheStatus} note={words.cacheStatusNote(inMemory, nodes.length)}>
+    <Panel title={words.cacheStatus} note={words.cacheStatusNote(inMemory, onDisk, nodes.length)}>
       <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md bg-border">
         {regions.map((name) => (
           <RegionCacheStatus
@@ -58,9 +58,10 @@ function RegionCacheStatus({ name, nodes }: { name: string; nodes: NodeHolding[]
   );
 }
 
-/** Returns a sort key: nodes with the blob in memory first, then nodes with a problem. */
+/** Returns a sort key: nodes with the blob in memory first, then on disk, then nodes with a problem. */
 function nodeSortKey(node: NodeHolding): number {
-  if (node.holding?.tier === "memory") return 0;
+  if (node.holding?.tier === "memory") return -1;
+  if (node.holding?.tier === "disk") return 0;
   if (node.unanswered || describePinProblem(node)) return 1;
   return node.holding?.tier ? 2 : 3;
 }
@@ -76,6 +77,7 @@ function NodeCacheListItem({ node }: { node: NodeHolding }) {
       className={cn(
         "min-w-0 border-l-[3px] pl-2",
         hasCachedCopy(node) && node.holding?.tier === "memory" && "border-chart-1",
+        node.holding?.tier === "disk" && "border-chart-1",
         isFilling && "border-dotted border-chart-1",
         (node.unanswered || describePinProblem(node)) && "border-dashed border-warn-line",
       )}
@@ -113,9 +115,10 @@ function NodeCacheState({ node }: { node: NodeHolding }) {
   }
   switch (holding?.tier) {
     case "memory":
+    case "disk":
       return (
         <Badge className={small}>
-          {cacheStates.memory}
+          {holding.partial ? cacheStates.partial : cacheStates[holding.tier]}
           {holding.verified && `, ${words.verified[holding.verified] ?? holding.verified}`}
         </Badge>
       );

@@ -3,7 +3,7 @@
 import type { Node } from "@wcdn/client";
 import { words } from "./words";
 
-export const CACHE_TIERS = ["memory", "redis", "peer", "origin"] as const;
+export const CACHE_TIERS = ["memory", "disk", "redis", "peer", "origin"] as const;
 export type CacheTier = (typeof CACHE_TIERS)[number];
 
 export interface ProbeResult {
@@ -25,6 +25,7 @@ export interface ProbeResult {
 /** Cache tier for each value of the `x-source` header. */
 const TIER_BY_SOURCE_HEADER: Record<string, CacheTier> = {
   memory: "memory",
+  disk: "disk",
   redis: "redis",
   peer: "peer",
   walrus: "origin",

@@ -94,7 +94,7 @@ function RequestPathTable({ probedNodes, results }: TableProps) {
         <tr>
           <th className={`${head} pl-4! text-left max-sm:pl-3!`}>{words.region}</th>
           {CACHE_TIERS.map((tier) => (
-            <th key={tier} className={`${head} w-[11%] px-0!`}>
+            <th key={tier} className={`${head} w-[10%] px-0!`}>
               {words.tiers[tier]}
             </th>
           ))}

@@ -5,7 +5,7 @@ import { explorerStatus } from "./status";
 const NOW = new Date("2026-12-21T03:00:00Z");
 
 function holding(region: string, tier: string | null, verified = "full"): NodeHolding {
-  const existing = { blocked: false, pinned: false, length: 10 };
+  const existing = { blocked: false, pinned: false, partial: false, length: 10 };
   return { node: `${region}-1`, region, holding: { ...existing, tier, verified } };
 }
 

@@ -47,9 +47,9 @@ export function explorerStatus(
       detail: detail(end.isExpired ? "" : statusText.notCachedDetail),
     };
   }
-  const all = regions.length + uncachedRegions.length;
+  const all = new Set([...regions, ...uncachedRegions]).size;
   const where =
-    uncachedRegions.length === 0
+    regions.length === all
       ? statusText.cachedEverywhere(name, all)
       : statusText.partlyCached(name, regions.length, all);
   return {

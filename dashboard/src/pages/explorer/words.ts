@@ -54,11 +54,13 @@ export const words = selectTranslation({
     copyUrl: "Copy URL",
     copyCommand: "Copy command",
     cacheStatus: "Cache status",
-    cacheStatusNote: (holding: number, all: number) =>
-      `in memory on ${holding} of ${formatNodeCount(all)}`,
+    cacheStatusNote: (inMemory: number, onDisk: number, all: number) =>
+      `in memory on ${inMemory} of ${formatNodeCount(all)}${onDisk > 0 ? `, on disk on ${onDisk}` : ""}`,
     inRedis: "in Redis",
     cacheStates: {
       memory: "in memory",
+      disk: "on disk",
+      partial: "partly on disk",
       redis: "served from Redis",
       filling: "fetching",
       none: "not cached",
@@ -70,7 +72,7 @@ export const words = selectTranslation({
       attested: "peer-verified",
       origin: "not verified",
     } as Record<string, string>,
-    pinProblems: { over_budget: "pin memory limit reached", failed: "fetch failed" } as Record<
+    pinProblems: { over_budget: "pin capacity reached", failed: "fetch failed" } as Record<
       string,
       string
     >,
@@ -83,7 +85,7 @@ export const words = selectTranslation({
     test: (count: number) => `Test ${formatRegionCount(count)}`,
     testAgain: "Test again",
     region: "Region",
-    tiers: { memory: "Memory", redis: "Redis", peer: "Peer", origin: "Origin" },
+    tiers: { memory: "Memory", disk: "Disk", redis: "Redis", peer: "Peer", origin: "Origin" },
     hops: { passed: "miss", hit: "served the request", rest: "not reached" },
     node: "Node",
     edgeTime: "Edge time",
@@ -103,8 +105,7 @@ export const words = selectTranslation({
     preloadFailed: (region: string, reason: string) => `${region}: ${reason}`,
     preloadError: "Could not preload the blob",
     pin: "Pin",
-    pinDetail:
-      "Pinning keeps this blob in each region's Redis cache and in memory on two nodes per region.",
+    pinDetail: "Pinning keeps this blob in each region's Redis cache and on two nodes per region.",
     pinDone: "Blob pinned",
     pinFailed: "Could not pin the blob",
     unpin: "Unpin",
@@ -115,10 +116,14 @@ export const words = selectTranslation({
     purge: "Purge",
     purgeNone:
       "No edge has reported a cached copy of this blob. A purge also cancels any fetch of the blob in progress.",
-    purgeSome: (holding: number, bytes: string, regions: string) =>
-      holding === 0
-        ? `Removes this blob from Redis in ${regions}.`
-        : `Removes this blob from memory on ${formatNodeCount(holding)} (${bytes}) and from Redis in ${regions}.`,
+    purgeSome: (inMemory: number, onDisk: number, bytes: string, regions: string) => {
+      const caches = [
+        inMemory > 0 && `from memory on ${formatNodeCount(inMemory)} (${bytes})`,
+        onDisk > 0 && `from disk on ${formatNodeCount(onDisk)}`,
+      ].filter(Boolean);
+      const local = caches.length > 0 ? `${caches.join(", ")} and ` : "";
+      return `Removes this blob ${local}from Redis in ${regions}.`;
+    },
     purgePinned: "The blob is pinned, so every region will fetch it again after the purge.",
     purgePatch: "This file is stored in a batch with other files, so the whole batch is purged.",
     purgeTitle: "Purge this blob from every edge?",

@@ -13,9 +13,10 @@ import { CopyableCommand, CopyButton } from "@/ui/copy";
 import { DescriptionList, Meter } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
+import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
 import { CordonButton } from "./cordon";
-import { type NodeRow, NodeStateCell } from "./table";
+import { DiskCacheCell, type NodeRow, NodeStateCell } from "./table";
 import { words } from "./words";
 
 interface Props {
@@ -40,6 +41,7 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
     );
   }
   const { node, live, lag } = row;
+  const { diskCache } = node;
   const { details: detailsText } = words;
   return (
     <Panel title={node.node} aside={closeButton}>
@@ -63,9 +65,17 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
             [words.version, node.version],
             [detailsText.uptime, live && formatDuration(live.load.uptimeS * 1_000)],
             [detailsText.connections, live && formatInteger(live.load.connections)],
+            [
+              words.diskCache,
+              diskCache && diskCache.state !== "ready" ? (
+                <span key="diskCache">
+                  <DiskCacheCell disk={diskCache} /> <UntrustedText text={diskCache.error ?? ""} />
+                </span>
+              ) : undefined,
+            ],
           ]}
         />
-        {live && <LoadMeters load={live.load} />}
+        {live && <LoadMeters load={live.load} diskCache={diskCache} />}
         <div className="flex flex-wrap gap-2">
           <CordonButton node={node} onRequestConfirm={cordon} />
         </div>
@@ -85,7 +95,9 @@ function EdgeUrl({ value }: { value: string }) {
   );
 }
 
-function LoadMeters({ load }: { load: NodeLoad }) {
+const CACHES: readonly string[] = [words.cache, words.diskCache];
+
+function LoadMeters({ load, diskCache }: { load: NodeLoad; diskCache: Node["diskCache"] }) {
   const disk = load.diskBytes - load.diskFreeBytes;
   const meters = [
     [words.cpu, load.cpu, 1_000, `${formatInteger(load.cpu / 10)} %`],
@@ -101,6 +113,15 @@ function LoadMeters({ load }: { load: NodeLoad }) {
       load.cacheLimitBytes,
       formatByteUsage(load.cacheBytes, load.cacheLimitBytes),
     ],
+    ...(diskCache?.state === "ready" ? [diskCache] : []).map(
+      ({ usedBytes, capacityBytes }) =>
+        [
+          words.diskCache,
+          usedBytes,
+          capacityBytes,
+          formatByteUsage(usedBytes, capacityBytes),
+        ] as const,
+    ),
     [words.disk, disk, load.diskBytes, formatByteUsage(disk, load.diskBytes)],
   ] as const;
   return (
@@ -114,7 +135,7 @@ function LoadMeters({ load }: { load: NodeLoad }) {
             label={name}
             value={value}
             max={max}
-            tone={name !== words.cache && max > 0 && value / max > 0.9 ? "warn" : "ok"}
+            tone={!CACHES.includes(name) && max > 0 && value / max > 0.9 ? "warn" : "ok"}
             className="col-span-2"
           />
         </div>

@@ -19,6 +19,16 @@ describe("the page of nodes", () => {
     expect(container.querySelector("img")).toBeNull();
   });
 
+  it("shows why a disk cache is failing", async () => {
+    const diskCache = { state: "failing", error: "disk full", capacityBytes: 9, usedBytes: 0 };
+    await visitPage("/nodes?node=eu-west-1", {
+      listNodes: () => ({ head: "7:1", items: NODES.map((node) => ({ ...node, diskCache })) }),
+    });
+    const panel = await screen.findByRole("region", { name: "eu-west-1" });
+    expect(within(panel).getByText("failing")).toBeTruthy();
+    expect(within(panel).getByText("disk full")).toBeTruthy();
+  });
+
   it("cordons a node with a reason", async () => {
     const dialog: unknown[] = [];
     const cordonNode = (params: unknown) => {

@@ -3,6 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import { isServing } from "@/format/nodes";
 import { percentQuantity, rateQuantity } from "@/format/numbers";
+import { cacheHits } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { Panel } from "@/ui/panel";
 import { type Column, Table } from "@/ui/table";
@@ -80,7 +81,7 @@ export function summarizeRegions(rows: readonly NodeRow[]): RegionSummary[] {
     const live = regionRows.flatMap((row) => row.live ?? []);
     const sum = (getValue: (node: (typeof live)[number]) => number) =>
       live.reduce((total, node) => total + getValue(node), 0);
-    const hits = sum(({ figures }) => figures.memoryHits + figures.redisHits);
+    const hits = sum(({ figures }) => cacheHits(figures));
     const lookups = hits + sum(({ figures }) => figures.misses);
     const hasReports = live.length > 0;
     return {

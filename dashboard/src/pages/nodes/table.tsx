@@ -110,6 +110,15 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         ),
       },
       {
+        id: "diskCache",
+        header: words.diskCache,
+        isNumeric: true,
+        hidePriority: 4,
+        sortKey: ({ node: { diskCache } }) =>
+          diskCache ? ratioOrZero(diskCache.usedBytes, diskCache.capacityBytes) : -1,
+        cell: ({ node }) => <DiskCacheCell disk={node.diskCache} />,
+      },
+      {
         id: "version",
         header: words.version,
         isNumeric: true,
@@ -156,6 +165,16 @@ export function NodeStateCell({ node }: { node: Node }) {
       )}
     </>
   );
+}
+
+/** Shows the usage of a disk cache that is ready, and the state of any other. */
+export function DiskCacheCell({ disk }: { disk: Node["diskCache"] }) {
+  if (!disk) return "–";
+  if (disk.state === "ready") {
+    return <PercentageCell value={ratioOrZero(disk.usedBytes, disk.capacityBytes)} />;
+  }
+  if (disk.state === "loading") return <Badge>{disk.state}</Badge>;
+  return <Badge tone="warn">{disk.state}</Badge>;
 }
 
 function PercentageCell({

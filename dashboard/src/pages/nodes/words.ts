@@ -23,6 +23,7 @@ export const words = selectTranslation({
     memory: "Memory",
     disk: "Disk",
     cache: "Cache used",
+    diskCache: "Disk cache",
     version: "Version",
     serving: "Nodes serving",
     countOfTotal: (subset: number, all: number) => `${subset} of ${all}`,

@@ -3,6 +3,7 @@
 import { useLiveTraffic } from "@/api/live-traffic";
 import { useViewFilter } from "@/api/view";
 import { bitrateQuantity, percentQuantity, rateQuantity } from "@/format/numbers";
+import { cacheHits } from "@/format/traffic";
 import { PanelFoot } from "@/ui/panel";
 import { Sparkline } from "@/ui/spark";
 import { QuantityValue } from "@/ui/value";
@@ -14,7 +15,7 @@ export function LiveTraffic() {
     const visible = nodes.filter((node) => !region || node.region === region);
     const sum = (getValue: (figures: (typeof visible)[number]["figures"]) => number) =>
       visible.reduce((total, node) => total + getValue(node.figures), 0);
-    const hits = sum((figures) => figures.memoryHits + figures.redisHits);
+    const hits = sum(cacheHits);
     return {
       requests: sum((figures) => figures.requests),
       bytes: sum((figures) => figures.bytes),

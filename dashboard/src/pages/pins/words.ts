@@ -30,8 +30,7 @@ export const words = selectTranslation({
     cachedOn: (held: number, expected: number) =>
       `Cached on ${held} of ${plural(expected, "# node", "# nodes")}`,
     none: "No pinned blobs",
-    noneDetail:
-      "A pinned blob stays in each region's Redis cache and in memory on two nodes per region.",
+    noneDetail: "A pinned blob stays in each region's Redis cache and on two nodes per region.",
     noMatches: "No pins have this status",
     detailsTitle: "Pin details",
     notPinned: "This blob is not pinned",

@@ -18,7 +18,7 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
     invalidates: ["explain"],
     errorMessage: words.purgeFailed,
   });
-  const { inMemory, length = 0, regions } = summarizeCache(explanation);
+  const { inMemory, onDisk, length = 0, regions } = summarizeCache(explanation);
   const size = formatQuantity(byteQuantity(inMemory * length));
   const command = `wcdn purge ${id}${pinned ? " --force" : ""} --wait`;
   const extraNotes = [pinned && words.purgePinned, isPatch && words.purgePatch]
@@ -44,7 +44,7 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
     >
       {regions.length === 0
         ? words.purgeNone
-        : words.purgeSome(inMemory, size, words.regionCount(regions.length))}{" "}
+        : words.purgeSome(inMemory, onDisk, size, words.regionCount(regions.length))}{" "}
       {extraNotes}
       <ConfirmDialog
         isOpen={isConfirming}
@@ -55,7 +55,7 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
         isRunning={purge.isPending}
         isDestructive
         impact={[
-          [words.impact.nodes, formatInteger(inMemory)],
+          [words.impact.nodes, formatInteger(inMemory + onDisk)],
           [words.impact.bytes, size],
           [words.impact.regions, formatInteger(regions.length)],
         ]}
