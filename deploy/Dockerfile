@@ -8,7 +8,7 @@
 # For both architectures: docker buildx build --platform linux/amd64,linux/arm64 …; scripts/release builds them without Docker.
 #
 # The images contain only the binaries and their libraries, with no shell. Licences are in /usr/share/doc/wcdn. They
-# need no privileges, and write only to /var/lib/wcdn.
+# need no privileges, and write only to /var/lib/wcdn and the edge's disk cache, /var/cache/wcdn.
 
 # The pages of the control plane, by a Node that dashboard/package.json takes. They are the same for every architecture.
 FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS dashboard
@@ -60,6 +60,8 @@ STOPSIGNAL SIGTERM
 
 FROM base AS node
 COPY --from=build /out/wcdn-node /usr/local/bin/
+# A new volume at /var/cache/wcdn inherits the owner and mode of this empty directory.
+COPY --from=build --chown=65532:0 /out/state /var/cache
 # For viewers; for the operator; gossip.
 EXPOSE 4510/tcp 4511/tcp 4519/udp
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD ["/usr/local/bin/wcdn-node", "--probe"]

@@ -115,7 +115,7 @@ services:
       backbone: {ipv4_address: 10.77.0.11}
       us-west:
     ports: ["4510:4510", "127.0.0.1:4511:4511"]
-    volumes: ["us-west-1:/var/lib/wcdn"]
+    volumes: ["us-west-1:/var/lib/wcdn", "us-west-1-cache:/var/cache/wcdn"]
 
   us-west-2:
     <<: *edge
@@ -129,7 +129,7 @@ services:
       backbone: {ipv4_address: 10.77.0.12}
       us-west:
     ports: ["4512:4510", "127.0.0.1:4513:4511"]
-    volumes: ["us-west-2:/var/lib/wcdn"]
+    volumes: ["us-west-2:/var/lib/wcdn", "us-west-2-cache:/var/cache/wcdn"]
 
   eu-west-1:
     <<: *edge
@@ -143,7 +143,7 @@ services:
       backbone: {ipv4_address: 10.77.0.21}
       eu-west:
     ports: ["4520:4510", "127.0.0.1:4521:4511"]
-    volumes: ["eu-west-1:/var/lib/wcdn"]
+    volumes: ["eu-west-1:/var/lib/wcdn", "eu-west-1-cache:/var/cache/wcdn"]
 
   eu-west-2:
     <<: *edge
@@ -157,7 +157,7 @@ services:
       backbone: {ipv4_address: 10.77.0.22}
       eu-west:
     ports: ["4522:4510", "127.0.0.1:4523:4511"]
-    volumes: ["eu-west-2:/var/lib/wcdn"]
+    volumes: ["eu-west-2:/var/lib/wcdn", "eu-west-2-cache:/var/cache/wcdn"]
 
   asia-pacific-1:
     <<: *edge
@@ -171,7 +171,7 @@ services:
       backbone: {ipv4_address: 10.77.0.31}
       asia-pacific:
     ports: ["4530:4510", "127.0.0.1:4531:4511"]
-    volumes: ["asia-pacific-1:/var/lib/wcdn"]
+    volumes: ["asia-pacific-1:/var/lib/wcdn", "asia-pacific-1-cache:/var/cache/wcdn"]
 
   asia-pacific-2:
     <<: *edge
@@ -185,7 +185,7 @@ services:
       backbone: {ipv4_address: 10.77.0.32}
       asia-pacific:
     ports: ["4532:4510", "127.0.0.1:4533:4511"]
-    volumes: ["asia-pacific-2:/var/lib/wcdn"]
+    volumes: ["asia-pacific-2:/var/lib/wcdn", "asia-pacific-2-cache:/var/cache/wcdn"]
 
   redis-us-west:
     <<: *redis
@@ -360,11 +360,17 @@ networks:
 
 volumes:
   us-west-1:
+  us-west-1-cache:
   us-west-2:
+  us-west-2-cache:
   eu-west-1:
+  eu-west-1-cache:
   eu-west-2:
+  eu-west-2-cache:
   asia-pacific-1:
+  asia-pacific-1-cache:
   asia-pacific-2:
+  asia-pacific-2-cache:
   control-plane-1:
   control-plane-2:
   postgres:

@@ -94,6 +94,18 @@ edge:
   # domains. Used only if `edge.kind` is `StatefulSet`.
   persistence: {enabled: true, size: 1Gi, storageClass: ""}
 
+  diskCache:
+    # -- Give each edge a disk cache on its own volume. Its index uses up to an eighth of the memory limit, unless
+    # `edge.config.cache.disk.index_memory` is set.
+    enabled: false
+    # -- Size of the volume. The cache file takes 90% of it. Changing the size empties the cache.
+    size: 100Gi
+    # -- Storage class, preferably of local NVMe. Unless `edge.kind` is `StatefulSet`, the volume is deleted with its pod.
+    storageClass: ""
+    # -- Directory on each Kubernetes node to use instead of a volume claim. It must exist, and be writable by the pod's user.
+    # Requires `edge.kind: DaemonSet`.
+    hostPath: ""
+
   service:
     # -- Type of the Kubernetes Service that receives viewer traffic.
     type: LoadBalancer

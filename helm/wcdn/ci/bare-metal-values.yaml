@@ -4,6 +4,7 @@ edge:
   kind: DaemonSet
   hostNetwork: true
   nodeSelector: {example.com/edge: "true"}
+  diskCache: {enabled: true}
   service: {type: ClusterIP}
   config: {proxy: {trusted: [10.0.0.0/8], protocol: true}}
 controlPlane: {hostNetwork: true}

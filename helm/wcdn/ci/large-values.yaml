@@ -4,7 +4,7 @@ commonLabels: {team: cdn}
 image: {registry: registry.example.com/wcdn/, pullSecrets: [{name: registry}]}
 edge:
   config:
-    cache: {memory: 20 GiB, pinned_memory: 2 GiB}
+    cache: {memory: 20 GiB, pinned_memory: 2 GiB, disk: {index_memory: 1 GiB, write_rate: 40 MiB}}
     verify: {mode: strict, recheck: 0.05}
     cors: {origins: ["https://app.example.com"]}
     tls: {hsts: {max_age: 365d}}
@@ -15,6 +15,7 @@ edge:
     requests: {cpu: "8", memory: 32Gi}
     limits: {memory: 32Gi}
   tls: {issuer: {name: letsencrypt, kind: ClusterIssuer}, names: [cdn.example.com]}
+  diskCache: {enabled: true, size: 2Ti, storageClass: local-nvme}
   autoscaling: {enabled: true}
   priorityClassName: high
   tolerations: [{key: cdn, operator: Exists}]

@@ -42,7 +42,9 @@
 {{- /* The region is part of edges' names, and a node refuses what another one has kept. */}}
 {{- $name := include "wcdn.part" (dict "root" . "part" "edge") }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- if dig "spec" "volumeClaimTemplates" "" $running }}
+{{- $claimed := dict }}
+{{- range dig "spec" "volumeClaimTemplates" list $running }}{{ $_ := set $claimed .metadata.name .spec }}{{ end }}
+{{- if $claimed.state }}
 {{- range (index $running.spec.template.spec.containers 0).env }}
 {{- $was := .value | default "" | trimSuffix "-$(POD_INDEX)" }}
 {{- if and (eq .name "WCDN_NODE__ID") (ne $was $.Values.region) }}
@@ -60,7 +62,9 @@
 {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
 {{- $was := list }}
 {{- range .spec.volumeClaimTemplates }}
+{{- if ne .metadata.name "disk-cache" }}
 {{- $was = list (include "wcdn.bytes" .spec.resources.requests.storage) (.spec.storageClassName | default "") (first .spec.accessModes) }}
+{{- end }}
 {{- end }}
 {{- $is := list (include "wcdn.bytes" $values.persistence.size) ($values.persistence.storageClass | default "") ($values.persistence.accessMode | default "ReadWriteOnce") }}
 {{- if not (deepEqual $was (empty $isKept | ternary (list) $is)) }}
@@ -68,6 +72,24 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{- /* The disk cache. */}}
+{{- $disk := include "wcdn.edge.diskCache" . | fromJson }}
+{{- if and $running (eq $edge.kind "StatefulSet") }}
+{{- $was := list }}
+{{- with get $claimed "disk-cache" }}{{ $was = list (include "wcdn.bytes" .resources.requests.storage) (.storageClassName | default "") }}{{ end }}
+{{- $is := list }}
+{{- with $disk }}{{ $is = list (include "wcdn.bytes" .size) .storageClass }}{{ end }}
+{{- if not (deepEqual $was $is) }}
+{{- $wrong = append $wrong (printf "edge.diskCache has changed, but the volume settings of a StatefulSet are immutable; run kubectl --namespace %s delete statefulset %s --cascade=orphan, which keeps the pods and volumes, resize any existing disk-cache claims, upgrade again, then delete the edge pods one at a time" .Release.Namespace $name) }}
+{{- end }}
+{{- end }}
+{{- if and $disk.hostPath (ne $edge.kind "DaemonSet") }}
+{{- $wrong = append $wrong (printf "edge.diskCache.hostPath is set, but edge.kind is %s; two edges cannot share a directory, so use DaemonSet, or a storage class of local volumes" $edge.kind) }}
+{{- end }}
+{{- if and $disk (lt (include "wcdn.bytes" $disk.size | int64) 1000000000) }}
+{{- $wrong = append $wrong (printf "edge.diskCache.size is %v; use at least 1Gi" $disk.size) }}
 {{- end }}
 
 {{- /* A patch tells ports apart by their numbers alone: of TCP and UDP at one number it loses one without a word. */}}
@@ -166,9 +188,14 @@
 {{- $cache := dig "cache" "memory" (include "wcdn.edge.memory" .) $edge.config }}
 {{- $pinned := dig "cache" "pinned_memory" "64 MiB" $edge.config }}
 {{- $held := add (include "wcdn.mebibytes" $cache) (include "wcdn.mebibytes" $pinned) }}
+{{- $keys := "memory plus pinned_memory" }}
+{{- if $disk }}
+{{- $held = add $held (include "wcdn.mebibytes" (include "wcdn.edge.config" . | fromJson).cache.disk.index_memory) }}
+{{- $keys = "memory, pinned_memory and disk.index_memory" }}
+{{- end }}
 {{- $most := div (mul 3 (include "wcdn.mebibytes" $limit | int64)) 4 }}
 {{- if gt $held $most }}
-{{- $wrong = append $wrong (printf "edge.config.cache needs %d MiB (memory plus pinned_memory), and edge.resources.limits.memory is %v; keep the cache within three quarters of the limit, or the pod may run out of memory" $held $limit) }}
+{{- $wrong = append $wrong (printf "edge.config.cache needs %d MiB (%s), and edge.resources.limits.memory is %v; keep the cache within three quarters of the limit, or the pod may run out of memory" $held $keys $limit) }}
 {{- end }}
 {{- end }}
 

@@ -88,6 +88,19 @@ async fn other_volumes_of_a_stateful_set_are_refused_before_anything_is_changed(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn changing_the_disk_cache_volume_of_a_stateful_set_is_rejected_with_the_steps() {
+    let enabled = "region=us-west,edge.diskCache.enabled=true";
+    let resized = format!("{enabled},edge.diskCache.size=1Ti");
+    for (before, after) in [(REGION, enabled), (enabled, &resized)] {
+        let cluster = Cluster::with(installed(before, "StatefulSet")).await;
+        assert_eq!(cluster.template(before).err(), None);
+        let error = cluster.template(after).unwrap_err();
+        assert!(error.contains("edge.diskCache has changed"), "{error}");
+        assert!(!error.contains("edge.persistence"), "{error}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_claim_that_has_grown_is_not_told_to_shrink() {
     let grown = "region=us-west,controlPlane.persistence.size=20Gi";
     let mut claims = installed(grown, "PersistentVolumeClaim");

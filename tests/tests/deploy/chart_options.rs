@@ -48,6 +48,31 @@ fn component_values_override_chart_wide_values_and_keep_other_defaults() {
 }
 
 #[test]
+fn the_disk_cache_fits_on_its_own_volume_in_every_workload() {
+    let claim = "spec/resources/requests/storage";
+    let pod = "/spec/template/spec";
+    for (kind, values, pointer, expected) in [
+        ("StatefulSet", "", format!("/spec/volumeClaimTemplates/1/{claim}"), "10G"),
+        ("Deployment", "", format!("{pod}/volumes/4/ephemeral/volumeClaimTemplate/{claim}"), "10G"),
+        ("DaemonSet", "/mnt/nvme", format!("{pod}/volumes/4/hostPath/path"), "/mnt/nvme"),
+    ] {
+        let disk =
+            format!(r#"edge.diskCache={{"enabled":true,"size":"10G","hostPath":"{values}"}}"#);
+        let workload = format!("--set=region=us-west,edge.kind={kind}");
+        let release = Release::with(&[&workload, "--set-json", &disk]);
+        let edge = release.find(kind, "wcdn-edge").unwrap();
+        assert_eq!(edge.pointer(&pointer), Some(&json!(expected)), "{edge}");
+        let mounts = edge.pointer(&format!("{pod}/containers/0/volumeMounts")).unwrap();
+        assert_eq!(mounts[2], json!({"name": "disk-cache", "mountPath": "/var/cache/wcdn"}));
+        let program = programs(&release).into_iter().find(|it| it.image == "wcdn-node").unwrap();
+        let config: Table = program.config().parse().unwrap();
+        let disk =
+            json!({"path": "/var/cache/wcdn", "size": "8583 MiB", "index_memory": "256 MiB"});
+        assert_eq!(json!(config["cache"]["disk"]), disk);
+    }
+}
+
+#[test]
 fn the_global_registry_applies_to_every_image_without_its_own() {
     let all = "global.imageRegistry=mirror.example,publisher.enabled=true,scanner.enabled=true";
     let manifests = json!(with(all).manifests()).to_string();

@@ -14,6 +14,14 @@ const MISTAKES: &[(&str, &[&str])] = &[
     ("edge.config.cache.memroy=1GiB", &["memroy", "pinned_memory"]),
     ("edge.config.listen.edge=0.0.0.0:80", &["listen"]),
     ("edge.config.cache.memory=2GiB", &["edge.resources.limits.memory is 2Gi", "three quarters"]),
+    (
+        "edge.diskCache.enabled=true,edge.diskCache.size=100Mi,edge.diskCache.hostPath=/mnt/nvme,edge.config.cache.disk.index_memory=1GiB",
+        &[
+            "use at least 1Gi",
+            "use DaemonSet",
+            "2112 MiB (memory, pinned_memory and disk.index_memory)",
+        ],
+    ),
     ("controlPlane.config.sites.acme.agree=true", &["agree_to_terms"]),
     ("edge.resources=null", &["resources"]),
     (
@@ -175,8 +183,11 @@ fn set_by_the_chart(image: &str) -> BTreeSet<String> {
     for container in containers.filter(|container| container.image == image) {
         let config: Table = container.config().parse().unwrap();
         for (section, table) in &config {
-            let names = table.as_table().into_iter().flatten();
-            keys.extend(names.map(|(name, _)| format!("{section}.{name}")));
+            for (name, value) in table.as_table().into_iter().flatten() {
+                keys.insert(format!("{section}.{name}"));
+                let nested = value.as_table().into_iter().flat_map(Table::keys);
+                keys.extend(nested.map(|key| format!("{section}.{name}.{key}")));
+            }
         }
         let variables = container.variables.keys().filter_map(|name| name.strip_prefix("WCDN_"));
         keys.extend(variables.map(|name| name.to_lowercase().replace("__", ".")));

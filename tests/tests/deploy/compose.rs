@@ -126,6 +126,17 @@ fn nodes_are_where_others_look_for_them() {
 }
 
 #[test]
+fn each_edge_has_its_own_volume_for_the_disk_cache() {
+    let services = services(&Deployment::make());
+    let path = config("edge.toml")["cache"]["disk"]["path"].as_str().unwrap().to_owned();
+    let edges: Vec<_> = ours(&services).filter(|(_, it)| it["build"]["target"] == "node").collect();
+    assert_eq!(edges.len(), 6);
+    for (name, edge) in edges {
+        assert_eq!(edge["volumes"][1], format!("{name}-cache:{path}"));
+    }
+}
+
+#[test]
 fn only_control_planes_reach_what_pays_and_what_scans() {
     let services = services(&Deployment::make());
     let at = |name: &str| -> BTreeSet<String> {

@@ -181,6 +181,8 @@ async fn an_edge_serves_from_its_image() {
         ("WCDN_LISTEN__EDGE", "127.0.0.1:0"),
         ("WCDN_LISTEN__ADMIN", "127.0.0.1:0"),
         ("WCDN_NODE__STATE_DIR", "/var/lib/wcdn"),
+        ("WCDN_CACHE__DISK__PATH", "/var/cache/wcdn"),
+        ("WCDN_CACHE__DISK__SIZE", "16 MiB"),
         ("WCDN_ORIGINS", r#"[{name = "nobody", url = "http://127.0.0.1:1"}]"#),
     ]);
     let mut edge = edge.stderr(log.reopen().unwrap()).spawn().unwrap();

@@ -31,12 +31,16 @@
 {{- with include "wcdn.edge.url" . -}}
 {{- $_ := set $node "url" . -}}
 {{- end -}}
+{{- $cache := dict "memory" (include "wcdn.edge.memory" .) -}}
+{{- if include "wcdn.edge.diskCache" . | fromJson -}}
+{{- $_ := set $cache "disk" (include "wcdn.edge.diskCache.config" . | fromJson) -}}
+{{- end -}}
 {{- $own := dict
       "node" $node
       "listen" $listen
       "tls" $tls
       "walrus" (dict "network" .Values.network)
-      "cache" (dict "memory" (include "wcdn.edge.memory" .))
+      "cache" $cache
       "redis" (include "wcdn.redis.config" . | fromJson)
       "cluster" (dict "key_file" "/run/secrets/wcdn/cluster.key")
       "control" $control

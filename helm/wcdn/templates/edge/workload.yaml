@@ -6,6 +6,7 @@
 {{- $ports := dict "http" 4510 "http-admin" 4511 "tcp-peer" 4513 }}
 {{- if include "wcdn.edge.tls" . }}{{ $_ := set $ports "https" 4543 }}{{ end }}
 {{- $id := get (dict "StatefulSet" "$(POD_INDEX)" "DaemonSet" "$(MACHINE)" "Deployment" "$(POD_NAME)") $kind }}
+{{- $disk := include "wcdn.edge.diskCache" . | fromJson }}
 {{- $inherited := include "wcdn.edge.inherited" . }}
 apiVersion: apps/v1
 kind: {{ $kind }}
@@ -80,6 +81,9 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/wcdn, readOnly: true}
             - {name: state, mountPath: /var/lib/wcdn}
+            {{- if $disk }}
+            - {name: disk-cache, mountPath: /var/cache/wcdn}
+            {{- end }}
             {{- if not $hasTmp }}
             - {name: tmp, mountPath: /tmp}
             {{- end }}
@@ -133,11 +137,24 @@ spec:
         - name: state
           emptyDir: {}
         {{- end }}
+        {{- $claimsDisk := and $disk (eq $kind "StatefulSet") }}
+        {{- if $disk.hostPath }}
+        - name: disk-cache
+          hostPath: {path: {{ quote $disk.hostPath }}, type: Directory}
+        {{- else if and $disk (not $claimsDisk) }}
+        - name: disk-cache
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                {{- include "wcdn.edge.diskCache.claim" $disk | nindent 16 }}
+        {{- end }}
         {{- with $values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-  {{- if $isKept }}
+  {{- if or $isKept $claimsDisk }}
   volumeClaimTemplates:
+  {{- end }}
+  {{- if $isKept }}
     - metadata: {name: state}
       spec:
         accessModes: [ReadWriteOnce]
@@ -145,4 +162,9 @@ spec:
         storageClassName: {{ . }}
         {{- end }}
         resources: {requests: {storage: {{ $values.persistence.size }}}}
+  {{- end }}
+  {{- if $claimsDisk }}
+    - metadata: {name: disk-cache}
+      spec:
+        {{- include "wcdn.edge.diskCache.claim" $disk | nindent 8 }}
   {{- end }}
