@@ -27,7 +27,7 @@ use crate::{
     cache::Cache,
     config,
     content::coding::{AcceptedCodings, Coding},
-    entry::Entry,
+    entry::{Entry, Key},
 };
 
 /// Body lengths that are compressed, in bytes.
@@ -71,6 +71,7 @@ impl Compressor {
     /// Returns the best accepted variant of `entry` that is ready, and queues a job for a better one that is missing.
     pub(crate) fn select(
         &self,
+        key: &Key,
         entry: &Arc<Entry>,
         accepted: AcceptedCodings,
     ) -> Option<(Coding, Arc<Entry>)> {
@@ -82,22 +83,24 @@ impl Compressor {
             let slot = entry.variant_slot(coding);
             if let Some(variant) = slot.get() {
                 if coding == Coding::Brotli && slot.count_response(HOT_RESPONSES) {
-                    self.enqueue(&self.best_jobs, entry, Encoder::BrotliBest);
+                    self.enqueue(&self.best_jobs, key, entry, Encoder::BrotliBest);
                 }
                 self.metrics.saved_bytes.inc_by(entry.record().length - variant.record().length);
                 return Some((coding, variant));
             }
             if !has_pending_job && !slot.is_final() {
-                self.enqueue(&self.fast_jobs, entry, Encoder::fast(coding));
+                self.enqueue(&self.fast_jobs, key, entry, Encoder::fast(coding));
                 has_pending_job = true;
             }
         }
         None
     }
 
-    fn enqueue(&self, queue: &SyncSender<Job>, entry: &Arc<Entry>, encoder: Encoder) {
+    fn enqueue(&self, queue: &SyncSender<Job>, key: &Key, entry: &Arc<Entry>, encoder: Encoder) {
         let slot = entry.variant_slot(encoder.coding());
-        if slot.claim() && queue.try_send(Job { entry: Arc::downgrade(entry), encoder }).is_err() {
+        if slot.claim()
+            && queue.try_send(Job { key: *key, entry: Arc::downgrade(entry), encoder }).is_err()
+        {
             slot.release(false);
             self.metrics.count_job(encoder, JobResult::QueueFull);
         }

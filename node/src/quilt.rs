@@ -3,8 +3,10 @@
 mod columns;
 mod context;
 mod file_entry;
+mod from_disk;
 mod large_file;
 mod part_source;
+mod stored_quilt;
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,6 +18,7 @@ use wcdn_walrus::quilt::{self, QuiltError, QuiltIndex};
 pub use self::QuiltReadContext as Means;
 #[allow(deprecated)]
 pub use self::context::Context;
+pub(crate) use self::from_disk::StoredFile;
 use self::part_source::timeout_error;
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
 pub use crate::entry::quilt_index::CachedQuiltIndex;
@@ -38,11 +41,11 @@ use crate::{
 /// A small quilt is fetched and verified like every blob, by one node of the region, and its files are cut
 /// out of it. Of a large one that is not in memory only columns are fetched: those of the index, and those of
 /// the file.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Quilts {
     context: QuiltReadContext,
     /// One fetches an index or a file, and the others wait.
-    single_flight: SingleFlight<Key>,
+    single_flight: Arc<SingleFlight<Key>>,
 }
 
 /// A file that can be sent.
@@ -98,7 +101,7 @@ const MAX_FETCHING: usize = 512;
 impl Quilts {
     /// No quilts yet.
     pub fn new(context: QuiltReadContext) -> Self {
-        Self { context, single_flight: SingleFlight::new(MAX_FETCHING) }
+        Self { context, single_flight: Arc::new(SingleFlight::new(MAX_FETCHING)) }
     }
 
     fn cache(&self) -> &Cache {
@@ -189,6 +192,9 @@ impl Quilts {
         account: &Account,
         patience: Duration,
     ) -> Result<File, QuiltServeError> {
+        if let Some(entry) = Box::pin(self.load_stored(id, patience)).await {
+            return Ok(File::Entry(entry));
+        }
         match self.strategy(id.quilt(), account, patience).await? {
             Strategy::Whole => self.cut_out(id, account, patience).await.map(File::Entry),
             Strategy::Columns(indexed) => {
@@ -211,6 +217,9 @@ impl Quilts {
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
+        }
+        if self.can_load_whole(id).await {
+            return Ok(Strategy::Whole);
         }
         let Some(matrix) = self.column_layout(id, account, patience).await? else {
             return Ok(Strategy::Whole);
@@ -249,7 +258,7 @@ impl Quilts {
         patience: Duration,
     ) -> Result<Arc<Entry>, QuiltServeError> {
         let quilt = self.quilt(id.quilt(), account, patience).await?;
-        let _permit = self.permit(patience).await?;
+        let permit = self.permit(patience).await?;
         // Whoever waited for a turn looks again first.
         if let Lookup::Hit(entry) = self.cache().lookup(&key(id)) {
             return Ok(entry);
@@ -268,11 +277,13 @@ impl Quilts {
                 file_entry::Provenance { level, token, inserted },
                 etag,
                 held,
-            ))
+            )
+            .with_disk_source(quilt.is_from_disk()))
         });
         let cut: Result<Entry, QuiltServeError> = cut.await.map_err(|_| QuiltServeError::NoRoom)?;
         let entry = Arc::new(cut?);
-        self.cache().admit(key(id), Arc::clone(&entry));
+        drop(permit);
+        self.cache().admit_with_variants(key(id), &entry).await;
         Ok(entry)
     }
 
@@ -302,6 +313,9 @@ impl Quilts {
         patience: Duration,
     ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
         if let Some(indexed) = self.kept(&id) {
+            return Ok(indexed);
+        }
+        if let Some(indexed) = Box::pin(self.stored_index(id, patience)).await {
             return Ok(indexed);
         }
         if let Strategy::Columns(indexed) = self.strategy(id, account, patience).await? {

@@ -71,7 +71,8 @@ impl Fixture {
     fn request(&self, n: u8, accept: &'static str) -> Option<Arc<Entry>> {
         let Lookup::Hit(entry) = self.cache.lookup(&key(n)) else { panic!("{n} is not cached") };
         let headers = [(ACCEPT_ENCODING, HeaderValue::from_static(accept))].into_iter().collect();
-        let selected = self.compressor.select(&entry, AcceptedCodings::from_request(&headers));
+        let selected =
+            self.compressor.select(&key(n), &entry, AcceptedCodings::from_request(&headers));
         selected.map(|(_, variant)| variant)
     }
 

@@ -18,12 +18,13 @@ use super::{
 };
 use crate::{
     cache::Cache,
-    entry::{Entry, budget::Budget, cost},
+    entry::{Entry, Key, budget::Budget, cost},
 };
 
 /// A request to compute one variant.
 #[derive(Debug)]
 pub(super) struct Job {
+    pub(super) key: Key,
     /// Weak, so that a queued job does not keep an entry from being evicted.
     pub(super) entry: Weak<Entry>,
     pub(super) encoder: Encoder,
@@ -55,9 +56,6 @@ const MAX_BEST_LENGTH: u64 = 4 << 20;
 /// A job's working memory is at most the cache's memory divided by this.
 const WORKING_MEMORY_DIVISOR: u64 = 4;
 
-/// Variants of pinned entries cannot be evicted, so together they take at most the cache's memory divided by this.
-const PINNED_DIVISOR: u64 = 8;
-
 /// State shared by the worker threads.
 #[derive(Debug, Clone)]
 pub(super) struct Worker {
@@ -68,7 +66,7 @@ pub(super) struct Worker {
 
 impl Worker {
     pub(super) fn new(cache: &Arc<Cache>, metrics: &Arc<CompressionMetrics>) -> Self {
-        let pinned_share = Budget::new(cache.budget().limit() / PINNED_DIVISOR);
+        let pinned_share = cache.pinned_variants().clone();
         Self { cache: Arc::downgrade(cache), pinned_share, metrics: Arc::clone(metrics) }
     }
 
@@ -109,7 +107,14 @@ impl Worker {
             JobResult::NoMemory | JobResult::QueueFull => false,
             JobResult::Incompressible | JobResult::TooLarge | JobResult::Failed => true,
         };
-        entry.variant_slot(job.encoder.coding()).release(is_final);
+        let coding = job.encoder.coding();
+        let slot = entry.variant_slot(coding);
+        if result == JobResult::Stored
+            && let Some((disk, variant)) = cache.disk().zip(slot.get())
+        {
+            disk.store_variant((job.key, &entry), (coding, &variant), is_final);
+        }
+        slot.release(is_final);
         drop(entry);
         self.metrics.count_job(job.encoder, result);
     }

@@ -10,6 +10,7 @@ use http::{
 use super::{
     Edge,
     conditions::{self, Match},
+    lookup,
     path::Family,
     respond::{Found, Held},
     response::About,
@@ -75,7 +76,8 @@ pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, found: &mut
     else {
         return;
     };
-    let Some((coding, variant)) = edge.compressor.select(body, accepted) else { return };
+    let key = lookup::key(&found.content);
+    let Some((coding, variant)) = edge.compressor.select(&key, body, accepted) else { return };
     found.length = variant.record().length;
     (*described, *body) = (Arc::clone(&variant), variant);
     if let Some(terms) = &mut found.facts.terms {

@@ -88,6 +88,11 @@ impl CachedQuiltIndex {
         self.expires_at.is_none_or(|expires_at| Instant::now() < expires_at)
     }
 
+    /// Returns whether the index was verified, or verification is disabled.
+    pub(crate) fn is_verified(&self) -> bool {
+        self.expires_at.is_none()
+    }
+
     /// Returns the reserved memory in bytes.
     pub(crate) fn weight(&self) -> u64 {
         self.reservation.bytes()

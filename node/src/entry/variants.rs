@@ -102,8 +102,15 @@ impl Entry {
         let record =
             Record { length, total: length, digest: blake3::hash(body), ..self.record.clone() };
         let slices = body.chunks(SLICE).map(Bytes::copy_from_slice).collect();
-        let headers = self.owner_headers.as_deref().cloned().unwrap_or_default();
-        Self::new(record, etag::variant_etag(&self.etag, coding), slices, memory)
+        Self::new(record, etag::NONE, slices, memory).into_variant_of(self, coding)
+    }
+
+    /// Gives this compressed body the metadata of a variant of `source`.
+    pub(crate) fn into_variant_of(self, source: &Self, coding: Coding) -> Self {
+        let Record { length, total, digest, .. } = self.record;
+        let record = Record { length, total, digest, ..source.record.clone() };
+        let headers = source.owner_headers.as_deref().cloned().unwrap_or_default();
+        Self { record, etag: etag::variant_etag(&source.etag, coding), ..self }
             .with(headers.with_coding(coding))
     }
 

@@ -13,7 +13,8 @@ use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltError, QuiltIndex, QuiltPatch, Shape};
 
 use super::{
-    File, LargeFile, QuiltServeError, Quilts, file_entry, key, part_source::OriginFailover,
+    File, LargeFile, QuiltServeError, Quilts, file_entry, from_disk, key,
+    part_source::OriginFailover,
 };
 use crate::{
     cache::{Lookup, fill::error::FillError, length},
@@ -106,6 +107,9 @@ impl Quilts {
         let indexed =
             Arc::new(unreserved.with_reservation(token, Some(layout), expires_at, reservation));
         cache.indexes().insert(id, Arc::clone(&indexed));
+        if is_verified {
+            self.store_index(id, &indexed);
+        }
         Ok(indexed)
     }
 
@@ -215,6 +219,7 @@ impl Quilts {
         let origin = file_entry::Provenance { level, token, inserted: SystemTime::now() };
         let entry = Arc::new(file_entry::build_file_entry(patch, origin, etag, reservation));
         cache.admit(key(id), Arc::clone(&entry));
+        cache.disk().inspect(|disk| disk.store(from_disk::object(id), 0, &entry));
         Ok(File::Entry(entry))
     }
 

@@ -1,6 +1,6 @@
 //! Streaming of a quilt file that is too large to cache. It is read and verified one column at a time.
 
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{ops::Range, sync::Arc, time::SystemTime};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::stream;
@@ -10,12 +10,17 @@ use wcdn_walrus::{
     quilt::{self, QuiltPatch},
 };
 
-use super::{context::QuiltReadContext, file_entry, part_source::OriginFailover};
+use super::{
+    context::QuiltReadContext,
+    file_entry::{self, Provenance},
+    from_disk::{self, DiskRange},
+    part_source::OriginFailover,
+};
 use crate::{
-    cache::{fill::error::FillError, payload::PayloadSource},
+    cache::{disk::Object, fill::error::FillError, payload::PayloadSource},
     clients::{Account, Charge},
     content::OwnerMetadata,
-    entry::{Level, budget::Reservation, quilt_index::QuiltLayout},
+    entry::{self, Entry, Level, budget::Reservation, quilt_index::QuiltLayout},
     origin::{
         Origin,
         attempt::{AttemptError, Download},
@@ -96,16 +101,10 @@ impl LargeFile {
         if reader.layout.hashes.is_none() && !context.fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length });
         }
-        let (media, owner_headers) =
-            file_entry::derive_metadata(&patch.identifier, &patch.tags, &first.bytes);
-        // Only the first column was read, which cannot confirm a charset that nobody declared.
-        let is_declared = patch.tags.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
-        let media = if is_declared { media } else { media.without_charset() };
-        reader.ready = Some(first);
         let is_checked = reader.layout.hashes.is_some() || !context.fills.checks();
         let etag = file_entry::etag(&patch.id(layout.id), is_checked);
-        let (media, owner_headers) = (Some(media), Arc::new(owner_headers));
-        let described = OwnerMetadata { etag, media, owner_headers, age: Duration::ZERO };
+        let described = file_entry::streamed_metadata(patch, &first.bytes, etag);
+        reader.ready = Some(first);
         Ok(Self { reader, described, token })
     }
 
@@ -135,23 +134,47 @@ impl LargeFile {
         self.file_metadata()
     }
 
-    /// Streams the bytes of `range`.
+    /// Streams the bytes of `range`. Verified columns are read from disk if it has them, and written to it otherwise.
     pub(crate) fn stream_range(self, range: Range<u64>) -> PayloadSource {
         PayloadSource::from_payload_stream(stream::try_unfold(
-            (self.reader, range),
-            |(mut reader, mut range)| async move {
-                if range.is_empty() {
+            (self, DiskRange::new(range)),
+            |(mut file, mut rest)| async move {
+                if rest.range.is_empty() {
                     return Ok(None);
                 }
-                let ColumnContent { span, bytes, reservation } =
-                    reader.read_column(range.start).await?;
+                let object = from_disk::object(file.reader.patch.id(file.reader.layout.id));
+                if file.level().is_verified()
+                    && let Some(payload) = rest.next(&file.reader.context.cache, object).await
+                {
+                    return Ok(Some((payload, (file, rest))));
+                }
+                let range = &mut rest.range;
+                let column = file.reader.read_column(range.start).await?;
+                file.store(object, &column);
+                let ColumnContent { span, bytes, reservation } = column;
                 let within = range.start - span.start..range.end.min(span.end) - span.start;
                 range.start = span.start + within.end;
                 let at = |at| usize::try_from(at).expect("a column is in memory");
                 let piece = bytes.slice(at(within.start)..at(within.end));
-                Ok(Some((PayloadSource::Reserved(piece, reservation), (reader, range))))
+                Ok(Some((PayloadSource::Reserved(piece, reservation), (file, rest))))
             },
         ))
+    }
+
+    /// Queues a verified column for the disk.
+    fn store(&self, object: Object, ColumnContent { span, bytes, .. }: &ColumnContent) {
+        let (cache, level) = (&self.reader.context.cache, self.level());
+        if let Some(disk) = cache.disk().filter(|_| level.is_verified())
+            && let Some(media) = self.described.media.clone()
+            && let Some(memory) = cache.reserve(entry::cost(span.end - span.start))
+        {
+            let provenance = Provenance { level, token: self.token, inserted: SystemTime::now() };
+            let (record, slices) =
+                file_entry::body(bytes.clone(), self.length(), media, provenance);
+            let entry = Entry::new(record, self.described.etag.clone(), slices, memory);
+            let headers = self.described.owner_headers.as_ref().clone();
+            disk.store(object, span.start, &Arc::new(entry.with(headers)));
+        }
     }
 }
 

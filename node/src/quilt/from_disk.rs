@@ -1,0 +1,279 @@
+//! Quilt files and indexes in the disk cache.
+//!
+//! A quilt that is fetched whole is stored like any blob, by the edge that owns it, and its files are not stored again.
+//! A file that is fetched by column is stored by each edge that fetches it, because peers do not serve single files.
+
+use std::{ops::Range, sync::Arc, time::Duration, time::SystemTime};
+
+use bytes::Bytes;
+use futures_util::stream;
+use wcdn_types::{BlobId, QuiltPatchId};
+use wcdn_walrus::quilt::QuiltIndex;
+
+use super::{
+    CachedQuiltIndex, File, QuiltServeError, Quilts,
+    file_entry::{self, Provenance},
+    key,
+    stored_quilt::StoredQuilt,
+    whole,
+};
+use crate::{
+    cache::{
+        Cache, Lookup,
+        disk::{Object, stream::DiskStream},
+        fill::error::FillError,
+        payload::PayloadSource,
+    },
+    clients::Account,
+    content::{OwnerMetadata, etag, media_type::MediaType},
+    entry::{self, Entry, Level, quilt_index::IndexWithoutReservation},
+    overload::ShedReason,
+};
+
+/// A verified quilt file of which the disk has some or all bytes.
+#[derive(Debug)]
+pub(crate) struct StoredFile {
+    pub(super) quilts: Quilts,
+    pub(super) id: QuiltPatchId,
+    /// The quilt and the length of the file's header in it, unless the file is an object of its own.
+    pub(super) within: Option<(StoredQuilt, u64)>,
+    pub(crate) length: u64,
+    pub(crate) level: Level,
+    pub(crate) metadata: OwnerMetadata,
+}
+
+/// Returns the disk object of a file. It does not depend on the end column.
+pub(super) fn object(id: QuiltPatchId) -> Object {
+    Object::quilt_file(id.quilt(), id.start())
+}
+
+impl Quilts {
+    /// Finds a file that is stored on its own, or one that is too large for memory in a stored quilt.
+    pub(crate) async fn open_stored(
+        &self,
+        id: QuiltPatchId,
+        timeout: Duration,
+    ) -> Option<StoredFile> {
+        match self.describe_stored(id).await {
+            Some(file) => Some(file),
+            None => self.open_in_stored_quilt(id, timeout).await,
+        }
+    }
+
+    /// Loads a file into memory, unless it is missing from the disk or part of a quilt that is loaded whole.
+    pub(super) async fn load_stored(
+        &self,
+        id: QuiltPatchId,
+        timeout: Duration,
+    ) -> Option<Arc<Entry>> {
+        if let Some(file) = self.describe_stored(id).await
+            && let Some(entry) = file.load(timeout).await
+        {
+            return Some(entry);
+        }
+        let (quilt, patch) = self.find_in_stored_quilt(id, timeout).await?;
+        self.load_once(id, timeout, quilt.read_file(&self.context, &patch)).await
+    }
+
+    async fn describe_stored(&self, id: QuiltPatchId) -> Option<StoredFile> {
+        let stored = self.cache().disk()?.describe(object(id)).await?;
+        let entry::Record { total: length, media, level, inserted, .. } = stored.record;
+        // The `ETag` is the patch ID, which includes the end column.
+        let etag = Some(stored.etag).filter(|etag| *etag == etag::etag(&id))?;
+        let metadata = OwnerMetadata {
+            etag,
+            media: Some(media),
+            owner_headers: Arc::new(stored.owner_headers),
+            age: inserted.elapsed().unwrap_or_default(),
+        };
+        Some(StoredFile { quilts: self.clone(), id, within: None, length, level, metadata })
+    }
+
+    /// Runs `read` and caches its entry, unless a concurrent request has done so.
+    async fn load_once(
+        &self,
+        id: QuiltPatchId,
+        timeout: Duration,
+        read: impl Future<Output = Option<Entry>>,
+    ) -> Option<Arc<Entry>> {
+        let _permit = self.single_flight.acquire(key(id), timeout).await?;
+        if let Lookup::Hit(entry) = self.cache().lookup(&key(id)) {
+            return Some(entry);
+        }
+        let entry = Arc::new(read.await?);
+        self.cache().admit_with_variants(key(id), &entry).await;
+        self.admits(&id.quilt(), entry.record().token).then_some(entry)
+    }
+
+    /// Queues the verified index of a quilt that is fetched by column.
+    pub(super) fn store_index(&self, id: BlobId, index: &CachedQuiltIndex) {
+        let Some(disk) = self.cache().disk() else { return };
+        let listing = index.listing();
+        let length = listing.len() as u64;
+        let Some(memory) = self.cache().reserve(entry::cost(length)) else { return };
+        let token = index.fetch_log_position();
+        let provenance = Provenance { level: Level::Full, token, inserted: SystemTime::now() };
+        let (record, slices) =
+            file_entry::body(listing, length, MediaType::OCTET_STREAM, provenance);
+        disk.store(
+            Object::quilt_index(id),
+            0,
+            &Arc::new(Entry::new(record, etag::NONE, slices, memory)),
+        );
+    }
+
+    /// Returns a quilt's index from memory or disk, unless that takes loading the whole quilt.
+    pub(super) async fn stored_index(
+        &self,
+        id: BlobId,
+        timeout: Duration,
+    ) -> Option<Arc<CachedQuiltIndex>> {
+        let (disk, object) = (self.cache().disk()?, Object::quilt_index(id));
+        if !disk.contains_any(object) && !self.may_have_stored_quilt(id) {
+            return None;
+        }
+        let _permit = self.single_flight.acquire(whole(id), timeout).await?;
+        if let Some(index) = self.kept(&id).filter(|index| index.is_verified()) {
+            return Some(index);
+        }
+        let (index, token) =
+            match disk.load(object, None, |bytes| self.cache().reserve(bytes)).await {
+                Some(entry) => {
+                    let listing = Bytes::from(entry.slices().concat());
+                    (
+                        QuiltIndex::from_list(self.context.encoding, &id, &listing).ok()?,
+                        entry.record().token,
+                    )
+                }
+                None => self.stored_quilt(id).await?.read_index(&self.context).await?,
+            };
+        let index = IndexWithoutReservation::new(index, id);
+        let memory = self.cache().reserve(index.weight())?;
+        let index = Arc::new(index.with_reservation(token, None, None, memory));
+        self.cache().indexes().insert(id, Arc::clone(&index));
+        Some(index)
+    }
+
+    /// Returns whether a cache fill can load the whole quilt from disk.
+    pub(super) async fn can_load_whole(&self, id: BlobId) -> bool {
+        let Some(disk) = self.cache().disk() else { return false };
+        let Some(stored) = disk.describe(Object::blob(id)).await else { return false };
+        let length = stored.record.total;
+        length <= self.fills().whole() && disk.contains(Object::blob(id), 0..length)
+    }
+}
+
+impl StoredFile {
+    /// Returns whether the disk has all of `range`. Does no I/O.
+    pub(crate) fn contains(&self, range: Range<u64>) -> bool {
+        let disk = self.quilts.cache().disk();
+        self.within.is_some() || disk.is_some_and(|disk| disk.contains(object(self.id), range))
+    }
+
+    /// Returns whether the file is small enough for the memory cache.
+    pub(crate) fn fits_in_memory(&self) -> bool {
+        self.within.is_none() && self.length <= self.quilts.fills().whole()
+    }
+
+    /// Loads the whole file and its compressed variants into memory.
+    pub(crate) async fn load(&self, timeout: Duration) -> Option<Arc<Entry>> {
+        let cache = self.quilts.cache();
+        let disk = cache.disk().filter(|_| self.fits_in_memory())?;
+        let read = disk.load(object(self.id), Some(0..self.length), |bytes| cache.reserve(bytes));
+        self.quilts.load_once(self.id, timeout, read).await
+    }
+
+    /// Streams `range`. If a read fails, the rest is fetched from origins and charged to `account`.
+    pub(crate) fn stream_range(
+        self,
+        range: Range<u64>,
+        account: Account,
+        timeout: Duration,
+    ) -> PayloadSource {
+        let state = (self, DiskRange::new(range), account);
+        PayloadSource::from_payload_stream(stream::try_unfold(
+            state,
+            move |(file, mut rest, account)| async move {
+                if rest.range.is_empty() {
+                    return Ok(None);
+                }
+                let payload = match &file.within {
+                    None => rest.next(&file.quilts.context.cache, object(file.id)).await,
+                    Some((quilt, head)) => {
+                        quilt
+                            .read_next(
+                                &file.quilts.context,
+                                file.id.start(),
+                                *head,
+                                &mut rest.range,
+                            )
+                            .await
+                    }
+                };
+                let payload = match payload {
+                    Some(payload) => payload,
+                    None => {
+                        Box::pin(file.refetch(std::mem::take(&mut rest.range), &account, timeout))
+                            .await?
+                    }
+                };
+                Ok(Some((payload, (file, rest, account))))
+            },
+        ))
+    }
+
+    /// Fetches `range` again. The response has already promised verified bytes.
+    async fn refetch(
+        &self,
+        range: Range<u64>,
+        account: &Account,
+        timeout: Duration,
+    ) -> Result<PayloadSource, Arc<FillError>> {
+        let file =
+            self.quilts.patch(self.id, account, timeout).await.map_err(|error| match error {
+                QuiltServeError::Fill(error) => error,
+                QuiltServeError::NoRoom => Arc::new(FillError::Shed(ShedReason::Memory)),
+                QuiltServeError::NoSuchPatch | QuiltServeError::NotAQuilt(_) => {
+                    Arc::new(FillError::Abandoned)
+                }
+            })?;
+        let is_same = |level: Level, length| level.is_verified() && length == self.length;
+        match file {
+            File::Entry(entry) if is_same(entry.record().level, entry.record().length) => {
+                Ok(PayloadSource::Entry(entry, range))
+            }
+            File::Large(file) if is_same(file.level(), file.length()) => {
+                Ok(file.stream_range(range))
+            }
+            File::Entry(_) | File::Large(_) => {
+                Err(Arc::new(FillError::Unverifiable { total: self.length }))
+            }
+        }
+    }
+}
+
+/// The unsent bytes of a response, which come from disk wherever it has them.
+pub(super) struct DiskRange {
+    pub(super) range: Range<u64>,
+    stream: Option<DiskStream>,
+}
+
+impl DiskRange {
+    pub(super) fn new(range: Range<u64>) -> Self {
+        Self { range, stream: None }
+    }
+
+    /// Returns the next bytes. After `None`, the caller gets some elsewhere and advances `range`.
+    pub(super) async fn next(
+        &mut self,
+        cache: &Arc<Cache>,
+        object: Object,
+    ) -> Option<PayloadSource> {
+        let new = || DiskStream::new(Arc::clone(cache), object, self.range.clone());
+        let mut stream = self.stream.take().unwrap_or_else(new);
+        let payload = stream.next().await?;
+        self.range = stream.remaining();
+        self.stream = Some(stream);
+        Some(payload)
+    }
+}
