@@ -187,6 +187,10 @@ impl Cluster {
         let mut config = self.topology.edge.clone();
         config.node.id = format!("{region}-{number}").parse()?;
         config.node.region = region.clone();
+        if !config.cache.disk.path.as_os_str().is_empty() {
+            let directory = config.cache.disk.path.join(config.node.id.as_str());
+            config.cache.disk.path = std::path::absolute(directory)?;
+        }
         // No load balancer stands before these, and Ctrl-C is not to be waited for.
         config.limits.drain_delay = Span::secs(0);
         match self.topology.network {

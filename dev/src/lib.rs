@@ -5,6 +5,7 @@
 //! - [`walrus`]: one for a system, or alone
 //! - [`tusky`]: a Tusky of each dialect, which stores into it
 //! - [`ipfs`]: gateways of IPFS
+//! - [`faulty_disk`]: a file system that hangs, is slow or fails on request
 //! - [`topology`]: how many of what, and on which ports
 //! - [`redis`]: a `redis-server` for each region
 //! - [`control_plane`]: the control plane
@@ -18,6 +19,7 @@ pub mod banner;
 pub mod cluster;
 pub mod control_plane;
 mod edge;
+pub mod faulty_disk;
 mod gossip_socket;
 pub mod ipfs;
 pub mod network_check;

@@ -10,10 +10,12 @@ use wcdn_daemon::{
 use wcdn_dev::{
     Cluster, ProcessCluster, Topology, WalrusNetwork, banner::Banner, network_check, seed, walrus,
 };
-use wcdn_proto::Span;
+use wcdn_proto::{ByteSize, Span};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+const DEFAULT_DISK_CACHE: ByteSize = ByteSize::mib(256);
 
 const AFTER_HELP: &str = "\
 Ports (on 127.0.0.1):
@@ -58,10 +60,17 @@ struct Args {
     /// does not stop processes that you restart yourself.
     #[arg(long, requires = "data")]
     processes: bool,
-    /// Directory in which to keep blobs, the database and keys across restarts. By default, all data is
-    /// deleted on exit.
+    /// Directory in which to keep blobs, the database and keys across restarts. It also gives each edge a
+    /// disk cache in DIR/cache. By default, all data is deleted on exit.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
+    /// Size of each edge's disk cache, which is preallocated; 0 disables it. Requires --data. Defaults to
+    /// cache.disk.size from --config, or 256MiB.
+    #[arg(long, value_name = "SIZE", requires = "data")]
+    disk_cache: Option<ByteSize>,
+    /// Size of each edge's memory cache. Defaults to cache.memory from --config, or the edge's default.
+    #[arg(long, value_name = "SIZE")]
+    memory_cache: Option<ByteSize>,
     /// How long the Walrus simulator returns 404 for a newly stored blob, as real aggregators can.
     #[arg(long, value_name = "TIME", default_value = "0s")]
     visible_after: Span,
@@ -106,6 +115,7 @@ fn main() -> ExitCode {
             edge.access_log.to = "stdout".into();
             edge.access_log.format = wcdn_node::config::LogFormat::Clf;
         }
+        configure_caches(&mut edge, &args);
         let mut topology = Topology {
             network: args.network,
             edges_per_region: args.edges_per_region,
@@ -158,6 +168,23 @@ fn main() -> ExitCode {
         }
         Ok(())
     })
+}
+
+/// Applies the cache flags. Each edge uses a subdirectory of `cache.disk.path`.
+fn configure_caches(edge: &mut wcdn_node::Config, args: &Args) {
+    if let Some(memory) = args.memory_cache {
+        edge.cache.memory = memory;
+        // The largest slice that the edge accepts with this much memory.
+        edge.fetch.slice = edge.fetch.slice.min(ByteSize::new(memory.bytes() / 16));
+    }
+    let (disk, Some(data)) = (&mut edge.cache.disk, &args.data) else { return };
+    let configured = Some(disk.size).filter(|size| size.bytes() > 0);
+    disk.size = args.disk_cache.or(configured).unwrap_or(DEFAULT_DISK_CACHE);
+    if disk.size.bytes() == 0 {
+        disk.path.clear();
+    } else if disk.path.as_os_str().is_empty() {
+        disk.path = data.join("cache");
+    }
 }
 
 /// Stores something to look at, if it can be, and says what there is.
