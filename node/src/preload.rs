@@ -15,16 +15,21 @@ use prometheus_client::{
     registry::Registry,
 };
 use tokio::time::sleep;
+use wcdn_disk::WriteError;
 use wcdn_types::{
     BlobId, ByteSize,
     pb::edge::v1::{Preload, PreloadFailureReason as Reason, Preloaded},
 };
 
 use crate::{
-    cache::fill::{
-        error::FillError,
-        prefetch::{Fetched, Prefetcher},
+    cache::{
+        disk::Object,
+        fill::{
+            error::FillError,
+            prefetch::{Fetched, Prefetcher, SliceError},
+        },
     },
+    entry::{Key, Part},
     pins::retry::jittered,
 };
 
@@ -32,9 +37,25 @@ use crate::{
 pub struct Preloads {
     prefetcher: Prefetcher,
     metrics: Arc<PreloadMetrics>,
-    waiting: VecDeque<(u64, BlobId)>,
-    running: FuturesUnordered<Pin<Box<dyn Future<Output = Preloaded> + Send>>>,
+    waiting: VecDeque<Task>,
+    running: FuturesUnordered<Pin<Box<dyn Future<Output = Step> + Send>>>,
     ended: Vec<Preloaded>,
+}
+
+/// The remaining work for one blob.
+#[derive(Debug, Clone, Copy)]
+struct Task {
+    job: u64,
+    id: BlobId,
+    include_large_blobs: bool,
+    /// The length of a large blob, and the number of its next slice.
+    next_slice: Option<(u64, usize)>,
+}
+
+/// The result of one fetch. A large blob rejoins the queue after each slice, so that it does not delay other blobs.
+enum Step {
+    Continue(Task),
+    Finished(Preloaded),
 }
 
 /// The numbers of preloads.
@@ -63,10 +84,12 @@ impl Preloads {
     }
 
     /// Takes more to do.
-    pub fn take(&mut self, Preload { job, ids }: Preload) {
+    pub fn take(&mut self, Preload { job, ids, include_large_blobs }: Preload) {
         for id in ids {
             match BlobId::try_from(&*id) {
-                Ok(blob) if self.waiting.len() < MAX_WAITING => self.waiting.push_back((job, blob)),
+                Ok(id) if self.waiting.len() < MAX_WAITING => {
+                    self.waiting.push_back(Task { job, id, include_large_blobs, next_slice: None });
+                }
                 Ok(_) => {
                     self.refuse(job, id, Reason::QueueFull, "the edge's preload queue is full")
                 }
@@ -85,17 +108,18 @@ impl Preloads {
         self.ended.push(outcome);
     }
 
-    /// Fetches, until there is something to report.
+    /// Fetches until a blob or a slice is finished.
     ///
     /// # Cancel safety
     /// Nothing is lost, but nothing goes on unless it is called again.
     pub async fn work(&mut self) {
         while self.running.len() < self.prefetcher.most() {
-            let Some((job, id)) = self.waiting.pop_front() else { break };
-            self.running.push(Box::pin(fetch(self.prefetcher.clone(), job, id)));
+            let Some(task) = self.waiting.pop_front() else { break };
+            self.running.push(Box::pin(fetch(self.prefetcher.clone(), task)));
         }
         match self.running.next().await {
-            Some(outcome) => self.end(outcome),
+            Some(Step::Finished(outcome)) => self.end(outcome),
+            Some(Step::Continue(task)) => self.waiting.push_back(task),
             None => pending().await,
         }
     }
@@ -108,13 +132,21 @@ impl Preloads {
     }
 }
 
-async fn fetch(prefetcher: Prefetcher, job: u64, id: BlobId) -> Preloaded {
+async fn fetch(prefetcher: Prefetcher, task: Task) -> Step {
+    if let Some((total, number)) = task.next_slice {
+        return fetch_slice(&prefetcher, task, total, number).await;
+    }
     let mut tries = 0;
     let (length, reason, failure) = loop {
         tries += 1;
-        match prefetcher.fetch(id).await {
+        match prefetcher.fetch(task.id).await {
             Ok(Fetched::Whole(entry, _)) => {
                 break (entry.record().length, Reason::Unspecified, String::new());
+            }
+            Ok(Fetched::Large { total })
+                if task.include_large_blobs && prefetcher.disk().is_some() =>
+            {
+                return Step::Continue(Task { next_slice: Some((total, 0)), ..task });
             }
             Ok(Fetched::Large { total }) => {
                 let (total, most) = (ByteSize::new(total), ByteSize::new(prefetcher.whole()));
@@ -133,7 +165,59 @@ async fn fetch(prefetcher: Prefetcher, job: u64, id: BlobId) -> Preloaded {
             Err(error) => break (0, Reason::FetchFailed, error.to_string()),
         }
     };
-    Preloaded { job, id: id.as_bytes().to_vec().into(), length, failure, reason: reason.into() }
+    task.finish(length, reason, failure)
+}
+
+/// Fetches one slice through the edge that owns it, which stores it on its disk.
+async fn fetch_slice(prefetcher: &Prefetcher, task: Task, total: u64, index: usize) -> Step {
+    let Some((number, range)) = prefetcher.slices(total).nth(index) else {
+        return task.finish(total, Reason::Unspecified, String::new());
+    };
+    let Some(disk) = prefetcher.disk() else {
+        return task.finish(0, Reason::FetchFailed, "the disk cache became unavailable".to_owned());
+    };
+    if prefetcher.disk_cost(disk, total) > disk.pin_capacity() {
+        let (total, limit) = (ByteSize::new(total), ByteSize::mib(disk.pin_capacity() >> 20));
+        let failure = format!(
+            "the blob is too large to preload ({total}); with its overhead, it exceeds the {limit} that one blob may use of cache.disk.size"
+        );
+        return task.finish(0, Reason::TooLarge, failure);
+    }
+    let (id, object, mut tries) = (task.id, Object::blob(task.id), 0);
+    while !disk.contains(object, range.clone()) {
+        tries += 1;
+        let error = match prefetcher.fetch_slice(id, total, number).await {
+            Ok(_) if !prefetcher.is_owner(Key { id, part: Part::Slice(number) }) => break,
+            // The fill's own write is dropped if the disk is busy, but this one waits.
+            Ok(entry) => match disk.store_pinned(object, range.start, &entry).await {
+                Ok(()) => break,
+                // The share for pins does not limit evictable content.
+                Err(WriteError::Full) => {
+                    disk.store(object, range.start, &entry);
+                    break;
+                }
+                Err(error) => return task.finish(0, Reason::FetchFailed, error.to_string()),
+            },
+            Err(error) => error,
+        };
+        let is_temporary = match &error {
+            SliceError::Fill(error) => may_pass(error),
+            SliceError::Unverified => true,
+            SliceError::Unverifiable => false,
+        };
+        if tries >= TRIES || !is_temporary {
+            return task.finish(0, Reason::FetchFailed, error.to_string());
+        }
+        sleep(jittered(PAUSE * tries)).await;
+    }
+    Step::Continue(Task { next_slice: Some((total, index + 1)), ..task })
+}
+
+impl Task {
+    fn finish(self, length: u64, reason: Reason, failure: String) -> Step {
+        let id = self.id.as_bytes().to_vec().into();
+        Step::Finished(Preloaded { job: self.job, id, length, failure, reason: reason.into() })
+    }
 }
 
 fn may_pass(error: &FillError) -> bool {

@@ -12,6 +12,8 @@ use super::words::{Word, Words};
 #[derive(Debug, Default)]
 pub struct Pins {
     words: RwLock<Words<BlobId>>,
+    /// Pinned blobs that this edge's disk may evict, because they are assigned to other edges or do not fit.
+    evictable: RwLock<HashSet<BlobId, foldhash::fast::RandomState>>,
     doubts: Mutex<Doubts>,
     more: Notify,
 }
@@ -44,6 +46,20 @@ impl Pins {
         self.words.read().says(id)
     }
 
+    /// Returns whether the disk cache must keep a blob. This is true of every pin until it is marked evictable, so a
+    /// restart loses nothing.
+    pub(crate) fn is_retained(&self, id: &BlobId) -> bool {
+        self.contains(id) && !self.evictable.read().contains(id)
+    }
+
+    /// Sets whether the disk cache may evict a pinned blob.
+    pub(crate) fn set_evictable(&self, id: BlobId, is_evictable: bool) {
+        match is_evictable && self.contains(&id) {
+            true => self.evictable.write().insert(id),
+            false => self.evictable.write().remove(&id),
+        };
+    }
+
     /// Every blob that is.
     pub fn ids(&self) -> Vec<BlobId> {
         self.words.read().ids().collect()
@@ -73,6 +89,7 @@ impl Pins {
 
     /// Forgets ends that no older pin can follow: everything up to `at` has been heard.
     pub fn forget_ends(&self, at: Position) {
+        self.evictable.write().retain(|id| self.contains(id));
         // Mostly there are none, and viewers may wait for whoever writes.
         if self.words.read().has_ends() {
             self.words.write().forget_ends(at);

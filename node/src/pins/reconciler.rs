@@ -17,26 +17,23 @@ use std::{
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use tokio::{
     task::yield_now,
-    time::{Instant, sleep, sleep_until},
+    time::{Instant, MissedTickBehavior, interval, sleep, sleep_until},
 };
-use wcdn_types::{BlobId, ByteSize, pb::edge::v1::Keeping};
+use wcdn_types::{BlobId, pb::edge::v1::Keeping};
 
 use super::{
     reports::Reports,
     retry::{self, Attempt},
+    storage::{DiskHealth, PinStorage, Step},
     table::{State, Table},
 };
 use crate::{
     cache::{
         Cache,
-        fill::{
-            Fills,
-            error::FillError,
-            prefetch::{Fetched, Prefetcher},
-        },
+        fill::{Fills, prefetch::Prefetcher},
         redis::pin_renewal::Renewal,
     },
-    entry::{Entry, Key, Part, cost},
+    entry::{Key, Part},
     event_log::{Log, pins::Look},
     peer::view::View,
     pins::metrics::PinMetrics,
@@ -65,18 +62,17 @@ pub struct Context {
 pub struct Reconciler {
     context: Context,
     pins: Table,
+    storage: Arc<PinStorage>,
+    disk_health: DiskHealth,
     /// Those to be fetched next. Some may have been let go of, or have come by themselves.
     ready: VecDeque<BlobId>,
     /// Whether there may be room again for those that found none.
     freed: bool,
-    filling: FuturesUnordered<Work<(BlobId, Outcome)>>,
+    filling: FuturesUnordered<Work<(BlobId, Step)>>,
     renewing: FuturesUnordered<Work<Renewal>>,
     /// Those that are to be renewed once others have been. Some may have been let go of.
     overdue: VecDeque<BlobId>,
 }
-
-/// What became of a fill.
-type Outcome = Result<Fetched, Arc<FillError>>;
 
 type Work<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
@@ -97,6 +93,9 @@ const LOOK_AROUND: Duration = Duration::from_secs(60);
 /// room back late.
 const ROOM: Duration = Duration::from_secs(10);
 
+/// Interval between checks for a change in the disk's health or free space.
+const DISK_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Blobs that are renewed in Redis at once, beside what viewers ask.
 const RENEWED_AT_ONCE: usize = 2;
 
@@ -106,8 +105,11 @@ const IN_A_ROW: usize = 256;
 impl Reconciler {
     /// Keeps nothing yet.
     pub fn new(context: Context) -> Self {
+        let storage = PinStorage::new(Arc::clone(&context.cache), context.prefetcher.clone());
         Self {
             context,
+            storage: Arc::new(storage),
+            disk_health: DiskHealth::default(),
             pins: Table::default(),
             ready: VecDeque::new(),
             freed: false,
@@ -123,12 +125,16 @@ impl Reconciler {
         let log = Arc::clone(self.context.cache.log());
         log.pins.doubt_all();
         let mut around = Instant::now() + LOOK_AROUND;
+        let mut disk_poll = interval(DISK_POLL_INTERVAL);
+        disk_poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let has_disk = self.context.cache.disk().is_some();
         loop {
             self.begin_fills();
             let next = self.pins.first_due().map(|(at, _)| at);
             tokio::select! {
                 look = log.pins.look() => self.look(&log, look).await,
-                Some((id, fetched)) = self.filling.next() => self.fetched(id, &fetched),
+                Some((id, step)) = self.filling.next() => self.stepped(id, step),
+                _ = disk_poll.tick(), if has_disk => self.poll_disk(&log),
                 Some(stay) = self.renewing.next() => self.renewed(stay),
                 () = at(next) => self.work_off(),
                 () = sleep_until(around) => {
@@ -167,13 +173,16 @@ impl Reconciler {
             return self.release(&id);
         }
         let is_mine = self.context.view.rank(&id) < KEEPERS;
-        let is_held = self.holds(&id);
+        let is_held = self.storage.holds(&id);
         match (is_mine, self.pins.state(&id)) {
             (true, None) => self.begin(id),
             (true, Some(State::Held)) if !is_held => self.refill(id),
+            (true, Some(State::Held)) if self.storage.needs_write(&id) => self.queue(id),
+            (true, Some(State::Ready)) if self.storage.needs_write(&id) => {}
             (true, Some(State::Held | State::Filling)) => {}
             (true, Some(_)) if is_held => self.hold(id),
             (true, Some(State::Leaving)) => self.refill(id),
+            (true, Some(State::OverBudget(_))) if self.storage.needs_write(&id) => self.refill(id),
             (true, Some(_)) => {}
             (false, Some(State::Held)) if is_held => {
                 self.pins.put(id, State::Leaving, Some(Instant::now() + GRACE));
@@ -183,12 +192,28 @@ impl Reconciler {
         }
     }
 
-    fn holds(&self, id: &BlobId) -> bool {
-        self.context.cache.pinned().get(&whole(*id)).is_some()
+    /// Rechecks all pins after a disk error or a change of state, and resumes those that can be written now.
+    fn poll_disk(&mut self, log: &Log) {
+        let health = self.storage.disk_health();
+        let previous = std::mem::replace(&mut self.disk_health, health);
+        if health != previous {
+            log.pins.doubt_all();
+        }
+        let mut ids = self.storage.resume_deferred();
+        if health.is_usable && !previous.is_usable {
+            ids.extend(self.pins.ids());
+        }
+        for id in ids {
+            match self.pins.state(&id) {
+                Some(State::Waiting | State::OverBudget(_)) => self.refill(id),
+                Some(State::Held) if self.storage.needs_write(&id) => self.queue(id),
+                _ => {}
+            }
+        }
     }
 
     fn begin(&mut self, id: BlobId) {
-        self.context.cache.pinned().want(id);
+        self.storage.assign(id);
         self.refill(id);
     }
 
@@ -212,8 +237,8 @@ impl Reconciler {
     }
 
     fn release(&mut self, id: &BlobId) {
+        self.storage.release(id);
         if self.pins.remove(id) {
-            self.context.cache.pinned().release(id);
             self.context.reports.end(*id);
             self.freed = true;
         }
@@ -232,7 +257,9 @@ impl Reconciler {
                 }
                 Some(State::Waiting) => self.queue(id),
                 Some(State::Held) => self.renew(id),
-                Some(State::OverBudget(cost)) if self.free() >= cost => self.refill(id),
+                Some(State::OverBudget(cost)) if self.storage.free_memory() >= cost => {
+                    self.refill(id)
+                }
                 Some(state @ State::OverBudget(_)) => {
                     self.pins.put(id, state, Some(now + retry::jittered(ROOM)));
                 }
@@ -243,14 +270,9 @@ impl Reconciler {
         }
     }
 
-    fn free(&self) -> u64 {
-        let budget = self.context.cache.pinned().budget();
-        budget.limit().saturating_sub(budget.used())
-    }
-
     /// Fetches those again for which there is room by now.
     fn find_room(&mut self) {
-        let mut free = self.free();
+        let mut free = self.storage.free_memory();
         let fits = |cost: &u64| {
             let rest = free.checked_sub(*cost);
             free = rest.unwrap_or(free);
@@ -269,37 +291,39 @@ impl Reconciler {
                 continue;
             }
             self.pins.put(id, State::Filling, None);
-            let prefetcher = self.context.prefetcher.clone();
-            self.filling.push(Box::pin(async move { (id, prefetcher.fetch(id).await) }));
+            let storage = Arc::clone(&self.storage);
+            self.filling.push(Box::pin(async move { (id, storage.step(id).await) }));
         }
     }
 
-    fn fetched(&mut self, id: BlobId, fetched: &Outcome) {
+    fn stepped(&mut self, id: BlobId, step: Step) {
         if self.pins.state(&id) != Some(State::Filling) {
             return;
         }
-        let pinning = match fetched {
-            Ok(Fetched::Whole(entry, _)) => Some(self.context.cache.hold(&whole(id), entry)),
-            Ok(Fetched::Large { .. }) | Err(_) => None,
-        };
-        let attempt = Attempt::new(fetched, pinning, self.context.prefetcher.whole());
-        self.context.metrics.fetched(&attempt);
-        match (&attempt, fetched) {
-            (Attempt::Held, _) => self.hold(id),
-            (Attempt::OverBudget, Ok(Fetched::Whole(entry, _))) => self.leave_out(id, entry),
-            _ => self.try_again(id, &attempt),
+        match step {
+            Step::Continue(progress) => {
+                self.queue(id);
+                self.pins.succeeded(&id);
+                if !self.storage.holds(&id) {
+                    self.context.reports.tell(id, Keeping::Filling, &progress);
+                }
+            }
+            Step::OverBudget { memory, reason } => {
+                self.context.metrics.fetched(&Attempt::OverBudget);
+                let due = Instant::now() + retry::jittered(ROOM);
+                self.pins.put(id, State::OverBudget(memory), Some(due));
+                self.context.reports.tell(id, Keeping::OverBudget, &reason);
+            }
+            Step::Finished(attempt) => {
+                self.context.metrics.fetched(&attempt);
+                match attempt {
+                    Attempt::Held if self.storage.holds(&id) => self.hold(id),
+                    // A purge or a disk error removed part of the blob during the step.
+                    Attempt::Held => self.refill(id),
+                    _ => self.try_again(id, &attempt),
+                }
+            }
         }
-    }
-
-    fn leave_out(&mut self, id: BlobId, entry: &Entry) {
-        let cost = cost(entry.record().length);
-        let (bytes, limit) = (ByteSize::new(cost), self.context.cache.pinned().budget().limit());
-        let limit = ByteSize::new(limit);
-        let why = format!(
-            "the blob needs {bytes}, but not enough of cache.pinned_memory ({limit}) is free"
-        );
-        self.pins.put(id, State::OverBudget(cost), Some(Instant::now() + retry::jittered(ROOM)));
-        self.context.reports.tell(id, Keeping::OverBudget, &why);
     }
 
     fn try_again(&mut self, id: BlobId, attempt: &Attempt) {
@@ -331,17 +355,13 @@ impl Reconciler {
     fn renew(&mut self, id: BlobId) {
         let next = Instant::now() + retry::jittered(self.context.check);
         self.pins.put(id, State::Held, Some(next));
-        let entry = self.context.cache.pinned().get(&whole(id));
+        let entry = self.context.cache.pinned().get(&Key { id, part: Part::Whole });
         let redis =
             self.context.fills.redis().filter(|_| self.context.view.rank(&id) == 0).cloned();
         if let (Some(redis), Some(entry)) = (redis, entry) {
             self.renewing.push(Box::pin(async move { redis.keep(&id, &entry).await }));
         }
     }
-}
-
-fn whole(id: BlobId) -> Key {
-    Key { id, part: Part::Whole }
 }
 
 async fn at(due: Option<Instant>) {

@@ -69,7 +69,7 @@ impl Attempt {
         }
     }
 
-    fn failed(error: &FillError) -> Self {
+    pub(super) fn failed(error: &FillError) -> Self {
         let why = error.to_string();
         match error {
             FillError::Shed(_)

@@ -23,6 +23,9 @@ use crate::refusal::Refusal;
 const PIECE: usize = 64;
 const TAKEN: usize = 2 * PIECE;
 
+/// Slots of each edge that are kept for automatic jobs, because large blobs can occupy the others for hours.
+const RESERVED_SLOTS: usize = 16;
+
 /// Jobs that are kept, and for how long after they began: once they are settled, and at the most.
 const MAX_JOBS: usize = 64;
 const KEPT: Duration = Duration::from_secs(60 * 60);
@@ -64,6 +67,7 @@ struct Job {
     begun_at_ms: u64,
     /// Who does it, if it is for one node alone.
     only: Option<NodeId>,
+    include_large_blobs: bool,
     regions: BTreeMap<Region, RegionQueue>,
     failures: Vec<admin::PreloadFailure>,
 }
@@ -126,6 +130,13 @@ impl Preloads {
         self.add(ids, regions, Some(node.clone()), (now, now_ms))
     }
 
+    /// Lets edges store a job's large blobs on disk. Automatic jobs do not, because uploads and repairs wait for them.
+    pub(crate) fn include_large_blobs(&mut self, id: &str) {
+        if let Some(job) = self.jobs.values_mut().find(|job| job.id == id) {
+            job.include_large_blobs = true;
+        }
+    }
+
     fn add(
         &mut self,
         ids: &[BlobId],
@@ -143,6 +154,7 @@ impl Preloads {
             begun: now,
             begun_at_ms: now_ms,
             only,
+            include_large_blobs: false,
             regions: regions.into_iter().map(|region| (region, queue())).collect(),
             failures: Vec::new(),
         };
@@ -218,7 +230,7 @@ impl Preloads {
         let worker = self.workers.get(node).filter(|worker| worker.session == session)?;
         let region = worker.region.clone();
         let nodes = self.workers.values().filter(|other| other.region == region).count();
-        let room = TAKEN.saturating_sub(worker.taken).min(PIECE);
+        let taken = worker.taken;
         let (job, queue, count) = self.jobs.iter_mut().find_map(|(number, job)| {
             let nodes = match &job.only {
                 None => nodes,
@@ -226,14 +238,16 @@ impl Preloads {
                 Some(_) => return None,
             };
             let queue = job.regions.get_mut(&region)?;
-            let count = queue.part_of(node, nodes).min(room);
+            let limit = if job.include_large_blobs { TAKEN - RESERVED_SLOTS } else { TAKEN };
+            let count = queue.part_of(node, nodes).min(limit.saturating_sub(taken).min(PIECE));
             (count > 0).then_some((*number, queue, count))
         })?;
         let ids: Vec<BlobId> = queue.waiting.drain(..count).collect();
         queue.taken.extend(ids.iter().map(|id| (*id, node.clone())));
         self.workers.get_mut(node)?.taken += ids.len();
         let ids: Vec<_> = ids.iter().map(|id| id.as_bytes().to_vec().into()).collect();
-        (!ids.is_empty()).then_some(edge::Preload { job, ids })
+        let include_large_blobs = self.jobs.get(&job)?.include_large_blobs;
+        (!ids.is_empty()).then_some(edge::Preload { job, ids, include_large_blobs })
     }
 
     /// A node says what became of blobs that it took in the session of this number.

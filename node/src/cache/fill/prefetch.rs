@@ -1,12 +1,14 @@
 //! Fills that no viewer waits for: of what is pinned or preloaded. They come behind those of viewers.
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 use tokio::{sync::Semaphore, time::sleep};
+use wcdn_disk::State;
 use wcdn_types::BlobId;
 
 use super::{Fills, Obtained, Ready, Want, error::FillError};
 use crate::{
+    cache::disk::DiskTier,
     clients::Account,
     content::Source,
     entry::{Entry, Key, Part},
@@ -33,6 +35,21 @@ pub enum Fetched {
         /// Bytes of the blob.
         total: u64,
     },
+}
+
+/// Why a slice cannot be stored on disk.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SliceError {
+    #[error(transparent)]
+    Fill(Arc<FillError>),
+    #[error(
+        "a slice of the blob could not be verified, because no storage node returned its hashes in time"
+    )]
+    Unverified,
+    #[error(
+        "the blob is too large to verify whole, and this network has too few shards to verify its slices"
+    )]
+    Unverifiable,
 }
 
 /// Longer than any fill takes that is not given up for standing still.
@@ -66,13 +83,61 @@ impl Prefetcher {
     /// # Cancel safety
     /// The fill is given up, unless somebody else reads it or little is left.
     pub async fn fetch(&self, id: BlobId) -> Result<Fetched, Arc<FillError>> {
+        self.fetch_part(Key { id, part: Part::Whole }, None).await
+    }
+
+    /// Returns the disk cache if it can store content now.
+    pub(crate) fn disk(&self) -> Option<&DiskTier> {
+        let disk = self.fills.shared.cache.disk().filter(|_| self.fills.checks())?;
+        (disk.is_readable() && disk.state() == State::Ready).then_some(disk)
+    }
+
+    /// Returns how much of the disk's capacity for pins a blob needs.
+    pub(crate) fn disk_cost(&self, disk: &DiskTier, total: u64) -> u64 {
+        let part = if total > self.whole() { self.fills.slice_of(total) } else { total.max(1) };
+        disk.pin_cost(total, part)
+    }
+
+    /// Returns whether the region's requests for this key are routed to this edge.
+    pub(crate) fn is_owner(&self, key: Key) -> bool {
+        self.fills.shared.peers_for(key).is_empty()
+    }
+
+    /// Returns the number and the byte range of each slice of a large blob.
+    pub(crate) fn slices(&self, total: u64) -> impl Iterator<Item = (u32, Range<u64>)> + use<> {
+        let size = self.fills.slice_of(total);
+        let slices = (0..u32::MAX).map(move |n| (n, Part::Slice(n).range(total, size)));
+        slices.take_while(|(_, range)| !range.is_empty())
+    }
+
+    /// Fetches and verifies one slice of a large blob.
+    pub(crate) async fn fetch_slice(
+        &self,
+        id: BlobId,
+        total: u64,
+        number: u32,
+    ) -> Result<Arc<Entry>, SliceError> {
+        if !self.fills.proves_slices() {
+            return Err(SliceError::Unverifiable);
+        }
+        let key = Key { id, part: Part::Slice(number) };
+        match self.fetch_part(key, Some(total)).await.map_err(SliceError::Fill)? {
+            Fetched::Whole(entry, _) if entry.record().level.is_verified() => Ok(entry),
+            Fetched::Whole(..) | Fetched::Large { .. } => {
+                // Otherwise a retry would find the same unverified entry.
+                self.fills.shared.cache.remove(&key);
+                Err(SliceError::Unverified)
+            }
+        }
+    }
+
+    async fn fetch_part(&self, key: Key, total: Option<u64>) -> Result<Fetched, Arc<FillError>> {
         let _place = self.places.acquire().await;
-        let key = Key { id, part: Part::Whole };
         loop {
             while !self.account.may_charge_behind() || !self.fills.has_room_behind() {
                 sleep(PAUSE).await;
             }
-            let had = self.fills.obtain(key, None, &self.account, Want::Whole, PATIENCE).await;
+            let had = self.fills.obtain(key, total, &self.account, Want::Whole, PATIENCE).await;
             return match had {
                 Ok(Obtained::Hit(entry)) => Ok(Fetched::Whole(entry, Source::Memory)),
                 Ok(Obtained::Filled { ready: Ready::Entry(entry, source), .. }) => {

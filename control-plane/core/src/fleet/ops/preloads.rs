@@ -42,6 +42,7 @@ pub async fn begin(
         }
         other => other,
     })?;
+    preloads.include_large_blobs(&id);
     let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
         const { Operation::Preload.audit_action() },
