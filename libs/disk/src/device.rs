@@ -10,6 +10,7 @@ use std::{
 };
 
 use rustix::{fs::FallocateFlags, io::Errno};
+use tokio::time::Instant;
 
 use crate::{
     format::{BLOCK, blocks},
@@ -61,6 +62,9 @@ impl Device {
     /// Opens or creates the file. Returns `None` if another process has locked it.
     pub(crate) fn open(directory: &Path, health: &Arc<Health>) -> io::Result<Option<Self>> {
         health.run("open", || {
+            if directory.is_file() {
+                return Err(io::ErrorKind::NotADirectory.into());
+            }
             fs::create_dir_all(directory)?;
             let mut options = File::options();
             options.read(true).write(true).create(true).truncate(false).mode(0o600);
@@ -136,7 +140,9 @@ impl Device {
 
     /// Fills an aligned buffer from an aligned offset.
     pub(crate) fn read_into(&self, buffer: &mut [u8], at: u64) -> io::Result<()> {
+        let started = Instant::now();
         self.health.run("read", || self.file.read_exact_at(buffer, at))?;
+        self.health.record_read(started.elapsed());
         self.health.read_bytes.add(buffer.len() as u64);
         Ok(())
     }

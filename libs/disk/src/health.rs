@@ -1,8 +1,8 @@
 //! The circuit breaker and the counters.
 //!
 //! Every I/O operation is registered while it runs, so the watchdog thread can detect a hang even
-//! if the operation never returns. An error or a hang opens the breaker. The writer closes it after
-//! a successful probe.
+//! if the operation never returns. An error, a hang or a series of slow reads opens the breaker.
+//! The writer closes it after a successful probe.
 
 use std::{
     io,
@@ -14,6 +14,11 @@ use parking_lot::Mutex;
 use tokio::{sync::watch, time::Instant};
 
 use crate::State;
+
+/// A read is slow if it takes more than the timeout divided by this.
+const SLOW_READ_DIVISOR: u32 = 8;
+/// Number of consecutive slow reads that opens the breaker.
+const MAX_SLOW_READS: u64 = 8;
 
 #[derive(Debug, Default)]
 pub(crate) struct Counter(AtomicU64);
@@ -43,6 +48,7 @@ pub(crate) struct Health {
     error: Mutex<Option<String>>,
     has_left_loading: watch::Sender<bool>,
     operation_ids: Counter,
+    slow_reads: AtomicU64,
     running: Mutex<Vec<Operation>>,
 }
 
@@ -98,8 +104,11 @@ impl Health {
         }
     }
 
-    /// Closes the breaker, unless an operation is still hung.
+    /// Closes the breaker, unless an operation is still hung or reads are still slow.
     pub(crate) fn reset(&self) {
+        if self.slow_reads.load(Ordering::Relaxed) >= MAX_SLOW_READS {
+            return;
+        }
         let running = self.running.lock();
         let is_reset = !running.iter().any(|op| op.is_hung) && self.set(State::Ready, None);
         drop(running);
@@ -125,6 +134,16 @@ impl Health {
         })
     }
 
+    /// Records the duration of a read, and opens the breaker if too many in a row were slow.
+    pub(crate) fn record_read(&self, elapsed: Duration) {
+        let limit = self.timeout / SLOW_READ_DIVISOR;
+        if elapsed <= limit {
+            self.slow_reads.store(0, Ordering::Relaxed);
+        } else if self.slow_reads.fetch_add(1, Ordering::Relaxed) + 1 >= MAX_SLOW_READS {
+            self.trip(format!("{MAX_SLOW_READS} reads in a row each took more than {limit:?}"));
+        }
+    }
+
     /// Opens the breaker if an operation has exceeded the timeout since the last call.
     pub(crate) fn detect_hangs(&self) {
         // The lock is held throughout, so that this cannot undo a later `reset`.
@@ -135,5 +154,28 @@ impl Health {
                 self.trip(format!("{} did not finish within {:?}", op.name, self.timeout));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_series_of_slow_reads_opens_the_breaker_until_a_read_is_fast() {
+        let health = Health::new(Duration::from_secs(2));
+        let (slow, fast) = (Duration::from_millis(300), Duration::from_millis(5));
+        health.reset();
+        [[slow; 7], [fast; 7], [slow; 7]]
+            .concat()
+            .into_iter()
+            .for_each(|it| health.record_read(it));
+        assert_eq!(health.state(), State::Ready);
+        health.record_read(slow);
+        health.reset();
+        assert_eq!(health.state(), State::Failing);
+        health.record_read(fast);
+        health.reset();
+        assert_eq!(health.state(), State::Ready);
     }
 }

@@ -193,6 +193,27 @@ impl Store {
         result.await.unwrap_or(Err(WriteError::Unavailable))
     }
 
+    /// Returns the bytes that pins may use.
+    pub fn pin_capacity(&self) -> u64 {
+        self.empty_pin_quota().limit
+    }
+
+    /// Returns how much of [`Store::pin_capacity`] a write of `length` bytes in full records uses.
+    pub fn pin_cost(&self, length: u64) -> u64 {
+        let (quota, max) = (self.empty_pin_quota(), crate::MAX_RECORD);
+        let full = length.saturating_sub(1) / max as u64;
+        // In a small segment, a short record between full ones can waste the space of a full one.
+        let is_padded = full > 0 && Geometry::new(self.shared().config.size).segment_size < 6 << 20;
+        let last = usize::try_from(length - full * max as u64).unwrap_or(max);
+        let last = if is_padded { max } else { last };
+        full.saturating_mul(quota.cost(max)).saturating_add(quota.cost(last))
+    }
+
+    fn empty_pin_quota(&self) -> writer::PinQuota {
+        let config = &self.shared().config;
+        writer::PinQuota::new(Geometry::new(config.size), Index::max_records(config.index_memory))
+    }
+
     /// Removes all objects of an ID.
     pub fn remove(&self, id: &BlobId, at: Position) {
         self.shared().catalog.lock().remove(index::of_id(id), at);

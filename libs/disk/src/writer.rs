@@ -13,7 +13,7 @@ use std::{io, mem, ops::Range, sync::Arc, thread, time::Duration};
 use tokio::time::Instant;
 use wcdn_types::{BlobId, Position};
 
-use self::pins::PinQuota;
+pub(crate) use self::pins::PinQuota;
 use crate::{
     State, WriteError,
     device::Buffer,

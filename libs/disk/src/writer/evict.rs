@@ -34,6 +34,8 @@ impl Writer<'_> {
                 self.roll()?;
             } else {
                 self.evict(self.root.tail <= pass_end)?;
+                // Copying a long run of pins takes minutes, and purges must not wait for that.
+                self.checkpoint(false)?;
             }
         }
     }

@@ -1,10 +1,10 @@
 //! Startup: opens or formats the file, and builds the index from the segment tables.
 
-use std::io;
+use std::{io, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{Writer, save};
+use super::{LINGER, Writer, pause, save};
 use crate::{
     MIN_SIZE, State,
     catalog::erasure,
@@ -15,6 +15,9 @@ use crate::{
     store::Shared,
 };
 
+/// How long a process that takes the file over may need to reach its predecessor's checkpoint.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Loads the file. Returns `None` if another process has locked it.
 pub(super) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
     let (config, started) = (&shared.config, Instant::now());
@@ -23,10 +26,17 @@ pub(super) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
     }
     let Some(device) = Device::open(&config.directory, &shared.health)? else { return Ok(None) };
-    if shared.health.state() == State::Locked {
+    let is_handover = shared.health.state() == State::Locked;
+    if is_handover {
         shared.health.set(State::Loading, None);
     }
     let mut root = open_or_format(&device, config.size)?;
+    // The previous process may have been a few events ahead, which is not a rollback of the log.
+    while is_handover
+        && shared.policy.applied().is_some_and(|applied| applied < root.checkpoint)
+        && started.elapsed() < HANDOVER_TIMEOUT
+        && pause(shared, LINGER)
+    {}
     let direct_io = device.enable_direct_io()?;
     let volume = Volume { device, geometry: Geometry::new(config.size), key: root.key };
 

@@ -16,10 +16,10 @@ use crate::{
 /// The index does not store the size of the metadata, so costs assume this much.
 const ASSUMED_METADATA: usize = 256;
 
-pub(super) struct PinQuota {
+pub(crate) struct PinQuota {
     costs: HashMap<BlobId, u64>,
     total: u64,
-    limit: u64,
+    pub(crate) limit: u64,
     segment_size: u64,
     /// The share of the disk that corresponds to one index entry.
     min_cost: u64,
@@ -30,7 +30,7 @@ pub(super) struct PinQuota {
 }
 
 impl PinQuota {
-    pub(super) fn new(Geometry { segments, segment_size }: Geometry, max_records: u64) -> Self {
+    pub(crate) fn new(Geometry { segments, segment_size }: Geometry, max_records: u64) -> Self {
         let capacity = segments * segment_size;
         Self {
             costs: HashMap::new(),
@@ -45,7 +45,7 @@ impl PinQuota {
 
     /// Returns the share of the disk that a record takes, including the space that records of its
     /// size leave unused at the end of a segment.
-    pub(super) fn cost(&self, len: usize) -> u64 {
+    pub(crate) fn cost(&self, len: usize) -> u64 {
         let per_segment = (self.segment_size - 2 * BLOCK) / extent(len, ASSUMED_METADATA);
         (self.segment_size / per_segment).max(self.min_cost)
     }
