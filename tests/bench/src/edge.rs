@@ -16,7 +16,7 @@ use crate::{
 pub(crate) struct Edge {
     process: Process,
     pub(crate) port: u16,
-    /// Only open after [`Self::start_with_tls`].
+    /// Open only if the edge has a certificate.
     pub(crate) tls_port: u16,
     admin: u16,
     _home: TempDir,
@@ -49,15 +49,8 @@ impl Edge {
         Self::launch(program, setup, None)
     }
 
-    /// Starts an edge that also accepts TLS connections.
-    pub(crate) fn start_with_tls(
-        setup: &Setup<'_>,
-        certificate: &Certificate,
-    ) -> anyhow::Result<Self> {
-        Self::launch(&[], setup, Some(certificate))
-    }
-
-    fn launch(
+    /// Starts an edge that also accepts TLS connections if `certificate` is given.
+    pub(crate) fn launch(
         program: &[OsString],
         setup: &Setup<'_>,
         certificate: Option<&Certificate>,

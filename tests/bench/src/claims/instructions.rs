@@ -5,6 +5,7 @@ mod peers;
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 use anyhow::{Context, ensure};
+use wcdn_walrus::Encoding;
 
 use crate::{
     body,
@@ -16,6 +17,9 @@ use crate::{
 };
 
 const SIZE: usize = 1_024;
+
+/// With 1,000 shards, verifying the blob under valgrind can exceed the timeout of the first request.
+const SHARDS: u16 = 10;
 
 /// Requests that one run has more than the other.
 const REQUESTS: usize = 6_000;
@@ -58,7 +62,7 @@ fn followed(home: &Path) -> anyhow::Result<String> {
 
 /// All that an edge executes from its start to its end, with so many hits between.
 fn count(hits: usize, is_followed: bool) -> anyhow::Result<f64> {
-    let body = body::of(SIZE);
+    let body = body::numbered(Encoding::new(SHARDS)?, SIZE, 0);
     let (id, bytes) = (body.id.to_string(), body.bytes.clone());
     let origin = Origin::start(move |_, asked, stream| {
         origin::send(stream, (asked == id).then_some(&bytes))
@@ -72,6 +76,7 @@ fn count(hits: usize, is_followed: bool) -> anyhow::Result<f64> {
         format!("--log-file={}", log.display()).into(),
     ];
     let tables = if is_followed { followed(home.path())? } else { String::new() };
+    let tables = format!("{tables}[walrus]\nn_shards = {SHARDS}\n");
     let setup = Setup { origins: vec![origin.port], tables: &tables, is_pinned: true };
     let edge = Edge::start_under(&valgrind, &setup)?;
     let path = format!("/cdn/{}", body.id);

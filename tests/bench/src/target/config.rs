@@ -33,7 +33,9 @@ pub(super) fn nginx(home: &Path, ports: Ports, around: &Surroundings<'_>) -> Str
          listen 127.0.0.1:{http2} http2 backlog=4096; listen 127.0.0.1:{tls} ssl http2 backlog=4096;\n\
          ssl_certificate {chain}; ssl_certificate_key {key}; ssl_protocols TLSv1.3;\n\
          location / {{ proxy_pass http://o; proxy_http_version 1.1; proxy_set_header Connection \"\";\n\
-         proxy_cache z; proxy_cache_valid 200 1h; proxy_cache_lock on; proxy_force_ranges on; }} }}\n}}\n",
+         proxy_cache z; proxy_cache_valid 200 1h; proxy_cache_lock on; proxy_force_ranges on; }}\n\
+         location /large-buffers/ {{ proxy_pass http://o/; output_buffers 2 1m;\n\
+         proxy_cache z; proxy_cache_valid 200 1h; }} }}\n}}\n",
         home = home.display(),
         origin = around.origin,
         chain = around.certificate.chain().display(),

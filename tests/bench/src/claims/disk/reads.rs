@@ -75,8 +75,11 @@ impl FilledCache<'_> {
             certificate: &certificate,
         };
         let nginx = Target::Nginx.start_in(home, &[], &around)?;
-        paced::read(nginx.port(), &paths("/v1/blobs/", &self.library.ids), CLIENTS, None)?;
-        let edge = Edge::start_with_tls(&self.library.setup(&self.tables, true), &certificate)?;
+        let prefixes = ["/v1/blobs/", "/large-buffers/v1/blobs/"];
+        for prefix in prefixes {
+            paced::read(nginx.port(), &paths(prefix, &self.library.ids), CLIENTS, None)?;
+        }
+        let edge = Edge::launch(&[], &self.library.setup(&self.tables, true), Some(&certificate))?;
         wait_for_disk(&edge)?;
         let servers = [
             (
@@ -84,12 +87,13 @@ impl FilledCache<'_> {
                 self.directory,
                 format!("https://127.0.0.1:{}/cdn/", edge.tls_port),
             ),
-            (nginx.pid(), &nginx_files, nginx.base_url(Door::Tls) + "/v1/blobs/"),
+            (nginx.pid(), &nginx_files, nginx.base_url(Door::Tls) + prefixes[0]),
+            (nginx.pid(), &nginx_files, nginx.base_url(Door::Tls) + prefixes[1]),
         ];
         for set in sets {
-            let mut costs = [Rounds::default(), Rounds::default()];
+            let mut costs = [(); 3].map(|()| Rounds::default());
             for round in 0..self.rounds {
-                for n in [round % 2, 1 - round % 2] {
+                for n in (round..round + servers.len()).map(|n| n % servers.len()) {
                     let (pid, files, prefix) = &servers[n];
                     let (seconds, mib) = self.read_cold(files, set.mib(), || {
                         let stopwatch = Stopwatch::start(*pid);
@@ -99,13 +103,21 @@ impl FilledCache<'_> {
                     costs[n].0.push(seconds * 1e6 / mib);
                 }
             }
-            let [edge, nginx] = costs;
+            let [edge, default, tuned] = costs;
+            let (nginx, buffers) = match tuned.median() < default.median() {
+                true => (tuned, "1 MiB"),
+                false => (default, "default"),
+            };
             let ratio = edge.relative_to(&nginx);
             let what =
                 format!("CPU time per MiB over TLS, {} MiB blobs, relative to nginx", set.mib_each);
             figures.at_most(what, ratio.median(), 1.0, Unit::Times);
             figures.spread(&ratio);
-            figures.detail(format!("edge {:.0} µs, nginx {:.0} µs", edge.median(), nginx.median()));
+            figures.detail(format!(
+                "edge {:.0} µs, nginx {:.0} µs with {buffers} buffers, the better of two settings",
+                edge.median(),
+                nginx.median()
+            ));
         }
         Ok(())
     }
