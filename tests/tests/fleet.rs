@@ -43,6 +43,8 @@ mod cors;
 mod denylists;
 #[path = "fleet/departures.rs"]
 mod departures;
+#[path = "fleet/disk.rs"]
+mod disk;
 #[path = "fleet/doctor.rs"]
 mod doctor;
 #[path = "fleet/domains.rs"]

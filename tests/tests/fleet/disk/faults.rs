@@ -1,0 +1,106 @@
+//! Hung, slow, failing and full disks.
+
+use std::{env, path::Path, process::Command, time::Duration};
+
+use wcdn_dev::faulty_disk::{Fault, FaultyDisk};
+use wcdn_proto::Span;
+use wcdn_tests::{deploy::told, eventually};
+
+use super::process::{Blob, DiskProcess};
+
+/// Returns true inside a private mount namespace. Outside, it runs the named test again in one, and returns false once
+/// that has passed. Mounts then need no root, and disappear with the test.
+fn enter_mount_namespace(test: &str) -> bool {
+    const INSIDE: &str = "TEST_MOUNT_NAMESPACE";
+    if env::var_os(INSIDE).is_some() {
+        return true;
+    }
+    let mut command = Command::new("unshare");
+    command.args(["--map-root-user", "--mount"]).arg(env::current_exe().unwrap()).env(INSIDE, "1");
+    command.args(["--ignored", "--exact", &format!("disk::faults::{test}")]);
+    let output = command.output().unwrap();
+    let passed = String::from_utf8_lossy(&output.stdout).contains(" 1 passed;");
+    assert!(passed, "{}", told(output));
+    false
+}
+
+/// Checks that the edge reports a failing disk, stays ready, and serves a blob from its origin and then from memory.
+async fn assert_degraded(node: &DiskProcess, blob: &Blob) {
+    node.assert_from_origin(blob).await;
+    node.wait_for_state("failing").await;
+    node.fleet.client.get_into_memory(&node.url(blob)).await;
+    let readiness = node.fleet.client.get(&format!("{}/readyz", node.edge.admin_url)).await;
+    assert!(readiness.status.is_success(), "{readiness:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers() {
+    if !enter_mount_namespace("a_hung_slow_or_failing_disk_is_bypassed_until_it_recovers") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let disk = FaultyDisk::mount(directory.path()).unwrap();
+    let node = DiskProcess::start(disk.path(), |it| it.cache.disk.timeout = Span::secs(2)).await;
+    // The disk is dropped first, because the edge cannot be reaped while its I/O hangs.
+    let (mut node, disk) = (node, disk);
+    node.cache_file = directory.path().join("backing/cache.bin");
+    node.wait_for_state("ready").await;
+    let [at_startup, purged, blobs @ ..] = node.fill([9_000; 8]).await;
+
+    node.edge.kill();
+    disk.set(Fault::Hang);
+    node.edge.start_again().await;
+    assert_degraded(&node, &at_startup).await;
+    node.fleet.operator().sees(1).await;
+    node.fleet.operator().purge(&[purged.id]).await;
+    disk.set(Fault::None);
+    node.wait_for_state("ready").await;
+    node.assert_from_origin(&purged).await;
+
+    let faults = [
+        (Fault::Hang, "wcdn_disk_timeouts_total"),
+        (Fault::Slow(Duration::from_secs(5)), "wcdn_disk_timeouts_total"),
+        (Fault::Error, "wcdn_disk_io_errors_total"),
+    ];
+    for ((fault, counter), pair) in faults.into_iter().zip(blobs.chunks(2)) {
+        let before = node.edge.metric(counter, "").await;
+        disk.set(fault);
+        assert_degraded(&node, &pair[0]).await;
+        assert!(node.edge.metric(counter, "").await > before, "{fault:?}");
+        disk.set(Fault::None);
+        node.wait_for_state("ready").await;
+        node.assert_on_disk(&pair[1]).await;
+    }
+}
+
+fn mount_tmpfs(directory: &Path, options: &str) {
+    let mut mount = Command::new("mount");
+    mount.args(["--types", "tmpfs", "--options", options, "tmpfs"]).arg(directory);
+    assert_eq!(told(mount.output().unwrap()), "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
+async fn a_full_disk_is_bypassed_until_it_has_space() {
+    if !enter_mount_namespace("a_full_disk_is_bypassed_until_it_has_space") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    mount_tmpfs(directory.path(), "size=8m");
+    let mut node = DiskProcess::start(directory.path(), |_| {}).await;
+    assert_degraded(&node, &node.store(99, 9_000).await).await;
+    eventually("the partial file is not left behind", || async {
+        !node.cache_file.metadata().is_ok_and(|file| file.len() > 1 << 20)
+    })
+    .await;
+
+    mount_tmpfs(directory.path(), "remount,size=40m");
+    node.wait_for_state("ready").await;
+    let [blob] = node.fill([9_000]).await;
+    node.restart().await;
+    node.assert_on_disk(&blob).await;
+
+    drop(node);
+    assert_eq!(told(Command::new("umount").arg(directory.path()).output().unwrap()), "");
+}
