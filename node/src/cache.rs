@@ -3,6 +3,7 @@
 //! [`Cache::lookup`] answers at once: a hit, a recent refusal, or a miss. On a miss,
 //! [`Fills::join`](fill::Fills::join) gives the one fill of that key, begun or under way.
 
+pub(crate) mod disk;
 pub mod fill;
 pub mod indexes;
 pub mod length;
@@ -25,6 +26,7 @@ use wcdn_types::{BlobId, Position};
 #[doc(hidden)]
 pub use self::old_names::*;
 use self::{
+    disk::DiskTier,
     indexes::Indexes,
     memory::Memory,
     negative::{Negative, Refusal},
@@ -58,11 +60,13 @@ pub enum Lookup {
 pub struct Cache {
     memory: Memory,
     pinned: Pinned,
+    disk: Option<DiskTier>,
     indexes: Indexes,
     negative: Negative,
     budget: Budget,
     /// The share of it for bodies that lie in files, too.
     file_budget: Budget,
+    pinned_variants: Budget,
     /// What of it may not be served any more.
     log: Arc<Log>,
     /// Whether bytes are checked at all: if not, unchecked ones are as good as any.
@@ -87,6 +91,9 @@ pub enum Pinning {
 /// Share of the memory budget that parsed indexes may take.
 const INDEX_SHARE: u64 = 64;
 
+/// Variants of pinned entries cannot be evicted, so together they take at most the memory budget divided by this.
+const PINNED_VARIANTS_SHARE: u64 = 8;
+
 impl Cache {
     /// An empty cache, fenced by `log`.
     pub fn new(config: &config::Cache, checks: bool, log: Arc<Log>) -> Self {
@@ -96,7 +103,29 @@ impl Cache {
         let indexes = Indexes::new(config.memory.bytes() / INDEX_SHARE);
         let negative = Negative::new(config.negative_ttl.duration());
         let file_budget = file_share(config.memory.bytes());
-        Self { memory, pinned, indexes, negative, budget, file_budget, log, checks }
+        let pinned_variants = Budget::new(config.memory.bytes() / PINNED_VARIANTS_SHARE);
+        Self {
+            memory,
+            pinned,
+            disk: None,
+            indexes,
+            negative,
+            budget,
+            file_budget,
+            pinned_variants,
+            log,
+            checks,
+        }
+    }
+
+    /// Adds the disk tier.
+    pub(crate) fn with_disk(self, disk: Option<DiskTier>) -> Self {
+        Self { disk, ..self }
+    }
+
+    /// Returns the disk tier, if there is one. [`Self::lookup`] never reads it.
+    pub(crate) fn disk(&self) -> Option<&DiskTier> {
+        self.disk.as_ref()
     }
 
     /// What is known of `key`, now.
@@ -283,111 +312,4 @@ impl Cache {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::time::SystemTime;
-
-    use bytes::Bytes;
-    use wcdn_types::ByteSize;
-
-    use super::*;
-    use crate::{
-        content::{etag, media_type::MediaType},
-        entry::{Level, Part, Record, cost},
-    };
-
-    const ENTRY: u64 = 100_000;
-
-    fn cache() -> Cache {
-        let memory = ByteSize::mib(16);
-        Cache::new(&config::Cache { memory, ..Default::default() }, true, Log::none())
-    }
-
-    fn admit(cache: &Cache, n: u8) -> Option<Arc<Entry>> {
-        let id = BlobId::from_bytes([n; 32]);
-        let record = Record {
-            length: ENTRY,
-            total: ENTRY,
-            media: MediaType::OCTET_STREAM,
-            level: Level::Full,
-            digest: blake3::hash(&[]),
-            token: Position::ORIGIN,
-            inserted: SystemTime::now(),
-        };
-        let held = cache.reserve(cost(ENTRY))?;
-        let body = Bytes::from(vec![n; 100_000]);
-        let entry = Arc::new(Entry::new(record, etag::etag(&id), vec![body], held));
-        cache.admit(Key { id, part: Part::Whole }, Arc::clone(&entry));
-        Some(entry)
-    }
-
-    #[test]
-    fn a_full_cache_makes_room_for_a_fill_of_any_share() {
-        let cache = cache();
-        (0..=255).for_each(|n| drop(admit(&cache, n)));
-        assert!(cache.budget().used() > 8 << 20, "the cache is full");
-        let room = cache.reserve(14 << 20);
-        assert!(room.is_some(), "{} bytes are held", cache.budget().used());
-    }
-
-    #[test]
-    fn all_of_the_budget_is_used_and_room_comes_at_once_by_no_more_entries_than_it_takes() {
-        let cache = cache();
-        let most = (16 << 20) / cost(ENTRY);
-        for n in 0..=255 {
-            assert!(admit(&cache, n).is_some());
-            let held = most.min(u64::from(n) + 1);
-            assert_eq!(cache.memory().entries(), held);
-            assert_eq!(cache.budget().used(), held * cost(ENTRY));
-        }
-        let room = cache.reserve(10 * cost(ENTRY)).unwrap();
-        assert_eq!(cache.memory().entries(), most - 10);
-        drop(room);
-        let all = cache.budget().limit();
-        let room = cache.reserve(1 << 20).unwrap();
-        let entries = cache.memory().entries();
-        assert!(cache.reserve(all - room.bytes() + 1).is_none());
-        assert_eq!(cache.memory().entries(), entries, "what nothing could fulfil costs nothing");
-        assert!(cache.reserve(all - room.bytes()).is_some());
-        assert_eq!(cache.memory().entries(), 0);
-    }
-
-    #[test]
-    fn a_part_of_the_memory_is_for_files_of_what_is_sent_often() {
-        let cache = cache();
-        let file = |n| {
-            let entry = admit(&cache, n).unwrap();
-            (0..3).find_map(|_| entry.file(&cache, 0).map(|_| Arc::clone(&entry)))
-        };
-        let mut with_one: Vec<_> = (0..10).map_while(file).collect();
-        assert_eq!(with_one.len(), 4, "of 2 MiB, each takes half a MiB");
-        assert_eq!(cache.budget().used(), 5 * cost(ENTRY) + 4 * ENTRY);
-        let gone = with_one.pop().unwrap();
-        cache.remove(&Key { id: BlobId::from_bytes([3; 32]), part: Part::Whole });
-        drop(gone);
-        assert!(file(11).is_some(), "the file goes with its entry");
-    }
-
-    #[test]
-    fn room_that_nothing_could_make_costs_nothing_while_others_are_sent() {
-        let cache = cache();
-        let sending: Vec<_> = (0..80).filter_map(|n| admit(&cache, n)).collect();
-        (80..=255).for_each(|n| drop(admit(&cache, n)));
-        let entries = cache.memory().entries();
-        let idle = (entries - 80) * cost(ENTRY) + cache.budget().free();
-        assert!(cache.reserve(idle + 1).is_none());
-        assert_eq!(cache.memory().entries(), entries);
-        assert!(cache.reserve(idle).is_some());
-        assert_eq!(cache.memory().entries(), sending.len() as u64);
-    }
-
-    #[test]
-    fn what_is_being_sent_keeps_its_room_and_the_limit_holds() {
-        let cache = cache();
-        let sending: Vec<_> = (0..=255).filter_map(|n| admit(&cache, n)).collect();
-        assert!(cache.budget().used() <= 16 << 20);
-        assert!(sending.len() > 150 && sending.len() < 256, "{} were admitted", sending.len());
-        assert!(cache.reserve(8 << 20).is_none(), "nothing can be evicted that is being sent");
-        drop(sending);
-        assert!(cache.reserve(8 << 20).is_some());
-    }
-}
+mod tests;

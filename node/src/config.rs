@@ -26,7 +26,7 @@ use wcdn_types::{ByteSize, Span};
 pub(crate) use self::tls::MAX_CERTIFICATE_NAMES;
 pub use self::{
     access_log::{AccessLog, LogFormat},
-    cache::Cache,
+    cache::{Cache, DiskCache},
     content::{Content, Only},
     control::{Control, Gossip},
     cors::Cors,

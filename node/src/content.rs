@@ -14,7 +14,7 @@ use self::{media_type::MediaType, owner_headers::OwnerHeaders};
 /// Where the bytes of a response came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Source {
-    /// The memory of this node.
+    /// The memory or disk of this node.
     Memory = 0,
     /// The region's Redis.
     Redis = 1,
@@ -43,6 +43,53 @@ impl Source {
             Self::Edge => "edge",
             Self::Ipfs => "ipfs",
         }
+    }
+}
+
+/// The source of a response, as headers, logs and metrics show it.
+///
+/// The public [`Source`] and the peer protocol count the disk tier as [`Source::Memory`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum ServedFrom {
+    Memory,
+    Redis,
+    Peer,
+    Walrus,
+    Edge,
+    Ipfs,
+    Disk,
+}
+
+impl ServedFrom {
+    /// All values, in discriminant order.
+    pub(crate) const ALL: [Self; 7] =
+        [Self::Memory, Self::Redis, Self::Peer, Self::Walrus, Self::Edge, Self::Ipfs, Self::Disk];
+
+    /// Converts the source of a cache fill. Fills start after a memory miss, so a local source is the disk.
+    pub(crate) fn of_fill(source: Source) -> Self {
+        if source == Source::Memory { Self::Disk } else { source.into() }
+    }
+
+    /// Returns the public form.
+    pub(crate) const fn source(self) -> Source {
+        match self {
+            Self::Disk => Source::Memory,
+            other => Source::ALL[other as usize],
+        }
+    }
+
+    /// Returns the name used in response headers and metrics.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Disk => "disk",
+            other => other.source().as_str(),
+        }
+    }
+}
+
+impl From<Source> for ServedFrom {
+    fn from(source: Source) -> Self {
+        Self::ALL[source as usize]
     }
 }
 

@@ -16,6 +16,7 @@ mod cors;
 mod download;
 mod encoding;
 pub mod error;
+mod from_disk;
 pub mod http1;
 mod http2;
 mod ipfs;
@@ -39,6 +40,7 @@ mod signals;
 mod slices;
 mod socket;
 mod timeouts;
+mod tls_writer;
 mod trace;
 
 use std::{

@@ -3,7 +3,7 @@
 pub mod budget;
 pub mod quilt_index;
 pub(crate) mod sendfile;
-mod variants;
+pub(crate) mod variants;
 
 use std::{
     fs::File,
@@ -141,6 +141,7 @@ pub struct Entry {
     tally: EntryTrafficCounters,
     /// Compressed variants, each with its own reservation.
     variants: OnceLock<Box<Variants>>,
+    is_from_disk: bool,
 }
 
 /// How long bytes that were not checked are served, here and by caches downstream.
@@ -178,7 +179,18 @@ impl Entry {
             held: Arc::new(held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
+            is_from_disk: false,
         }
+    }
+
+    /// Sets whether the bytes were read from the disk tier.
+    pub(crate) fn with_disk_source(self, is_from_disk: bool) -> Self {
+        Self { is_from_disk, ..self }
+    }
+
+    /// Returns whether the bytes were read from the disk tier.
+    pub(crate) fn is_from_disk(&self) -> bool {
+        self.is_from_disk
     }
 
     /// The same entry, of which this is told.
@@ -200,6 +212,7 @@ impl Entry {
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
+            is_from_disk: self.is_from_disk,
         }
     }
 
@@ -216,6 +229,7 @@ impl Entry {
             held: Arc::new(held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
+            is_from_disk: self.is_from_disk,
         }
     }
 
@@ -231,6 +245,7 @@ impl Entry {
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
+            is_from_disk: self.is_from_disk,
         }
     }
 

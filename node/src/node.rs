@@ -21,6 +21,7 @@ use crate::{
     acme::{self, challenges::Challenges},
     cache::{
         self, Cache,
+        disk::DiskTier,
         fill::{Context, Fills},
         redis::{self, Redis, record::Attestor, rewarm},
         scrub,
@@ -130,7 +131,7 @@ pub fn start(
         .map_err(system("TLS between nodes (cluster.key_file)"))?;
     let context = (&metrics, &access_log, &log, &peering, view);
     let edge = assemble(&config, &secrets, context, work.clone(), cut.clone())
-        .map_err(system("the verification threads"))?;
+        .map_err(system("the worker threads"))?;
     let edge = Arc::new(edge);
     let tls_transport = listeners.tls.as_ref().map(|_| tls::transport(&edge, &secrets));
     let tls_transport = tls_transport.transpose().map_err(system("the TLS port"))?;
@@ -145,6 +146,7 @@ pub fn start(
         }
     }
     cache::metrics::register_cache(&mut registry, &edge.cache);
+    cache::disk::metrics::register(&mut registry, &edge.cache);
     edge.compressor.register_metrics(&mut registry);
     event_log::metrics::register_log(&mut registry, &log);
     names::metrics::register_name_cache_gauges(&mut registry, &edge.names);
@@ -182,11 +184,12 @@ pub fn start(
     let grace = config.control.start_grace.duration();
     let knowing =
         startup::wait_for_control_plane(Arc::clone(&log), Arc::clone(&edge.hosting), grace);
+    let loading = startup::wait_for_disk(Arc::clone(&edge.cache));
     services.spawn(close.clone().run_until_cancelled_owned(async move {
         if let Some(redis) = redis {
             redis.settled().await;
         }
-        knowing.await;
+        tokio::join!(knowing, loading);
         starting.ready();
     }));
     let (leaving, limiting, refusing) = (health.clone(), Arc::clone(&edge), refuse.clone());
@@ -248,8 +251,8 @@ fn assemble(
         ..HttpOptions::default()
     };
     let http = HttpClient::new(options.clone());
-    let cache =
-        Arc::new(Cache::new(&config.cache, config.verify.mode != Mode::Off, Arc::clone(log)));
+    let cache = Cache::new(&config.cache, config.verify.mode != Mode::Off, Arc::clone(log));
+    let cache = Arc::new(cache.with_disk(DiskTier::open(&config.cache, log)?));
     let redis = regional(config, secrets, &cache, metrics, &work, &cut);
     scrub(config, &cache, metrics, &work, &cut);
     let ends = (work.clone(), cut.clone());
@@ -394,6 +397,9 @@ impl Node {
         drain::finish(&self.connections, Duration::from_secs(1)).await;
         drain::finish(requests, Duration::from_secs(1)).await;
         drain::finish(&self.work, Duration::from_secs(1)).await;
+        if let Some(disk) = self.serving.cache.disk() {
+            disk.close().await;
+        }
         self.close.cancel();
         drain::finish(&self.services, Duration::from_secs(1)).await;
         self.access_log.close();

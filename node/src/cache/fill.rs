@@ -7,11 +7,13 @@
 
 mod assemble;
 mod blame;
+mod charge;
 mod coalesce;
 mod completion;
 mod cross_check;
 pub mod error;
 pub(crate) mod failover;
+mod from_disk;
 mod from_ipfs;
 mod from_peers;
 mod from_redis;
@@ -39,7 +41,6 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
     },
-    time::Duration,
 };
 
 use parking_lot::Mutex;
@@ -54,18 +55,18 @@ pub use self::old_names::*;
 pub(crate) use self::request::FillSource;
 #[doc(hidden)]
 pub use self::{Context as Means, Obtained as Had};
+use self::{
+    charge::FillCharge, error::FillError, limits::Limits, metrics::FillMetrics,
+    request::FillRequest, state::State, task::Task,
+};
 pub use self::{
     coalesce::{Obtained, Want},
     reader::{Reader, Ready},
     state::Head,
 };
-use self::{
-    error::FillError, limits::Limits, metrics::FillMetrics, request::FillRequest, state::State,
-    task::Task,
-};
 use super::{Cache, redis::Redis};
 use crate::{
-    clients::{Account, Charge, Refusal},
+    clients::{Account, Charge},
     config::Config,
     content::Source,
     entry::{Entry, Key, Part, budget::Budget},
@@ -162,9 +163,6 @@ pub enum Joined {
     },
 }
 
-/// How long a client that has too many fills under way is told to wait: one of them soon ends.
-const CLIENT_BUSY: Duration = Duration::from_millis(50);
-
 impl Fills {
     /// No fills yet.
     pub fn new(config: &Config, encoding: Encoding, context: Context) -> Self {
@@ -230,7 +228,10 @@ impl Fills {
             self.shared.metrics.shed(ShedReason::Fills);
             return Err(FillError::Shed(ShedReason::Fills));
         }
-        let charge = self.charge(account)?;
+        let charge = FillCharge::new(account);
+        if request.is_retry || !self.shared.is_on_disk(request) {
+            charge.take(&self.shared.metrics)?;
+        }
         let fill = Arc::new(Fill {
             key,
             log: Arc::clone(self.shared.cache.log()),
@@ -300,20 +301,7 @@ impl Fills {
     /// # Errors
     /// As [`Self::join`].
     pub(crate) fn charge(&self, account: &Account) -> Result<Charge, FillError> {
-        account.charge().map_err(|refusal| match refusal {
-            Refusal::Client(retry_after) => {
-                self.shared.metrics.shed(ShedReason::ClientMisses);
-                FillError::Throttled { retry_after }
-            }
-            Refusal::Busy => {
-                self.shared.metrics.shed(ShedReason::ClientFills);
-                FillError::Throttled { retry_after: CLIENT_BUSY }
-            }
-            Refusal::Node(_) => {
-                self.shared.metrics.shed(ShedReason::Misses);
-                FillError::Shed(ShedReason::Misses)
-            }
-        })
+        charge::take(account, &self.shared.metrics)
     }
 
     /// Whether viewers would find half of the room for fills.

@@ -11,6 +11,7 @@ use super::{
     conditions::{self, Match},
     encoding,
     error::ServeError,
+    from_disk,
     ipfs::copies,
     range::{self, Resolved},
     respond::{Found, Held, Reply, respond},
@@ -23,7 +24,7 @@ use crate::{
         fill::{Fills, Obtained, Ready, Want, error::FillError},
         length,
     },
-    content::{Source, etag, media_type::MediaType},
+    content::{ServedFrom, Source, etag, media_type::MediaType},
     entry::{Key, Level, Part},
     quilt::{self, File},
 };
@@ -154,6 +155,11 @@ pub(super) async fn body(
     if let Lookup::Hit(entry) = edge.cache.lookup(&blob_key(id)) {
         return Ok(Found::hit(content, entry));
     }
+    if from_disk::may_stream(edge, fills, asked, id)
+        && let Some(found) = Box::pin(from_disk::find(edge, fills, asked, id)).await
+    {
+        return Ok(found);
+    }
     if let Some((total, level)) = length::cached(&edge.cache, id)
         && total > fills.whole()
     {
@@ -164,6 +170,7 @@ pub(super) async fn body(
     // Whoever may begin no fill anyhow does not make Redis work either.
     if (asked.is_head || in_part)
         && fills.probes()
+        && !from_disk::has_small_blob(edge, id)
         && !(asked.account().may_charge() && Box::pin(fills.region_holds(&id)).await)
         && let Some(found) = Box::pin(probe(edge, fills, asked, id)).await?
     {
@@ -176,14 +183,14 @@ pub(super) async fn body(
         Obtained::Hit(entry) => return Ok(Found::hit(content, entry)),
     };
     let result = |level, source| match (source, collapsed) {
-        (Source::Redis, _) => CacheResult::Hit(level),
+        (Source::Memory | Source::Redis, _) => CacheResult::Hit(level),
         (_, true) => CacheResult::Collapsed(level),
         (_, false) => CacheResult::Miss(level),
     };
     match ready {
         Ready::Entry(entry, source) => {
             let result = result(entry.record().level, source);
-            Ok(Found::entry(content, entry, result, source))
+            Ok(Found::entry(content, entry, result, ServedFrom::of_fill(source)))
         }
         Ready::Streaming(head) => {
             let result = result(head.level, head.source);
@@ -267,7 +274,16 @@ pub(super) async fn patch(
     if let Lookup::Hit(entry) = edge.cache.lookup(&quilt::key(id)) {
         return Ok(Found::hit(content, entry));
     }
+    if edge.cache.disk().is_some()
+        && let Some(found) = Box::pin(from_disk::quilt_file::find(edge, asked, id)).await
+    {
+        return Ok(found);
+    }
     match edge.quilts.patch(id, asked.account(), edge.patience).await? {
+        File::Entry(entry) if entry.is_from_disk() => {
+            let result = CacheResult::Hit(entry.record().level);
+            Ok(Found::entry(content, entry, result, ServedFrom::Disk))
+        }
         File::Entry(entry) => {
             let result = CacheResult::Miss(entry.record().level);
             Ok(Found::entry(content, entry, result, Source::Walrus))
@@ -306,7 +322,7 @@ async fn sliced(
         facts.about = About::Arriving { etag: etag::NONE, media: Some(media) };
     }
     let (fills, account) = (fills.clone(), asked.account().clone());
-    let held = Held::Large { fills, id, account, is_proved };
+    let held = Held::Large { fills, id, account, is_proved, is_sliced: true };
     Found { content: ContentId::Blob(id), facts, length: total, held }
 }
 

@@ -11,7 +11,7 @@ use prometheus_client::{
 use wcdn_types::{ContentId, KeyId, latency};
 
 use crate::{
-    content::Source,
+    content::{ServedFrom, Source},
     histogram::Latencies,
     overload::{LoadShedMetrics, ShedReason},
     traffic::{
@@ -24,9 +24,9 @@ use crate::{
 #[derive(Debug)]
 pub struct EdgeMetrics {
     /// Responses started, by source and status class. Shared with the registry.
-    requests: [[Counter; STATUS_CLASSES.len()]; Source::ALL.len()],
+    requests: [[Counter; STATUS_CLASSES.len()]; ServedFrom::ALL.len()],
     /// Time from request headers to response headers, by source. Shared with the registry.
-    head_seconds: [Latencies; Source::ALL.len()],
+    head_seconds: [Latencies; ServedFrom::ALL.len()],
     /// Dropped access log lines.
     pub log_dropped: Counter,
     /// Bytes of response bodies handed to viewers' connections.
@@ -63,12 +63,12 @@ impl EdgeMetrics {
             Family::<ContentSourceLabel, Latencies>::default(),
         );
         let metrics = Self {
-            requests: Source::ALL.map(Source::as_str).map(|source| {
+            requests: ServedFrom::ALL.map(ServedFrom::as_str).map(|source| {
                 STATUS_CLASSES
                     .map(|status| requests.get_or_create_owned(&ResponseLabels { source, status }))
             }),
-            head_seconds: Source::ALL
-                .map(Source::as_str)
+            head_seconds: ServedFrom::ALL
+                .map(ServedFrom::as_str)
                 .map(|source| seconds.get_or_create_owned(&ContentSourceLabel { source })),
             log_dropped: Counter::default(),
             response_bytes: Counter::default(),
@@ -129,7 +129,7 @@ impl EdgeMetrics {
     /// Records a response whose headers were ready `seconds` after the request.
     pub fn responded(&self, source: Source, status: StatusCode, seconds: f64) {
         self.increment_response_counters(
-            source,
+            source.into(),
             status,
             Duration::try_from_secs_f64(seconds).unwrap_or_default(),
         );
@@ -138,7 +138,7 @@ impl EdgeMetrics {
     /// Records a response whose headers were ready after `elapsed`, and the viewer who requested it.
     pub(crate) fn record_response(
         &self,
-        source: Source,
+        source: ServedFrom,
         status: StatusCode,
         elapsed: Duration,
         viewer: &ViewerInfo<'_>,
@@ -152,7 +152,7 @@ impl EdgeMetrics {
     /// Records a response, and returns the previous count for its source and status class.
     fn increment_response_counters(
         &self,
-        source: Source,
+        source: ServedFrom,
         status: StatusCode,
         elapsed: Duration,
     ) -> u64 {

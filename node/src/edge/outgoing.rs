@@ -9,7 +9,7 @@ use super::{
     request_id::RequestId,
     response_headers::{Hit, ResponseHeaders},
 };
-use crate::content::Source;
+use crate::content::ServedFrom;
 
 /// A response but for what its connection adds.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(super) struct Outgoing {
     pub(super) length: Option<u64>,
     /// From the request until now.
     pub(super) elapsed: Duration,
-    pub(super) source: Source,
+    pub(super) source: ServedFrom,
     pub(super) id: RequestId,
 }
 
@@ -63,10 +63,10 @@ impl Outgoing {
         for (name, value) in self.response.headers() {
             line(to, name, value.as_bytes());
         }
-        line(to, &SERVER_TIMING, timing(self.elapsed, self.source, &mut [0; 40]));
-        line(to, &X_REQUEST_ID, self.id.as_bytes());
+        line(to, "server-timing", timing(self.elapsed, self.source, &mut [0; 40]));
+        line(to, "x-request-id", self.id.as_bytes());
         if let Some(length) = self.length {
-            number_line(to, &CONTENT_LENGTH, length);
+            number_line(to, "content-length", length);
         }
     }
 }
@@ -80,6 +80,9 @@ fn of_one_response(mut value: HeaderValue) -> HeaderValue {
 }
 
 fn status_line(to: &mut Vec<u8>, status: StatusCode) {
+    if status == StatusCode::OK {
+        return to.extend_from_slice(b"HTTP/1.1 200 OK\r\n");
+    }
     to.extend_from_slice(b"HTTP/1.1 ");
     to.extend_from_slice(status.as_str().as_bytes());
     to.push(b' ');
@@ -87,16 +90,18 @@ fn status_line(to: &mut Vec<u8>, status: StatusCode) {
     to.extend_from_slice(b"\r\n");
 }
 
-/// Writes a line of a head of HTTP/1.1.
-pub(super) fn line(to: &mut Vec<u8>, name: &HeaderName, value: &[u8]) {
-    to.extend_from_slice(name.as_str().as_bytes());
+/// Writes a line of a head of HTTP/1.1. Inlining copies a literal name without a call to `memcpy`.
+#[inline(always)]
+pub(super) fn line(to: &mut Vec<u8>, name: &(impl AsRef<[u8]> + ?Sized), value: &[u8]) {
+    to.extend_from_slice(name.as_ref());
     to.extend_from_slice(b": ");
     to.extend_from_slice(value);
     to.extend_from_slice(b"\r\n");
 }
 
 /// The same with a number.
-pub(super) fn number_line(to: &mut Vec<u8>, name: &HeaderName, mut value: u64) {
+#[inline(always)]
+pub(super) fn number_line(to: &mut Vec<u8>, name: &str, mut value: u64) {
     let (mut digits, mut at) = ([0; 20], 20);
     loop {
         at -= 1;
@@ -110,7 +115,7 @@ pub(super) fn number_line(to: &mut Vec<u8>, name: &HeaderName, mut value: u64) {
 
 /// How long the edge took to have the head ready, and where the bytes came from: `edge;dur=`,
 /// milliseconds to three places, and the source, without going through a formatter.
-pub(super) fn timing(elapsed: Duration, source: Source, text: &mut [u8; 40]) -> &[u8] {
+pub(super) fn timing(elapsed: Duration, source: ServedFrom, text: &mut [u8; 40]) -> &[u8] {
     const PREFIX: &[u8] = b"edge;dur=";
     let mut micros = u32::try_from(elapsed.as_micros()).unwrap_or(u32::MAX);
     let mut at = text.len();
@@ -147,10 +152,10 @@ mod tests {
         for (micros, expected) in
             [(0, "0.000"), (7, "0.007"), (1_234, "1.234"), (1_000_000, "1000.000")]
         {
-            let text = text(Duration::from_micros(micros), Source::Redis);
+            let text = text(Duration::from_micros(micros), ServedFrom::Redis);
             assert_eq!(text, format!("edge;dur={expected};desc=redis"));
         }
-        for source in Source::ALL {
+        for source in ServedFrom::ALL {
             let longest = text(Duration::MAX, source);
             assert_eq!(longest, format!("edge;dur=4294967.295;desc={}", source.as_str()));
         }
@@ -160,7 +165,7 @@ mod tests {
     fn numbers_are_written_as_they_are() {
         for number in [0, 7, 10, 1_234_567_890, u64::MAX] {
             let mut text = Vec::new();
-            number_line(&mut text, &CONTENT_LENGTH, number);
+            number_line(&mut text, "content-length", number);
             assert_eq!(text, format!("content-length: {number}\r\n").into_bytes());
         }
     }

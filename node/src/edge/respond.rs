@@ -30,14 +30,14 @@ use crate::{
     },
     clients::Account,
     content::{
-        Source,
+        ServedFrom, Source,
         coding::AcceptedCodings,
         owner_headers::{self, OwnerHeaders},
     },
     entry::Entry,
     event_log::guard::BlocklistGuard,
     names::{FileVersion, VaultSettings},
-    quilt::LargeFile,
+    quilt::{LargeFile, StoredFile},
 };
 
 /// A response, and what is counted and logged of it.
@@ -45,7 +45,7 @@ pub(super) struct Reply {
     pub(super) response: Response<Body>,
     /// What a hit says before all that the response has.
     pub(super) hit: Option<Hit>,
-    pub(super) source: Source,
+    pub(super) source: ServedFrom,
     pub(super) result: Option<CacheResult>,
     /// What it is of, if that may come to be withheld; it counts for that.
     pub(super) guard: Option<BlocklistGuard>,
@@ -80,7 +80,7 @@ impl From<Response<Body>> for Reply {
         Self {
             response,
             hit: None,
-            source: Source::Edge,
+            source: ServedFrom::Edge,
             result: None,
             guard: None,
             file: None,
@@ -112,9 +112,13 @@ pub(super) enum Held {
         account: Account,
         /// Whether each is proved.
         is_proved: bool,
+        /// Whether fills fetch slices. Otherwise the blob is on disk, and is fetched whole if a read fails.
+        is_sliced: bool,
     },
     /// The same of a file of a quilt, to be had column by column.
     File(Box<LargeFile>),
+    /// A quilt file on disk, and the account to charge if a read fails.
+    StoredFile(Box<StoredFile>, Account),
     /// In a stream of exactly the requested range. The mutex only makes it `Sync`.
     Range(Mutex<PayloadSource>),
     /// Nowhere: only the length was asked for.
@@ -133,7 +137,7 @@ impl Found {
         content: ContentId,
         entry: Arc<Entry>,
         result: CacheResult,
-        source: Source,
+        source: impl Into<ServedFrom>,
     ) -> Self {
         let about = About::Entry(Arc::clone(&entry));
         let facts = Facts::of_id(about, result, source);
@@ -165,7 +169,7 @@ enum Window {
 /// Ids that are withheld by now, conditions that fail, and ranges that cannot be satisfied.
 pub(super) fn respond(edge: &Edge, asked: &Asked, mut found: Found) -> Result<Reply, ServeError> {
     let guard = BlocklistGuard::new(&edge.log, found.content)?;
-    let (source, result) = (found.facts.source, Some(found.facts.result));
+    let (source, result) = (found.facts.served_from(), Some(found.facts.result));
     let varies_by_encoding = encoding::is_eligible(edge, asked, &found);
     let accepted =
         if varies_by_encoding { encoding::accepted(asked) } else { AcceptedCodings::NONE };
@@ -302,10 +306,11 @@ fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
     let bytes = match held {
         Held::Entry(entry) => PayloadSource::Entry(entry, range),
         Held::Reader(reader) => PayloadSource::from_byte_stream(reader.stream(range)),
-        Held::Large { fills, id, account, is_proved } => {
-            slices::content(edge, fills, (id, account), (total, is_proved), range)
+        Held::Large { fills, id, account, is_proved, is_sliced } => {
+            slices::content(edge, fills, (id, account), (total, is_proved), is_sliced, range)
         }
         Held::File(file) => file.stream_range(range),
+        Held::StoredFile(file, account) => file.stream_range(range, account, edge.patience),
         Held::Range(content) => content.into_inner(),
         Held::Nothing => PayloadSource::Empty,
     };

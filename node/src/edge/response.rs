@@ -14,7 +14,7 @@ pub use crate::content::Described;
 pub use crate::content::{OwnerMetadata, Source};
 use crate::{
     config::Hsts,
-    content::{etag, media_type::MediaType, owner_headers::OwnerHeaders},
+    content::{ServedFrom, etag, media_type::MediaType, owner_headers::OwnerHeaders},
     entry::{Entry, Level},
     object::Held,
 };
@@ -22,7 +22,7 @@ use crate::{
 /// How a response relates to the cache.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CacheResult {
-    /// The bytes were in memory, or in the region's Redis.
+    /// The bytes were in memory, on disk, or in the region's Redis.
     Hit(Level),
     /// They were fetched for this request, and checked.
     Miss(Level),
@@ -69,6 +69,8 @@ pub struct Facts {
     pub result: CacheResult,
     /// Where the bytes came from.
     pub source: Source,
+    /// Whether the bytes came from the disk tier.
+    pub(super) is_from_disk: bool,
     /// Whether the name in the URL leads to these bytes for ever.
     pub name_is_immutable: bool,
     /// What is said in the place of what the bytes say, if they were asked for by a name in a vault.
@@ -169,8 +171,15 @@ pub fn validators(headers: &mut HeaderMap, etag: Option<HeaderValue>, lasts: boo
 
 impl Facts {
     /// What is said of bytes that an id names.
-    pub(super) fn of_id(about: About, result: CacheResult, source: Source) -> Self {
-        Self { about, result, source, name_is_immutable: true, terms: None }
+    pub(super) fn of_id(about: About, result: CacheResult, source: impl Into<ServedFrom>) -> Self {
+        let source = source.into();
+        let (source, is_from_disk) = (source.source(), source == ServedFrom::Disk);
+        Self { about, result, source, is_from_disk, name_is_immutable: true, terms: None }
+    }
+
+    /// Returns the source that the response shows.
+    pub(super) fn served_from(&self) -> ServedFrom {
+        if self.is_from_disk { ServedFrom::Disk } else { self.source.into() }
     }
 
     /// The validator that a viewer sees, quoted; `None` for bytes that have none.

@@ -20,7 +20,7 @@ use super::{
     response::{About, CacheResult, Facts, validators},
 };
 use crate::{
-    content::{Source, owner_headers::X_QUILT_PATCH_IDENTIFIER},
+    content::{ServedFrom, Source, owner_headers::X_QUILT_PATCH_IDENTIFIER},
     entry::{Entry, Level},
     event_log::LogFreshness,
 };
@@ -78,7 +78,13 @@ impl ResponseHeaders {
             Self { node: node.clone(), cache_status: values, hits: Default::default() };
         let template = |log, level| {
             let mut fields = HeaderMap::with_capacity(24);
-            common(&mut fields, &response_headers, CacheResult::Hit(level), Source::Memory, log);
+            common(
+                &mut fields,
+                &response_headers,
+                CacheResult::Hit(level),
+                ServedFrom::Memory,
+                log,
+            );
             validators(&mut fields, None, level.is_verified());
             cors.allow_everybody(&mut fields);
             let mut lines = Vec::new();
@@ -105,6 +111,7 @@ impl ResponseHeaders {
                 about: About::Entry(entry),
                 result: CacheResult::Hit(level),
                 source: Source::Memory,
+                is_from_disk: false,
                 name_is_immutable: true,
                 terms,
             } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => (
@@ -118,7 +125,7 @@ impl ResponseHeaders {
     /// The same as fields in any case, for a response that says something else in the place of one.
     pub(super) fn fields(&self, facts: &Facts, log: LogFreshness) -> HeaderMap {
         let mut headers = HeaderMap::with_capacity(24);
-        common(&mut headers, self, facts.result, facts.source, log);
+        common(&mut headers, self, facts.result, facts.served_from(), log);
         validators(&mut headers, None, facts.lasts());
         individual(&mut headers, &facts.about, facts.terms.as_ref());
         facts.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
@@ -146,7 +153,7 @@ impl ResponseHeaders {
             None => to.extend_from_slice(lines),
             Some(terms) => {
                 to.extend_from_slice(&lines[..*before_last]);
-                line(to, &CACHE_CONTROL, terms.cache_control().as_bytes());
+                line(to, "cache-control", terms.cache_control().as_bytes());
                 if let Some(policy) = terms.referrer_policy() {
                     line(to, &REFERRER_POLICY, policy.as_bytes());
                 }
@@ -155,9 +162,9 @@ impl ResponseHeaders {
             }
         }
         if !etag.is_empty() {
-            line(to, &ETAG, etag.as_bytes());
+            line(to, "etag", etag.as_bytes());
         }
-        line(to, &CONTENT_TYPE, media.as_bytes());
+        line(to, "content-type", media.as_bytes());
         if let Some(sandbox) = sandbox.filter(|_| media.is_active()) {
             line(to, &CONTENT_SECURITY_POLICY, sandbox.as_bytes());
         }
@@ -169,9 +176,9 @@ impl ResponseHeaders {
             }
         }
         if hit.varies_by_encoding {
-            line(to, &VARY, ACCEPT_ENCODING.as_bytes());
+            line(to, "vary", ACCEPT_ENCODING.as_bytes());
         }
-        number_line(to, &AGE, age);
+        number_line(to, "age", age);
     }
 
     fn template(&self, hit: &Hit) -> &Template {
@@ -201,7 +208,7 @@ fn common(
     headers: &mut HeaderMap,
     response_headers: &ResponseHeaders,
     result: CacheResult,
-    source: Source,
+    source: ServedFrom,
     log: LogFreshness,
 ) {
     headers.insert(ACCEPT_RANGES, HeaderValue::from_static("bytes"));

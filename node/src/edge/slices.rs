@@ -10,6 +10,7 @@ use wcdn_types::BlobId;
 use crate::{
     cache::{
         Cache, Lookup,
+        disk::{Object, stream::DiskStream},
         fill::{Fills, Joined, Obtained, Reader, Ready, Want, error::FillError},
         payload::PayloadSource,
     },
@@ -30,7 +31,11 @@ struct Reading {
     total: u64,
     /// Whether the head of the response promised it: then nothing else is sent.
     is_proved: bool,
+    /// If not, the whole blob is the only slice.
+    is_sliced: bool,
     range: Range<u64>,
+    /// The rest of the current slice, if it streams from disk.
+    from_disk: Option<DiskStream>,
     ahead: Option<(u32, Joined)>,
 }
 
@@ -44,6 +49,7 @@ pub(super) fn content(
     fills: Fills,
     (id, account): (BlobId, Account),
     (total, is_proved): (u64, bool),
+    is_sliced: bool,
     range: Range<u64>,
 ) -> PayloadSource {
     let reading = Reading {
@@ -54,7 +60,9 @@ pub(super) fn content(
         account,
         total,
         is_proved,
+        is_sliced,
         range,
+        from_disk: None,
         ahead: None,
     };
     PayloadSource::from_payload_stream(stream::try_unfold(reading, |mut reading| async move {
@@ -65,10 +73,13 @@ pub(super) fn content(
 impl Reading {
     /// The part of the next slice that is in the range.
     async fn next(&mut self) -> Result<Option<PayloadSource>, Arc<FillError>> {
+        if let Some(bytes) = self.next_from_disk().await {
+            return Ok(Some(bytes));
+        }
         if self.range.is_empty() {
             return Ok(None);
         }
-        let size = self.fills.slice_of(self.total);
+        let size = self.slice_size();
         let number = self.range.start / size;
         let base = number * size;
         let within = self.range.start - base..(self.range.end - base).min(size);
@@ -78,20 +89,78 @@ impl Reading {
             Some((ready, joined)) if ready == n => joined,
             _ => self.join_in_time(n).await?,
         };
-        self.ahead = match n.checked_add(1) {
-            Some(after) if !self.range.is_empty() => self.join(after).ok().map(|it| (after, it)),
-            _ => None,
-        };
+        self.prefetch(self.range.start);
         match joined {
             Joined::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
                 Err(Arc::new(FillError::Unverifiable { total: self.total }))
             }
             Joined::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
-            Joined::Reader { mut reader, .. } => match reader.ready(self.patience).await {
+            Joined::Reader { mut reader, .. } => match self.ready(&mut reader).await {
                 Ok(ready) => self.slice(ready, reader, within),
                 Err(error) if matches!(*error, FillError::Overtaken) => self.anew(n, within).await,
                 Err(error) => Err(error),
             },
+        }
+    }
+
+    /// Returns the next bytes from disk, or `None` if the rest of the current slice must come from memory or a fill.
+    async fn next_from_disk(&mut self) -> Option<PayloadSource> {
+        if self.from_disk.as_ref().is_none_or(|stream| stream.remaining().is_empty()) {
+            self.from_disk = self.open_disk_stream();
+        }
+        let stream = self.from_disk.as_mut()?;
+        let bytes = stream.next().await;
+        self.range.start = stream.remaining().start;
+        if bytes.is_none() {
+            self.from_disk = None;
+        }
+        bytes
+    }
+
+    /// Starts to stream the current slice, unless it is in memory or should move there.
+    fn open_disk_stream(&mut self) -> Option<DiskStream> {
+        let (n, range) = self.slice_at(self.range.start)?;
+        let (key, object) = (self.key(n), Object::blob(self.id));
+        let disk = self.cache.disk().filter(|disk| disk.contains(object, range.clone()))?;
+        if matches!(self.cache.lookup(&key), Lookup::Hit(_))
+            || self.is_sliced
+                && disk.should_promote(key, range.end - range.start, self.slice_size())
+        {
+            return None;
+        }
+        self.prefetch(range.end);
+        Some(DiskStream::new(Arc::clone(&self.cache), object, range))
+    }
+
+    /// Starts the fill of the slice at `offset`, unless the response ends before it or it is on disk.
+    fn prefetch(&mut self, offset: u64) {
+        let is_on_disk = |range: &Range<u64>| {
+            self.cache
+                .disk()
+                .is_some_and(|disk| disk.contains(Object::blob(self.id), range.clone()))
+        };
+        let next = self.slice_at(offset).filter(|(_, range)| !is_on_disk(range));
+        self.ahead = next.and_then(|(n, _)| Some((n, self.join(n).ok()?)));
+    }
+
+    /// Returns the slice at `offset`, and the response's bytes from there to the end of that slice.
+    fn slice_at(&self, offset: u64) -> Option<(u32, Range<u64>)> {
+        let size = self.slice_size();
+        let range = offset..((offset / size + 1) * size).min(self.range.end);
+        Some((u32::try_from(offset / size).ok()?, range)).filter(|(_, range)| !range.is_empty())
+    }
+
+    fn slice_size(&self) -> u64 {
+        if self.is_sliced { self.fills.slice_of(self.total) } else { self.total }
+    }
+
+    /// Waits for a fill. A whole blob can be unverified until its end, but the response promised verified bytes.
+    async fn ready(&self, reader: &mut Reader) -> Result<Ready, Arc<FillError>> {
+        match reader.ready(self.patience).await? {
+            Ready::Streaming(head) if !self.is_sliced && !head.level.is_verified() => {
+                Ok(Ready::Entry(reader.done().await?, head.source))
+            }
+            ready => Ok(ready),
         }
     }
 
@@ -101,15 +170,19 @@ impl Reading {
         n: u32,
         within: Range<u64>,
     ) -> Result<Option<PayloadSource>, Arc<FillError>> {
-        let (key, want) = (self.key(n), Want::Beginning);
-        match self.fills.obtain(key, Some(self.total), &self.account, want, self.patience).await? {
+        let (key, want) = (self.key(n), if self.is_sliced { Want::Beginning } else { Want::Whole });
+        match self
+            .fills
+            .obtain(key, self.is_sliced.then_some(self.total), &self.account, want, self.patience)
+            .await?
+        {
             Obtained::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
             Obtained::Filled { ready, reader, .. } => self.slice(ready, reader, within),
         }
     }
 
     fn key(&self, n: u32) -> Key {
-        Key { id: self.id, part: Part::Slice(n) }
+        Key { id: self.id, part: if self.is_sliced { Part::Slice(n) } else { Part::Whole } }
     }
 
     /// Joins the fill of a slice. Where the budget is spent, the viewer's or the node's, or too many
@@ -145,7 +218,7 @@ impl Reading {
             Lookup::Hit(entry) => return Ok(Joined::Hit(entry)),
             Lookup::Refused(_) | Lookup::Miss => {}
         }
-        self.fills.join(key, Some(self.total), &self.account).map_err(Arc::new)
+        self.fills.join(key, self.is_sliced.then_some(self.total), &self.account).map_err(Arc::new)
     }
 
     /// The part of a slice that is wanted.

@@ -142,7 +142,14 @@ impl Applier {
             }
             None => self.log.removed.remove_all(at),
         }
+        if let Some(disk) = self.cache.disk() {
+            let everything = || Removals { epoch: at.epoch, floor: at.seq, slots: Vec::new() };
+            disk.apply_removals(snapshot.removals.clone().unwrap_or_else(everything));
+        }
         self.log.blocked.replace(&snapshot.blocked, at);
+        if let Some(disk) = self.cache.disk() {
+            snapshot.blocked.iter().for_each(|id| disk.remove_blocked(id, at));
+        }
         self.log.pins.replace(&snapshot.pinned, at);
         self.log.abort_blocked_responses();
         // What it covers cannot be told one by one; a snapshot is rare.
@@ -177,6 +184,9 @@ impl Applier {
             };
             let word = Word { at, is_set };
             self.log.blocked.hear(ids, word);
+            if let Some(disk) = self.cache.disk().filter(|_| is_set) {
+                ids.iter().for_each(|id| disk.remove_blocked(id, at));
+            }
             heard.extend(ids.iter().map(|id| (*id, word)));
         }
         if heard.iter().any(|(_, word)| word.is_set) {
@@ -225,6 +235,7 @@ impl Applier {
         match change {
             Change::Purge(Purge::Ids(ids)) => self.drop_ids(at, ids),
             Change::Purge(Purge::All) | Change::Unknown { is_ignorable: false } => {
+                self.cache.disk().inspect(|disk| disk.remove_all(at));
                 let some = self.cache.some(LOOKED_FOR);
                 let did = Dropped {
                     memory_removed: self.cache.clear(),
@@ -244,6 +255,7 @@ impl Applier {
     }
 
     fn drop_ids(&self, at: Position, ids: &[BlobId]) {
+        self.cache.disk().inspect(|disk| disk.remove(ids, at));
         let did = Dropped {
             memory_removed: ids.iter().map(|id| self.cache.remove_all_of(id)).sum(),
             fills_marked: self.fills.forget(ids),
@@ -272,6 +284,8 @@ impl Sink for Applier {
         let heard = self.withhold(events, applied);
         if events.first.epoch > epoch {
             // Nothing proves what was fetched or told under the old log.
+            let new_log = Removals { epoch: events.first.epoch, ..Removals::default() };
+            self.cache.disk().inspect(|disk| disk.apply_removals(new_log));
             self.cache.clear();
             self.fills.forget_all();
             self.unprove_names(Position { seq: 0, ..events.first });

@@ -1,14 +1,16 @@
-//! The wait for the control plane before an edge reports that it is ready.
+//! The waits for the control plane and the disk cache before an edge reports that it is ready.
 
 use std::{sync::Arc, time::Duration};
 
 use tokio::time::{sleep, timeout};
 
-use crate::{event_log::Log, hosting::Hosting};
+use crate::{cache::Cache, event_log::Log, hosting::Hosting};
 
 /// The longest wait of an edge that has saved state. It is short because such an edge must also start
 /// while no control plane is available.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+
+const DISK_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -18,6 +20,15 @@ pub(super) async fn wait_for_control_plane(log: Arc<Log>, hosting: Arc<Hosting>,
     let hosts = timeout(limit, hosting.wait_for_hosts());
     if tokio::join!(hosts, wait_for_event_log_catch_up(log, grace)).0.is_err() {
         tracing::warn!(waited = ?limit, "no control plane has sent the host names of sites; serving only the sites that are saved on this edge");
+    }
+}
+
+/// Waits briefly for the disk cache's index. A very large one continues to load while the edge serves.
+pub(super) async fn wait_for_disk(cache: Arc<Cache>) {
+    if let Some(disk) = cache.disk()
+        && timeout(DISK_LOAD_TIMEOUT, disk.loaded()).await.is_err()
+    {
+        tracing::info!("the disk cache is still loading; serving without it for now");
     }
 }
 

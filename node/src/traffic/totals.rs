@@ -4,13 +4,13 @@ use std::iter::repeat;
 
 use wcdn_types::pb::edge::v1::{SourceTraffic, Traffic};
 
-use crate::content::Source;
+use crate::content::ServedFrom;
 
 /// A snapshot of monotonic traffic counters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct TrafficTotals {
     /// Responses started, by content source and status class.
-    pub(crate) responses: [[u64; STATUS_CLASSES.len()]; Source::ALL.len()],
+    pub(crate) responses: [[u64; STATUS_CLASSES.len()]; ServedFrom::ALL.len()],
     /// Bytes sent to viewers.
     pub(crate) bytes: u64,
     /// Bytes fetched from origins.
@@ -26,7 +26,7 @@ pub(crate) const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
 impl TrafficTotals {
     /// Returns the number of responses served from any of `sources`.
-    pub(crate) fn responses_from_sources(&self, sources: &[Source]) -> u64 {
+    pub(crate) fn responses_from_sources(&self, sources: &[ServedFrom]) -> u64 {
         sources.iter().flat_map(|source| &self.responses[*source as usize]).sum()
     }
 
@@ -41,7 +41,7 @@ impl TrafficTotals {
             let before = before.iter().copied().chain(repeat(0));
             now.iter().zip(before).map(|(now, before)| now.saturating_sub(before)).collect()
         };
-        let sources = Source::ALL.iter().map(|source| SourceTraffic {
+        let sources = ServedFrom::ALL.iter().map(|source| SourceTraffic {
             source: source.as_str().to_owned(),
             responses: delta(
                 &self.responses[*source as usize],
@@ -74,10 +74,10 @@ mod tests {
     #[test]
     fn only_what_is_new_is_told() {
         let mut before = TrafficTotals::default();
-        before.responses[Source::Memory as usize] = [5, 0, 0, 0];
+        before.responses[ServedFrom::Memory as usize] = [5, 0, 0, 0];
         before.latency_buckets = vec![3, 0, 2];
         let mut now = TrafficTotals { bytes: 7, responses_cut: 1, ..before.clone() };
-        now.responses[Source::Ipfs as usize] = [0, 0, 2, 1];
+        now.responses[ServedFrom::Ipfs as usize] = [0, 0, 2, 1];
         now.latency_buckets = vec![3, 1, 4];
         let told = now.since(&before);
         let ipfs = SourceTraffic { source: "ipfs".to_owned(), responses: vec![0, 0, 2, 1] };
@@ -87,7 +87,7 @@ mod tests {
         assert_eq!(now.since(&TrafficTotals::default()).heads, [3, 1, 4]);
         assert_eq!(
             (
-                now.responses_from_sources(&[Source::Memory, Source::Ipfs]),
+                now.responses_from_sources(&[ServedFrom::Memory, ServedFrom::Ipfs]),
                 now.responses_in_class(2)
             ),
             (8, 2)

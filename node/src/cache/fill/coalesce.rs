@@ -78,6 +78,7 @@ impl Fills {
             total,
             min_position: least,
             is_from_peer: true,
+            is_retry: false,
             source: FillSource::Walrus,
         };
         self.obtain_as(&request, account, Want::Beginning, patience).await
@@ -91,7 +92,8 @@ impl Fills {
         patience: Duration,
     ) -> Result<Obtained, Arc<FillError>> {
         let end = Instant::now() + patience;
-        for _ in 0..MAX_OVERTAKEN {
+        for attempt in 0..MAX_OVERTAKEN {
+            let request = &FillRequest { is_retry: attempt > 0, ..request.clone() };
             let (mut reader, collapsed) = match self.join_for(request, account).map_err(Arc::new)? {
                 Joined::Reader { reader, collapsed } => (reader, collapsed),
                 Joined::Hit(entry) if entry.record().token < request.min_position => {

@@ -6,6 +6,7 @@ use tokio::time::timeout;
 use wcdn_types::{ContentId, Position};
 
 use super::{
+    Shared,
     assemble::Stop,
     error::FillError,
     failover::Failover,
@@ -15,7 +16,7 @@ use super::{
 use crate::{
     cache::negative,
     content::{Source, UnavailableReason},
-    entry::{Entry, Level},
+    entry::{Entry, Key, Level, Part},
     event_log::metrics::Tier,
     origin::attempt::ByteRange,
     peer::{
@@ -56,14 +57,24 @@ impl Route {
     }
 }
 
+impl Shared {
+    /// Returns the peers to request `key` from, the owner first; none if this edge is the owner.
+    ///
+    /// The slices of a large blob are spread over the region, unless it is pinned: then its owners have all of it on disk.
+    pub(super) fn peers_for(&self, key: Key) -> Vec<Arc<Peer>> {
+        let Some(peers) = &self.peers else { return Vec::new() };
+        let is_pinned = self.cache.disk().is_some() && self.cache.log().pins.contains(&key.id);
+        peers.route(&if is_pinned { Key { part: Part::Whole, ..key } } else { key })
+    }
+}
+
 impl Task {
     /// Whom to ask before origins: nobody, where this node owns the blob, was asked for it itself, or
     /// does not know yet what was removed before it started.
     pub(super) fn route(&self) -> Route {
         let may_ask = !self.fill.by_itself.is_cancelled()
             && self.shared.cache.log().positions.has_caught_up();
-        let peers = self.shared.peers.as_ref().filter(|_| may_ask);
-        let waiting = peers.map(|peers| peers.route(&self.fill.key)).unwrap_or_default();
+        let waiting = if may_ask { self.shared.peers_for(self.fill.key) } else { Vec::new() };
         Route { waiting: waiting.into() }
     }
 

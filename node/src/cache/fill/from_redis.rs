@@ -10,7 +10,10 @@ use super::{
     upstream::Upstream,
 };
 use crate::{
-    cache::redis::{FIND_COST, Found},
+    cache::{
+        disk::Object,
+        redis::{FIND_COST, Found},
+    },
     content::Source,
     entry::{self, Entry, Level, Part, Record, SLICE, budget::Reservation},
     origin::{
@@ -255,6 +258,7 @@ impl Task {
                     shared.metrics.false_attestations.inc();
                     upstream.inspect(|upstream| upstream.lied(&key.id));
                     shared.cache.remove(&key);
+                    shared.cache.disk().inspect(|disk| disk.discard(Object::blob(key.id)));
                     shared.notes.iter().for_each(|notes| notes.forget(&key.id));
                     if let Some(redis) = &shared.redis {
                         let _removed = redis.remove(&key.id).await;

@@ -16,6 +16,8 @@ pub(super) struct FillRequest {
     pub(super) min_position: Position,
     /// Whether the request comes from a peer.
     pub(super) is_from_peer: bool,
+    /// Whether an earlier fill was overtaken. A retry is charged up front, even if the content seems to be on disk.
+    pub(super) is_retry: bool,
     pub(super) source: FillSource,
 }
 
@@ -38,6 +40,7 @@ impl FillRequest {
             total,
             min_position: Position::ORIGIN,
             is_from_peer: false,
+            is_retry: false,
             source: source.clone(),
         }
     }

@@ -16,6 +16,7 @@ use super::{
     Fill, Shared,
     assemble::{Source as From, Stop},
     blame::acquit_or_accuse,
+    charge::FillCharge,
     error::FillError,
     failover::Failover,
     from_redis::FromRedis,
@@ -25,8 +26,7 @@ use super::{
     verification::BodyVerdict,
 };
 use crate::{
-    cache::{fill::metrics::FillResult, negative::Refusal},
-    clients::Charge,
+    cache::{fill::metrics::FillResult, length, negative::Refusal},
     content::{Source, UnavailableReason, media_type::MediaType},
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
     storage_nodes::PendingHashes,
@@ -49,7 +49,7 @@ pub(super) struct Task {
     /// When the first bytes left their origin, by the word of a peer.
     pub(super) left_origin: OnceLock<SystemTime>,
     /// What its client paid.
-    pub(super) charge: Charge,
+    pub(super) charge: FillCharge,
     /// What the blob is proved by; asked for with the first origin.
     pub(super) proof: OnceLock<Option<PendingHashes>>,
     /// How often a body stood still.
@@ -77,7 +77,7 @@ impl Task {
         shared: Arc<Shared>,
         fill: Arc<Fill>,
         request: &FillRequest,
-        charge: Charge,
+        charge: FillCharge,
     ) -> Self {
         shared.metrics.fills.inc();
         shared.running.fetch_add(1, Relaxed);
@@ -123,6 +123,7 @@ impl Task {
             stop => stop,
         });
         let (outcome, result) = match outcome {
+            Ok((entry, source @ Source::Memory)) => (Outcome::Done(entry, source), "disk"),
             Ok((entry, source @ Source::Redis)) => (Outcome::Done(entry, source), "redis"),
             Ok((entry, source @ Source::Peer)) => (Outcome::Done(entry, source), "peer"),
             Ok((entry, source)) => (Outcome::Done(entry, source), "filled"),
@@ -182,7 +183,7 @@ impl Task {
                 "blocked"
             }
             FillError::Withheld => "withheld",
-            FillError::Abandoned => "abandoned",
+            FillError::Abandoned | FillError::Overtaken => "abandoned",
             FillError::Shed(reason) => {
                 self.shared.metrics.shed(*reason);
                 "shed"
@@ -237,9 +238,17 @@ impl Task {
         }
     }
 
-    /// Gets the entry from the region's Redis, else through a peer, else from origins; or, if it is none of Walrus, from IPFS.
+    /// Gets the entry from disk, else from the region's Redis, else through a peer, else from origins; or, if it is none of Walrus, from IPFS.
     async fn fetch(&self) -> Result<(Arc<Entry>, Source), Stop> {
+        if self.shared.cache.disk().is_some()
+            && let Some(entry) = Box::pin(self.load_from_disk()).await?
+        {
+            return Ok((entry, Source::Memory));
+        }
+        // The request that started this fill was not charged. If it cannot be, every reader retries at its own cost.
+        self.charge.take(&self.shared.metrics).map_err(|_| FillError::Overtaken)?;
         if let FromRedis::Whole(entry) = self.ask_region().await? {
+            self.shared.offer_to_disk_if_owner(self.fill.key, &entry);
             return Ok((entry, Source::Redis));
         }
         let (entry, source) = match &self.way {
@@ -250,6 +259,11 @@ impl Task {
         };
         if source != Source::Peer {
             self.shared.offer_to_redis(self.fill.key, &entry);
+        }
+        match source {
+            // Peers do not serve IPFS content, so no other edge would store it.
+            Source::Ipfs => self.shared.offer_to_disk(self.fill.key, &entry),
+            _ => self.shared.offer_to_disk_if_owner(self.fill.key, &entry),
         }
         Ok((entry, source))
     }
@@ -295,7 +309,9 @@ impl Task {
 
     /// Whether slices of a large blob of `total` bytes can be proved: that is worth a wait, since it decides for all of them.
     async fn proves_slices(&self, total: u64) -> bool {
-        if self.is_verified_by_cid() {
+        let is_verified = length::cached(&self.shared.cache, self.fill.key.id)
+            .is_some_and(|(known, level)| known == total && level.is_verified());
+        if self.is_verified_by_cid() || is_verified && self.shared.cache.disk().is_some() {
             return true;
         }
         match self.coming().filter(|_| self.shared.limits.proves_rows) {

@@ -137,6 +137,7 @@ impl Task {
                     let entry = Arc::new(entry.verified(Level::Full, etag::etag(&key.id)));
                     shared.cache.admit(key, Arc::clone(&entry));
                     shared.offer_to_redis(key, &entry);
+                    shared.offer_to_disk_if_owner(key, &entry);
                     shared.announce_verified_blob(key, &entry);
                 }
                 Ok(false) => {

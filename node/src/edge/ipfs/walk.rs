@@ -9,6 +9,7 @@ use wcdn_ipfs::{Cid, Codec, Node, ShardPath, ShardStep};
 use crate::{
     cache::{
         Lookup,
+        disk::Object,
         fill::error::{FillError, Tried},
         length,
     },
@@ -138,7 +139,9 @@ impl<'a> PathResolver<'a> {
     /// Returns whether the CID's body or length is cached, which shows that it is a file.
     pub(super) fn is_known_file(&self, cid: &Cid) -> bool {
         let (cache, id) = (&self.edge.cache, ipfs::id(cid));
-        matches!(cache.lookup(&blob_key(id)), Lookup::Hit(_)) || length::cached(cache, id).is_some()
+        matches!(cache.lookup(&blob_key(id)), Lookup::Hit(_))
+            || length::cached(cache, id).is_some()
+            || cache.disk().is_some_and(|disk| disk.contains_any(Object::blob(id)))
     }
 
     /// Returns a node from the cache, or fetches it and charges the client.

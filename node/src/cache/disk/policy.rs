@@ -1,0 +1,29 @@
+//! The purges, blocks and pins that the disk store's threads consult.
+
+use std::sync::Arc;
+
+use wcdn_disk::Policy;
+use wcdn_types::{BlobId, Position};
+
+use crate::event_log::Log;
+
+/// A [`Policy`] backed by this edge's view of the event log.
+pub(super) struct LogPolicy(pub(super) Arc<Log>);
+
+impl Policy for LogPolicy {
+    fn is_removed(&self, id: &BlobId, token: Position) -> bool {
+        self.0.removed.covers(id, token) || self.0.blocked.is_blocked(id)
+    }
+
+    fn applied(&self) -> Option<Position> {
+        self.0.positions.has_caught_up().then(|| self.0.positions.applied())
+    }
+
+    fn is_pinned(&self, id: &BlobId) -> bool {
+        self.0.pins.is_retained(id)
+    }
+
+    fn pin_lost(&self, id: &BlobId) {
+        self.0.pins.doubt([*id]);
+    }
+}

@@ -1,0 +1,106 @@
+use std::time::SystemTime;
+
+use bytes::Bytes;
+use wcdn_types::ByteSize;
+
+use super::*;
+use crate::{
+    content::{etag, media_type::MediaType},
+    entry::{Level, Part, Record, cost},
+};
+
+const ENTRY: u64 = 100_000;
+
+fn cache() -> Cache {
+    let memory = ByteSize::mib(16);
+    Cache::new(&config::Cache { memory, ..Default::default() }, true, Log::none())
+}
+
+fn admit(cache: &Cache, n: u8) -> Option<Arc<Entry>> {
+    let id = BlobId::from_bytes([n; 32]);
+    let record = Record {
+        length: ENTRY,
+        total: ENTRY,
+        media: MediaType::OCTET_STREAM,
+        level: Level::Full,
+        digest: blake3::hash(&[]),
+        token: Position::ORIGIN,
+        inserted: SystemTime::now(),
+    };
+    let held = cache.reserve(cost(ENTRY))?;
+    let body = Bytes::from(vec![n; 100_000]);
+    let entry = Arc::new(Entry::new(record, etag::etag(&id), vec![body], held));
+    cache.admit(Key { id, part: Part::Whole }, Arc::clone(&entry));
+    Some(entry)
+}
+
+#[test]
+fn a_full_cache_makes_room_for_a_fill_of_any_share() {
+    let cache = cache();
+    (0..=255).for_each(|n| drop(admit(&cache, n)));
+    assert!(cache.budget().used() > 8 << 20, "the cache is full");
+    let room = cache.reserve(14 << 20);
+    assert!(room.is_some(), "{} bytes are held", cache.budget().used());
+}
+
+#[test]
+fn all_of_the_budget_is_used_and_room_comes_at_once_by_no_more_entries_than_it_takes() {
+    let cache = cache();
+    let most = (16 << 20) / cost(ENTRY);
+    for n in 0..=255 {
+        assert!(admit(&cache, n).is_some());
+        let held = most.min(u64::from(n) + 1);
+        assert_eq!(cache.memory().entries(), held);
+        assert_eq!(cache.budget().used(), held * cost(ENTRY));
+    }
+    let room = cache.reserve(10 * cost(ENTRY)).unwrap();
+    assert_eq!(cache.memory().entries(), most - 10);
+    drop(room);
+    let all = cache.budget().limit();
+    let room = cache.reserve(1 << 20).unwrap();
+    let entries = cache.memory().entries();
+    assert!(cache.reserve(all - room.bytes() + 1).is_none());
+    assert_eq!(cache.memory().entries(), entries, "what nothing could fulfil costs nothing");
+    assert!(cache.reserve(all - room.bytes()).is_some());
+    assert_eq!(cache.memory().entries(), 0);
+}
+
+#[test]
+fn a_part_of_the_memory_is_for_files_of_what_is_sent_often() {
+    let cache = cache();
+    let file = |n| {
+        let entry = admit(&cache, n).unwrap();
+        (0..3).find_map(|_| entry.file(&cache, 0).map(|_| Arc::clone(&entry)))
+    };
+    let mut with_one: Vec<_> = (0..10).map_while(file).collect();
+    assert_eq!(with_one.len(), 4, "of 2 MiB, each takes half a MiB");
+    assert_eq!(cache.budget().used(), 5 * cost(ENTRY) + 4 * ENTRY);
+    let gone = with_one.pop().unwrap();
+    cache.remove(&Key { id: BlobId::from_bytes([3; 32]), part: Part::Whole });
+    drop(gone);
+    assert!(file(11).is_some(), "the file goes with its entry");
+}
+
+#[test]
+fn room_that_nothing_could_make_costs_nothing_while_others_are_sent() {
+    let cache = cache();
+    let sending: Vec<_> = (0..80).filter_map(|n| admit(&cache, n)).collect();
+    (80..=255).for_each(|n| drop(admit(&cache, n)));
+    let entries = cache.memory().entries();
+    let idle = (entries - 80) * cost(ENTRY) + cache.budget().free();
+    assert!(cache.reserve(idle + 1).is_none());
+    assert_eq!(cache.memory().entries(), entries);
+    assert!(cache.reserve(idle).is_some());
+    assert_eq!(cache.memory().entries(), sending.len() as u64);
+}
+
+#[test]
+fn what_is_being_sent_keeps_its_room_and_the_limit_holds() {
+    let cache = cache();
+    let sending: Vec<_> = (0..=255).filter_map(|n| admit(&cache, n)).collect();
+    assert!(cache.budget().used() <= 16 << 20);
+    assert!(sending.len() > 150 && sending.len() < 256, "{} were admitted", sending.len());
+    assert!(cache.reserve(8 << 20).is_none(), "nothing can be evicted that is being sent");
+    drop(sending);
+    assert!(cache.reserve(8 << 20).is_some());
+}
