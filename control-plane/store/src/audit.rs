@@ -251,7 +251,7 @@ impl Store {
     /// Where the chain ends and begins, and what is there of an entry.
     pub async fn audit_ends(&self, known: u64) -> Result<Ends, StoreError> {
         type Row = (i64, Vec<u8>, i64, Vec<u8>, Option<Vec<u8>>);
-        self.chain_audit().await?;
+        self.chain_audit_unless_damaged().await?;
         let (seq, hash, floor_seq, floor_hash, known): Row = sqlx::query_as(
             "SELECT seq, hash, floor_seq, floor_hash, CASE WHEN floor_seq = $1 THEN floor_hash \
              ELSE (SELECT a.hash FROM audit a WHERE a.seq = $1) END FROM audit_head",

@@ -142,7 +142,7 @@ impl Store {
         order: Order,
         most: u32,
     ) -> Result<Vec<AuditEntry>, StoreError> {
-        self.chain_audit().await?;
+        self.chain_audit_unless_damaged().await?;
         read(&mut *self.readers.acquire().await?, filter, order, most).await
     }
 

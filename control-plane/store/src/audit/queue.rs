@@ -84,6 +84,20 @@ impl Store {
         Ok(())
     }
 
+    /// Like [`Self::chain_audit`], but only logs a conflict with existing entries. The log must stay readable after its head was
+    /// tampered with.
+    pub(crate) async fn chain_audit_unless_damaged(&self) -> Result<(), StoreError> {
+        match self.chain_audit().await {
+            Err(StoreError::Database(sqlx::Error::Database(error)))
+                if error.is_unique_violation() =>
+            {
+                tracing::error!(%error, "the audit chain's head is damaged; new entries stay in audit_queue");
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
     /// Moves the oldest rows of both queues. Returns whether more may remain.
     ///
     /// IDs are assigned before the commit, so a lower ID can appear later. Its transaction was concurrent with those already moved.

@@ -129,3 +129,14 @@ async fn an_entry_that_the_chain_cannot_store_fails_its_own_transaction() {
     }
     assert!(verified_entries(&store).await.is_empty());
 }
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_log_stays_readable_after_its_head_was_rewound() {
+    let (_fresh, store) = Backend::Postgres.store().await;
+    begin_audited(&store, "first").await.commit().await.unwrap();
+    store.run("UPDATE audit_head SET seq = 0").await;
+    begin_audited(&store, "second").await.commit().await.unwrap();
+    assert!(store.chain_audit().await.is_err());
+    assert_eq!(verified_entries(&store).await[0].target, "first");
+}
