@@ -54,7 +54,7 @@ pub(crate) async fn append(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), Sto
         return Ok(());
     }
     // Boxed to keep the future of every audited write small.
-    if queue::is_enabled(tx) {
+    if outbox::is_queued(tx) {
         Box::pin(queue::push(tx, drafts)).await
     } else {
         Box::pin(append_to_chain(tx, drafts)).await

@@ -7,7 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use wcdn_proto::{pb::admin::v1 as admin, written::push_csv_field};
 
-use crate::{fleet::DiskCache, some, time};
+use crate::{disk_cache::DiskCache, some, time};
 
 macro_rules! figures {
     ($($(#[$doc:meta])* $name:ident,)*) => {

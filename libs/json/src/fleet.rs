@@ -5,9 +5,9 @@ pub mod preloads;
 
 use serde::Serialize;
 use utoipa::ToSchema;
-use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
+use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{analytics::NodeLoad, position, some};
+use crate::{analytics::NodeLoad, disk_cache::DiskCache, position, some};
 
 /// All known nodes.
 #[derive(Debug, Serialize, ToSchema)]
@@ -51,23 +51,6 @@ pub struct Node {
     load: Option<NodeLoad>,
     /// Status of the node's disk cache. Null if the node has none, or has not reported it in the last three seconds.
     disk_cache: Option<DiskCache>,
-}
-
-/// The status of an edge's disk cache.
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct DiskCache {
-    /// State of the disk cache. The edge serves without the disk unless it is `ready`.
-    ///
-    /// - `loading`: the edge is reading the index from the disk.
-    /// - `ready`: the edge reads from and writes to the disk.
-    /// - `locked`: another process is using the cache file.
-    /// - `failing`: the disk is full, hangs or returns errors. The edge retries in the background.
-    state: String,
-    /// Reason why the disk cache is failing.
-    error: Option<String>,
-    capacity_bytes: u64,
-    used_bytes: u64,
 }
 
 /// The status of the control plane.
@@ -136,13 +119,6 @@ impl From<admin::Node> for Node {
             load: node.load.map(NodeLoad::from),
             disk_cache: node.disk_cache.map(DiskCache::from),
         }
-    }
-}
-
-impl From<edge::DiskCacheStatus> for DiskCache {
-    fn from(status: edge::DiskCacheStatus) -> Self {
-        let edge::DiskCacheStatus { state, error, capacity_bytes, used_bytes } = status;
-        Self { state, error: some(error), capacity_bytes, used_bytes }
     }
 }
 

@@ -14,11 +14,6 @@ use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, sql, webhooks
 /// Advisory lock ("wcdnsubs") that a transaction shares from reading the webhook subscriptions until it commits.
 const SUBSCRIPTIONS_LOCK_KEY: i64 = 0x7763_646e_7375_6273;
 
-/// Whether this database queues entries and events.
-pub(crate) fn is_enabled(tx: &Tx) -> bool {
-    tx.backend_name() != "SQLite"
-}
-
 /// Queues entries and their webhook events.
 pub(super) async fn push(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), StoreError> {
     let lock = sqlx::query("SELECT 1 FROM pg_advisory_xact_lock_shared($1)");
@@ -55,7 +50,7 @@ pub(super) async fn push(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), Store
 /// Waits for the transactions that have read the webhook subscriptions, and blocks others until `tx` ends. A change that
 /// commits after a new subscription therefore never misses it.
 pub(crate) async fn lock_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
-    if is_enabled(tx) {
+    if outbox::is_queued(tx) {
         let lock = sqlx::query("SELECT 1 FROM pg_advisory_xact_lock($1)");
         tx.execute(lock.bind(SUBSCRIPTIONS_LOCK_KEY)).await?;
         // Older control planes take only this lock.

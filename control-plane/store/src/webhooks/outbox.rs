@@ -11,10 +11,7 @@ use self::files::VersionSnapshot;
 use super::model::{AffectedFile, Event, build_payload, events::event_types_for_audit_action};
 use crate::{
     ROWS, StoreError, Tx,
-    audit::{
-        model::{AuditAction, AuditDraft, AuditOutcome},
-        queue,
-    },
+    audit::model::{AuditAction, AuditDraft, AuditOutcome},
     db::statement::{Row, Statement},
     number,
 };
@@ -42,12 +39,17 @@ pub(crate) async fn enqueue_for_audit(
     append_events(tx, &events.collect::<Result<Vec<_>, _>>()?).await
 }
 
+/// Returns whether this database queues events and audit entries before numbering them.
+pub(crate) fn is_queued(tx: &Tx) -> bool {
+    tx.backend_name() != "SQLite"
+}
+
 /// Appends events to the outbox, or on PostgreSQL to its queue.
 pub(super) async fn append_events(tx: &mut Tx, events: &[Event]) -> Result<(), StoreError> {
     if events.is_empty() {
         return Ok(());
     }
-    if queue::is_enabled(tx) {
+    if is_queued(tx) {
         for events in events.chunks(ROWS) {
             let mut insert = Statement::new(
                 tx,

@@ -22,10 +22,14 @@ fn small_memory(topology: &mut Topology) {
 
 /// Requests a path from the first edge, and waits until its content is on disk.
 async fn fill(fleet: &DiskFleet, path: &str, body: &[u8]) {
-    let records = fleet.metric("wcdn_disk_records", "").await as usize;
+    let records = fleet.metric("wcdn_disk_records", "").await;
     let reply = fleet.get(path).await;
     assert!(reply.complete && reply.body == body, "{path}: {:?}", reply.headers);
-    fleet.wait_until_written(0, records + body.len().div_ceil(1 << 20)).await;
+    let expected = records + body.len().div_ceil(1 << 20) as f64;
+    eventually("all records are written", || async {
+        fleet.metric("wcdn_disk_records", "").await >= expected
+    })
+    .await;
     let file = fleet.cache_file("us-west-1");
     eventually("the last part is on disk", || async { cache_file::holds(&file, body) }).await;
 }
