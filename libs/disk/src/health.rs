@@ -17,8 +17,9 @@ use crate::State;
 
 /// A read is slow if it takes more than the timeout divided by this.
 const SLOW_READ_DIVISOR: u32 = 8;
-/// Number of consecutive slow reads that opens the breaker.
-const MAX_SLOW_READS: u64 = 8;
+/// Number of consecutive slow reads that opens the breaker. One brief stall delays a read on every
+/// thread, so this is several times their number.
+const MAX_SLOW_READS: u64 = 32;
 
 #[derive(Debug, Default)]
 pub(crate) struct Counter(AtomicU64);
@@ -166,7 +167,7 @@ mod tests {
         let health = Health::new(Duration::from_secs(2));
         let (slow, fast) = (Duration::from_millis(300), Duration::from_millis(5));
         health.reset();
-        [[slow; 7], [fast; 7], [slow; 7]]
+        [[slow; 31], [fast; 31], [slow; 31]]
             .concat()
             .into_iter()
             .for_each(|it| health.record_read(it));

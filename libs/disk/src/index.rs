@@ -218,6 +218,15 @@ impl Index {
         (self.records, self.used_bytes, self.allocated) = (0, 0, 0);
     }
 
+    /// Allocates space for these records in an empty index. Growing the buckets step by step would
+    /// leave about a third as much memory again in the allocator's free lists.
+    pub(crate) fn reserve(&mut self, entries: impl Iterator<Item = Entry>) {
+        let mut counts = vec![0; self.buckets.len()];
+        entries.for_each(|entry| counts[self.bucket_of(entry.fingerprint)] += 1);
+        self.buckets = counts.into_iter().map(Vec::with_capacity).collect();
+        self.allocated = self.buckets.iter().map(Vec::capacity).sum();
+    }
+
     /// Adds a record during loading, newest first. The index is unusable until [`Self::sort`].
     pub(crate) fn push_unsorted(&mut self, entry: Entry) {
         let number = self.bucket_of(entry.fingerprint);

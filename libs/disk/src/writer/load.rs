@@ -18,6 +18,9 @@ use crate::{
 /// How long a process that takes the file over may need to reach its predecessor's checkpoint.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Number of segment tables that are read twice, first to size the index. It bounds the extra I/O.
+const MAX_COUNTED_TABLES: usize = 1024;
+
 /// Loads the file. Returns `None` if another process has locked it.
 pub(super) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
     let (config, started) = (&shared.config, Instant::now());
@@ -43,6 +46,9 @@ pub(super) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
     let max_records = Index::max_records(config.index_memory);
     let mut index = Index::new(max_records);
     let (head_table, end) = volume.scan(root.head)?;
+    let newest = (root.tail..root.head).rev().take(MAX_COUNTED_TABLES);
+    let tables = newest.filter_map(|generation| volume.read_table(generation)).flatten().flatten();
+    index.reserve(head_table.iter().copied().chain(tables).take(max_records as usize));
     head_table.iter().rev().for_each(|entry| index.push_unsorted(*entry));
     for generation in (root.tail..root.head).rev() {
         if index.records() >= max_records {
