@@ -305,7 +305,8 @@ impl Fleet {
     /// The same of another edge.
     pub async fn metric_of(&self, edge: usize, name: &str, labels: &str) -> f64 {
         let url = format!("{}/metrics", self.cluster.edges()[edge].admin_url);
-        metric(&self.client.get(&url).await.body, name, labels)
+        // A pooled connection could be closed mid-request, because the admin port limits how long one lasts.
+        metric(&Client::default().get(&url).await.body, name, labels)
     }
 
     /// Stops the control plane.

@@ -74,7 +74,10 @@ async fn a_page_is_sent_only_after_its_assets_are_served() {
         let files = serde_json::from_str::<Value>(&json).unwrap()["files"].take();
         let states: Vec<_> = files.as_array().unwrap().iter().map(|it| &it["status"]).collect();
         assert_eq!(states, ["received", "certified", "certified", "certified"], "{summary}");
-        assert!(after(&summary, "uploaded ").starts_with("4 files (39 B) to www"), "{summary}");
+        assert!(
+            after(&summary, "wcdn: uploaded ").starts_with("4 files (39 B) to www"),
+            "{summary}"
+        );
         assert!(after(&summary, "cost: about").contains("1 file not stored yet"), "{summary}");
         assert!(after(&summary, "site URL: ").contains("/cdn/n/www/ "), "{summary}");
         assert!(after(&summary, "hint: ").ends_with("vaults update www --batch"), "{summary}");
