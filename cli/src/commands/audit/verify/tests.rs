@@ -134,7 +134,7 @@ fn a_file_that_was_signed_too_long_ago_is_refused() {
         old,
         "f was signed at 1970-01-01T00:00:00.009Z, more than 1d ago; export the log again"
     );
-    let ever = format!("{now}ms");
+    let ever = format!("{}ms", now + 3_600_000);
     assert_eq!(told_if(&text, &most(&ever)), Ok((1, 2)));
 }
 
