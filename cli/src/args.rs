@@ -277,11 +277,11 @@ pub(crate) enum Command {
     /// List blocked content, or import a denylist
     #[command(after_long_help = examples(&["wcdn blocks"]) + help::BLOCKS)]
     Blocks(BlocksArgs),
-    /// Keep blobs cached, so that each region holds a copy in Redis and on two edges
+    /// Keep blobs cached on two edges in each region
     ///
     /// Pinned blobs use reserved memory (the edge setting cache.pinned_memory), so they never evict other cached
     /// content. An edge that loses a pinned blob fetches it again from Walrus or from another edge, if a copy exists.
-    /// In a region with only one edge, a pinned blob has only one copy outside Redis.
+    /// A pinned blob that fits in cache.pinned_memory is also kept in Redis. A region with only one edge keeps one copy outside Redis.
     ///
     /// An edge with a disk cache also keeps pinned blobs on disk, in up to three quarters of cache.disk.size, so pins can
     /// exceed its memory.
