@@ -1,30 +1,45 @@
 //! The read queue, and the threads that read and verify records.
+//!
+//! The caller's thread allocates the memory for each result. Allocators keep freed memory in the heap of the thread that
+//! allocated it, so cached results from these threads would each grow a heap that nothing else can reuse.
 
 use std::{collections::VecDeque, io, mem, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::oneshot;
+use wcdn_types::Position;
 
 use crate::{
     Chunk, Key, MAX_RECORD,
     catalog::Found,
     device::{Buffer, Device},
-    format::{BLOCK, DIGEST_SPAN, Header, MAX_EXTENT, blocks, header_len},
+    format::{BLOCK, DIGEST_SPAN, Header, MAX_EXTENT, blocks, extent, header_len},
     segment::{Volume, is_erased},
     store::Shared,
 };
 
 pub(crate) const THREADS: usize = 8;
 const MAX_QUEUED: usize = 4096;
-const MAX_IDLE_BUFFERS: usize = 32;
+const MAX_IDLE_BUFFERS: usize = 16;
 /// The index does not store the size of the metadata. More than this costs a second read.
 const EXPECTED_METADATA: usize = 512;
+/// The blocks that a full record with the expected metadata can span.
+const POOLED_BUFFER: u64 = extent(MAX_RECORD, EXPECTED_METADATA) + 2 * BLOCK;
 
 struct Request {
     key: Key,
     range: Range<u64>,
+    destination: Destination,
     reply: oneshot::Sender<Chunk>,
+}
+
+/// Memory for the result of a read.
+enum Destination {
+    /// A full record is read in place.
+    InPlace(PooledBuffer),
+    /// A shorter result is copied, because the caller accounts only for its length.
+    Copy(Vec<u8>),
 }
 
 type Pool = Arc<Mutex<Vec<Buffer>>>;
@@ -40,11 +55,17 @@ impl ReadQueue {
     /// Queues a read, unless the queue is full. A miss drops the sender.
     pub(crate) fn push(&self, key: Key, range: Range<u64>) -> Option<oneshot::Receiver<Chunk>> {
         let (reply, receiver) = oneshot::channel();
+        let destination = match (range.end - range.start) as usize {
+            MAX_RECORD => Destination::InPlace(self.buffer()),
+            len => Destination::Copy(Vec::with_capacity(len)),
+        };
         let mut requests = self.requests.lock();
+        // Callers no longer account for the memory of reads that they abandoned.
+        requests.retain(|request| !request.reply.is_closed());
         if requests.len() >= MAX_QUEUED {
             return None;
         }
-        requests.push_back(Request { key, range, reply });
+        requests.push_back(Request { key, range, destination, reply });
         drop(requests);
         self.wakeup.notify_one();
         Some(receiver)
@@ -64,12 +85,12 @@ impl ReadQueue {
 
     fn buffer(&self) -> PooledBuffer {
         let idle = self.pool.lock().pop();
-        let buffer = idle.unwrap_or_else(|| Buffer::zeroed(MAX_EXTENT + 2 * BLOCK));
+        let buffer = idle.unwrap_or_else(|| Buffer::zeroed(POOLED_BUFFER));
         PooledBuffer { buffer, pool: Arc::clone(&self.pool) }
     }
 }
 
-/// A buffer for the largest record, which returns to its pool when dropped.
+/// A buffer for a full record, which returns to its pool when dropped.
 struct PooledBuffer {
     buffer: Buffer,
     pool: Pool,
@@ -92,16 +113,17 @@ impl Drop for PooledBuffer {
 
 /// Serves reads until the store stops.
 pub(crate) fn run(shared: &Shared) {
+    let mut scratch = Buffer::zeroed(MAX_EXTENT + 2 * BLOCK);
     loop {
         let mut requests = shared.reads.requests.lock();
         shared
             .reads
             .wakeup
             .wait_while(&mut requests, |list| list.is_empty() && !shared.has_stopped());
-        let Some(Request { key, range, reply }) = requests.pop_front() else { return };
+        let Some(Request { key, range, destination, reply }) = requests.pop_front() else { return };
         drop(requests);
         if !reply.is_closed()
-            && let Some(chunk) = serve(shared, key, &range)
+            && let Some(chunk) = serve(shared, &mut scratch, destination, key, &range)
         {
             // The caller may have timed out.
             drop(reply.send(chunk));
@@ -114,17 +136,24 @@ enum Failure {
     OtherKey,
     Erased,
     Corrupt,
+    BufferTooSmall,
     Io(io::Error),
 }
 
-fn serve(shared: &Shared, key: Key, range: &Range<u64>) -> Option<Chunk> {
+fn serve(
+    shared: &Shared,
+    scratch: &mut Buffer,
+    destination: Destination,
+    key: Key,
+    range: &Range<u64>,
+) -> Option<Chunk> {
     let volume = shared.volume.get().filter(|_| shared.health.is_ready())?;
     let found = shared.catalog.lock().find(key, range)?;
     // The writer is about to discard everything if the event log was rolled back.
     if shared.policy.applied().is_some_and(|applied| applied < found.checkpoint) {
         return None;
     }
-    let failure = match read(volume, shared.reads.buffer(), key, range, found) {
+    let failure = match read(volume, scratch, destination, key, range, found) {
         Ok(chunk) => return Some(chunk),
         // Anyone can request such an ID, so this must not evict the record.
         Err(Failure::OtherKey) => return None,
@@ -142,11 +171,49 @@ fn serve(shared: &Shared, key: Key, range: &Range<u64>) -> Option<Chunk> {
 
 fn read(
     volume: &Volume,
-    mut pooled: PooledBuffer,
+    scratch: &mut Buffer,
+    destination: Destination,
+    key: Key,
+    range: &Range<u64>,
+    found: Found,
+) -> Result<Chunk, Failure> {
+    let mut copy = match destination {
+        Destination::Copy(copy) => copy,
+        Destination::InPlace(mut pooled) => {
+            match read_record(volume, &mut pooled.buffer, key, range, found) {
+                Ok(Verified { body, metadata, token }) => {
+                    return Ok(Chunk {
+                        bytes: Bytes::from_owner(pooled).slice(body),
+                        metadata,
+                        token,
+                    });
+                }
+                // The record has unusually large metadata.
+                Err(Failure::BufferTooSmall) => Vec::new(),
+                Err(failure) => return Err(failure),
+            }
+        }
+    };
+    let Verified { body, metadata, token } = read_record(volume, scratch, key, range, found)?;
+    copy.extend_from_slice(&scratch[body]);
+    Ok(Chunk { bytes: copy.into(), metadata, token })
+}
+
+/// A verified part of a record.
+struct Verified {
+    /// The position of the requested bytes in the buffer.
+    body: Range<usize>,
+    metadata: Bytes,
+    token: Position,
+}
+
+fn read_record(
+    volume: &Volume,
+    buffer: &mut [u8],
     key: Key,
     range: &Range<u64>,
     Found { entry, generation, checkpoint }: Found,
-) -> Result<Chunk, Failure> {
+) -> Result<Verified, Failure> {
     // Both ranges are relative to the body: the requested bytes, and the spans that contain them.
     let wanted = (range.start - entry.offset()) as usize..(range.end - entry.offset()) as usize;
     let spans = if wanted.is_empty() {
@@ -158,7 +225,7 @@ fn read(
 
     let mut record = PartialRecord {
         device: &volume.device,
-        buffer: &mut pooled.buffer,
+        buffer,
         location: entry.location(),
         limit: volume.geometry.segment(generation).end,
         read_until: 0,
@@ -185,14 +252,7 @@ fn read(
     let token = header.record.token.max(checkpoint);
 
     let body = (entry.location() % BLOCK) as usize + body;
-    let wanted = body + wanted.start..body + wanted.end;
-    let bytes = if wanted.len() < MAX_RECORD {
-        // The caller accounts only for the result, so a shorter one must not keep the buffer alive.
-        Bytes::copy_from_slice(&pooled.buffer[wanted])
-    } else {
-        Bytes::from_owner(pooled).slice(wanted)
-    };
-    Ok(Chunk { bytes, metadata, token })
+    Ok(Verified { body: body + wanted.start..body + wanted.end, metadata, token })
 }
 
 /// A buffer that mirrors the blocks of one record, of which only some have been read.
@@ -216,10 +276,31 @@ impl PartialRecord<'_> {
         }
         let start = needed.start.max(self.read_until);
         if start < needed.end {
-            let target = &mut self.buffer[(start - base) as usize..(needed.end - base) as usize];
+            let target = self
+                .buffer
+                .get_mut((start - base) as usize..(needed.end - base) as usize)
+                .ok_or(Failure::BufferTooSmall)?;
             self.device.read_into(target, start).map_err(Failure::Io)?;
             self.read_until = needed.end;
         }
         Ok(&self.buffer[(self.location - base) as usize..][..range.end])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_types::BlobId;
+
+    use super::*;
+
+    #[test]
+    fn abandoned_reads_do_not_accumulate_while_the_disk_is_busy() {
+        let queue = ReadQueue::default();
+        let key = Key { id: BlobId::from_bytes([1; 32]), object: 0 };
+        let _waiting = queue.push(key, 0..1).unwrap();
+        for _ in 0..100 {
+            drop(queue.push(key, 0..MAX_RECORD as u64).unwrap());
+        }
+        assert_eq!(queue.requests.lock().len(), 2);
     }
 }
