@@ -285,7 +285,7 @@ impl Viewer {
     }
 }
 
-/// Drives a connection to its end, looking at it from time to time.
+/// Drives a connection to its end, and checks its timeouts periodically. Returns whether it ended without an error or a cut.
 pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>(
     edge: &Edge,
     connection: &Connection,
@@ -293,7 +293,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
     close: impl Fn(Pin<&mut C>),
     mut look: impl FnMut(&Limits, Instant) -> Action,
     shutdown: CancellationToken,
-) {
+) -> bool {
     pin!(serving);
     let interval = Timeouts::interval(&edge.viewers.limits.load());
     let mut signals = Signals::new(interval, edge.log.next_block_cancellation(), shutdown);
@@ -302,8 +302,8 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
         let signal = tokio::select! {
             biased;
             ended = serving.as_mut() => {
-                if let Err(error) = ended {
-                    tracing::debug!(peer = %connection.peer, error = &error as &dyn Error, "connection closed early");
+                if let Err(error) = &ended {
+                    tracing::debug!(peer = %connection.peer, error = error as &dyn Error, "connection closed early");
                     // The body may have ended it, and the system not have sent all it was given.
                     if connection.cut_withheld().is_some() {
                         connection.reset.set();
@@ -312,7 +312,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
                 if !asked && connection.progress.is_flooding() {
                     edge.metrics.shed(ShedReason::Flood);
                 }
-                return;
+                return ended.is_ok();
             }
             signal = poll_fn(|cx| signals.poll(cx)) => signal,
             // Nobody wakes this: only `serving` makes a viewer unruly, and that was polled just now.
@@ -333,7 +333,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
                     Action::Cut => {
                         tracing::debug!(peer = %connection.peer, "closing a stalled connection");
                         connection.reset.set();
-                        return;
+                        return false;
                     }
                 }
             }
@@ -342,7 +342,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
                 if let Some(responses) = connection.cut_withheld() {
                     edge.log.metrics.cut.inc_by(responses);
                     connection.reset.set();
-                    return;
+                    return false;
                 }
             }
             Signal::Stop => close(serving.as_mut()),

@@ -39,7 +39,7 @@ use super::{
     serve::{Answer, serve},
     timeouts::{Action, Tracked},
 };
-use crate::config::Limits;
+use crate::{config::Limits, linger};
 
 /// Bytes of request bodies that may be under way: nothing here wants them.
 const STREAM_WINDOW: u32 = 16 << 10;
@@ -88,7 +88,10 @@ pub(super) async fn drive<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     let close = |serving: Pin<&mut Flushing<http2::Connection<_, _, _>, _>>| {
         Pin::new(&mut serving.get_mut().connection).graceful_shutdown();
     };
-    watch(edge, &connection, io.send_for(serving), close, look, shutdown).await;
+    let serving = io.clone().send_for(serving);
+    if watch(edge, &connection, serving, close, look, shutdown).await && !progress.is_flooding() {
+        linger::close(TokioIo::new(io)).await;
+    }
 }
 
 /// The library's keep-alive is off: its pings queue behind what a slow viewer has yet to take, so

@@ -16,7 +16,7 @@ use tokio_util::{
 };
 
 use super::Server;
-use crate::peer::executor::TrackedExecutor;
+use crate::{linger, peer::executor::TrackedExecutor};
 
 /// Connections at once: each node of a region has one, and a second while one goes.
 const MAX_CONNECTIONS: usize = 1_024;
@@ -126,7 +126,7 @@ async fn open(server: &Server, stream: TcpStream) -> io::Result<Stream> {
 
 async fn drive(
     server: Arc<Server>,
-    stream: Stream,
+    mut stream: Stream,
     requests: TaskTracker,
     refuse: CancellationToken,
 ) {
@@ -143,15 +143,18 @@ async fn drive(
         .max_send_buf_size(SEND_BUFFER)
         .keep_alive_interval(PING_AFTER)
         .keep_alive_timeout(PING_TIMEOUT);
-    let mut serving = pin!(builder.serve_connection(TokioIo::new(stream), service));
-    let ended = tokio::select! {
-        ended = serving.as_mut() => ended,
-        () = refuse.cancelled() => {
-            serving.as_mut().graceful_shutdown();
-            serving.await
+    let ended = {
+        let mut serving = pin!(builder.serve_connection(TokioIo::new(&mut stream), service));
+        tokio::select! {
+            ended = serving.as_mut() => ended,
+            () = refuse.cancelled() => {
+                serving.as_mut().graceful_shutdown();
+                serving.await
+            }
         }
     };
-    if let Err(error) = ended {
-        tracing::debug!(%error, "connection from a peer closed");
+    match ended {
+        Ok(()) => linger::close(stream).await,
+        Err(error) => tracing::debug!(%error, "connection from a peer closed"),
     }
 }

@@ -166,7 +166,7 @@ async fn an_owner_that_hangs_before_it_answers_costs_seconds_once() {
 
 #[tokio::test]
 async fn an_owner_that_drains_ends_what_it_began_and_is_asked_no_more() {
-    let fleet = peered(|topology| topology.edge.fetch.idle_timeout = Span::secs(2)).await;
+    let fleet = peered(|_| {}).await;
     let (seed, id) = owned_by(&fleet, 0, 300..330).await;
     fleet.fault_all(json!({"stall_at": MIDDLE})).await;
     let reading = async { get(&fleet, 1, &id, seed, LENGTH).await };

@@ -263,6 +263,39 @@ async fn every_response_that_began_before_a_drain_ends_whole() {
 }
 
 #[tokio::test]
+async fn window_updates_do_not_truncate_the_last_response_of_a_drain() {
+    const INITIAL_WINDOW_SIZE: u16 = 4;
+    const WINDOW: u32 = 6 << 20;
+    const ACK: u8 = 1;
+    let fleet = Fleet::start().await;
+    let body = bytes(6, 3_000_000);
+    let path = format!("/cdn/{}", fleet.store(body.clone()).await);
+    fleet.get(&path).await;
+    let mut line = Line::open(fleet.address(), &[(INITIAL_WINDOW_SIZE, WINDOW)]).await;
+    let window_update = |size: u32| frame(kind::WINDOW_UPDATE, 0, 0, &size.to_be_bytes());
+    line.send(&window_update(WINDOW)).await.unwrap();
+    line.send(&frame(kind::HEADERS, END, 1, &get(Some("a"), &path, &[]))).await.unwrap();
+    line.next_of(kind::HEADERS).await.unwrap();
+    fleet.cluster.edges()[0].drain();
+
+    let mut received = Vec::new();
+    while let Some(next) = line.next().await {
+        let reply = match next.kind {
+            kind::PING => frame(kind::PING, ACK, 0, &next.payload),
+            kind::DATA => {
+                received.extend_from_slice(&next.payload);
+                window_update(16 << 10)
+            }
+            _ => continue,
+        };
+        line.send(&reply).await.expect("the edge does not reset the connection");
+        // A slow reader leaves the end of the response in the edge's send buffer.
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    assert!(received == body, "received {} of {} bytes", received.len(), body.len());
+}
+
+#[tokio::test]
 async fn a_listener_that_takes_what_it_plays_is_served_to_the_end() {
     let fleet = Fleet::with(|topology| {
         quick(topology);
