@@ -55,6 +55,26 @@ async fn all_is_served(
     }
 }
 
+/// Requests new blobs until one reaches Redis. After a failed write, the edge skips writes for a while.
+async fn wait_until_writes_resume(fleet: &Fleet, redis: &Redis) {
+    let (mut seed, last) = (1_000, Cell::new(None));
+    eventually("blobs are shared again", || {
+        seed += 1;
+        let last = &last;
+        async move {
+            let is_shared = match last.take() {
+                Some(id) => redis.has(&id).await,
+                None => false,
+            };
+            let id = fleet.store(bytes(seed, 10_000)).await;
+            get(fleet, 0, &id).await;
+            last.set(Some(id));
+            is_shared
+        }
+    })
+    .await;
+}
+
 pub(super) const AVAILABLE: &str = "wcdn_redis_available";
 
 #[tokio::test]
@@ -95,6 +115,7 @@ async fn a_hung_redis_costs_two_deadlines_and_is_then_left_alone() {
     assert_eq!(fleet.metric("wcdn_redis_operations_total", closed).await, 28.0);
     redis.signal(Signal::Continue);
     eventually("redis is used again", || async { fleet.metric(AVAILABLE, "").await == 1.0 }).await;
+    wait_until_writes_resume(&fleet, &redis).await;
     let again = shared(&fleet, &redis, 2, 10_000).await;
     assert_eq!(get(&fleet, 1, &again).await.header("x-source"), "redis");
 }
@@ -126,22 +147,7 @@ async fn a_redis_that_became_a_copy_is_connected_to_anew() {
     })
     .await;
     role("NO", "ONE").await;
-    let (mut seed, last) = (3, Cell::new(None));
-    eventually("blobs are shared again", || {
-        seed += 1;
-        let (fleet, redis, last) = (&fleet, &redis, &last);
-        async move {
-            let is_shared = match last.take() {
-                Some(id) => redis.has(&id).await,
-                None => false,
-            };
-            let id = fleet.store(bytes(seed, 10_000)).await;
-            get(fleet, 0, &id).await;
-            last.set(Some(id));
-            is_shared
-        }
-    })
-    .await;
+    wait_until_writes_resume(&fleet, &redis).await;
 }
 
 #[tokio::test]
