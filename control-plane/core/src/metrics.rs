@@ -38,6 +38,7 @@ pub struct Metrics {
     /// Whether the audit log lacks what this control plane has seen of it.
     pub(crate) audit_rewritten: Gauge,
     chores_failed: Family<Chore, Counter>,
+    s3_requests: Family<S3Outcome, Counter>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -65,6 +66,12 @@ struct Chore {
     chore: &'static str,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct S3Outcome {
+    operation: &'static str,
+    status: u16,
+}
+
 /// A commit is a write to the disk: from a fast one to one that hangs.
 const COMMIT_BUCKETS: [f64; 10] = [0.000_5, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 2.0];
 
@@ -88,6 +95,7 @@ impl Metrics {
             refused: Family::default(),
             audit_rewritten: Gauge::default(),
             chores_failed: Family::default(),
+            s3_requests: Family::default(),
         };
         let mut registry = Registry::default();
         metrics.register(registry.sub_registry_with_prefix("wcdn_control"));
@@ -129,6 +137,8 @@ impl Metrics {
         registry.register("audit_rewritten", help, self.audit_rewritten.clone());
         let help = "Failed runs of periodic maintenance tasks, by task";
         registry.register("chores_failed", help, self.chores_failed.clone());
+        let help = "S3 requests, by operation and HTTP status";
+        registry.register("s3_requests", help, self.s3_requests.clone());
     }
 
     /// A transaction of the log took this long.
@@ -172,6 +182,11 @@ impl Metrics {
     /// What is done from time to time could not be.
     pub(crate) fn chore_failed(&self, chore: &'static str) {
         self.chores_failed.get_or_create(&Chore { chore }).inc();
+    }
+
+    /// Counts a response of the S3 API.
+    pub fn s3_request(&self, operation: &'static str, status: u16) {
+        self.s3_requests.get_or_create(&S3Outcome { operation, status }).inc();
     }
 
     /// A call was refused.

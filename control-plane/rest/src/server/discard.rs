@@ -42,6 +42,8 @@ pub(crate) struct UnreadBody {
 struct TrackedBody {
     body: Body,
     leftover: UnreadBody,
+    /// Whether the client waits for `100 Continue`, which the first read sends.
+    is_waiting: bool,
 }
 
 impl UnreadBody {
@@ -55,13 +57,11 @@ impl UnreadBody {
         Self { remainder: Arc::default(), drain_timeout }
     }
 
-    /// Wraps a request body so that its remainder is saved. Skips requests with `Expect`, whose clients wait before
-    /// sending.
+    /// Wraps a request body so that its remainder is saved. With `Expect`, that happens only after the first read,
+    /// because the client waits before sending.
     pub(crate) fn track(&self, body: Body, headers: &HeaderMap) -> Body {
-        if headers.contains_key(EXPECT) {
-            return body;
-        }
-        Body::new(TrackedBody { body, leftover: self.clone() })
+        let is_waiting = headers.contains_key(EXPECT);
+        Body::new(TrackedBody { body, leftover: self.clone(), is_waiting })
     }
 
     /// Drains the remainder in a background task while the response is sent.
@@ -78,7 +78,7 @@ impl UnreadBody {
 
 impl Drop for TrackedBody {
     fn drop(&mut self) {
-        if !self.body.is_end_stream() {
+        if !self.is_waiting && !self.body.is_end_stream() {
             *self.leftover.remainder.lock() = Some(std::mem::take(&mut self.body));
         }
     }
@@ -92,6 +92,7 @@ impl HttpBody for TrackedBody {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
+        self.is_waiting = false;
         Pin::new(&mut self.body).poll_frame(cx)
     }
 

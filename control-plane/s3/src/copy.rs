@@ -1,0 +1,116 @@
+//! CopyObject, and the source of a copy.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use http::HeaderMap;
+use wcdn_core::{
+    auth::{Caller, Operation},
+    s3::{
+        api::S3Api,
+        buckets,
+        error::{S3Code, S3Result},
+        objects,
+    },
+};
+use wcdn_store::{
+    s3::model::{Object, ObjectChecksum},
+    vaults::model::Vault,
+};
+
+use crate::{
+    conditions, headers,
+    request::{Query, S3Request, check_owner, check_version, percent_decode},
+    response,
+    xml::XmlWriter,
+};
+
+/// The header that turns a PUT into a copy.
+pub(crate) const COPY_SOURCE: &str = "x-amz-copy-source";
+
+const DIRECTIVE: &str = "x-amz-metadata-directive";
+
+/// Handles CopyObject.
+pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
+    let vault = request.vault().await?;
+    let S3Request { services, parts, key, caller, .. } = request;
+    headers::check_acl(&parts.headers, Some(&vault))?;
+    let replace = match headers::text(&parts.headers, DIRECTIVE).as_deref() {
+        None | Some("COPY") => None,
+        Some("REPLACE") => Some(headers::attributes(&parts.headers)?),
+        Some(other) => return Err(headers::invalid(DIRECTIVE, other, "COPY or REPLACE")),
+    };
+    let (source_vault, source) = find_source(&services.s3, &caller, &parts.headers).await?;
+    if replace.is_none() && source_vault.id == vault.id && source.key == key {
+        let message = format!("a copy of an object onto itself needs {DIRECTIVE}: REPLACE");
+        return Err(S3Code::InvalidRequest.error(message));
+    }
+    let conditions = conditions::for_write(&parts.headers);
+    let (shared, request_id) = (Arc::clone(&services), caller.request_id.clone());
+    let copy = async move {
+        let source = (&source_vault, &source);
+        let object =
+            objects::copy(&shared.s3, &caller, source, &vault, &key, replace, conditions).await?;
+        let checksum = object.details.checksum.as_ref();
+        let mut document = XmlWriter::new("CopyObjectResult");
+        document
+            .time("LastModified", object.modified_at_ms)
+            .etag(&object.details.etag)
+            .checksum(checksum)
+            .optional("ChecksumType", checksum.map(ObjectChecksum::checksum_type));
+        Ok(document)
+    };
+    response::keep_alive(&services.lifecycle, request_id, copy).await
+}
+
+/// Returns the object that `x-amz-copy-source` names, if the caller may read it and it meets the `x-amz-copy-source-if-*` conditions.
+pub(crate) async fn find_source(
+    s3: &S3Api,
+    caller: &Caller,
+    headers: &HeaderMap,
+) -> S3Result<(Vault, Object)> {
+    let (bucket, key) = parse_source(&headers::text(headers, COPY_SOURCE).unwrap_or_default())?;
+    let vault = buckets::find(s3, &caller.for_operation(Operation::GetFile)?, &bucket).await?;
+    check_owner(headers, "x-amz-source-expected-bucket-owner", &vault)?;
+    let object = objects::head(s3, &vault, &key).await?;
+    if !conditions::is_modified(headers, "x-amz-copy-source-", &object)? {
+        return Err(conditions::failed("x-amz-copy-source-if-none-match or -if-modified-since"));
+    }
+    Ok((vault, object))
+}
+
+/// Returns the bucket and the key in `[/]bucket/key[?versionId=null]`.
+fn parse_source(source: &str) -> S3Result<(String, String)> {
+    let invalid = || headers::invalid(COPY_SOURCE, source, "the URL-encoded form of bucket/key");
+    // Any other "?" is part of a key that the client did not encode.
+    let (path, query) = source.split_at(source.rfind("?versionId=").unwrap_or(source.len()));
+    check_version(Query::parse(query.trim_start_matches('?'))?.get("versionId"))?;
+    let path = percent_decode(path).map_err(|_| invalid())?;
+    match path.strip_prefix('/').unwrap_or(&path).split_once('/') {
+        Some((bucket, key)) if !bucket.is_empty() && !key.is_empty() => {
+            Ok((bucket.to_owned(), key.to_owned()))
+        }
+        _ => Err(invalid()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_source_is_decoded_once() {
+        for (source, key) in [
+            ("b/k", "k"),
+            ("/b/dir/a%20b+c%2525", "dir/a b+c%25"),
+            ("b%2Fk?versionId=null", "k"),
+            ("b/k%3FversionId%3D1", "k?versionId=1"),
+            ("b/why?", "why?"),
+        ] {
+            assert_eq!(parse_source(source), Ok(("b".to_owned(), key.to_owned())));
+        }
+        for source in ["", "b", "b/", "//k", "b/%ff", "b/k?versionId=1"] {
+            assert_eq!(parse_source(source).unwrap_err().code, S3Code::InvalidArgument, "{source}");
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! Request headers that describe an object to write: attributes, ACLs and unsupported features.
+
+use std::borrow::Cow;
+
+use http::{HeaderMap, HeaderValue, header::AsHeaderName};
+use wcdn_core::s3::error::{S3Code, S3Error, S3Result};
+use wcdn_store::{
+    s3::model::ObjectAttributes,
+    vaults::model::{Vault, VaultAccessPolicy},
+};
+
+/// The prefix of user metadata.
+pub(crate) const METADATA_PREFIX: &str = "x-amz-meta-";
+
+/// The standard headers that are stored with an object.
+pub(crate) const STORED_HEADERS: [&str; 6] = [
+    "cache-control",
+    "content-disposition",
+    "content-encoding",
+    "content-language",
+    "content-type",
+    "expires",
+];
+
+/// Maximum bytes in the names and values of user metadata.
+const MAX_METADATA: usize = 2 << 10;
+
+/// Maximum bytes in the values of [`STORED_HEADERS`].
+const MAX_STORED_HEADERS: usize = 8 << 10;
+
+/// Header prefixes that request an unsupported feature: the prefix, the values that request nothing, and the feature.
+const UNSUPPORTED: [(&str, &[&str], &str); 11] = [
+    ("x-amz-server-side-encryption", &[], ENCRYPTION),
+    ("x-amz-copy-source-server-side-encryption", &[], ENCRYPTION),
+    ("x-amz-object-lock-", &["OFF"], "object lock is not supported"),
+    ("x-amz-bucket-object-lock-", &["false"], "object lock is not supported"),
+    ("x-amz-tagging", &["COPY", "REPLACE"], "object tags are not supported; use metadata"),
+    ("x-amz-grant-", &[], "grants are not supported; use API keys"),
+    ("x-amz-object-ownership", &["BucketOwnerEnforced"], "the bucket's owner owns every object"),
+    ("x-amz-website-redirect-location", &[], "website redirects are not supported"),
+    ("x-amz-storage-class", &["STANDARD"], "the only storage class is STANDARD"),
+    ("x-amz-write-offset-bytes", &[], "appending to an object is not supported"),
+    ("x-amz-rename-source", &[], "renaming is not supported; copy and delete the object"),
+];
+
+const ENCRYPTION: &str = "server-side encryption is not supported, and bytes on Walrus are public; encrypt them in the client";
+
+/// Returns a header as text, with repeated values joined by commas. Bytes that are not UTF-8 are read as ISO 8859-1.
+pub(crate) fn text(headers: &HeaderMap, name: impl AsHeaderName) -> Option<Cow<'_, str>> {
+    let values = headers.get_all(name).into_iter().map(decode);
+    values.reduce(|joined, value| format!("{joined},{value}").into())
+}
+
+/// Returns the attributes to store with an object.
+pub(crate) fn attributes(headers: &HeaderMap) -> S3Result<ObjectAttributes> {
+    let mut attributes = ObjectAttributes::default();
+    for name in headers.keys().map(http::HeaderName::as_str) {
+        let value = || text(headers, name).unwrap_or_default().into_owned();
+        if let Some(name) = name.strip_prefix(METADATA_PREFIX) {
+            attributes.metadata.insert(name.to_owned(), value());
+        } else if STORED_HEADERS.contains(&name) {
+            let value = if name == "content-encoding" { stored_encoding(value()) } else { value() };
+            if !value.is_empty() {
+                attributes.headers.insert(name.to_owned(), value);
+            }
+        }
+    }
+    let metadata: usize =
+        attributes.metadata.iter().map(|(name, value)| name.len() + value.len()).sum();
+    let standard: usize = attributes.headers.values().map(String::len).sum();
+    for (what, size, limit) in [
+        ("the x-amz-meta-* headers", metadata, MAX_METADATA),
+        ("the headers to store", standard, MAX_STORED_HEADERS),
+    ] {
+        if size > limit {
+            let message = format!("{what} have {size} bytes; the limit is {limit}");
+            return Err(S3Code::MetadataTooLarge.error(message));
+        }
+    }
+    Ok(attributes)
+}
+
+/// Accepts a canned ACL only if it grants no more than the vault does. `vault` is `None` for a new bucket, which is private.
+pub(crate) fn check_acl(headers: &HeaderMap, vault: Option<&Vault>) -> S3Result<()> {
+    let is_public = vault.is_some_and(|vault| vault.settings.access == VaultAccessPolicy::Public);
+    match text(headers, "x-amz-acl").as_deref() {
+        None | Some("" | "private" | "bucket-owner-read" | "bucket-owner-full-control") => Ok(()),
+        Some("public-read") if is_public => Ok(()),
+        Some(
+            acl @ ("public-read" | "public-read-write" | "authenticated-read" | "aws-exec-read"
+            | "log-delivery-write"),
+        ) => Err(S3Code::NotImplemented.error(format!(
+            "the ACL {acl} is not supported here: the vault's access policy applies to all of its objects; \
+             use private, or run `wcdn vaults update VAULT --access public` and then use public-read"
+        ))),
+        Some(acl) => Err(invalid("x-amz-acl", acl, "a canned ACL, such as private")),
+    }
+}
+
+/// Returns `NotImplemented` if a header requests a feature that would otherwise be ignored.
+///
+/// The router calls this for every request. A POST form must also call it for its fields.
+pub(crate) fn reject_unsupported(headers: &HeaderMap) -> S3Result<()> {
+    for (name, value) in headers.iter().filter(|(_, value)| !value.is_empty()) {
+        for (prefix, harmless, reason) in UNSUPPORTED {
+            let is_value = |text: &&str| text.as_bytes().eq_ignore_ascii_case(value.as_bytes());
+            if name.as_str().starts_with(prefix) && !harmless.iter().any(is_value) {
+                return Err(S3Code::NotImplemented.error(format!("remove {name}: {reason}")));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the `InvalidArgument` error for a header or a parameter.
+pub(crate) fn invalid(name: &str, value: &str, expected: &str) -> S3Error {
+    S3Code::InvalidArgument.error(format!("{name} is {value:?}; use {expected}"))
+}
+
+fn decode(value: &HeaderValue) -> Cow<'_, str> {
+    let bytes = value.as_bytes();
+    str::from_utf8(bytes)
+        .map_or_else(|_| bytes.iter().copied().map(char::from).collect(), Cow::from)
+}
+
+/// Removes `aws-chunked`, which describes the request and not the object.
+fn stored_encoding(encoding: String) -> String {
+    let is_framing = |coding: &str| coding.trim().eq_ignore_ascii_case("aws-chunked");
+    if !encoding.split(',').any(is_framing) {
+        return encoding;
+    }
+    let codings: Vec<&str> = encoding.split(',').filter(|coding| !is_framing(coding)).collect();
+    codings.join(",").trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn header_map(pairs: &[(&str, &str)]) -> HeaderMap {
+        pairs.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect()
+    }
+
+    #[test]
+    fn attributes_omit_request_framing_and_have_a_size_limit() {
+        let parsed = attributes(&header_map(&[
+            ("content-encoding", "aws-chunked, gzip"),
+            ("content-length", "1"),
+            ("x-amz-meta-a", "é"),
+            ("x-amz-meta-a", "2"),
+            ("x-amz-meta-empty", ""),
+        ]))
+        .unwrap();
+        assert_eq!(parsed.headers, [("content-encoding".into(), "gzip".into())].into());
+        let metadata = [("a".into(), "é,2".into()), ("empty".into(), String::new())];
+        assert_eq!(parsed.metadata, metadata.into());
+        let with_size = |size| attributes(&header_map(&[("x-amz-meta-a", &"v".repeat(size))]));
+        assert!(with_size(2047).is_ok());
+        assert_eq!(with_size(2048).unwrap_err().code, S3Code::MetadataTooLarge);
+    }
+
+    #[test]
+    fn only_headers_that_request_an_unsupported_feature_are_rejected() {
+        for (name, value, is_accepted) in [
+            ("x-amz-server-side-encryption-customer-key", "k", false),
+            ("x-amz-object-lock-mode", "COMPLIANCE", false),
+            ("x-amz-bucket-object-lock-enabled", "False", true),
+            ("x-amz-tagging", "a=b", false),
+            ("x-amz-tagging", "", true),
+            ("x-amz-tagging-directive", "REPLACE", true),
+            ("x-amz-storage-class", "GLACIER", false),
+            ("x-amz-storage-class", "STANDARD", true),
+            ("x-amz-write-offset-bytes", "0", false),
+            ("x-amz-acl", "public-read", false),
+            ("x-amz-acl", "private", true),
+        ] {
+            let headers = header_map(&[(name, value)]);
+            let error = reject_unsupported(&headers).and(check_acl(&headers, None)).err();
+            let expected = (!is_accepted).then_some(S3Code::NotImplemented);
+            assert_eq!(error.map(|error| error.code), expected, "{name}: {value}");
+        }
+    }
+}
