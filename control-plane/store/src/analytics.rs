@@ -35,7 +35,7 @@ mod usage;
 mod vaults;
 pub mod viewers;
 
-pub(crate) use self::activity::{record_api_calls, record_cost, record_purchase, record_upload};
+pub(crate) use self::activity::{record_api_calls, record_cost, record_purchase, record_uploads};
 pub use self::{
     buckets::{BucketSize, TrafficDimension},
     days::retention_ms,

@@ -1,6 +1,6 @@
 //! Storage of files and their versions.
 
-mod add;
+pub(crate) mod add;
 mod change;
 pub(crate) mod delete;
 mod list;
@@ -17,6 +17,7 @@ use sqlx::AnyConnection;
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
+pub(crate) use self::list::prefix_upper_bound;
 use self::model::{BlobStorageStatus, File, FileId, FileName, Version};
 pub use self::{
     add::AddedVersion,
@@ -51,7 +52,7 @@ pub enum FileRefused {
 }
 
 from_row! {
-    struct Row {
+    pub(crate) struct Row {
         id: String,
         vault: String,
         vault_name: String,
@@ -108,7 +109,7 @@ macro_rules! select {
         )
     };
 }
-use select;
+pub(crate) use select;
 
 const CORRUPT_FILE_ERROR: StoreError = StoreError::Damaged { what: "file" };
 
@@ -143,7 +144,7 @@ impl Row {
         })
     }
 
-    fn into_file(self) -> Result<File, StoreError> {
+    pub(crate) fn into_file(self) -> Result<File, StoreError> {
         let name = std::str::from_utf8(&self.name).ok().and_then(|it| FileName::parse(it).ok());
         let metadata: BTreeMap<String, String> =
             serde_json::from_str(&self.metadata).map_err(|_| CORRUPT_FILE_ERROR)?;

@@ -32,6 +32,7 @@ pub mod origins;
 pub mod publishing;
 pub mod purge;
 pub mod revision;
+pub mod s3;
 pub mod sealing;
 pub mod signed_urls;
 pub mod sites;
@@ -79,6 +80,7 @@ pub struct Store {
     head_queries: LogHeadQueries,
     /// Held while this process moves queued audit entries into the chain.
     chaining: Arc<Mutex<()>>,
+    puts: Arc<s3::put::PutQueue>,
 }
 
 /// The end of the log, and what is known of it at one moment.
@@ -200,6 +202,7 @@ impl Store {
             traffic,
             head_queries,
             chaining: Arc::default(),
+            puts: Arc::default(),
         };
         store.begin_log().await?;
         Ok(store)

@@ -40,15 +40,16 @@ from_row! {
     }
 }
 
-/// Records the upload of a file.
-pub(crate) async fn record_upload(
+/// Records uploads of files, with their total size.
+pub(crate) async fn record_uploads(
     tx: &mut Tx,
     vault: &Vault,
+    uploads: u64,
     bytes: u64,
 ) -> Result<(), StoreError> {
     let label = vault.name.clone();
     let tally =
-        BucketCounters { uploads: 1, upload_bytes: bytes, label, ..BucketCounters::default() };
+        BucketCounters { uploads, upload_bytes: bytes, label, ..BucketCounters::default() };
     let (name, owner) = (vault.id.to_string(), vault.settings.owner.clone());
     enqueue_activity(
         tx,

@@ -48,6 +48,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0032_sites"
     "0033_domains"
     "0034_audit_queue"
+    "0035_s3"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -1,18 +1,21 @@
 //! Adding a version to a file.
 
+pub(crate) mod rules;
+
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use wcdn_proto::pb::admin::v1::VersionState;
 
+use self::rules::{
+    audit_draft, blob_media_type, check_vault_quota, is_same_content, new_version_moves_name,
+};
 use super::{
-    FileRefused, bump_revision, load_existing_file, media_type,
+    FileRefused, bump_revision, load_existing_file,
     model::{File, FileId, MAX_FIELDS, MAX_TAGS, NewVersion},
     names, tags,
 };
 use crate::{
     Store, StoreError, Tx, analytics, audit,
-    audit::model::{AuditAction, AuditCategory, AuditDraft},
     db::transaction::retry_deadlocks,
     imports,
     imports::model::LinkedContent,
@@ -23,7 +26,6 @@ use crate::{
     sql,
     uploads::UploadLease,
     vaults,
-    vaults::model::Vault,
 };
 
 /// The result of adding a version.
@@ -145,17 +147,12 @@ impl Store {
             return Ok(Err(refused));
         }
         let is_same_content =
-            existing.as_ref().is_some_and(|existing| existing.blob.blob() == new.blob.id);
+            existing.as_ref().is_some_and(|existing| is_same_content(existing.blob, &vault, new));
         let added_bytes = if is_same_content { 0 } else { new.blob.length };
-        let max_bytes = vault.settings.max_bytes;
-        if max_bytes > 0 && added_bytes > 0 && vault.bytes.saturating_add(added_bytes) > max_bytes {
-            return Ok(Err(FileRefused::VaultQuotaExceeded { max_bytes }));
+        if let Err(refused) = check_vault_quota(&vault, vault.bytes, added_bytes) {
+            return Ok(Err(refused));
         }
-        // A quilt or Tusky stores the type with the bytes, where no file name completes it.
-        let name = new.name.as_str().as_bytes();
-        let media_type =
-            media_type::served_type(&new.media_type, name, vault.settings.is_encrypted);
-        let blob_version = &NewVersion { media_type, ..new.clone() };
+        let blob_version = &NewVersion { media_type: blob_media_type(&vault, new), ..new.clone() };
         let current = existing.as_ref().filter(|_| is_same_content).map(|existing| existing.blob);
         let key = scope::ensure_blob_row(&mut tx, &vault, blob_version, current).await?;
         let needs_spool = match source {
@@ -205,16 +202,15 @@ impl Store {
         {
             return Ok(Err(FileRefused::KeyQuotaExceeded { max_bytes }));
         }
-        // Until this version is certified, the name resolves to the latest earlier one, which may have been rolled
-        // back.
-        let is_certified = file.current.stored.state == VersionState::Certified;
-        if is_retyped || !is_same_content && (is_certified || !was_latest) {
+        let state = file.current.stored.state;
+        if is_retyped || !is_same_content && new_version_moves_name(state, was_latest) {
             names::enqueue_file(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
         }
         if !is_same_content && !matches!(source, VersionSource::Linked(_)) {
-            analytics::record_upload(&mut tx, &vault, new.blob.length).await?;
+            analytics::record_uploads(&mut tx, &vault, 1, new.blob.length).await?;
         }
-        audit::append(&mut tx, &[audit_draft(&vault, &file, new, source)]).await?;
+        let link = if let VersionSource::Linked(link) = source { Some(link) } else { None };
+        audit::append(&mut tx, &[audit_draft(&vault, &id, file.current.number, new, link)]).await?;
         tx.commit().await?;
         Ok(Ok(AddedVersion { file, needs_spool }))
     }
@@ -262,7 +258,7 @@ async fn find_existing_file(
 }
 
 /// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
-async fn trash_file_pending_deletion(
+pub(crate) async fn trash_file_pending_deletion(
     tx: &mut Tx,
     file: &FileId,
     new: &NewVersion,
@@ -369,27 +365,4 @@ async fn insert_version(
     .execute(&mut **tx)
     .await?;
     Ok(())
-}
-
-fn audit_draft(
-    vault: &Vault,
-    file: &File,
-    new: &NewVersion,
-    source: VersionSource<'_>,
-) -> AuditDraft {
-    let (action, blob) = match source {
-        VersionSource::Linked(link) => (AuditAction::FILE_IMPORT, link.content.to_string()),
-        VersionSource::Direct | VersionSource::Resumable(_) => {
-            (AuditAction::FILE_UPLOAD, new.blob.id.to_string())
-        }
-    };
-    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, new.author.clone());
-    let detail = json!({
-        "vault": vault.name,
-        "name": file.name.as_str(),
-        "version": file.current.number,
-        "blob": blob,
-        "bytes": new.blob.length,
-    });
-    AuditDraft { target: file.id.to_string(), detail, ..draft }
 }

@@ -215,7 +215,36 @@ async fn release_unreferenced_blobs(
     tx: &mut Tx,
     owners: &BTreeMap<Vec<u8>, String>,
 ) -> Result<Vec<UnreferencedVaultContent>, StoreError> {
-    let (keys, mut released) = (Vec::from_iter(owners.keys()), Vec::new());
+    let mut released = Vec::new();
+    for row in delete_unreferenced_blob_rows(tx, &Vec::from_iter(owners.keys())).await? {
+        if !row.content.is_empty() {
+            released.push(UnreferencedVaultContent {
+                content: row.content[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
+                owner: owners.get(&row.id).cloned().unwrap_or_default(),
+                uploaded_at_ms: (row.digest_length > 0).then_some(row.received_at_ms),
+            });
+        }
+    }
+    Ok(released)
+}
+
+/// A deleted row of `blobs`.
+#[derive(Debug)]
+pub(crate) struct DeletedBlobRow {
+    id: Vec<u8>,
+    content: Vec<u8>,
+    digest_length: i64,
+    received_at_ms: i64,
+    pub(crate) state: i64,
+    pub(crate) spool: String,
+}
+
+/// Deletes those of these rows of `blobs` that no version refers to.
+pub(crate) async fn delete_unreferenced_blob_rows(
+    tx: &mut Tx,
+    keys: &[&Vec<u8>],
+) -> Result<Vec<DeletedBlobRow>, StoreError> {
+    let mut deleted = Vec::new();
     for keys in keys.chunks(ROWS) {
         let keys = || keys.iter().map(|key| (*key).clone());
         // A concurrent upload of the same bytes waits for this lock, or, if it came first, is visible to the next
@@ -228,19 +257,19 @@ async fn release_unreferenced_blobs(
         let mut delete = Statement::new(tx, "DELETE FROM blobs WHERE id IN ");
         delete.list(keys()).push(
             " AND NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = blobs.id) \
-             RETURNING id, content, LENGTH(digest), received_at_ms",
+             RETURNING id, content, LENGTH(digest), received_at_ms, state, spool",
         );
-        let deleted_rows: Vec<(Vec<u8>, Vec<u8>, i64, i64)> =
-            delete.build_as().fetch_all(&mut **tx).await?;
-        for (key, content, digest, received_at_ms) in deleted_rows {
-            if !content.is_empty() {
-                released.push(UnreferencedVaultContent {
-                    content: content[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
-                    owner: owners.get(&key).cloned().unwrap_or_default(),
-                    uploaded_at_ms: (digest > 0).then_some(received_at_ms),
-                });
-            }
+        let rows = delete.build_as().fetch_all(&mut **tx).await?;
+        for (id, content, digest_length, received_at_ms, state, spool) in rows {
+            deleted.push(DeletedBlobRow {
+                id,
+                content,
+                digest_length,
+                received_at_ms,
+                state,
+                spool,
+            });
         }
     }
-    Ok(released)
+    Ok(deleted)
 }

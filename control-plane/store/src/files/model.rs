@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
-pub use self::name::FileName;
+pub use self::name::{FileName, InvalidFileName};
 use crate::{
     audit::author::Author,
     vaults::model::{VaultId, id},

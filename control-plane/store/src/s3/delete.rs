@@ -1,0 +1,145 @@
+//! Deleting objects.
+//!
+//! Versions that S3 created and that are not on Walrus are dropped, so that they are never paid for. The file moves to the trash with
+//! its other versions, or is deleted if it has none.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+use wcdn_proto::pb::admin::v1::VersionState;
+
+use super::{
+    markers,
+    model::{DeletedObjects, ObjectKey, ObjectRefused, WriteConditions},
+    versions::{DroppedVersions, LiveFile, StoredVersion, load_live_files},
+};
+use crate::{
+    ROWS, Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft},
+    },
+    db::{statement::Statement, transaction::retry_deadlocks},
+    files::{FileRefused, model::FileId, names},
+    now_ms, sql, vaults,
+    vaults::model::{Vault, VaultId},
+    webhooks::model::AffectedFile,
+};
+
+/// The changes that a deletion is going to make to files.
+#[derive(Debug, Default)]
+struct Removal {
+    versions: DroppedVersions,
+    trashed: Vec<FileId>,
+    deleted: Vec<FileId>,
+    /// The names that edges may be serving.
+    served_names: Vec<String>,
+}
+
+impl Removal {
+    /// Adds a file, and returns its audit entry.
+    fn add(&mut self, vault: &Vault, name: &str, file: &LiveFile, author: &Author) -> AuditDraft {
+        let is_dropped = |it: &&StoredVersion| it.is_from_s3 && it.state != VersionState::Certified;
+        let dropped: Vec<&StoredVersion> = file.versions.iter().filter(is_dropped).collect();
+        self.versions.add(&file.id, &dropped);
+        if file.versions.iter().any(|version| version.state != VersionState::Received) {
+            self.served_names.push(name.to_owned());
+        }
+        let id = file.id.to_string();
+        let (action, files) = if dropped.len() == file.versions.len() {
+            self.deleted.push(file.id.clone());
+            let (vault, name) = (vault.id.to_string(), name.to_owned());
+            (AuditAction::FILE_DELETE, vec![AffectedFile::Deleted { id: id.clone(), vault, name }])
+        } else {
+            self.trashed.push(file.id.clone());
+            (AuditAction::FILE_TRASH, Vec::new())
+        };
+        let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
+        let detail = json!({"vault": vault.name, "name": name});
+        AuditDraft { target: id, detail, files, ..draft }
+    }
+
+    /// Makes the changes, and returns the spool entries that are no longer needed.
+    async fn apply(&self, tx: &mut Tx, vault: &VaultId) -> Result<Vec<String>, StoreError> {
+        let released_spool = self.versions.delete(tx).await?;
+        let now = sql(now_ms());
+        for files in self.trashed.chunks(ROWS) {
+            // If the current version was dropped, the latest remaining one takes its place.
+            let mut trash = Statement::new(
+                tx,
+                "UPDATE files SET revision = revision + 1, current = COALESCE( \
+                 (SELECT r.number FROM versions r WHERE r.file = files.id AND r.number = files.current), \
+                 (SELECT MAX(r.number) FROM versions r WHERE r.file = files.id)), trashed_at_ms = ",
+            );
+            trash.bind(now).push(", changed_at_ms = ").bind(now);
+            trash.push(" WHERE id IN ").list(files.iter().map(FileId::as_str));
+            trash.build().execute(&mut **tx).await?;
+        }
+        for files in self.deleted.chunks(ROWS) {
+            for text in ["DELETE FROM tagged WHERE subject IN ", "DELETE FROM files WHERE id IN "] {
+                let mut delete = Statement::new(tx, text);
+                delete.list(files.iter().map(FileId::as_str));
+                delete.build().execute(&mut **tx).await?;
+            }
+        }
+        for name in &self.served_names {
+            names::enqueue_file(tx, vault.as_str(), name.as_bytes()).await?;
+        }
+        let (files, bytes) = (sql(self.deleted.len() as u64), sql(self.versions.bytes()));
+        vaults::adjust_file_and_byte_counts(tx, vault.as_str(), -files, -bytes).await?;
+        Ok(released_spool)
+    }
+}
+
+impl Store {
+    /// Deletes the objects whose conditions hold, in one transaction.
+    pub async fn delete_objects(
+        &self,
+        vault: &VaultId,
+        keys: &[(ObjectKey, WriteConditions)],
+        author: &Author,
+    ) -> Result<DeletedObjects, StoreError> {
+        retry_deadlocks(|| self.try_delete_objects(vault, keys, author)).await
+    }
+
+    async fn try_delete_objects(
+        &self,
+        vault: &VaultId,
+        keys: &[(ObjectKey, WriteConditions)],
+        author: &Author,
+    ) -> Result<DeletedObjects, StoreError> {
+        let mut tx = self.write().await?;
+        let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
+            let results = vec![Err(ObjectRefused::File(FileRefused::NoVault)); keys.len()];
+            return Ok(DeletedObjects { results, released_spool: Vec::new() });
+        };
+        let names: BTreeSet<_> = keys.iter().map(|(key, _)| key.name()).collect();
+        let mut files = load_live_files(&mut tx, &vault.id, &Vec::from_iter(names)).await?;
+        let (mut removal, mut results, mut drafts) = (Removal::default(), Vec::new(), Vec::new());
+        for (key, conditions) in keys {
+            let (name, mut result) = (key.name().as_str(), Ok(()));
+            if key.is_folder() {
+                if let Some(marker) = markers::find(&mut tx, &vault.id, key).await? {
+                    result = conditions.check(Some(&marker));
+                    if result.is_ok() {
+                        drafts.push(markers::delete(&mut tx, &vault, key, author).await?);
+                    }
+                }
+            } else if let Some(file) = files.get(name) {
+                result = conditions.evaluate(Some(file.validators()));
+                if result.is_ok() {
+                    drafts.push(removal.add(&vault, name, file, author));
+                    files.remove(name);
+                }
+            }
+            results.push(result);
+        }
+        if drafts.is_empty() {
+            return Ok(DeletedObjects { results, released_spool: Vec::new() });
+        }
+        let released_spool = removal.apply(&mut tx, &vault.id).await?;
+        audit::append(&mut tx, &drafts).await?;
+        tx.commit().await?;
+        Ok(DeletedObjects { results, released_spool })
+    }
+}

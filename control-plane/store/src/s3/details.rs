@@ -1,0 +1,69 @@
+//! The stored form of an object's details, and the details of files that other APIs uploaded.
+
+use std::collections::BTreeMap;
+
+use data_encoding::HEXLOWER;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::model::{ObjectAttributes, ObjectChecksum, ObjectDetails, ObjectPart};
+use crate::{StoreError, number};
+
+pub(super) const CORRUPT_OBJECT_ERROR: StoreError = StoreError::Damaged { what: "S3 object" };
+
+/// The JSON in the `s3_details` columns.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct StoredDetails {
+    /// The version's stored media type at the time of the write. It differs if another API has changed the type since.
+    pub(super) media_type: String,
+    attributes: ObjectAttributes,
+    checksum: Option<ObjectChecksum>,
+    parts: Vec<ObjectPart>,
+}
+
+impl StoredDetails {
+    pub(super) fn encode(details: &ObjectDetails, media_type: &str) -> String {
+        let ObjectDetails { etag: _, attributes, checksum, parts } = details;
+        json!({"media_type": media_type, "attributes": attributes, "checksum": checksum, "parts": parts})
+            .to_string()
+    }
+
+    pub(super) fn decode(json: &str) -> Result<Self, StoreError> {
+        serde_json::from_str(json).map_err(|_| CORRUPT_OBJECT_ERROR)
+    }
+
+    /// Presents a file's metadata as that of an object. The content type is left to the caller.
+    pub(super) fn from_file_metadata(metadata: BTreeMap<String, String>) -> Self {
+        let metadata = metadata.into_iter().map(|(name, value)| (name.to_lowercase(), value));
+        let attributes =
+            ObjectAttributes { headers: BTreeMap::new(), metadata: metadata.collect() };
+        Self { attributes, ..Self::default() }
+    }
+
+    pub(super) fn with_etag(self, etag: String) -> ObjectDetails {
+        let Self { media_type: _, attributes, checksum, parts } = self;
+        ObjectDetails { etag, attributes, checksum, parts }
+    }
+}
+
+/// Returns a version's ETag. If S3 recorded none, it is derived from the blob ID, which every version has and which never
+/// changes. The suffix marks it as multipart, so that clients do not compare it with an MD5 hash.
+pub(super) fn etag_of_version(recorded: String, blob_key: &[u8]) -> String {
+    match blob_key.first_chunk::<16>() {
+        Some(id) if recorded.is_empty() => format!("{}-1", HEXLOWER.encode(id)),
+        _ => recorded,
+    }
+}
+
+/// Converts a row's `changed_at_ms` to `Last-Modified`, which has whole seconds.
+///
+/// The file's time is used instead of the version's, so that synchronizing clients also notice a rollback or a rename.
+pub(super) fn last_modified_ms(changed_at_ms: i64) -> u64 {
+    number(changed_at_ms) / 1_000 * 1_000
+}
+
+/// Decodes a stored key.
+pub(super) fn parse_key(bytes: Vec<u8>) -> Result<String, StoreError> {
+    String::from_utf8(bytes).map_err(|_| CORRUPT_OBJECT_ERROR)
+}

@@ -1,0 +1,87 @@
+//! Reading objects with all their details.
+
+use sqlx::{AnyConnection, FromRow as _, any::AnyRow};
+
+use super::{
+    details::{StoredDetails, etag_of_version, last_modified_ms, parse_key},
+    markers,
+    model::{Object, ObjectContent, ObjectKey},
+};
+use crate::{
+    Store, StoreError,
+    db::{row::from_row, statement::Statement},
+    files,
+    files::model::FileId,
+    vaults::model::VaultId,
+};
+
+/// Selects files with their current version. The caller appends the condition.
+const SELECT_OBJECTS_SQL: &str = files::select!(
+    "'' AS tags, CASE WHEN r.etag = '' THEN f.metadata ELSE '{}' END AS metadata, r.etag, r.s3_details, \
+     CASE WHEN f.spelling_of = f.name THEN f.spelling ELSE f.name END AS spelling, \
+     CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS spool",
+    "AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE "
+);
+
+from_row! {
+    struct Row {
+        spelling: Vec<u8>,
+        etag: String,
+        s3_details: String,
+        media_type: String,
+        spool: String,
+        changed_at_ms: i64,
+    }
+}
+
+fn decode_object(row: &AnyRow) -> Result<Object, StoreError> {
+    let (file, row) = (files::Row::from_row(row)?.into_file()?, Row::from_row(row)?);
+    let (stored, has_content_type) = if row.etag.is_empty() {
+        (StoredDetails::from_file_metadata(file.metadata), false)
+    } else {
+        let stored = StoredDetails::decode(&row.s3_details)?;
+        let is_same_type = stored.media_type == row.media_type;
+        (stored, is_same_type)
+    };
+    let version = file.current;
+    let mut details = stored.with_etag(etag_of_version(row.etag, version.blob.as_bytes()));
+    if !has_content_type && !version.media_type.is_empty() {
+        details.attributes.headers.insert("content-type".to_owned(), version.media_type.clone());
+    }
+    let spool = Some(row.spool).filter(|name| !name.is_empty());
+    Ok(Object {
+        key: parse_key(row.spelling)?,
+        size: version.size,
+        modified_at_ms: last_modified_ms(row.changed_at_ms),
+        details,
+        content: Some(ObjectContent { file: file.id, version, spool }),
+    })
+}
+
+/// Reads files as objects, in no particular order. `files` must not be empty.
+pub(super) async fn objects_of_files(
+    connection: &mut AnyConnection,
+    files: &[&FileId],
+) -> Result<Vec<Object>, StoreError> {
+    let mut select = Statement::new(connection, SELECT_OBJECTS_SQL);
+    select.push("f.id IN ").list(files.iter().map(|id| id.as_str()));
+    select.build().fetch_all(connection).await?.iter().map(decode_object).collect()
+}
+
+impl Store {
+    /// Looks up a file or a folder marker by its key. Ignores the trash.
+    pub async fn find_object(
+        &self,
+        vault: &VaultId,
+        key: &ObjectKey,
+    ) -> Result<Option<Object>, StoreError> {
+        let connection = &mut *self.readers.acquire().await?;
+        if key.is_folder() {
+            return markers::find(connection, vault, key).await;
+        }
+        let mut select = Statement::new(connection, SELECT_OBJECTS_SQL);
+        select.push("f.trashed_at_ms = 0 AND f.vault = ").bind(vault.as_str());
+        select.push(" AND f.name = ").bind(key.name().as_str().as_bytes());
+        select.build().fetch_optional(connection).await?.as_ref().map(decode_object).transpose()
+    }
+}

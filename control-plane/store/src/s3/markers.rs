@@ -1,0 +1,113 @@
+//! Folder markers: empty objects whose key ends in "/". They are not files, and exist only in the database.
+
+use serde_json::json;
+use sqlx::AnyConnection;
+
+use super::{
+    details::{StoredDetails, last_modified_ms, parse_key},
+    model::{Object, ObjectKey, ObjectRefused, ObjectWrite},
+};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft},
+    },
+    files::FileRefused,
+    now_ms, sql, vaults,
+    vaults::model::{Vault, VaultId},
+};
+
+pub(super) async fn find(
+    connection: &mut AnyConnection,
+    vault: &VaultId,
+    key: &ObjectKey,
+) -> Result<Option<Object>, StoreError> {
+    let row: Option<(Vec<u8>, String, String, i64)> = sqlx::query_as(
+        "SELECT spelling, etag, s3_details, changed_at_ms FROM folder_markers WHERE vault = $1 AND name = $2",
+    )
+    .bind(vault.as_str())
+    .bind(key.name().as_str().as_bytes())
+    .fetch_optional(connection)
+    .await?;
+    let Some((spelling, etag, details, changed_at_ms)) = row else { return Ok(None) };
+    Ok(Some(Object {
+        key: parse_key(spelling)?,
+        size: 0,
+        modified_at_ms: last_modified_ms(changed_at_ms),
+        details: StoredDetails::decode(&details)?.with_etag(etag),
+        content: None,
+    }))
+}
+
+/// Deletes a marker, and returns the audit entry for that.
+pub(super) async fn delete(
+    tx: &mut Tx,
+    vault: &Vault,
+    key: &ObjectKey,
+    author: &Author,
+) -> Result<AuditDraft, StoreError> {
+    sqlx::query("DELETE FROM folder_markers WHERE vault = $1 AND name = $2")
+        .bind(vault.id.as_str())
+        .bind(key.name().as_str().as_bytes())
+        .execute(&mut **tx)
+        .await?;
+    Ok(audit_draft(AuditAction::FILE_DELETE, vault, key, author))
+}
+
+/// Deletes the markers of a vault that is being deleted.
+pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<(), StoreError> {
+    let delete = sqlx::query("DELETE FROM folder_markers WHERE vault = $1");
+    delete.bind(vault.as_str()).execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Builds an entry whose target is the vault. It causes no webhook event, because it names no file.
+fn audit_draft(action: AuditAction, vault: &Vault, key: &ObjectKey, author: &Author) -> AuditDraft {
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
+    let detail = json!({"vault": vault.name, "name": format!("{}/", key.name())});
+    AuditDraft { target: vault.id.to_string(), detail, ..draft }
+}
+
+impl Store {
+    /// Creates or replaces a folder marker. The key of `write` must end in "/".
+    pub async fn put_folder_marker(
+        &self,
+        vault: &VaultId,
+        write: &ObjectWrite,
+        author: &Author,
+    ) -> Result<Result<Object, ObjectRefused>, StoreError> {
+        let ObjectWrite { key, details, conditions } = write;
+        let mut tx = self.write().await?;
+        let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
+            return Ok(Err(ObjectRefused::File(FileRefused::NoVault)));
+        };
+        if let Err(refused) = conditions.check(find(&mut tx, &vault.id, key).await?.as_ref()) {
+            return Ok(Err(refused));
+        }
+        let now = sql(now_ms());
+        sqlx::query(
+            "INSERT INTO folder_markers (vault, name, spelling, etag, s3_details, changed_at_ms) \
+             VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (vault, name) DO UPDATE SET spelling = excluded.spelling, \
+             etag = excluded.etag, s3_details = excluded.s3_details, changed_at_ms = excluded.changed_at_ms",
+        )
+        .bind(vault.id.as_str())
+        .bind(key.name().as_str().as_bytes())
+        .bind(key.as_str().as_bytes())
+        .bind(&details.etag)
+        .bind(StoredDetails::encode(details, ""))
+        .bind(now)
+        .execute(&mut *tx)
+        .await?;
+        audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author)])
+            .await?;
+        tx.commit().await?;
+        Ok(Ok(Object {
+            key: key.as_str().to_owned(),
+            size: 0,
+            modified_at_ms: last_modified_ms(now),
+            details: details.clone(),
+            content: None,
+        }))
+    }
+}

@@ -1,0 +1,219 @@
+//! Writing objects. One transaction writes many objects of a vault, with a number of statements that rarely depends on theirs.
+
+mod queue;
+mod rows;
+
+use std::collections::BTreeMap;
+
+use wcdn_proto::pb::admin::v1::VersionState;
+
+pub(crate) use self::queue::PutQueue;
+use super::{
+    details::CORRUPT_OBJECT_ERROR,
+    find,
+    model::{Object, ObjectRefused, ObjectWrite, WrittenObject},
+    versions::{DroppedVersions, LiveFile, StoredVersion, load_live_files},
+};
+use crate::{
+    StoreError, Tx, analytics, audit,
+    files::{
+        FileRefused, add,
+        add::rules,
+        model::{FileId, NewVersion},
+        names,
+    },
+    keys, now_ms,
+    publishing::blob_key::BlobKey,
+    purge::bulk,
+    sql, vaults,
+    vaults::model::Vault,
+};
+
+/// The result of one write.
+pub(super) type WriteResult = Result<WrittenObject, ObjectRefused>;
+
+/// A request to write one object.
+#[derive(Debug)]
+pub(super) struct Put {
+    pub(super) new: NewVersion,
+    pub(super) write: ObjectWrite,
+    /// For a copy, the vault's row that already has the bytes.
+    pub(super) copied_blob: Option<BlobKey>,
+}
+
+/// A write that has passed its conditions and the vault's quota.
+struct AcceptedPut<'a> {
+    put: &'a Put,
+    file: FileId,
+    /// The number of the version that is written.
+    number: i64,
+    existing: Option<&'a LiveFile>,
+    /// The current version, if it has the same bytes and so only gets new details.
+    reused: Option<&'a StoredVersion>,
+    pruned: Vec<&'a StoredVersion>,
+}
+
+impl<'a> AcceptedPut<'a> {
+    fn new(put: &'a Put, vault: &Vault, existing: Option<&'a LiveFile>) -> Self {
+        let reused = existing.map(|file| &file.current).filter(|current| match put.copied_blob {
+            Some(key) => key == current.blob,
+            None => rules::is_same_content(current.blob, vault, &put.new),
+        });
+        let next = existing.map_or(1, |file| file.latest + 1);
+        let number = reused.map_or(next, |current| current.number);
+        let file = existing.map_or_else(|| FileId::new(now_ms()), |file| file.id.clone());
+        let pruned = existing.map(|file| file.superseded_versions(number)).unwrap_or_default();
+        Self { put, file, number, existing, reused, pruned }
+    }
+
+    fn added_bytes(&self) -> u64 {
+        if self.reused.is_some() { 0 } else { self.put.new.blob.length }
+    }
+
+    /// Returns whether edges must resolve the name again now, instead of when the version is certified.
+    fn moves_name(&self, state: VersionState) -> bool {
+        let was_latest = self.existing.is_none_or(|file| file.current.number == file.latest);
+        let moves = match self.reused {
+            Some(current) => current.media_type != self.put.new.media_type,
+            None => rules::new_version_moves_name(state, was_latest),
+        };
+        // A version that was being stored may have been certified, and published to edges, since it was read.
+        moves || self.pruned.iter().any(|version| version.state == VersionState::Storing)
+    }
+}
+
+/// Writes objects with distinct names into a locked vault, and returns the result of each.
+///
+/// If an API key's quota is exceeded, the writes are rejected together and the transaction must be rolled back.
+pub(super) async fn write_objects(
+    tx: &mut Tx,
+    vault: &Vault,
+    puts: &[&Put],
+) -> Result<Result<Vec<WriteResult>, FileRefused>, StoreError> {
+    let names: Vec<_> = puts.iter().map(|put| &put.new.name).collect();
+    let files = load_live_files(tx, &vault.id, &names).await?;
+    let (mut accepted, mut decisions, mut vault_bytes) = (Vec::new(), Vec::new(), vault.bytes);
+    for put in puts {
+        let existing = files.get(put.new.name.as_str());
+        let decision = accept(tx, vault, &mut vault_bytes, put, existing).await?;
+        decisions.push(decision.map(|put| {
+            let file = put.file.clone();
+            accepted.push(put);
+            file
+        }));
+    }
+    let mut written = BTreeMap::new();
+    if !accepted.is_empty() {
+        match apply(tx, vault, &accepted).await? {
+            Ok(objects) => written = objects,
+            Err(refused) => return Ok(Err(refused)),
+        }
+    }
+    let results = decisions.into_iter().map(|decision| match decision {
+        Ok(file) => written.remove(&file).map(Ok).ok_or(CORRUPT_OBJECT_ERROR),
+        Err(refused) => Ok(Err(refused)),
+    });
+    results.collect::<Result<_, _>>().map(Ok)
+}
+
+/// Decides one write. `vault_bytes` is the vault's size after the writes that were accepted so far.
+async fn accept<'a>(
+    tx: &mut Tx,
+    vault: &Vault,
+    vault_bytes: &mut u64,
+    put: &'a Put,
+    mut existing: Option<&'a LiveFile>,
+) -> Result<Result<AcceptedPut<'a>, ObjectRefused>, StoreError> {
+    if let Err(refused) = put.write.conditions.evaluate(existing.map(LiveFile::validators)) {
+        return Ok(Err(refused));
+    }
+    let mut doomed = None;
+    if let Some(file) = existing
+        && file.has_bulk_jobs
+        && bulk::is_being_deleted(tx, &file.id).await?
+    {
+        doomed = existing.take();
+    }
+    let accepted = AcceptedPut::new(put, vault, existing);
+    let (added, freed) = (accepted.added_bytes(), accepted.pruned.iter().map(|it| it.size).sum());
+    if let Err(refused) = rules::check_vault_quota(vault, *vault_bytes, added.saturating_sub(freed))
+    {
+        return Ok(Err(ObjectRefused::File(refused)));
+    }
+    *vault_bytes = vault_bytes.saturating_add(added).saturating_sub(freed);
+    if let Some(file) = doomed {
+        add::trash_file_pending_deletion(tx, &file.id, &put.new).await?;
+    }
+    Ok(Ok(accepted))
+}
+
+/// Carries out accepted writes, unless they exceed the quota of an API key.
+async fn apply(
+    tx: &mut Tx,
+    vault: &Vault,
+    puts: &[AcceptedPut<'_>],
+) -> Result<Result<BTreeMap<FileId, WrittenObject>, FileRefused>, StoreError> {
+    let blobs = rows::write_blobs(tx, vault, puts).await?;
+    rows::write_files(tx, puts).await?;
+    rows::write_versions(tx, puts, &blobs).await?;
+    // This comes after the new versions, which may use the same blobs.
+    let mut pruned = DroppedVersions::default();
+    for put in puts {
+        pruned.add(&put.file, &put.pruned);
+    }
+    let mut released_spool = pruned.delete(tx).await?;
+    if let Err(refused) = record_usage(tx, vault, puts, &pruned).await? {
+        return Ok(Err(refused));
+    }
+    let files: Vec<&FileId> = puts.iter().map(|put| &put.file).collect();
+    let mut objects = find::objects_of_files(tx, &files).await?;
+    let (mut written, mut drafts) = (BTreeMap::new(), Vec::with_capacity(puts.len()));
+    for (put, blob) in puts.iter().zip(blobs) {
+        let is_this = |it: &Object| it.content.as_ref().is_some_and(|it| it.file == put.file);
+        let position = objects.iter().position(is_this).ok_or(CORRUPT_OBJECT_ERROR)?;
+        let object = objects.swap_remove(position);
+        let version = &object.content.as_ref().ok_or(CORRUPT_OBJECT_ERROR)?.version;
+        let new = &put.put.new;
+        if put.moves_name(version.stored.state) {
+            names::enqueue_file(tx, vault.id.as_str(), new.name.as_str().as_bytes()).await?;
+        }
+        drafts.push(rules::audit_draft(vault, &put.file, version.number, new, None));
+        let released_spool = std::mem::take(&mut released_spool);
+        let needs_spool = blob.needs_spool;
+        written.insert(put.file.clone(), WrittenObject { object, needs_spool, released_spool });
+    }
+    audit::append(tx, &drafts).await?;
+    Ok(Ok(written))
+}
+
+/// Updates the counters of the vault, the API keys and the analytics. A key whose usage does not grow may stay above its quota.
+async fn record_usage(
+    tx: &mut Tx,
+    vault: &Vault,
+    puts: &[AcceptedPut<'_>],
+    pruned: &DroppedVersions,
+) -> Result<Result<(), FileRefused>, StoreError> {
+    let mut bytes_by_key: BTreeMap<&str, u64> = BTreeMap::new();
+    let (mut files, mut uploads, mut uploaded_bytes) = (0, 0, 0);
+    for put in puts.iter().filter(|put| put.reused.is_none()) {
+        *bytes_by_key.entry(&put.put.new.author.name).or_default() += put.added_bytes();
+        files += i64::from(put.existing.is_none());
+        if put.put.copied_blob.is_none() {
+            uploads += 1;
+            uploaded_bytes += put.added_bytes();
+        }
+    }
+    let bytes = sql(bytes_by_key.values().sum()) - sql(pruned.bytes());
+    vaults::adjust_file_and_byte_counts(tx, vault.id.as_str(), files, bytes).await?;
+    for (key, added) in bytes_by_key {
+        if let Some(max_bytes) = keys::usage::add_upload_usage(tx, key, added).await?
+            && added > pruned.bytes_by_key.get(key).copied().unwrap_or(0)
+        {
+            return Ok(Err(FileRefused::KeyQuotaExceeded { max_bytes }));
+        }
+    }
+    if uploads > 0 {
+        analytics::record_uploads(tx, vault, uploads, uploaded_bytes).await?;
+    }
+    Ok(Ok(()))
+}

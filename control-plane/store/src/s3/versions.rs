@@ -1,0 +1,203 @@
+//! The versions of the files that a write or a deletion affects, and the removal of those that S3 no longer needs.
+//!
+//! Callers hold the lock of the vault.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sqlx::AnyConnection;
+use wcdn_proto::pb::admin::v1::VersionState;
+
+use super::{
+    conditions::Validators,
+    details::{CORRUPT_OBJECT_ERROR, etag_of_version, last_modified_ms, parse_key},
+};
+use crate::{
+    ROWS, StoreError, Tx,
+    db::{row::from_row, statement::Statement},
+    files::{
+        delete::delete_unreferenced_blob_rows,
+        model::{FileId, FileName},
+    },
+    keys, number,
+    publishing::blob_key::BlobKey,
+    sql,
+    vaults::model::VaultId,
+};
+
+from_row! {
+    struct Row {
+        id: String,
+        name: Vec<u8>,
+        current: i64,
+        latest: i64,
+        changed_at_ms: i64,
+        bulk_jobs: i64,
+        number: i64,
+        blob: Vec<u8>,
+        etag: String,
+        from_s3: i64,
+        media_type: String,
+        created_by: String,
+        length: i64,
+        state: i64,
+    }
+}
+
+/// A file that is not in the trash.
+#[derive(Debug)]
+pub(super) struct LiveFile {
+    pub(super) id: FileId,
+    pub(super) latest: i64,
+    /// Whether any bulk job exists. If none does, none is going to delete this file.
+    pub(super) has_bulk_jobs: bool,
+    pub(super) current: StoredVersion,
+    /// All versions, including the current one.
+    pub(super) versions: Vec<StoredVersion>,
+    modified_at_ms: u64,
+}
+
+/// The facts about a version that decide a write or a deletion.
+#[derive(Debug, Clone)]
+pub(super) struct StoredVersion {
+    pub(super) number: i64,
+    pub(super) blob: BlobKey,
+    pub(super) is_from_s3: bool,
+    pub(super) media_type: String,
+    pub(super) size: u64,
+    pub(super) state: VersionState,
+    etag: String,
+    created_by: String,
+}
+
+impl LiveFile {
+    pub(super) fn validators(&self) -> Validators<'_> {
+        let StoredVersion { etag, size, .. } = &self.current;
+        Validators { etag, size: *size, modified_at_ms: self.modified_at_ms }
+    }
+
+    /// Returns the versions to prune when `current` becomes the current one: those that S3 created, except the one that edges serve.
+    pub(super) fn superseded_versions(&self, current: i64) -> Vec<&StoredVersion> {
+        let certified = self.versions.iter().filter(|it| it.state == VersionState::Certified);
+        let served = certified.map(|it| it.number).filter(|number| *number <= current).max();
+        let is_kept = |number: i64| number == current || Some(number) == served;
+        self.versions.iter().filter(|it| it.is_from_s3 && !is_kept(it.number)).collect()
+    }
+}
+
+pub(super) fn live_files_statement(
+    connection: &AnyConnection,
+    vault: &VaultId,
+    names: &[&FileName],
+) -> Statement {
+    let mut select = Statement::new(
+        connection,
+        "SELECT f.id, f.name, f.current, f.latest, f.changed_at_ms, \
+         CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
+         r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, b.length, b.state \
+         FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
+         WHERE r.file = f.id AND b.id = r.blob AND f.trashed_at_ms = 0 AND f.vault = ",
+    );
+    select.bind(vault.as_str()).push(" AND f.name IN ");
+    select.list(names.iter().map(|name| name.as_str().as_bytes()));
+    select
+}
+
+/// Reads the files with these names, which must be distinct. The result is keyed by name.
+pub(super) async fn load_live_files(
+    tx: &mut Tx,
+    vault: &VaultId,
+    names: &[&FileName],
+) -> Result<BTreeMap<String, LiveFile>, StoreError> {
+    let mut files: BTreeMap<String, LiveFile> = BTreeMap::new();
+    for names in names.chunks(ROWS) {
+        let select = live_files_statement(tx, vault, names);
+        let mut rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
+        // The first row of each file is then its current version.
+        rows.sort_by_key(|row| row.number != row.current);
+        for row in rows {
+            let state = i32::try_from(row.state).ok().and_then(|it| it.try_into().ok());
+            let version = StoredVersion {
+                number: row.number,
+                blob: BlobKey::parse(&row.blob).ok_or(CORRUPT_OBJECT_ERROR)?,
+                is_from_s3: row.from_s3 != 0,
+                media_type: row.media_type,
+                size: number(row.length),
+                state: state.ok_or(CORRUPT_OBJECT_ERROR)?,
+                etag: etag_of_version(row.etag, &row.blob),
+                created_by: row.created_by,
+            };
+            let id = row.id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)?;
+            let file = files.entry(parse_key(row.name)?).or_insert_with(|| LiveFile {
+                id,
+                latest: row.latest,
+                has_bulk_jobs: row.bulk_jobs != 0,
+                current: version.clone(),
+                versions: Vec::new(),
+                modified_at_ms: last_modified_ms(row.changed_at_ms),
+            });
+            file.versions.push(version);
+        }
+    }
+    Ok(files)
+}
+
+/// The versions that a transaction is going to delete.
+#[derive(Debug, Default)]
+pub(super) struct DroppedVersions {
+    files_by_number: BTreeMap<i64, Vec<FileId>>,
+    /// Their sizes, by the name of the API key that uploaded them.
+    pub(super) bytes_by_key: BTreeMap<String, u64>,
+}
+
+impl DroppedVersions {
+    pub(super) fn add(&mut self, file: &FileId, versions: &[&StoredVersion]) {
+        for version in versions {
+            self.files_by_number.entry(version.number).or_default().push(file.clone());
+            *self.bytes_by_key.entry(version.created_by.clone()).or_default() += version.size;
+        }
+    }
+
+    /// Returns their total size, which the caller subtracts from the vault's.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes_by_key.values().sum()
+    }
+
+    /// Deletes the versions, and the blob rows that only they used. Returns the spool entries that are no longer needed.
+    pub(super) async fn delete(&self, tx: &mut Tx) -> Result<Vec<String>, StoreError> {
+        let mut blobs = BTreeSet::new();
+        for (number, files) in &self.files_by_number {
+            for files in files.chunks(ROWS) {
+                let mut delete = Statement::new(tx, "DELETE FROM versions WHERE number = ");
+                delete.bind(*number).push(" AND file IN ").list(files.iter().map(FileId::as_str));
+                delete.push(" RETURNING blob");
+                blobs.extend(delete.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await?);
+            }
+        }
+        let rows = delete_unreferenced_blob_rows(tx, &Vec::from_iter(&blobs)).await?;
+        for (key, bytes) in &self.bytes_by_key {
+            keys::usage::subtract_usage(tx, key, sql(*bytes)).await?;
+        }
+        // An entry that is being sent to a publisher is left to the sweep, because removing it would fail a whole quilt.
+        let idle = rows.into_iter().filter(|row| row.state != VersionState::Storing as i64);
+        let names = idle.map(|row| row.spool).filter(|name| !name.is_empty());
+        unused_spool_names(tx, names.collect()).await
+    }
+}
+
+/// Omits the entries that another row still names, which happens after a pending file was moved to another vault.
+async fn unused_spool_names(
+    tx: &mut Tx,
+    mut names: Vec<String>,
+) -> Result<Vec<String>, StoreError> {
+    let mut used = BTreeSet::new();
+    for names in names.chunks(ROWS) {
+        let mut select =
+            Statement::new(tx, "SELECT spool FROM blobs WHERE spool <> '' AND spool IN ");
+        select.list(names);
+        select.push(" UNION ALL SELECT retained FROM blobs WHERE retained <> '' AND retained IN ");
+        select.list(names);
+        used.extend(select.build_scalar::<String>().fetch_all(&mut **tx).await?);
+    }
+    names.retain(|name| !used.contains(name));
+    Ok(names)
+}
