@@ -69,7 +69,7 @@ pub struct UploadWriter {
 const LEASE_RENEW_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long spool space stays reserved for an idle upload. Longer than a client needs to reconnect.
-const SPOOL_RESERVATION_TTL_MS: u64 = 10 * 60 * 1_000;
+pub(super) const SPOOL_RESERVATION_TTL_MS: u64 = 10 * 60 * 1_000;
 
 impl UploadPipeline {
     /// Creates an upload. Returns `None` if the ID already exists.
@@ -195,7 +195,7 @@ impl UploadPipeline {
     }
 
     /// Returns the expiry time of an upload that is written to now, as Unix time in milliseconds.
-    fn next_expiry_ms(&self) -> u64 {
+    pub(crate) fn next_expiry_ms(&self) -> u64 {
         let after = self.0.config.expire_after.duration().as_millis();
         now_ms().saturating_add(u64::try_from(after).unwrap_or(u64::MAX))
     }

@@ -41,6 +41,7 @@ impl UploadPipeline {
                 break;
             }
         }
+        self.expire_multipart_uploads().await?;
         for name in store.in_time(store.release_retained_uploads()).await? {
             spool.remove(&name).await?;
         }
