@@ -34,6 +34,10 @@ mod live;
 mod members;
 #[path = "rest/pages.rs"]
 mod pages;
+#[path = "rest/s3_credentials.rs"]
+mod s3_credentials;
+#[path = "rest/s3_limits.rs"]
+mod s3_limits;
 #[path = "rest/sign_in.rs"]
 mod sign_in;
 #[path = "rest/sites.rs"]

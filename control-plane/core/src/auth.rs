@@ -10,6 +10,7 @@ mod expiry;
 mod keyring;
 mod operation;
 mod reach;
+pub mod s3;
 mod uses;
 
 pub use self::{

@@ -32,6 +32,17 @@ pub(crate) enum Payer {
     Address(Customer),
     /// A key, or a hook.
     Key(KeyId),
+    /// A key's S3 requests.
+    S3Key(KeyId),
+}
+
+/// One of a key's rate limits. S3 is counted separately, because its clients send far more requests.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Budget {
+    /// REST and gRPC.
+    Api,
+    /// S3, with the limit for keys that have none of their own.
+    S3 { per_minute: u32 },
 }
 
 /// What the Redis is shown, and by what it is known.
@@ -99,6 +110,18 @@ impl Limiter {
         self.take(Payer::Key(id.clone()), "key", per_minute).await
     }
 
+    /// Charges one request to a budget of a key. Returns `None` if there is no limit.
+    pub(crate) async fn charge(
+        &self,
+        budget: Budget,
+        id: &KeyId,
+        own_per_minute: u32,
+    ) -> Option<Decision> {
+        let Budget::S3 { per_minute } = budget else { return self.key(id, own_per_minute).await };
+        let per_minute = if own_per_minute > 0 { own_per_minute } else { per_minute };
+        self.take(Payer::S3Key(id.clone()), "key", per_minute).await
+    }
+
     /// What a key may ask for that has no number of its own; 0 for as much as it likes.
     pub(crate) fn key_per_minute(&self) -> u32 {
         self.key_per_minute
@@ -164,7 +187,7 @@ impl Limiter {
     fn accounts_of(&self, payer: &Payer) -> &Accounts {
         match payer {
             Payer::Address(_) => &self.addresses,
-            Payer::Key(_) => &self.keys,
+            Payer::Key(_) | Payer::S3Key(_) => &self.keys,
         }
     }
 

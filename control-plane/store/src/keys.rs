@@ -8,7 +8,7 @@ pub(crate) mod row;
 pub(crate) mod usage;
 mod vaults;
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use serde_json::json;
 use wcdn_proto::{KeyId, KeyState, Scopes};
@@ -30,7 +30,11 @@ use crate::{
     now_ms, number, sql,
 };
 
-const PEPPER: &str = "api keys";
+pub(crate) const PEPPER: &str = "api keys";
+
+/// Maximum number of secrets that [`Store::key_secrets`] returns. It exceeds the number that can be valid at once, and
+/// bounds the work that a wrong signature causes.
+const MAX_SECRETS: i64 = 16;
 
 /// The keys of these names that have not ended.
 pub(crate) async fn good(
@@ -84,6 +88,41 @@ impl Store {
         let Some(key) = row.map(Row::into_key).transpose()? else { return Ok(None) };
         let until_ms = (until_ms >= 0).then(|| number(until_ms));
         Ok(Some(Presented { key: key.into(), hash: stored(hash)?, until_ms }))
+    }
+
+    /// Returns the current secret of a key, followed by its most recent previous ones. Empty if there is no such key.
+    pub async fn key_secrets(&self, id: &KeyId) -> Result<Vec<Presented>, StoreError> {
+        let secrets: Vec<(Vec<u8>, i64, i64)> = sqlx::query_as(
+            "SELECT hash, until_ms, is_current FROM (\
+             SELECT hash, CAST(0 AS BIGINT) AS until_ms, CAST(1 AS BIGINT) AS is_current \
+             FROM api_keys WHERE id = $1 UNION ALL \
+             SELECT hash, until_ms, 0 FROM api_key_texts WHERE key = $1) s \
+             ORDER BY is_current DESC, until_ms DESC LIMIT $2",
+        )
+        .bind(id.as_str())
+        .bind(MAX_SECRETS)
+        .fetch_all(&self.readers)
+        .await?;
+        if secrets.is_empty() {
+            return Ok(Vec::new());
+        }
+        let Some(key) = self.key(id.as_str()).await?.map(Arc::new) else { return Ok(Vec::new()) };
+        let presented = |(hash, until_ms, is_current): (Vec<u8>, i64, i64)| {
+            let until_ms = (is_current == 0).then(|| number(until_ms));
+            Ok(Presented { key: Arc::clone(&key), hash: stored(hash)?, until_ms })
+        };
+        secrets.into_iter().map(presented).collect()
+    }
+
+    /// Returns the IDs of at most `limit` keys that are not revoked.
+    pub async fn key_ids(&self, limit: usize) -> Result<Vec<KeyId>, StoreError> {
+        let ids: Vec<String> =
+            sqlx::query_scalar("SELECT id FROM api_keys WHERE revoked_at_ms = 0 LIMIT $1")
+                .bind(i64::try_from(limit).unwrap_or(i64::MAX))
+                .fetch_all(&self.readers)
+                .await?;
+        let parse = |id: String| id.parse().map_err(|_| StoreError::Damaged { what: "API key" });
+        ids.into_iter().map(parse).collect()
     }
 
     /// Hashes of texts that are good, or were while their keys had not ended.

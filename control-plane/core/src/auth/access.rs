@@ -20,7 +20,7 @@ use wcdn_store::{
 
 use super::{Caller, Grant, Keyring, Operation};
 use crate::{
-    limits::{Decision, Limiter},
+    limits::{Budget, Decision, Limiter},
     records::Records,
     refusal::Refusal,
     secrets::ClusterTokens,
@@ -94,18 +94,27 @@ impl AccessControl {
         address: Option<IpAddr>,
         operation: Operation,
     ) -> (Result<Caller, Refusal>, AuditDraft) {
-        let mut author = Author {
-            address: address.map(|address| address.to_string()).unwrap_or_default(),
-            request_id: request_id(headers),
-            ..Author::default()
-        };
-        let admitted = match self.authenticate(records, headers, address, &mut author).await {
+        let mut author = unidentified_author(headers, address);
+        let authenticated = self.authenticate(records, headers, address, &mut author).await;
+        self.authorize(authenticated, author, address, operation, Budget::Api).await
+    }
+
+    /// Applies the rate limit and the scopes of an authenticated key, and builds the audit entry for the attempt.
+    pub(super) async fn authorize(
+        &self,
+        authenticated: Result<(Arc<Presented>, u64), Refusal>,
+        author: Author,
+        address: Option<IpAddr>,
+        operation: Operation,
+        budget: Budget,
+    ) -> (Result<Caller, Refusal>, AuditDraft) {
+        let admitted = match authenticated {
             Ok((presented, key_changes)) => {
                 let Presented { key, hash, until_ms } = &*presented;
                 let grant =
                     Grant { hash: *hash, until_ms: *until_ms, changes: key_changes, operation };
                 let (key, request_id) = (Arc::clone(key), author.request_id.clone());
-                let budget = self.limiter.key(&key.id, key.settings.per_minute).await;
+                let budget = self.limiter.charge(budget, &key.id, key.settings.per_minute).await;
                 let grant = Some(grant);
                 let caller = Caller { key, address, request_id, budget, deadline: None, grant };
                 check_rate_limit(caller.budget.as_ref())
@@ -156,13 +165,25 @@ impl AccessControl {
             || self.limiter.attempt(address).map_err(|wait| Refusal::TooManyFailures { wait });
         let found = self.keyring.find(&records.store, key_changes, shown, limit_attempt).await?;
         let presented = found.ok_or(Refusal::KeyUnknown)?;
+        self.record_use(&presented, address, author)?;
+        Ok((presented, key_changes))
+    }
+
+    /// Attributes the request to a key whose secret the client has proved. Records the use if the key is valid now and
+    /// from this address.
+    pub(super) fn record_use(
+        &self,
+        presented: &Presented,
+        address: Option<IpAddr>,
+        author: &mut Author,
+    ) -> Result<(), Refusal> {
         author.key_id = presented.key.id.to_string();
         author.name.clone_from(&presented.key.name);
         let now_ms = now_ms();
-        check_key_valid(&presented, address, now_ms)?;
+        check_key_valid(presented, address, now_ms)?;
         let key = &presented.key;
         self.keyring.uses.note(&key.id, &key.name, address, now_ms);
-        Ok((presented, key_changes))
+        Ok(())
     }
 
     /// Applies the rate limit for unauthenticated requests.
@@ -180,6 +201,15 @@ impl AccessControl {
     /// Returns the client address: the forwarded address if the peer is a trusted proxy, otherwise the peer's.
     pub fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if self.proxies.trust(peer) { self.proxies.client(peer, headers) } else { peer }
+    }
+}
+
+/// Returns the audit author of a request whose key is not known yet.
+pub(super) fn unidentified_author(headers: &HeaderMap, address: Option<IpAddr>) -> Author {
+    Author {
+        address: address.map(|address| address.to_string()).unwrap_or_default(),
+        request_id: request_id(headers),
+        ..Author::default()
     }
 }
 

@@ -39,6 +39,15 @@ impl Caller {
         if is_within { Ok(()) } else { Err(Refusal::VaultsOnly { key: self.key.name.clone() }) }
     }
 
+    /// Returns the same caller, authorized for another operation of the same request.
+    ///
+    /// # Errors
+    /// [`Refusal::ScopeMissing`], [`Refusal::VaultsOnly`].
+    pub fn for_operation(&self, operation: Operation) -> Result<Self, Refusal> {
+        self.may(operation)?;
+        Ok(Self { grant: self.grant.map(|grant| Grant { operation, ..grant }), ..self.clone() })
+    }
+
     /// Whether the caller has this scope besides.
     ///
     /// # Errors

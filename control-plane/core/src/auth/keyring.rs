@@ -7,6 +7,7 @@ use std::{
 
 use parking_lot::RwLock;
 use tokio::sync::Semaphore;
+use wcdn_proto::KeyId;
 use wcdn_store::{
     Store,
     keys::{
@@ -30,6 +31,9 @@ const MAX_AGAIN: usize = 4;
 /// Keys in memory; a store that has more is asked again.
 pub const MAX_KEYS: usize = 10_000;
 
+/// Maximum number of cached lookups. Each key can be cached by its hash and by its ID.
+const MAX_CACHED: usize = 2 * MAX_KEYS;
+
 /// What keys are known by.
 #[derive(Debug)]
 pub struct Keyring {
@@ -46,10 +50,22 @@ pub struct Keyring {
 #[derive(Debug, Default)]
 struct Seen {
     changes: u64,
-    keys: HashMap<[u8; 32], Arc<Presented>>,
+    keys: HashMap<Lookup, Secrets>,
     /// What was a key before the last change, or at the start.
-    familiar: HashSet<[u8; 32]>,
+    familiar: HashSet<Lookup>,
 }
+
+/// The value by which a request identifies its key.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+enum Lookup {
+    /// The hash of a secret.
+    Hash([u8; 32]),
+    /// The access key ID of an S3 request.
+    Id(KeyId),
+}
+
+/// The result of a lookup: the one secret with a hash, or the current and previous secrets of an ID.
+type Secrets = Arc<[Arc<Presented>]>;
 
 impl Keyring {
     /// Nobody has shown any key yet.
@@ -69,18 +85,23 @@ impl Keyring {
 
     /// Whether a text of this hash is a key, or was.
     pub(crate) fn is_familiar(&self, hash: &ApiKeyHash) -> bool {
-        self.seen.read().is_familiar(hash)
+        self.seen.read().is_familiar(&hash.into())
     }
 
     /// Texts of these hashes are keys, or tokens of hooks, or were: whoever shows one is no stranger.
     pub fn recognise(&self, hashes: impl IntoIterator<Item = ApiKeyHash>) {
-        let hashes = hashes.into_iter().map(|hash| *hash.as_bytes());
+        let hashes = hashes.into_iter().map(|hash| Lookup::from(&hash));
         self.seen.write().familiar.extend(hashes.take(MAX_KEYS));
+    }
+
+    /// Exempts the IDs of existing keys from the limits on lookups of unknown keys.
+    pub fn recognise_ids(&self, ids: impl IntoIterator<Item = KeyId>) {
+        self.seen.write().familiar.extend(ids.into_iter().map(Lookup::Id).take(MAX_KEYS));
     }
 
     /// A text of this hash is nothing any more: whoever shows it is a stranger again.
     pub fn forget(&self, hash: &ApiKeyHash) {
-        self.seen.write().familiar.remove(hash.as_bytes());
+        self.seen.write().familiar.remove(&hash.into());
     }
 
     /// What is kept of a text.
@@ -115,20 +136,43 @@ impl Keyring {
         turn: impl FnOnce() -> Result<Attempt<'a>, Refusal>,
     ) -> Result<Option<Arc<Presented>>, Refusal> {
         let hash = self.pepper.hash(shown);
-        if let Some(known) = self.known(&hash, changes) {
+        let found = self.find_secrets(store, changes, &Lookup::from(&hash), turn).await?;
+        Ok(secret_with_hash(found, &hash))
+    }
+
+    /// Returns the current and previous secrets of the key `id`, valid or not, with the caching and limits of
+    /// [`Self::find`].
+    pub(super) async fn find_by_id<'a>(
+        &self,
+        store: &Store,
+        changes: u64,
+        id: KeyId,
+        turn: impl FnOnce() -> Result<Attempt<'a>, Refusal>,
+    ) -> Result<Option<Secrets>, Refusal> {
+        self.find_secrets(store, changes, &Lookup::Id(id), turn).await
+    }
+
+    async fn find_secrets<'a>(
+        &self,
+        store: &Store,
+        changes: u64,
+        lookup: &Lookup,
+        turn: impl FnOnce() -> Result<Attempt<'a>, Refusal>,
+    ) -> Result<Option<Secrets>, Refusal> {
+        if let Some(known) = self.known(lookup, changes) {
             return Ok(Some(known));
         }
-        if self.is_familiar(&hash) {
-            let found = self.look_up(store, changes, &hash, &self.again).await;
+        if self.seen.read().is_familiar(lookup) {
+            let found = self.look_up(store, changes, lookup, &self.again).await;
             if let Ok(None) = found {
-                self.forget(&hash);
+                self.seen.write().familiar.remove(lookup);
             }
             return found;
         }
         let full = |_| Refusal::Full { what: "concurrent API key lookups" };
         let _place = self.strangers.try_acquire().map_err(full)?;
         let attempt = turn()?;
-        let found = self.look_up(store, changes, &hash, &self.lookups).await;
+        let found = self.look_up(store, changes, lookup, &self.lookups).await;
         if !matches!(found, Ok(None)) {
             attempt.refund();
         }
@@ -145,39 +189,58 @@ impl Keyring {
         changes: u64,
         hash: &ApiKeyHash,
     ) -> Result<Option<Arc<Presented>>, Refusal> {
-        if let Some(known) = self.known(hash, changes) {
-            return Ok(Some(known));
-        }
-        self.look_up(store, changes, hash, &self.again).await
+        let lookup = Lookup::from(hash);
+        let found = match self.known(&lookup, changes) {
+            None => self.look_up(store, changes, &lookup, &self.again).await?,
+            known => known,
+        };
+        Ok(secret_with_hash(found, hash))
     }
 
-    fn known(&self, hash: &ApiKeyHash, changes: u64) -> Option<Arc<Presented>> {
+    fn known(&self, lookup: &Lookup, changes: u64) -> Option<Secrets> {
         let seen = self.seen.read();
-        let known = seen.keys.get(hash.as_bytes()).filter(|known| known.hash.is(hash));
-        known.filter(|_| seen.changes == changes).cloned()
+        seen.keys.get(lookup).filter(|_| seen.changes == changes).cloned()
     }
 
     async fn look_up(
         &self,
         store: &Store,
         changes: u64,
-        hash: &ApiKeyHash,
+        lookup: &Lookup,
         turns: &Semaphore,
-    ) -> Result<Option<Arc<Presented>>, Refusal> {
+    ) -> Result<Option<Secrets>, Refusal> {
         let _turn = turns.acquire().await;
         // Whoever had a turn before may have found it.
-        if let Some(known) = self.known(hash, changes) {
+        if let Some(known) = self.known(lookup, changes) {
             return Ok(Some(known));
         }
-        let Some(found) = store.in_time(store.presented(hash)).await? else { return Ok(None) };
-        let found = Arc::new(found);
+        let found = match lookup {
+            Lookup::Hash(hash) => {
+                Vec::from_iter(store.in_time(store.presented(&ApiKeyHash::new(*hash))).await?)
+            }
+            Lookup::Id(id) => store.in_time(store.key_secrets(id)).await?,
+        };
+        if found.is_empty() {
+            return Ok(None);
+        }
+        let found: Secrets = found.into_iter().map(Arc::new).collect();
         let mut seen = self.seen.write();
         seen.forget_before(changes);
-        if seen.changes == changes && seen.keys.len() < MAX_KEYS {
-            seen.keys.insert(*hash.as_bytes(), Arc::clone(&found));
+        if seen.changes == changes && seen.keys.len() < MAX_CACHED {
+            seen.keys.insert(lookup.clone(), Arc::clone(&found));
         }
-        Ok(found.hash.is(hash).then_some(found))
+        Ok(Some(found))
     }
+}
+
+impl From<&ApiKeyHash> for Lookup {
+    fn from(hash: &ApiKeyHash) -> Self {
+        Self::Hash(*hash.as_bytes())
+    }
+}
+
+fn secret_with_hash(secrets: Option<Secrets>, hash: &ApiKeyHash) -> Option<Arc<Presented>> {
+    secrets?.iter().find(|secret| secret.hash.is(hash)).cloned()
 }
 
 impl Seen {
@@ -186,13 +249,13 @@ impl Seen {
             return;
         }
         self.changes = changes;
-        if self.familiar.len() + self.keys.len() > 2 * MAX_KEYS {
+        if self.familiar.len() + self.keys.len() > 2 * MAX_CACHED {
             self.familiar.clear();
         }
-        self.familiar.extend(self.keys.drain().map(|(hash, _)| hash));
+        self.familiar.extend(self.keys.drain().map(|(lookup, _)| lookup));
     }
 
-    fn is_familiar(&self, hash: &ApiKeyHash) -> bool {
-        self.keys.contains_key(hash.as_bytes()) || self.familiar.contains(hash.as_bytes())
+    fn is_familiar(&self, lookup: &Lookup) -> bool {
+        self.keys.contains_key(lookup) || self.familiar.contains(lookup)
     }
 }
