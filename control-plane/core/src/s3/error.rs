@@ -1,0 +1,121 @@
+//! S3's error codes, and the code for each refusal of the shared operations.
+
+use std::borrow::Cow;
+
+use http::StatusCode;
+use tonic::Code;
+use wcdn_store::{StoreError, files::model::InvalidFileName};
+
+use crate::{refusal::Refusal, uploads::spool::SpoolError};
+
+macro_rules! codes {
+    ($($status:ident: $($name:ident),+;)+) => {
+        /// The `Code` of an S3 error response.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum S3Code { $($($name,)+)+ }
+
+        impl S3Code {
+            pub fn name(self) -> &'static str {
+                match self { $($(Self::$name => stringify!($name),)+)+ }
+            }
+
+            pub fn status(self) -> StatusCode {
+                match self { $($(Self::$name)|+ => StatusCode::$status,)+ }
+            }
+        }
+    };
+}
+
+codes! {
+    BAD_REQUEST: AuthorizationHeaderMalformed, AuthorizationQueryParametersError, BadDigest, BadRequest, EntityTooLarge,
+        EntityTooSmall, IncompleteBody, InvalidArgument, InvalidBucketName, InvalidDigest, InvalidPart, InvalidPartOrder,
+        InvalidPolicyDocument, InvalidRequest, InvalidStorageClass, InvalidURI, KeyTooLongError, MalformedPOSTRequest,
+        MalformedTrailerError, MalformedXML, MaxMessageLengthExceeded, MaxPostPreDataLengthExceededError,
+        MetadataTooLarge, RequestTimeout, TooManyBuckets,
+        XAmzContentSHA256Mismatch;
+    FORBIDDEN: AccessDenied, AccessForbidden, InvalidAccessKeyId, InvalidObjectState, QuotaExceeded, RequestTimeTooSkewed,
+        SignatureDoesNotMatch;
+    NOT_FOUND: NoSuchBucket, NoSuchCORSConfiguration, NoSuchKey, NoSuchUpload, NoSuchVersion;
+    METHOD_NOT_ALLOWED: MethodNotAllowed;
+    CONFLICT: BucketAlreadyExists, BucketAlreadyOwnedByYou, BucketNotEmpty, ConditionalRequestConflict, OperationAborted;
+    LENGTH_REQUIRED: MissingContentLength;
+    PRECONDITION_FAILED: PreconditionFailed;
+    RANGE_NOT_SATISFIABLE: InvalidPartNumber, InvalidRange;
+    INTERNAL_SERVER_ERROR: InternalError;
+    NOT_IMPLEMENTED: NotImplemented;
+    SERVICE_UNAVAILABLE: ServiceUnavailable, SlowDown;
+}
+
+/// The failure of an S3 request.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}: {message}", code.name())]
+pub struct S3Error {
+    pub code: S3Code,
+    /// The cause, the value and the next step.
+    pub message: Cow<'static, str>,
+}
+
+pub type S3Result<T> = Result<T, S3Error>;
+
+impl S3Code {
+    /// Returns an error with this code.
+    pub fn error(self, message: impl Into<Cow<'static, str>>) -> S3Error {
+        S3Error { code: self, message: message.into() }
+    }
+}
+
+impl From<Refusal> for S3Error {
+    fn from(refusal: Refusal) -> Self {
+        let code = match &refusal {
+            Refusal::NoVault { .. } => S3Code::NoSuchBucket,
+            Refusal::NoFile { .. } => S3Code::NoSuchKey,
+            Refusal::VaultNameTaken { .. } | Refusal::VaultNameReserved { .. } => {
+                S3Code::BucketAlreadyExists
+            }
+            Refusal::VaultNotEmpty { .. } => S3Code::BucketNotEmpty,
+            Refusal::FileTooLarge { .. } | Refusal::TooLargeToScan { .. } => S3Code::EntityTooLarge,
+            Refusal::UploadBroken => S3Code::IncompleteBody,
+            // Clients retry `SlowDown`, which does not help with these.
+            Refusal::VaultFull { .. }
+            | Refusal::KeyFull { .. }
+            | Refusal::LimitReached { .. }
+            | Refusal::TooManyReserved { .. } => S3Code::QuotaExceeded,
+            other => match other.code() {
+                Code::Unauthenticated => S3Code::InvalidAccessKeyId,
+                Code::PermissionDenied => S3Code::AccessDenied,
+                Code::ResourceExhausted => S3Code::SlowDown,
+                Code::InvalidArgument | Code::OutOfRange => S3Code::InvalidArgument,
+                Code::Aborted => S3Code::OperationAborted,
+                Code::Unavailable | Code::DeadlineExceeded => S3Code::ServiceUnavailable,
+                Code::Internal | Code::Unknown | Code::DataLoss => S3Code::InternalError,
+                _ => S3Code::InvalidRequest,
+            },
+        };
+        code.error(refusal.message())
+    }
+}
+
+impl From<StoreError> for S3Error {
+    fn from(error: StoreError) -> Self {
+        Refusal::from(error).into()
+    }
+}
+
+impl From<SpoolError> for S3Error {
+    fn from(error: SpoolError) -> Self {
+        Refusal::from(error).into()
+    }
+}
+
+/// Converts the reason why a key cannot be written. Reads of such a key return `NoSuchKey` instead.
+impl From<InvalidFileName> for S3Error {
+    fn from(invalid: InvalidFileName) -> Self {
+        let code = match invalid {
+            InvalidFileName::TooLong { .. } | InvalidFileName::SegmentTooLong { .. } => {
+                S3Code::KeyTooLongError
+            }
+            _ => S3Code::InvalidArgument,
+        };
+        code.error(format!("this key cannot be stored: {invalid}"))
+    }
+}
