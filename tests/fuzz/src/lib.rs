@@ -13,6 +13,7 @@
 //! - [`gossip`], [`brains`]: what members of a cluster tell each other, and what comes of it
 //! - [`peers`]: what nodes ask each other, and what they vouch for
 //! - [`config`]: what operators write
+//! - [`s3`]: request bodies of the S3 API
 
 pub mod brains;
 pub mod config;
@@ -23,6 +24,7 @@ pub mod ipfs;
 pub mod peers;
 pub mod proto;
 pub mod proxies;
+pub mod s3;
 pub mod walrus;
 
 /// Tries some bytes.
@@ -32,7 +34,7 @@ pub mod walrus;
 pub type Target = fn(&[u8]);
 
 /// Every target, by the name of its program and of its corpus.
-pub const TARGETS: [(&str, Target); 29] = [
+pub const TARGETS: [(&str, Target); 31] = [
     ("answers", walrus::answers),
     ("api_key", config::api_key),
     ("audit", proto::audit),
@@ -58,6 +60,8 @@ pub const TARGETS: [(&str, Target); 29] = [
     ("proxy_header", proxies::proxy_header),
     ("quilt", walrus::quilt),
     ("range", edge::range),
+    ("s3_chunks", s3::chunks),
+    ("s3_xml", s3::xml),
     ("site", edge::site),
     ("unixfs", ipfs::unixfs),
     ("validators", edge::validators),
