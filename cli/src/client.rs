@@ -183,6 +183,11 @@ impl Client {
         &self.ways[self.at].address
     }
 
+    /// Returns the host name or IP address of the connected control plane.
+    pub(crate) fn host(&self) -> &str {
+        self.ways[self.at].endpoint.uri().host().unwrap_or_default()
+    }
+
     /// Sends a request and waits for the response. Retries it while the rate limit rejects it.
     pub(crate) async fn call<Q: Clone, A>(
         &mut self,

@@ -80,6 +80,15 @@ pub(crate) enum KeysCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Print an API key's S3 credentials, with settings for aws-cli and rclone
+    ///
+    /// You can read the credentials of your own key, and of any key that you may rotate. Each read is recorded in the
+    /// audit log. S3 requests have the key's permissions, and rotating the key changes its secret access key.
+    #[command(after_long_help = examples(&["wcdn keys s3 backup", "wcdn keys s3 backup --json"]))]
+    S3 {
+        /// API key name or ID
+        key: String,
+    },
     /// Show the API key that you are currently using
     #[command(after_long_help = examples(&["wcdn keys me"]))]
     Me,

@@ -171,6 +171,11 @@ pub(crate) struct VaultSettingsArgs {
     /// slightly longer to reach Walrus [default for a new vault: false]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
+    /// How long a small file waits for other files to batch with, such as 5m, at most 1h. A longer delay lowers the
+    /// cost of slow uploads, but edges serve the files later. The default, 0s, uses the control plane's
+    /// storing.quilt_delay setting
+    #[arg(long, value_name = "DURATION")]
+    pub(crate) batch_delay: Option<Span>,
     /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,

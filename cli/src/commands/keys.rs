@@ -1,5 +1,7 @@
 //! API keys: listed, made, changed, rotated and ended.
 
+mod s3;
+
 use std::collections::HashSet;
 
 use serde::Serialize;
@@ -65,6 +67,7 @@ pub(super) async fn run(
         Some(KeysCommand::Revoke { key, reason, wait }) => {
             revoke(client, output, RevokeKeyRequest { key, reason }, &wait).await
         }
+        Some(KeysCommand::S3 { key }) => s3::run(client, output, key).await,
         Some(KeysCommand::Me) => {
             let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
             let told = client.call(KEY, GetCallerRequest {}, rpc).await?;

@@ -88,6 +88,7 @@ pub(super) async fn run(
                 renew: change.renew,
                 max_bytes: change.max_bytes.map(ByteSize::bytes),
                 batch: change.batch,
+                batch_delay_s: change.batch_delay.map(ceil_seconds),
                 owner,
                 backend: change.backend,
                 access: change.access.map(|arg| VaultAccess::from(arg).into()),
@@ -183,6 +184,7 @@ async fn create(
         renew: args.renew.unwrap_or(false),
         max_bytes: args.max_bytes.map_or(0, ByteSize::bytes),
         batch: args.batch.unwrap_or(false),
+        batch_delay_s: args.batch_delay.map_or(0, ceil_seconds),
         backend: args.backend.unwrap_or_default(),
         encrypted: false,
         access: args.access.map_or(VaultAccess::Unspecified, VaultAccess::from).into(),
@@ -310,6 +312,9 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         .max_bytes
         .map_or_else(String::new, |quota| format!(" (quota: {})", output.size(quota)));
     let yes_no = |flag| if flag { "yes" } else { "no" }.to_owned();
+    let delay = vault
+        .batch_delay
+        .map_or_else(String::new, |seconds| format!(" (delay: {})", Span::secs(seconds.into())));
     let max_age = match vault.max_age {
         0 => String::new(),
         seconds => Span::secs(seconds.into()).to_string(),
@@ -326,7 +331,7 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
             vault.epochs.map_or("server default".to_owned(), |epochs| epochs.to_string()),
         ),
         ("auto-renew", yes_no(vault.renew)),
-        ("batching", yes_no(vault.batch)),
+        ("batching", format!("{}{delay}", yes_no(vault.batch))),
         ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
         ("encrypted", yes_no(vault.encrypted)),
         ("access", vault.access.clone().unwrap_or_default()),

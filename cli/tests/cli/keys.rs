@@ -29,3 +29,21 @@ async fn what_is_not_said_of_a_key_stays_as_it_is() {
     let shown = shell.run("keys show web --json").await.json();
     assert_eq!((&shown["vaults"], &shown["maxFile"]), (&json!(["photos"]), &json!(5 << 20)));
 }
+
+#[tokio::test]
+async fn s3_credentials_are_printed_as_json_or_as_client_settings() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    let expected = json!({
+        "accessKeyId": "web", "secretAccessKey": "example", "endpoint": "http://127.0.0.1:4550", "region": "auto",
+    });
+    assert_eq!(shell.run("keys s3 web --json").await.json(), expected);
+    let settings = shell.run("keys s3 web").await.done();
+    for lines in [
+        "[profile wcdn]\naws_access_key_id = web\naws_secret_access_key = example\n\
+         endpoint_url = http://127.0.0.1:4550\nregion = auto\n",
+        "env_auth = false\naccess_key_id = web\nsecret_access_key = example\nendpoint = http://127.0.0.1:4550\n",
+    ] {
+        assert!(settings.contains(lines), "{settings}");
+    }
+}

@@ -22,7 +22,7 @@ async fn a_vault_is_made_as_it_was_said() {
         control_plane.state().asked[0],
         "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: true, \
          max_bytes: 53687091200, batch: false, backend: \"\", \
-         encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false }"
+         encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0 }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,
@@ -34,6 +34,16 @@ async fn a_vault_is_made_as_it_was_said() {
     let told = shell.run("vaults show photos").await.done();
     assert!(told.contains("\nsize            3 MiB (quota: 50 GiB)\n"), "{told}");
     assert!(told.contains("\nstorage epochs  10\n"), "{told}");
+}
+
+#[tokio::test]
+async fn batch_delay_is_set_shown_and_cleared() {
+    let (_control_plane, shell) = control_plane().await;
+    let shown = shell.run("vaults create backups --batch --batch-delay 5m").await.done();
+    assert!(shown.contains("\nbatching        yes (delay: 5m)\n"), "{shown}");
+    assert_eq!(shell.run("vaults update backups --renew --json").await.json()["batchDelay"], 300);
+    let shown = shell.run("vaults update backups --batch-delay 0s").await.done();
+    assert!(shown.contains("\nbatching        yes\n"), "{shown}");
 }
 
 #[tokio::test]

@@ -94,6 +94,12 @@ refusals! {
     NoDelivery => NotFound, "DELIVERY_UNKNOWN",
     /// There is no such key.
     NoKey { key: String } => NotFound, "KEY_UNKNOWN",
+    /// The key does not exist, or the caller may not read its S3 credentials.
+    NoReadableKey { key: String } => NotFound, "KEY_UNKNOWN",
+    /// The key that the request names has expired.
+    TargetKeyExpired { key: String } => FailedPrecondition, "KEY_ENDED",
+    /// `listen.s3` is not set.
+    S3Disabled => FailedPrecondition, "S3_DISABLED",
     /// There is a key of this name, or was.
     KeyNameTaken { name: String } => AlreadyExists, "KEY_NAME_TAKEN",
     /// The key has ended.

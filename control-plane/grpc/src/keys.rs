@@ -59,4 +59,11 @@ impl KeyService for GrpcHandlers {
     ) -> GrpcResult<admin::GetCallerResponse> {
         answer!(self, request, ops::caller, records, access)
     }
+
+    async fn get_s3_credentials(
+        &self,
+        request: Request<admin::GetS3CredentialsRequest>,
+    ) -> GrpcResult<admin::GetS3CredentialsResponse> {
+        answer!(self, request, ops::s3_credentials::get, s3, access)
+    }
 }

@@ -7,7 +7,8 @@ use axum::{
 };
 use http::{
     StatusCode,
-    header::{ETAG, LOCATION},
+    header::{ETAG, HOST, LOCATION},
+    uri::Authority,
 };
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -18,7 +19,7 @@ use wcdn_core::{
 };
 use wcdn_json::{
     Page,
-    keys::{Key, KeyPatch, MadeKey, Me, NewKey, Rotation, moment, span},
+    keys::{Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment, span},
     purge::Revoked,
 };
 use wcdn_proto::pb::admin::v1 as admin;
@@ -200,6 +201,26 @@ pub(crate) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Respons
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
     let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
     Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about })).into_response())
+}
+
+/// Get an API key's S3 credentials
+///
+/// Returns the credentials with which an S3 client acts as this API key. A key can read its own credentials, and those
+/// of any key that it may rotate. Every other key is reported as not found. Each read is recorded in the audit log.
+///
+/// Rotating the key changes its secret access key. During the grace period, a request that uses the key's old secret
+/// receives the old secret access key.
+#[utoipa::path(get, path = "/keys/{id}/s3-credentials", tag = "keys", operation_id = "getS3Credentials",
+    params(("id" = String, Path, description = "API key ID or name.")),
+    responses((status = 200, body = S3Credentials)))]
+pub(crate) async fn s3_credentials(call: ApiCall, key: Id) -> Result<Json<S3Credentials>, Problem> {
+    let caller = call.admit(Operation::GetS3Credentials).await?;
+    // HTTP/2 sends the host in the URI.
+    let host = call.head.uri.authority().map(Authority::as_str);
+    let host = host.or_else(|| call.head.headers.get(HOST)?.to_str().ok()).unwrap_or_default();
+    let request = admin::GetS3CredentialsRequest { key: key.read()?, host: host.to_owned() };
+    let (s3, access) = (&call.services.s3, &call.services.access);
+    Ok(Json(ops::s3_credentials::get(s3, access, &caller, request).await?.into()))
 }
 
 /// Get the current API key

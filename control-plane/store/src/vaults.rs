@@ -61,6 +61,7 @@ from_row! {
         epochs: i64,
         renews: i64,
         batches: i64,
+        batch_delay_s: i64,
         max_bytes: i64,
         created_at_ms: i64,
         created_by: String,
@@ -81,7 +82,7 @@ macro_rules! select {
         concat!(
             "SELECT v.id, v.name, v.owner, v.tags, v.epochs, v.renews, v.batches, v.max_bytes, \
              v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, v.backend, \
-             v.encrypted, v.access, v.max_age_s, v.site, v.compress FROM vaults v ",
+             v.encrypted, v.access, v.max_age_s, v.site, v.compress, v.batch_delay_s FROM vaults v ",
             $rest
         )
     };
@@ -98,6 +99,7 @@ impl Row {
                 epochs: u32::try_from(self.epochs).unwrap_or(0),
                 renews: self.renews != 0,
                 batches: self.batches != 0,
+                batch_delay_s: u32::try_from(self.batch_delay_s).unwrap_or(0),
                 max_bytes: number(self.max_bytes),
                 backend: self.backend,
                 is_encrypted: self.encrypted != 0,
@@ -225,6 +227,7 @@ pub(crate) async fn insert_vault(
         epochs,
         renews,
         batches,
+        batch_delay_s,
         max_bytes,
         backend,
         is_encrypted,
@@ -236,8 +239,8 @@ pub(crate) async fn insert_vault(
     let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
          created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, max_age_s, \
-         site, compress) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17) \
+         site, compress, batch_delay_s) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17, $18) \
          ON CONFLICT DO NOTHING",
     )
     .bind(vault.id.as_str())
@@ -257,6 +260,7 @@ pub(crate) async fn insert_vault(
     .bind(i64::from(*max_age_s))
     .bind(i64::from(*is_site))
     .bind(i64::from(*compresses))
+    .bind(i64::from(*batch_delay_s))
     .execute(&mut **tx)
     .await?;
     if inserted.rows_affected() == 0 {
@@ -345,13 +349,14 @@ impl Store {
     }
 }
 
-fn audit_detail(settings: &VaultSettings) -> Value {
+pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
     let VaultSettings {
         owner,
         tags,
         epochs,
         renews,
         batches,
+        batch_delay_s,
         max_bytes,
         backend,
         is_encrypted,
@@ -366,6 +371,7 @@ fn audit_detail(settings: &VaultSettings) -> Value {
         "epochs": epochs,
         "renew": renews,
         "batch": batches,
+        "batchDelay": batch_delay_s,
         "maxBytes": max_bytes,
         "backend": backend,
         "encrypted": is_encrypted,
@@ -376,7 +382,12 @@ fn audit_detail(settings: &VaultSettings) -> Value {
     })
 }
 
-fn audit_entry(action: AuditAction, id: &VaultId, detail: Value, author: &Author) -> AuditDraft {
+pub(crate) fn audit_entry(
+    action: AuditAction,
+    id: &VaultId,
+    detail: Value,
+    author: &Author,
+) -> AuditDraft {
     let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

@@ -44,6 +44,11 @@ async fn every_call_needs_a_key_and_the_scope_that_it_is_described_with() {
             assert_eq!(answer.status, 200, "{name}");
             continue;
         }
+        // It needs no scope, and this control plane has no S3 listener.
+        if path.ends_with("/s3-credentials") {
+            assert_eq!((scopes.len(), answer.code()), (0, "S3_DISABLED".into()), "{name}");
+            continue;
+        }
         assert_eq!(
             (answer.status.as_u16(), answer.code()),
             (403, "SCOPE_MISSING".into()),

@@ -40,7 +40,11 @@ struct Customer<'a> {
 async fn start() -> (Stage, UdpSocket) {
     let dns = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let address = dns.local_addr().unwrap();
-    (Stage::with(|config| config.sites.dns_servers = vec![address]).await, dns)
+    let stage = Stage::with(|config| {
+        config.sites.dns_servers = vec![address];
+        config.listen.s3 = Some(([127, 0, 0, 1], 0).into());
+    });
+    (stage.await, dns)
 }
 
 impl<'a> Customer<'a> {
@@ -209,6 +213,7 @@ async fn no_call_of_one_customer_touches_what_is_anothers() {
                 | "ImportFiles"
                 | "CreateLink"
                 | "GetLinkSecret"
+                | "GetS3Credentials"
                 | "RotateLinkKey"
                 | "GetTraffic"
                 | "ListTop"
@@ -260,7 +265,7 @@ async fn what_is_anothers_is_at_no_path() {
         let path = path.replace("{deploy}", &ann.deploy).replace("{host}", &ann.host);
         let Some((_, rest)) = path.split_once("{id}") else { continue };
         let thing = match path.split('/').nth(1).unwrap() {
-            "sites" => ann.name,
+            "sites" | "keys" => ann.name,
             "vaults" => &ann.vault,
             "files" => &ann.file,
             "purges" | "changes" => &ann.change,

@@ -40,6 +40,23 @@ async fn a_vault_is_made_read_and_changed_by_those_who_have_read_it() {
 }
 
 #[tokio::test]
+async fn batch_delay_is_stored_until_it_is_cleared() {
+    let stage = Stage::begin().await;
+    let settings = json!({"name": "backups", "batch": true, "batchDelay": 300});
+    assert_eq!(stage.ask("POST", "/vaults").json(&settings).send().await.json()["batchDelay"], 300);
+    for (patch, expected) in [
+        (json!({"renew": true}), Some(json!(300))),
+        (json!({"batchDelay": 3600}), Some(json!(3600))),
+        (json!({"batchDelay": null}), None),
+    ] {
+        let update = stage.ask("PATCH", "/vaults/backups").json(&patch).header("if-match", "*");
+        assert_eq!(update.send().await.status, 200);
+        let vault = stage.ask("GET", "/vaults/backups").send().await.json();
+        assert_eq!(vault.get("batchDelay"), expected.as_ref());
+    }
+}
+
+#[tokio::test]
 async fn a_vault_is_made_by_the_short_path_too() {
     let stage = Stage::begin().await;
     let asking = stage.bare("POST", "/upload/vaults").header("x-api-key", &stage.key);
@@ -151,6 +168,7 @@ async fn what_is_wrong_with_a_vault_is_named_with_the_remedy() {
     stage.ask("POST", "/vaults").json(&json!({"name": "photos"})).send().await;
     for (field, wrong, remedy) in [
         ("access", json!("everybody"), "`private`"),
+        ("batchDelay", json!(3601), "3600"),
         ("maxAge", json!(31_536_001), "31536000"),
         ("maxAge", json!(-1), "whole number"),
         ("site", json!("yes"), "boolean"),

@@ -73,6 +73,24 @@ pub struct MadeKey {
     pub about: Option<Key>,
 }
 
+/// The credentials and settings with which an S3 client acts as an API key.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct S3Credentials {
+    /// Access key ID, which is the ID of the API key.
+    #[schema(example = "4f8k2m9q1r")]
+    pub access_key_id: String,
+    /// Secret access key. It changes when the API key is rotated.
+    pub secret_access_key: String,
+    /// URL of the S3 API. This is the control plane's `s3.public_url`. If that is not set, the URL combines the host
+    /// of this request with the port of the S3 listener.
+    #[schema(example = "https://s3.example.com")]
+    pub endpoint: String,
+    /// Region to configure in S3 clients.
+    #[schema(example = "auto")]
+    pub region: String,
+}
+
 /// The API key that authenticated the request, and the server's default storage duration.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -218,6 +236,14 @@ impl From<admin::ApiKey> for Key {
             used_from: some(key.used_from),
             revision: key.revision,
         }
+    }
+}
+
+impl From<admin::GetS3CredentialsResponse> for S3Credentials {
+    fn from(response: admin::GetS3CredentialsResponse) -> Self {
+        let admin::GetS3CredentialsResponse { access_key_id, secret_access_key, endpoint, region } =
+            response;
+        Self { access_key_id, secret_access_key, endpoint, region }
     }
 }
 

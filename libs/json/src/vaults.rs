@@ -37,6 +37,11 @@ pub struct Vault {
     pub max_bytes: Option<u64>,
     /// Whether small files are stored together in one Walrus blob, which costs less.
     pub batch: bool,
+    /// How long a small file waits for other files to batch with, in seconds. Omitted if the vault uses the control
+    /// plane's default delay.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub batch_delay: Option<u32>,
     /// Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
     /// stores its files directly on Walrus.
     pub backend: Option<String>,
@@ -96,6 +101,11 @@ pub struct NewVault {
     /// their Walrus IDs slightly later than other files.
     #[serde(default)]
     batch: bool,
+    /// How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
+    /// the cost of slow uploads, but edges serve the files later. It applies only while `batch` is true. Null or 0 to
+    /// use the control plane's default delay.
+    #[serde(default)]
+    batch_delay: Option<u32>,
     /// To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
     /// account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
     /// storage itself.
@@ -145,6 +155,10 @@ pub struct VaultPatch {
     max_bytes: Option<Option<u64>>,
     #[serde(default)]
     batch: Option<bool>,
+    /// How long a small file waits for other files to batch with, in seconds (up to one hour). Null or 0 to use the
+    /// control plane's default delay.
+    #[serde(default, with = "given")]
+    batch_delay: Option<Option<u32>>,
     /// To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
     /// `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
     /// uploads will be stored.
@@ -218,6 +232,7 @@ impl From<admin::Vault> for Vault {
             renew: vault.renew,
             max_bytes: Some(vault.max_bytes).filter(|count| *count > 0),
             batch: vault.batch,
+            batch_delay: Some(vault.batch_delay_s).filter(|seconds| *seconds > 0),
             backend: some(vault.backend),
             encrypted: vault.encrypted,
             files: vault.files,
@@ -247,6 +262,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
             renew: vault.renew,
             max_bytes: vault.max_bytes.unwrap_or(0),
             batch: vault.batch,
+            batch_delay_s: vault.batch_delay.unwrap_or(0),
             backend: vault.backend.unwrap_or_default(),
             encrypted: vault.encrypted,
             access: access.into(),
@@ -270,6 +286,7 @@ impl VaultPatch {
             renew: self.renew,
             max_bytes: self.max_bytes.map(Option::unwrap_or_default),
             batch: self.batch,
+            batch_delay_s: self.batch_delay.map(Option::unwrap_or_default),
             owner: self.owner,
             backend: self.backend.map(Option::unwrap_or_default),
             access: self.access.map(|access| VaultAccess::from(access).into()),

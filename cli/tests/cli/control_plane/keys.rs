@@ -3,9 +3,9 @@
 use tonic::{Request, Response, Status};
 use wcdn_proto::pb::admin::v1::{
     ApiKey, CreateKeyRequest, CreateKeyResponse, GetCallerRequest, GetCallerResponse,
-    GetKeyRequest, GetKeyResponse, ListKeysRequest, ListKeysResponse, RevokeKeyRequest,
-    RevokeKeyResponse, RotateKeyRequest, RotateKeyResponse, UpdateKeyRequest, UpdateKeyResponse,
-    key_service_server::KeyService,
+    GetKeyRequest, GetKeyResponse, GetS3CredentialsRequest, GetS3CredentialsResponse,
+    ListKeysRequest, ListKeysResponse, RevokeKeyRequest, RevokeKeyResponse, RotateKeyRequest,
+    RotateKeyResponse, UpdateKeyRequest, UpdateKeyResponse, key_service_server::KeyService,
 };
 
 use super::{COMMITTED_AT_MS, Service};
@@ -82,6 +82,20 @@ impl KeyService for Service {
         _: Request<RevokeKeyRequest>,
     ) -> Result<Response<RevokeKeyResponse>, Status> {
         Err(Status::unimplemented("no test revokes a key"))
+    }
+
+    async fn get_s3_credentials(
+        &self,
+        request: Request<GetS3CredentialsRequest>,
+    ) -> Result<Response<GetS3CredentialsResponse>, Status> {
+        self.admit(&request)?;
+        let GetS3CredentialsRequest { key, host } = request.into_inner();
+        Ok(Response::new(GetS3CredentialsResponse {
+            access_key_id: key,
+            secret_access_key: "example".to_owned(),
+            endpoint: format!("http://{host}:4550"),
+            region: "auto".to_owned(),
+        }))
     }
 
     async fn get_caller(

@@ -47,6 +47,7 @@ impl VaultService for Service {
             renew: asked.renew,
             max_bytes: asked.max_bytes,
             batch: asked.batch,
+            batch_delay_s: asked.batch_delay_s,
             created_at_ms: COMMITTED_AT_MS,
             created_by: "ci".to_owned(),
             revision: 1,
@@ -107,6 +108,7 @@ impl VaultService for Service {
         vault.batch = asked.batch.unwrap_or(vault.batch);
         vault.max_bytes = asked.max_bytes.unwrap_or(vault.max_bytes);
         vault.access = asked.access.unwrap_or(vault.access);
+        vault.batch_delay_s = asked.batch_delay_s.unwrap_or(vault.batch_delay_s);
         vault.max_age_s = asked.max_age_s.unwrap_or(vault.max_age_s);
         vault.site = asked.site.unwrap_or(vault.site);
         vault.compress = asked.compress.unwrap_or(vault.compress);

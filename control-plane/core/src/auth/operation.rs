@@ -141,7 +141,9 @@ mod tests {
     fn all_scopes_admit_to_everything_and_none_to_nothing_but_oneself() {
         for operation in Operation::ALL {
             assert!(operation.admits(Scopes::ALL));
-            assert_eq!(operation.admits(Scopes::NONE), *operation == Operation::GetCaller);
+            let is_about_caller =
+                matches!(operation, Operation::GetCaller | Operation::GetS3Credentials);
+            assert_eq!(operation.admits(Scopes::NONE), is_about_caller);
         }
     }
 
@@ -150,6 +152,9 @@ mod tests {
         let scopes: Scopes = [Scope::FilesUpload].into_iter().collect();
         let admitted = Operation::ALL.iter().filter(|it| it.admits(scopes));
         let admitted: Vec<&str> = admitted.map(|it| it.name()).collect();
-        assert_eq!(admitted, ["GetCaller", "UploadFile", "GetUpload", "ListVaultSecrets"]);
+        assert_eq!(
+            admitted,
+            ["GetCaller", "GetS3Credentials", "UploadFile", "GetUpload", "ListVaultSecrets"]
+        );
     }
 }

@@ -1,6 +1,7 @@
 //! API keys: made, looked at, changed and ended.
 
 mod rotation;
+pub mod s3_credentials;
 mod settings;
 mod vaults;
 
@@ -294,12 +295,20 @@ fn within(
     caller: &Caller,
     settings: &Settings,
 ) -> Result<(), Refusal> {
+    let Some(what) = excess_permission(access, caller, settings) else { return Ok(()) };
+    let refusal = Refusal::BeyondCaller { what };
+    note_refused(records, AuditAction::KEY_CHANGE, caller.author(), &refusal);
+    Err(refusal)
+}
+
+/// Describes the first way in which `settings` permit more than the caller's own key.
+fn excess_permission(
+    access: &AccessControl,
+    caller: &Caller,
+    settings: &Settings,
+) -> Option<String> {
     let own = &caller.key.settings;
-    let beyond = |what: &str| {
-        let refusal = Refusal::BeyondCaller { what: what.to_owned() };
-        note_refused(records, AuditAction::KEY_CHANGE, caller.author(), &refusal);
-        Err(refusal)
-    };
+    let beyond = |what: &str| Some(what.to_owned());
     if let Some(scope) = own.scopes.lacks(settings.scopes) {
         return beyond(&format!("your key lacks the scope {scope}"));
     }
@@ -334,7 +343,7 @@ fn within(
             return beyond(what);
         }
     }
-    Ok(())
+    None
 }
 
 /// Until when the text before a rotation is good.

@@ -82,6 +82,15 @@ impl Refusal {
                     .into()
             }
             Self::NoKey { key } => format!("API key {key:?} not found; specify the key's ID or name"),
+            Self::NoReadableKey { key } => format!(
+                "API key {key:?} not found, or you may not read its S3 credentials; specify the ID or name of \
+                 your own key, or of a key that you may rotate"
+            ),
+            Self::TargetKeyExpired { key } => {
+                format!("the API key {key:?} has expired; extend its expiry, or create a new key")
+            }
+            Self::S3Disabled => "the S3 API is disabled on this control plane; ask the operator to set listen.s3"
+                .into(),
             Self::KeyNameTaken { name } => format!(
                 "the API key name {name:?} is taken by an active or revoked key; choose another name"
             ),

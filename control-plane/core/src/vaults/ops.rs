@@ -31,6 +31,9 @@ const MAX_QUOTA_BYTES: u64 = i64::MAX as u64;
 /// Maximum `max-age`: one year, as for immutable content.
 const MAX_AGE_S: u32 = 365 * 86_400;
 
+/// Maximum batch delay: one hour.
+const MAX_BATCH_DELAY_S: u32 = 3600;
+
 /// Finds a vault that the caller can access, by ID or name.
 ///
 /// # Errors
@@ -75,6 +78,7 @@ pub async fn create(
         epochs: parse::epochs(request.epochs)?,
         renews: request.renew,
         batches: request.batch,
+        batch_delay_s: parse_batch_delay(request.batch_delay_s)?,
         max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
         backend: request.backend,
         is_encrypted: request.encrypted,
@@ -164,6 +168,7 @@ pub async fn update(
         epochs: request.epochs.map(parse::epochs).transpose()?,
         renews: request.renew,
         batches: request.batch,
+        batch_delay_s: request.batch_delay_s.map(parse_batch_delay).transpose()?,
         max_bytes: request.max_bytes.map(|bytes| bytes.min(MAX_QUOTA_BYTES)),
         backend: request.backend,
         access: request.access.map(parse_access).transpose()?,
@@ -285,6 +290,14 @@ fn parse_max_age(seconds: u32) -> Result<u32, Refusal> {
     }
     let problem = format!("is {seconds} seconds; the maximum is {MAX_AGE_S} (one year)");
     Err(Refusal::invalid("max_age_s", problem))
+}
+
+fn parse_batch_delay(seconds: u32) -> Result<u32, Refusal> {
+    if seconds <= MAX_BATCH_DELAY_S {
+        return Ok(seconds);
+    }
+    let problem = format!("is {seconds} seconds; the maximum is {MAX_BATCH_DELAY_S} (one hour)");
+    Err(Refusal::invalid("batch_delay_s", problem))
 }
 
 /// Determines the owner of a new vault.

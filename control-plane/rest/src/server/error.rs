@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 36] = [
+const SENT_AS: [(&str, &str); 37] = [
     ("blob_id", "blobId"),
     ("filter", "query"),
     ("list", "body"),
@@ -133,6 +133,7 @@ const SENT_AS: [(&str, &str); 36] = [
     ("max_file", "maxFile"),
     ("max_bytes", "maxBytes"),
     ("max_age_s", "maxAge"),
+    ("batch_delay_s", "batchDelay"),
     ("member_only", "memberOnly"),
     ("rotate_every_days", "rotateEveryDays"),
     ("ends_if_not_rotated", "endsIfNotRotated"),

@@ -24,6 +24,7 @@ pub struct VaultChange {
     pub epochs: Option<u32>,
     pub renews: Option<bool>,
     pub batches: Option<bool>,
+    pub batch_delay_s: Option<u32>,
     pub max_bytes: Option<u64>,
     pub backend: Option<String>,
     pub access: Option<VaultAccessPolicy>,
@@ -41,6 +42,7 @@ impl VaultChange {
             epochs: self.epochs.unwrap_or(old.epochs),
             renews: self.renews.unwrap_or(old.renews),
             batches: self.batches.unwrap_or(old.batches),
+            batch_delay_s: self.batch_delay_s.unwrap_or(old.batch_delay_s),
             max_bytes: self.max_bytes.unwrap_or(old.max_bytes),
             backend: self.backend.unwrap_or(old.backend),
             is_encrypted: old.is_encrypted,
@@ -150,6 +152,7 @@ impl Store {
         reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
         tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
         members::delete_for_vault(&mut tx, id).await?;
+        crate::s3::markers::delete_for_vault(&mut tx, id).await?;
         sites::delete_for_vault(&mut tx, &vault, author).await?;
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
@@ -169,6 +172,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
         epochs,
         renews,
         batches,
+        batch_delay_s,
         max_bytes,
         backend,
         is_encrypted: _,
@@ -180,7 +184,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     sqlx::query(
         "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, renews = $6, \
          batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, site = $12, \
-         compress = $13, revision = revision + 1 WHERE id = $14",
+         compress = $13, batch_delay_s = $14, revision = revision + 1 WHERE id = $15",
     )
     .bind(&vault.name)
     .bind(fold_for_search(&vault.name))
@@ -195,6 +199,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(i64::from(*max_age_s))
     .bind(i64::from(*is_site))
     .bind(i64::from(*compresses))
+    .bind(i64::from(*batch_delay_s))
     .bind(vault.id.as_str())
     .execute(&mut **tx)
     .await

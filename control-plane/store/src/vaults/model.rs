@@ -82,6 +82,8 @@ pub struct VaultSettings {
     pub renews: bool,
     /// Whether small files are batched into quilts.
     pub batches: bool,
+    /// How long a small file waits to be batched, in seconds; 0 uses `storing.quilt_delay`.
+    pub batch_delay_s: u32,
     /// Quota for all versions together; 0 for no limit.
     pub max_bytes: u64,
     /// The Tusky endpoint that stores the files; empty to use Walrus publishers.
@@ -203,6 +205,7 @@ impl Vault {
             epochs,
             renews,
             batches,
+            batch_delay_s,
             max_bytes,
             backend,
             is_encrypted,
@@ -220,6 +223,7 @@ impl Vault {
             renew: renews,
             max_bytes,
             batch: batches,
+            batch_delay_s,
             created_at_ms: self.created_at_ms,
             created_by: self.created_by.clone(),
             revision: self.revision,

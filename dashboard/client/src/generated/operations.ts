@@ -809,6 +809,19 @@ export interface Operations {
     body?: Api.Rotation | null;
   }; gives: Api.MadeKey };
   /**
+   * Get an API key's S3 credentials
+   *
+   * Returns the credentials with which an S3 client acts as this API key. A key can read its own credentials, and those
+   * of any key that it may rotate. Every other key is reported as not found. Each read is recorded in the audit log.
+   *
+   * Rotating the key changes its secret access key. During the grace period, a request that uses the key's old secret
+   * receives the old secret access key.
+   */
+  getS3Credentials: { takes: {
+    /** API key ID or name. */
+    id: string;
+  }; gives: Api.S3Credentials };
+  /**
    * Create a signed URL
    *
    * Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
@@ -1711,6 +1724,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   getKey: ["GET", "/keys/{id}", ["keys:admin"]],
   updateKey: ["PATCH", "/keys/{id}", ["keys:admin"]],
   rotateKey: ["POST", "/keys/{id}/rotate", ["keys:admin"]],
+  getS3Credentials: ["GET", "/keys/{id}/s3-credentials", []],
   createLink: ["POST", "/links", ["files:read"]],
   liveEvents: ["GET", "/live", ["events:read"]],
   getCaller: ["GET", "/me", []],

@@ -1301,6 +1301,12 @@ export type NewVault = {
    * their Walrus IDs slightly later than other files.
    */
   batch?: boolean;
+  /**
+   * How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
+   * the cost of slow uploads, but edges serve the files later. It applies only while `batch` is true. Null or 0 to
+   * use the control plane's default delay.
+   */
+  batchDelay?: number | null;
   /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
   compress?: boolean;
   /**
@@ -1765,6 +1771,21 @@ export type Rotation = {
   grace?: string | null;
 };
 
+/** The credentials and settings with which an S3 client acts as an API key. */
+export type S3Credentials = {
+  /** Access key ID, which is the ID of the API key. */
+  accessKeyId: string;
+  /**
+   * URL of the S3 API. This is the control plane's `s3.public_url`. If that is not set, the URL combines the host
+   * of this request with the port of the S3 listener.
+   */
+  endpoint: string;
+  /** Region to configure in S3 clients. */
+  region: string;
+  /** Secret access key. It changes when the API key is rotated. */
+  secretAccessKey: string;
+};
+
 /** A copy of a vault's private key, encrypted for one recipient. */
 export type SealedCopy = {
   /**
@@ -1989,6 +2010,11 @@ export type Vault = {
   backend?: string | null;
   /** Whether small files are stored together in one Walrus blob, which costs less. */
   batch: boolean;
+  /**
+   * How long a small file waits for other files to batch with, in seconds. Omitted if the vault uses the control
+   * plane's default delay.
+   */
+  batchDelay?: number;
   /** Total size of all file versions, in bytes. */
   bytes: number;
   /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
@@ -2043,6 +2069,11 @@ export type VaultPatch = {
    */
   backend?: string | null;
   batch?: boolean | null;
+  /**
+   * How long a small file waits for other files to batch with, in seconds (up to one hour). Null or 0 to use the
+   * control plane's default delay.
+   */
+  batchDelay?: number | null;
   /** Whether edges compress responses to named and signed URLs with Brotli or gzip. */
   compress?: boolean | null;
   epochs?: number | null;

@@ -86,6 +86,8 @@ operations! {
     RotateKey           [KeysAdmin]                  -           KEY_ROTATE           [rotateKey(404, 409, 412)];
     RevokeKey           [KeysAdmin]                  -           KEY_REVOKE           [revokeKey(404, 409, 412)];
     GetCaller           []                           Owner       -                    [getCaller, signIn];
+    // Every key may read its own credentials. The operation checks access to those of other keys.
+    GetS3Credentials    []                           Owner       KEY_S3_CREDENTIALS   [getS3Credentials(404, 409)];
 
     // Analytics
     GetTraffic          [AnalyticsRead]              Owner       -                    [getTraffic(404), getDailyReport];

@@ -76,6 +76,7 @@ audit_actions! {
     KEY_REFUSED = "key.refused",
     KEY_REVOKE = "key.revoke",
     KEY_ROTATE = "key.rotate",
+    KEY_S3_CREDENTIALS = "key.s3_credentials",
     KEY_SIGN_IN = "key.sign_in",
     KEY_UPDATE = "key.update",
     KEY_USED = "key.used",

@@ -1088,6 +1088,20 @@ class Operations(BaseClient):
         )
         return result
 
+    def get_s3_credentials(self, id: str) -> api.S3Credentials:
+        """Get an API key's S3 credentials
+
+        Returns the credentials with which an S3 client acts as this API key. A key can read its own credentials, and those
+        of any key that it may rotate. Every other key is reported as not found. Each read is recorded in the audit log.
+
+        Rotating the key changes its secret access key. During the grace period, a request that uses the key's old secret
+        receives the old secret access key.
+
+        - `id`: API key ID or name.
+        """
+        result: api.S3Credentials = self._call("GET", f"/keys/{quote_segment(id)}/s3-credentials")
+        return result
+
     def create_link(self, body: api.NewLink) -> api.Link:
         """Create a signed URL
 

@@ -365,6 +365,10 @@ class Vault(TypedDict):
     """
     batch: bool
     """Whether small files are stored together in one Walrus blob, which costs less."""
+    batchDelay: NotRequired[int]
+    """How long a small file waits for other files to batch with, in seconds. Omitted if the vault uses the control
+    plane's default delay.
+    """
     bytes: int
     """Total size of all file versions, in bytes."""
     compress: bool
@@ -1468,6 +1472,11 @@ class NewVault(TypedDict):
     """Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
     their Walrus IDs slightly later than other files.
     """
+    batchDelay: NotRequired[int | None]
+    """How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
+    the cost of slow uploads, but edges serve the files later. It applies only while `batch` is true. Null or 0 to
+    use the control plane's default delay.
+    """
     compress: NotRequired[bool]
     """Whether edges compress responses to named and signed URLs with Brotli or gzip."""
     encrypted: NotRequired[bool]
@@ -1941,6 +1950,21 @@ class Rotation(TypedDict):
     """
 
 
+class S3Credentials(TypedDict):
+    """The credentials and settings with which an S3 client acts as an API key."""
+
+    accessKeyId: str
+    """Access key ID, which is the ID of the API key."""
+    endpoint: str
+    """URL of the S3 API. This is the control plane's `s3.public_url`. If that is not set, the URL combines the host
+    of this request with the port of the S3 listener.
+    """
+    region: str
+    """Region to configure in S3 clients."""
+    secretAccessKey: str
+    """Secret access key. It changes when the API key is rotated."""
+
+
 class SealedCopy(TypedDict):
     """A copy of a vault's private key, encrypted for one recipient."""
 
@@ -2177,6 +2201,10 @@ class VaultPatch(TypedDict):
     uploads will be stored.
     """
     batch: NotRequired[bool | None]
+    batchDelay: NotRequired[int | None]
+    """How long a small file waits for other files to batch with, in seconds (up to one hour). Null or 0 to use the
+    control plane's default delay.
+    """
     compress: NotRequired[bool | None]
     """Whether edges compress responses to named and signed URLs with Brotli or gzip."""
     epochs: NotRequired[int | None]
