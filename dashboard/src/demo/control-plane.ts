@@ -38,18 +38,13 @@ const handlerModules = import.meta.glob<{ handlers: MockHandlers; streams?: Mock
     eager: true,
   },
 );
-const defaultHandlers: MockHandlers = Object.assign(
-  {},
-  ...Object.values(handlerModules).map((file) => file.handlers),
-);
-const defaultStreams: MockStreams = Object.assign(
-  {},
-  ...Object.values(handlerModules).map((file) => file.streams),
-);
 
 /** Returns a mock `fetch`. Handlers passed by a test override those of the demo. */
 export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
-  const handlers = { ...defaultHandlers, ...overrides };
+  // The handler modules import this one, so they may still be loading when it is evaluated.
+  const files = Object.values(handlerModules);
+  const handlers: MockHandlers = Object.assign({}, ...files.map((it) => it.handlers), overrides);
+  const defaultStreams: MockStreams = Object.assign({}, ...files.map((it) => it.streams));
   return async (input, init) => {
     init?.signal?.throwIfAborted();
     const url = new URL(String(input), "http://demo");

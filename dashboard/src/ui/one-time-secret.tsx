@@ -39,15 +39,22 @@ export function OneTimeSecretDialog({ title, secrets, children, onAcknowledge }:
         {words.warning}
       </p>
       {secrets.map(([name, text]) => (
-        <div key={name} className="grid gap-1">
-          <span className="font-medium">{name}</span>
-          <div className="flex items-start gap-2 rounded-sm border border-input bg-muted py-1.5 pr-1 pl-2">
-            <code className="min-w-0 flex-1 wrap-anywhere select-all">{text}</code>
-            <CopyButton text={text} label={words.copy(name)} />
-          </div>
-        </div>
+        <CopyableField key={name} name={name} text={text} />
       ))}
       <div className="text-muted-foreground">{children}</div>
     </Dialog>
+  );
+}
+
+/** Shows a labelled value, which may have several lines, with a copy button. */
+export function CopyableField({ name, text }: { name: string; text: string }): ReactNode {
+  return (
+    <div className="grid gap-1">
+      <span className="font-medium">{name}</span>
+      <div className="flex items-start gap-2 rounded-sm border border-input bg-muted py-1.5 pr-1 pl-2">
+        <code className="min-w-0 flex-1 whitespace-pre-wrap wrap-anywhere select-all">{text}</code>
+        <CopyButton text={text} label={words.copy(name)} />
+      </div>
+    </div>
   );
 }

@@ -96,6 +96,12 @@ const mockKeyFromRequest = ({ rotateEveryDays: days, ...rest }: NewKey): Key => 
 export const handlers: MockHandlers = {
   listKeys: ({ ended }) => ({ items: mockKeyStore.value.filter((key) => ended || !key.revokedAt) }),
   getKey: ({ id }) => findKey(id),
+  getS3Credentials: ({ id }) => ({
+    accessKeyId: findKey(id).id,
+    secretAccessKey: "demo0secret0that0is0not0valid0anywhere00",
+    endpoint: "https://s3.example.com",
+    region: "auto",
+  }),
   createKey: ({ body }) => {
     if (mockKeyStore.value.some(({ name }) => name === body.name))
       throw new MockApiError(

@@ -12,6 +12,8 @@ export interface VaultFormValues {
   maxBytes: number | null;
   renew?: boolean;
   epochs?: number | null;
+  batch?: boolean;
+  batchDelay?: number | null;
 }
 
 /** Default settings of a new vault. */
@@ -22,6 +24,7 @@ const VAULT_DEFAULTS: Omit<VaultFormValues, "name"> = {
   maxBytes: null,
   renew: false,
   epochs: null,
+  batch: false,
 };
 
 export function createVaultCommand({ name, ...values }: VaultFormValues): string {
@@ -62,6 +65,8 @@ function vaultCliOptions({
   maxBytes,
   renew,
   epochs,
+  batch,
+  batchDelay,
 }: Partial<VaultFormValues>) {
   return {
     name,
@@ -70,6 +75,8 @@ function vaultCliOptions({
     ...booleanCliOption("compress", compress),
     ...booleanCliOption("renew", renew),
     epochs: epochs === null ? 0 : epochs,
+    ...booleanCliOption("batch", batch),
+    "batch-delay": batchDelay === undefined ? undefined : `${batchDelay ?? 0}s`,
     "max-bytes": maxBytes === null ? 0 : maxBytes && `${maxBytes}B`,
   };
 }

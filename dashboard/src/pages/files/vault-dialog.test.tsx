@@ -55,3 +55,14 @@ it("edits the quota in GiB, and keeps the exact value until it is changed", asyn
   await userEvent.type(quota, "1");
   expect(dialog.getByText(/--max-bytes 1073741824B$/)).toBeTruthy();
 });
+
+it("sets the batch delay of a batching vault", async () => {
+  await visitPage("/files?vault=maps");
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
+  const dialog = within(await screen.findByRole("dialog"));
+  expect(dialog.queryByText(/wcdn vaults/)).toBeNull();
+  await userEvent.type(dialog.getByLabelText("Batch delay (seconds)"), "300");
+  expect(dialog.getByText("wcdn vaults update maps --batch-delay 300s")).toBeTruthy();
+  await userEvent.click(dialog.getByRole("button", { name: /^Save/ }));
+  await screen.findByText("Yes, after 300 seconds");
+});

@@ -31,6 +31,8 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
   const [compress, setCompress] = useState(vault?.compress ?? false);
   const [renew, setRenew] = useState(vault?.renew ?? false);
   const [epochs, setEpochs] = useState(String(vault?.epochs ?? ""));
+  const [batch, setBatch] = useState(vault?.batch ?? false);
+  const [batchDelay, setBatchDelay] = useState(String(vault?.batchDelay ?? ""));
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
   const [quotaInput, setQuotaInput] = useState(quota);
   const enteredBytes = quotaInput.trim() ? Math.round(Number(quotaInput) * GIB) : null;
@@ -45,7 +47,8 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     // The field shows a rounded quota, which must not replace the exact one.
     maxBytes: quotaInput === quota ? (vault?.maxBytes ?? null) : enteredBytes,
     // A Tusky backend manages these settings itself.
-    ...(!vault?.backend && { renew, epochs: epochs.trim() ? Number(epochs) : null }),
+    ...(!vault?.backend && { renew, batch, epochs: epochs.trim() ? Number(epochs) : null }),
+    ...(batch && { batchDelay: Number(batchDelay) || null }),
   };
   const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values);
 
@@ -129,6 +132,23 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
               />
             )}
           </Field>
+          <LabeledCheckbox checked={batch} onCheckedChange={setBatch}>
+            {words.batchLabel}
+          </LabeledCheckbox>
+          {batch && (
+            <Field label={words.batchDelayLabel} hint={words.batchDelayHint}>
+              {(control) => (
+                <Input
+                  {...control}
+                  type="number"
+                  min={0}
+                  max={3600}
+                  value={batchDelay}
+                  onChange={({ target }) => setBatchDelay(target.value)}
+                />
+              )}
+            </Field>
+          )}
         </>
       )}
       <Field label={words.maxLabel} hint={words.maxHint}>

@@ -23,6 +23,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
   const canWrite = useCanCall("updateVault");
   const close = () => setDialog(undefined);
   const { access, site, compress, epochs, tags, owner } = vault;
+  const batching = vault.batchDelay ? words.batchDelay(vault.batchDelay) : words.yes;
   return (
     <>
       <Panel title={<UntrustedText truncate="line" text={vault.name} />}>
@@ -38,6 +39,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
                 words.retentionLabel,
                 vault.backend ? undefined : <RetentionPeriod key="kept" epochs={epochs} />,
               ],
+              [words.batching, vault.batch ? batching : undefined],
               [words.renewal, describeRenewal(vault)],
               [words.owner, escapeInvisible(owner)],
               [words.tags, tags.length > 0 ? escapeInvisible(tags.join(", ")) : undefined],

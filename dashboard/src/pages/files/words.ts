@@ -169,6 +169,12 @@ export const words = selectTranslation({
     siteLabel: "Host a website (serve index.html for folder URLs)",
     compressLabel: "Compress responses with Brotli or gzip (changes their ETags)",
     renewLabel: "Renew files automatically before they expire",
+    batchLabel: "Store small files in batches, which costs less",
+    batchDelayLabel: "Batch delay (seconds)",
+    batchDelayHint:
+      "How long a small file waits for other files to batch with, at most 3,600 seconds. Edges serve the file afterwards. Leave empty for the server's default.",
+    batching: "Batching",
+    batchDelay: (seconds: number) => `Yes, after ${plural(seconds, "1 second", "# seconds")}`,
     maxLabel: "Storage quota (GiB)",
     maxHint: "Every version of every file counts toward the quota. Leave empty for no quota.",
     epochsLabel: "Retention (Walrus epochs)",

@@ -13,6 +13,7 @@ import { ExtendKeyExpiryDialog } from "./extend";
 import { KeyAuditLink, KeyProperties } from "./properties";
 import { RevokeKeyDialog } from "./revoke";
 import { RotateKeyDialog } from "./rotate";
+import { S3CredentialsButton } from "./s3-credentials";
 import { KeySecretDialog } from "./secret-dialog";
 import { isRevokedOrExpired } from "./status";
 import { words } from "./words";
@@ -57,6 +58,7 @@ export function KeyPanel({ id, keys, close }: Props) {
                   {!key.endsIfNotRotated && (
                     <Button onClick={() => setDialog("extend")}>{words.extend.open}</Button>
                   )}
+                  <S3CredentialsButton apiKey={key} />
                   <Button kind="danger" onClick={() => setDialog("revoke")}>
                     {words.revoke.open}
                   </Button>

@@ -123,6 +123,20 @@ export const words = selectTranslation({
       text: "Secret",
       oldSecretUntil: "The old secret is valid until",
     },
+    s3: {
+      open: "S3 credentials…",
+      title: (name: string) => `S3 credentials for ${name}`,
+      detail:
+        "An S3 client with these credentials has the permissions of this API key. Rotating the key changes the secret access key. Each view is recorded in the audit log.",
+      noun: "the S3 credentials",
+      accessKeyId: "Access key ID",
+      secretAccessKey: "Secret access key",
+      endpoint: "Endpoint",
+      region: "Region",
+      awsCli: "Settings for aws-cli 2.13 or later (~/.aws/config)",
+      rclone: "Settings for rclone (~/.config/rclone/rclone.conf)",
+      close: "Close",
+    },
     edit: {
       open: "Edit key…",
       title: (name: string) => `Edit API key ${name}`,

@@ -3,6 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
 import { KeyProperties } from "@/pages/keys/properties";
+import { S3CredentialsButton } from "@/pages/keys/s3-credentials";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
@@ -36,8 +37,11 @@ export function SettingsPage() {
         }
       >
         <Panel title={words.key.title}>
-          <PanelBody>
+          <PanelBody className="grid gap-4">
             <KeyProperties apiKey={key} />
+            <div>
+              <S3CredentialsButton apiKey={key} />
+            </div>
           </PanelBody>
           {canReadKeys && (
             <PanelFoot>
