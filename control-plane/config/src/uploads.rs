@@ -16,6 +16,9 @@ pub struct Uploads {
     pub max_file: ByteSize,
     /// Maximum total size of the uploads that are not on Walrus yet.
     pub max_spool: ByteSize,
+    /// Directory for the uploads that are not on Walrus yet. All control planes of one database must share it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub spool_dir: Option<PathBuf>,
     /// Maximum concurrent uploads. Further ones are rejected.
     pub max_at_once: usize,
     /// How long an interrupted upload can be resumed.
@@ -72,6 +75,7 @@ impl Default for Uploads {
         Self {
             max_file: ByteSize::mib(100),
             max_spool: ByteSize::mib(10 << 10),
+            spool_dir: None,
             max_at_once: 512,
             expire_after: Span::secs(86_400),
             allow: Vec::new(),
@@ -88,6 +92,9 @@ impl Uploads {
             let (spool, file) = (self.max_spool, self.max_file);
             let problem = format!("is {spool}; it must be at least uploads.max_file ({file})");
             problems.push("uploads.max_spool", problem);
+        }
+        if self.spool_dir.as_ref().is_some_and(|path| path.as_os_str().is_empty()) {
+            problems.push("uploads.spool_dir", "is empty; set it to a directory, or remove it");
         }
         not_zero(problems, [("uploads.max_at_once", self.max_at_once)]);
         takes_time(

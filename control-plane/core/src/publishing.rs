@@ -20,6 +20,8 @@ mod publishers;
 mod quilts;
 mod renewals;
 mod request;
+pub(crate) mod sources;
+mod schedule;
 mod tusky;
 mod worker;
 
@@ -50,7 +52,7 @@ pub use self::{
 };
 use self::{
     metrics::PublishingMetrics, plan::BatchingLimits, preload::PreloadQueues,
-    publishers::Publishers, tusky::TuskyEndpointState, worker::JobQueue,
+    publishers::Publishers, schedule::JobQueue, tusky::TuskyEndpointState,
 };
 use crate::{
     committee::CommitteeTracker,

@@ -8,6 +8,7 @@ pub mod attempts;
 pub mod blob_key;
 mod budget;
 pub(crate) mod certify;
+pub mod due;
 pub mod expiry;
 pub mod mixed;
 pub mod pending;
@@ -15,10 +16,11 @@ mod remote;
 mod retained;
 pub(crate) mod scope;
 mod served;
+pub(crate) mod trashed;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use self::blob_key::BlobKey;
+use self::blob_key::{BlobKey, is_placeholder};
 pub(crate) use self::served::content_id_upper_bound;
 use crate::{StoreError, Tx, files::model::NewVersion, now_ms, sql, vaults::model::Vault};
 
@@ -58,7 +60,10 @@ pub(crate) async fn enqueue_received_blob(
     let blob = &new.blob;
     let epochs = if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs };
     // The content ID is known now, unless the file may join a quilt. It is then set when the quilt is planned.
-    let has_content_id = !vault.settings.batches && vault.settings.backend.is_empty();
+    // `batches` is 1 if the file may join a quilt, and 2 if it must, because its own blob ID is unknown.
+    let is_placeholder = is_placeholder(&key.blob(), &blob.digest);
+    let batches = if is_placeholder { 2 } else { i64::from(vault.settings.batches) };
+    let has_content_id = batches == 0 && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     let spool: String = sqlx::query_scalar(
         "UPDATE blobs SET length = $2, digest = $3, cid = $12, retained = '', \
@@ -82,7 +87,7 @@ pub(crate) async fn enqueue_received_blob(
     .bind(state_code(VersionState::Received))
     .bind(&blob.spool)
     .bind(i64::from(epochs))
-    .bind(i64::from(vault.settings.batches))
+    .bind(batches)
     .bind(now)
     .bind(if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() })
     // A failed or expired blob is stored again.

@@ -1,5 +1,6 @@
 //! Resumable uploads, and the lease that gives each a single writer.
 
+mod directory;
 mod space;
 mod spool;
 
@@ -8,7 +9,7 @@ use std::fmt;
 use prost::Message as _;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub use self::space::SpoolCapacity;
+pub use self::{directory::SpoolDirectory, space::SpoolCapacity};
 use crate::{
     Store, StoreError, Tx,
     db::row::from_row,

@@ -1,19 +1,14 @@
 //! Downloads blobs from edges or aggregators into the spool, using constant memory.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use rand::seq::SliceRandom as _;
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, timeout},
-};
+use tokio::{task::spawn_blocking, time::timeout};
 use wcdn_proto::{BlobId, CertifiedBlob};
-use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, BlobResponse, BodyError, QuiltPart};
+use wcdn_walrus::{Aggregator, AggregatorError, BlobResponse, BodyError, QuiltPart};
 
 use super::{PublishingLeader, columns::SpooledQuilt, request::PublishContent};
 use crate::{
-    fleet::tracker::State,
     refusal::Refusal,
     uploads::spool::{Spool, SpoolError},
 };
@@ -46,9 +41,6 @@ enum FetchError {
 
 /// Idle timeout for a source. Aggregators send nothing until they have the whole blob.
 const DOWNLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(180);
-
-/// Number of edges, each in a different region, that are tried before the aggregators.
-const MAX_EDGE_SOURCES: usize = 2;
 
 /// Number of bytes written to the spool at once.
 const CHUNK_SIZE: usize = 1 << 20;
@@ -103,7 +95,7 @@ impl PublishingLeader {
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Option<FetchedBlob> {
-        for source in self.pick_download_sources() {
+        for source in self.shared.publishers.download_sources(&self.shared.nodes) {
             let spool_name = Spool::new_entry_name();
             match self.fetch_into_spool(&spool_name, &source, blob, digest).await {
                 Ok(info) => return Some(FetchedBlob { spool_name, info }),
@@ -155,21 +147,6 @@ impl PublishingLeader {
         };
         let info = CertifiedBlob { id: *blob, length: offset, digest: actual };
         if is_valid { Ok(info) } else { Err(FetchError::Mismatch) }
-    }
-
-    /// Picks a few edges, whose caches are free to read, and then a few aggregators. The choice is random in each
-    /// round, so that no download waits for every source.
-    fn pick_download_sources(&self) -> Vec<Aggregator> {
-        let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
-        let mut edges = BTreeMap::new();
-        for node in nodes.iter().filter(|node| matches!(node.state, State::Live)) {
-            if let Ok(url) = node.who.edge_url.parse::<BaseUrl>() {
-                edges.entry(&node.who.region).or_insert(url);
-            }
-        }
-        let mut edges: Vec<BaseUrl> = edges.into_values().collect();
-        edges.shuffle(&mut rand::rng());
-        self.shared.publishers.download_sources(edges.into_iter().take(MAX_EDGE_SOURCES))
     }
 
     /// Deletes a downloaded blob from the spool.

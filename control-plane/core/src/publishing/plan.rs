@@ -100,17 +100,34 @@ impl BatchingLimits {
             if group.files.iter().any(|file| file.id.blob() == blob.id.blob()) {
                 continue;
             }
-            if !self.fits_in_quilt(group, &blob) {
+            // A placeholder may be too large for any quilt with others, and then gets its own.
+            if !group.files.is_empty() && !self.fits_in_quilt(group, &blob) {
                 jobs.push(PublishJob::NewQuilt(std::mem::take(group).files));
             }
             group.bytes += blob.length;
             group.max_file_size = group.max_file_size.max(blob.length);
             group.files.push(blob);
         }
-        let has_waited = |blob: &PendingBlob| now_ms >= blob.received_at_ms + self.delay_ms;
-        let ready = groups.into_values().filter(|group| group.files.iter().any(has_waited));
+        let has_waited = |blob: &PendingBlob| now_ms >= self.deadline_ms(blob);
+        let ready = groups.into_values().filter(|group| {
+            let is_full = group.files.len() >= self.max_files || group.bytes >= self.max_bytes;
+            is_full || group.files.iter().any(has_waited)
+        });
         jobs.extend(ready.map(|group| PublishJob::NewQuilt(group.files)));
         jobs
+    }
+
+    /// Returns the time at which a blob stops waiting for others to join its quilt.
+    pub(super) fn deadline_ms(&self, blob: &PendingBlob) -> u64 {
+        blob.received_at_ms.saturating_add(self.delay_ms)
+    }
+
+    /// Returns whether a blob needs a new quilt, and no worker is building one for it.
+    pub(super) fn is_waiting(&self, blob: &PendingBlob, in_flight: &BTreeSet<BlobKey>) -> bool {
+        blob.backend.is_empty()
+            && blob.quilt.is_none()
+            && self.is_quilt_candidate(blob)
+            && !in_flight.contains(&blob.id)
     }
 
     /// Returns whether one more file fits into the group.
@@ -137,7 +154,8 @@ impl BatchingLimits {
 
     /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.
     fn is_quilt_candidate(&self, blob: &PendingBlob) -> bool {
-        blob.is_batchable && blob.end_epoch.is_none() && blob.length <= self.max_bytes
+        blob.is_placeholder
+            || (blob.is_batchable && blob.end_epoch.is_none() && blob.length <= self.max_bytes)
     }
 }
 
@@ -153,13 +171,13 @@ pub(super) fn covers_requested_epochs(
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use proptest::prelude::*;
     use wcdn_store::publishing::RequestedEpochs;
 
     use super::*;
 
-    const BATCHING: BatchingLimits = BatchingLimits {
+    pub(in crate::publishing) const BATCHING: BatchingLimits = BatchingLimits {
         delay_ms: 5_000,
         max_bytes: 1_000,
         max_files: 10,
@@ -167,7 +185,7 @@ mod tests {
         encoding: Encoding::PUBLIC,
     };
 
-    fn blob(n: u32, length: u64, batches: bool) -> PendingBlob {
+    pub(in crate::publishing) fn blob(n: u32, length: u64, batches: bool) -> PendingBlob {
         let id = BlobId::from_bytes(*blake3::hash(&n.to_le_bytes()).as_bytes());
         PendingBlob {
             id: id.into(),
@@ -179,6 +197,8 @@ mod tests {
             spool: "place".to_owned(),
             epochs: RequestedEpochs::exactly(5),
             is_batchable: batches,
+            is_placeholder: false,
+            is_trashed: false,
             quilt: None,
             end_epoch: None,
             received_at_ms: 0,
@@ -228,6 +248,13 @@ mod tests {
         );
         let there = PendingBlob { end_epoch: Some(7), ..blob(3, 50, true) };
         assert_eq!(plan(vec![there.clone()], 0), [PublishJob::Single(there)]);
+    }
+
+    #[test]
+    fn placeholders_go_into_quilts_whatever_their_size_and_batching() {
+        let files = [blob(1, 1_001, true), blob(2, 50, false), blob(3, 2_000, true)]
+            .map(|blob| PendingBlob { is_placeholder: true, ..blob });
+        assert_eq!(plan(files.to_vec(), 0), files.map(|file| PublishJob::NewQuilt(vec![file])));
     }
 
     #[test]

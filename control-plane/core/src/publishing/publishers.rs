@@ -6,7 +6,6 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use rand::seq::SliceRandom as _;
 use serde_json::json;
 use tokio::time::Instant;
 use wcdn_config::Config;
@@ -24,8 +23,9 @@ use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, HttpOptions, Publisher, Token
 use super::{
     classify::{REASON_BUSY, REASON_INTERNAL, REASON_QUOTA},
     metrics::PublishingMetrics,
+    sources::{pick_aggregators, pick_edges},
 };
-use crate::{origins::Monitor, records::Records};
+use crate::{fleet::Nodes, origins::Monitor, records::Records};
 
 /// Secrets for authenticating to publishers, by publisher name.
 pub type PublisherSecrets = HashMap<OriginName, TokenSecret>;
@@ -93,9 +93,6 @@ pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for which a publisher ranks lower after one failure, and after repeated failures.
 const FIRST_FAILURE_BACKOFF: Duration = Duration::from_secs(30);
 const REPEATED_FAILURE_BACKOFF: Duration = Duration::from_secs(600);
-
-/// Number of aggregators tried when downloading a stored blob.
-const MAX_AGGREGATOR_SOURCES: usize = 3;
 
 /// TTL of the cached health levels.
 const HEALTH_CACHE_TTL: Duration = Duration::from_secs(10);
@@ -184,15 +181,9 @@ impl Publishers {
         PublisherCandidate { name: key.name, client }
     }
 
-    /// Returns the sources for downloading a stored blob: these edges, then a random few of the aggregators that are
-    /// not ejected.
-    pub(super) fn download_sources(&self, edges: impl Iterator<Item = BaseUrl>) -> Vec<Aggregator> {
-        let edges = edges.map(|url| Aggregator::new(self.trusted_client.clone(), url));
-        let mut aggregators = Target::all(&self.health.pools.now());
-        aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
-        aggregators.shuffle(&mut rand::rng());
-        let aggregators = aggregators.iter().take(MAX_AGGREGATOR_SOURCES);
-        edges.chain(aggregators.map(|target| self.health.prober.aggregator(target))).collect()
+    /// Returns the sources for downloading a stored blob: edges, whose caches are free to read, and then aggregators.
+    pub(super) fn download_sources(&self, nodes: &Nodes) -> Vec<Aggregator> {
+        [pick_edges(nodes, &self.trusted_client), pick_aggregators(&self.health)].concat()
     }
 
     /// Reloads the health levels if the cached ones have expired.

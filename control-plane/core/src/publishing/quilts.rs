@@ -33,20 +33,36 @@ struct BuiltQuilt {
 
 impl PublishingLeader {
     /// Builds a quilt from files, and stores it.
-    pub(super) async fn build_and_store_quilt(&self, files: Vec<PendingBlob>) {
-        let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
-        let to_assignment = |file: &CertificationEntry| (file.id, Some(file.content));
-        let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
-        let vault = files.first().map_or("", |file| &file.vault);
-        // Otherwise the next planning round builds another quilt.
-        if self
-            .retry_forever("assign patch ids", || {
-                self.store().assign_patch_ids(self.fence, vault, &assignments)
-            })
-            .await
-        {
-            self.publish_quilt(&files, parts, quilt).await;
+    ///
+    /// If files are deleted meanwhile, the quilt is rebuilt from the rest. Planning anew would add newer files, so a key that is
+    /// overwritten all the time could keep its vault's other files from ever being stored.
+    pub(super) async fn build_and_store_quilt(&self, mut files: Vec<PendingBlob>) {
+        self.drop_unwanted_files(&mut files).await;
+        while let Some(first) = files.first() {
+            if let Some((parts, quilt)) = self.assemble_quilt(&files).await {
+                let to_assignment = |file: &CertificationEntry| (file.id, Some(file.content));
+                let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
+                let assign =
+                    || self.store().assign_patch_ids(self.fence, &first.vault, &assignments);
+                if self.retry_forever("assign patch ids", assign).await {
+                    return self.publish_quilt(&files, parts, quilt).await;
+                }
+            }
+            if !self.drop_unwanted_files(&mut files).await {
+                return;
+            }
         }
+    }
+
+    /// Removes the files that were deleted, trashed or moved since planning. Returns whether there were any.
+    async fn drop_unwanted_files(&self, files: &mut Vec<PendingBlob>) -> bool {
+        let count = files.len();
+        if count > 0 {
+            *files = self
+                .retry_forever("wanted blobs", || self.store().filter_wanted_blobs(files))
+                .await;
+        }
+        files.len() < count
     }
 
     /// Stores a quilt that was planned earlier.
@@ -118,6 +134,12 @@ impl PublishingLeader {
             match self.read_spooled_file(file).await {
                 Ok(content) => parts.push(to_quilt_part(file, content)),
                 Err(error) => {
+                    // A deleted file's spool entry is removed with it.
+                    if file.quilt.is_none()
+                        && self.drop_unwanted_files(&mut vec![file.clone()]).await
+                    {
+                        return None;
+                    }
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                     let problem = "cannot read the file from the spool".to_owned();
                     // Counts as an attempt, so that the file is eventually given up.

@@ -1,8 +1,8 @@
 //! The publishing worker loop: takes uploads from the spool, stores them on Walrus and notifies the edges.
 
-use std::{collections::VecDeque, future::pending, time::Duration};
+use std::{future::pending, time::Duration};
 
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
 use wcdn_store::{
     audit::author::Author,
@@ -27,21 +27,11 @@ use super::{
 };
 use crate::log::LogError;
 
-/// Pending jobs from the most recent plan.
-#[derive(Debug, Default)]
-pub(super) struct JobQueue(VecDeque<PublishJob>);
-
 /// A guard that gives exclusive access to a set of blobs until it is dropped.
 pub(super) struct BlobClaim<'a> {
     leader: &'a PublishingLeader,
     keys: Vec<BlobKey>,
 }
-
-/// Interval between scans for pending uploads without a notification. Other control planes also accept uploads.
-const PENDING_UPLOAD_POLL_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Maximum number of uploads per scan. Larger than the number of files in a quilt.
-const MAX_UPLOADS_PER_SCAN: u32 = 1_000;
 
 /// Maximum delay between retries.
 const MAX_BACKOFF: Duration = Duration::from_secs(30 * 60);
@@ -86,41 +76,6 @@ impl PublishingLeader {
         Some(BlobClaim { leader: self, keys })
     }
 
-    /// Returns the next job. One worker scans for jobs while the others wait on the queue's lock.
-    async fn next_job(&self, kind: BackendKind) -> (PublishJob, BlobClaim<'_>) {
-        let mut queue = self.queues[kind as usize].lock().await;
-        loop {
-            while let Some(job) = queue.0.pop_front() {
-                if self.is_backing_off(&job) {
-                    // Replan, which postpones all uploads to this endpoint at once.
-                    queue.0.clear();
-                    break;
-                }
-                // Skip a blob that is being renewed; a later scan picks it up.
-                if let Some(claim) = self.try_claim_blobs(job.lock_keys()) {
-                    return (job, claim);
-                }
-            }
-            let due = self
-                .retry_forever("due blobs", || {
-                    self.store().due_blobs(kind, now_ms(), MAX_UPLOADS_PER_SCAN)
-                })
-                .await;
-            let in_flight = self.in_flight.lock().clone();
-            let due = self.postpone_backed_off(due, &in_flight).await;
-            queue.0 = self.shared.batching.plan(due, &in_flight, now_ms()).into();
-            if queue.0.is_empty() {
-                drop(
-                    timeout(
-                        PENDING_UPLOAD_POLL_INTERVAL,
-                        self.shared.wake[kind as usize].notified(),
-                    )
-                    .await,
-                );
-            }
-        }
-    }
-
     /// Stores an upload as its own blob or, if it is already in a quilt, stores that quilt again.
     async fn store_single_blob(&self, blob: PendingBlob) {
         let epochs = blob.epochs.longest_with_default(self.shared.config.epochs);
@@ -128,10 +83,11 @@ impl PublishingLeader {
             // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
             // enough.
             let current_epoch = self.shared.committees.epoch();
-            if current_epoch
-                .is_some_and(|current_epoch| covers_requested_epochs(end, current_epoch, epochs))
+            if let Some(current_epoch) = current_epoch
+                && covers_requested_epochs(end, current_epoch, epochs)
             {
-                return self.keep_existing_copy(&blob).await;
+                self.keep_existing_copy(&blob).await;
+                return self.keep_other_members(&blob, current_epoch).await;
             }
         }
         let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
@@ -250,6 +206,20 @@ impl PublishingLeader {
         .await;
         self.preloads.submit(blob.quilt.unwrap_or(blob.id.blob()));
         self.release_spooled_uploads(&[blob]).await;
+    }
+
+    /// Keeps the existing copies of the other files in a blob's quilt that were uploaded again. Each would otherwise need its own
+    /// planning round.
+    async fn keep_other_members(&self, blob: &PendingBlob, current_epoch: u32) {
+        let Some(quilt) = &blob.quilt else { return };
+        let members = || self.store().pending_members(quilt);
+        for member in self.retry_forever("pending blobs in quilt", members).await {
+            let epochs = member.epochs.longest_with_default(self.shared.config.epochs);
+            let is_covered = |end| covers_requested_epochs(end, current_epoch, epochs);
+            if member.backend.is_empty() && member.end_epoch.is_some_and(is_covered) {
+                self.keep_existing_copy(&member).await;
+            }
+        }
     }
 
     /// Schedules a retry of the uploads, or gives up on them. `blob` is their blob ID on Walrus.

@@ -2,24 +2,30 @@
 //!
 //! With SQLite, the bytes are stored in a directory next to the database file. With a database server they are stored
 //! in the `spool` table, so that any control plane can resume and publish an upload that another one received.
+//! `uploads.spool_dir` replaces both with a directory, which all control planes of a database share.
 
 mod folder;
+mod identity;
+mod open;
 mod rows;
+mod shared;
 
 use std::{fs::File, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
-use wcdn_config::Uploads;
-use wcdn_store::{Location, Store, StoreError, base32, now_ms, uploads::UploadLease};
+use wcdn_store::{Store, StoreError, base32, now_ms, uploads::UploadLease};
 
 pub use self::folder::spool_directory;
-use self::{folder::DirectorySpool, rows::TableSpool};
+use self::{folder::DirectorySpool, rows::TableSpool, shared::SharedDirectory};
 
 /// Storage for pending uploads. Clones share it.
 #[derive(Debug, Clone)]
 pub struct Spool {
+    /// Where new entries go.
     backend: SpoolBackend,
+    /// Set if control planes share a directory. The table then still has the entries from before the directory was used.
+    shared: Option<(Arc<SharedDirectory>, SpoolBackend)>,
     store: Store,
 }
 
@@ -56,44 +62,60 @@ impl From<io::Error> for SpoolError {
 }
 
 impl Spool {
-    /// Opens the spool of a store. Must be called before any upload starts.
-    ///
-    /// # Errors
-    /// If the directory cannot be created, read or written, or the database does not respond.
-    pub async fn open(config: &Uploads, location: &Location, store: &Store) -> io::Result<Self> {
-        let max_bytes = config.max_spool.bytes();
-        let backend = match location.file() {
-            Ok(path) => SpoolBackend::Folder(Arc::new(DirectorySpool::open(path, max_bytes)?)),
-            Err(_) => SpoolBackend::Table(Arc::new(TableSpool::new(store.clone(), max_bytes))),
-        };
-        let spool = Self { backend, store: store.clone() };
-        // The table needs no reconciliation: other control planes may be using it, and database copies include it.
-        if let SpoolBackend::Folder(folder) = &spool.backend {
-            spool.reconcile(folder).await.map_err(io::Error::other)?;
-        }
-        Ok(spool)
-    }
-
-    /// Reconciles the database with the directory. One may have been restored without the other, and a killed process
-    /// may have left files behind.
-    async fn reconcile(&self, folder: &DirectorySpool) -> Result<(), SpoolError> {
-        let on_disk = folder.list_files()?.into_iter().collect();
-        let gone = self.store.in_time(self.store.reconcile_spool(&on_disk)).await?;
-        if gone > 0 {
-            tracing::warn!(
-                gone,
-                "uploads were lost from the spool before they were stored on Walrus; upload the files again"
-            );
-        }
-        for name in self.list_orphans(u64::MAX).await? {
-            self.remove(&name).await?;
-        }
-        Ok(())
-    }
-
     /// Generates an unguessable entry name that contains no user input. Names sort by time.
     pub(crate) fn new_entry_name() -> String {
         encode_entry_name(now_ms(), rand::random())
+    }
+
+    /// Creates an entry with these bytes, and waits until it is durable.
+    pub async fn write_entry(&self, name: &str, bytes: Bytes) -> Result<(), SpoolError> {
+        match &self.backend {
+            SpoolBackend::Folder(folder) => {
+                let (folder, name) = (Arc::clone(folder), name.to_owned());
+                self.change_directory(move || folder.write_entry(&name, &bytes)).await
+            }
+            SpoolBackend::Table(rows) => rows.append(name, 0, &bytes, None).await,
+        }
+    }
+
+    /// Creates an entry from the first bytes of each source, given as its name and length. The entry is not synced.
+    ///
+    /// It may exceed the size limit: the sources are deleted afterwards, and a spool that they fill must still be able to join them.
+    pub(crate) async fn concatenate(
+        &self,
+        name: &str,
+        sources: &[(String, u64)],
+    ) -> Result<(), SpoolError> {
+        self.append(name, 0, Bytes::new()).await?;
+        let mut start = 0;
+        for (source, length) in sources {
+            let (target, length) = (name.to_owned(), *length);
+            match (self.locate(source).await?, &self.backend) {
+                (SpoolBackend::Folder(folder), _) => {
+                    let (folder, source) = (Arc::clone(folder), source.clone());
+                    let copy = move || {
+                        folder.append_entry(&folder.open_for_write(&target)?, &source, length)
+                    };
+                    self.change_directory(copy).await?;
+                }
+                (SpoolBackend::Table(rows), backend) => {
+                    let mut offset = 0;
+                    while offset < length {
+                        let max_len = usize::try_from(length - offset).unwrap_or(usize::MAX);
+                        let chunk = rows.read(source, offset, max_len).await?;
+                        let (at, count) = (start + offset, chunk.len() as u64);
+                        match backend {
+                            _ if count == 0 => return Err(missing_bytes()),
+                            SpoolBackend::Table(_) => rows.insert(name, at, &chunk, None).await?,
+                            SpoolBackend::Folder(_) => self.append(name, at, chunk).await?,
+                        }
+                        offset += count;
+                    }
+                }
+            }
+            start += length;
+        }
+        Ok(())
     }
 
     /// Appends bytes to an entry whose current length is `offset`.
@@ -122,19 +144,77 @@ impl Spool {
         bytes: Bytes,
         lease: Option<&UploadLease>,
     ) -> Result<(), SpoolError> {
-        match &self.backend {
-            // Only one process uses the directory, and it serializes its own writers.
+        let backend = if offset == 0 { &self.backend } else { self.locate(name).await? };
+        match backend {
             SpoolBackend::Folder(folder) => {
-                let (folder, name) = (Arc::clone(folder), name.to_owned());
-                run_blocking(move || folder.append(&name, offset, &bytes)).await
+                let append =
+                    move |folder: &DirectorySpool, file: &File| folder.append(file, offset, &bytes);
+                self.change_file(folder, name, lease, append).await
+            }
+            // An entry that is missing from a shared directory must not continue in the table with a hole.
+            SpoolBackend::Table(rows)
+                if self.shared.is_some() && rows.read(name, offset - 1, 1).await?.is_empty() =>
+            {
+                Err(missing_bytes())
             }
             SpoolBackend::Table(rows) => rows.append(name, offset, &bytes, lease).await,
         }
     }
 
+    /// Returns the backend that has an entry.
+    async fn locate(&self, name: &str) -> Result<&SpoolBackend, SpoolError> {
+        let (SpoolBackend::Folder(folder), Some((_, table))) = (&self.backend, &self.shared) else {
+            return Ok(&self.backend);
+        };
+        let path = folder.path().join(name);
+        let exists = run_blocking(move || Ok(path.try_exists()?)).await?;
+        Ok(if exists { &self.backend } else { table })
+    }
+
+    /// Changes an entry's file, provided that the writer still holds its lease.
+    async fn change_file<T: Send + 'static>(
+        &self,
+        folder: &Arc<DirectorySpool>,
+        name: &str,
+        lease: Option<&UploadLease>,
+        change: impl FnOnce(&DirectorySpool, &File) -> Result<T, SpoolError> + Send + 'static,
+    ) -> Result<T, SpoolError> {
+        let locked = match (&self.shared, lease) {
+            (Some((shared, _)), Some(lease)) => {
+                Some(Box::pin(shared.lock_entry(name, lease)).await?)
+            }
+            // A process that has the directory to itself serializes its own writers.
+            _ => None,
+        };
+        let (folder, name) = (Arc::clone(folder), name.to_owned());
+        self.change_directory(move || {
+            change(&folder, &locked.map_or_else(|| folder.open_for_write(&name), Ok)?)
+        })
+        .await
+    }
+
+    /// Runs file I/O that changes the usage of the directory.
+    async fn change_directory<T: Send + 'static>(
+        &self,
+        change: impl FnOnce() -> Result<T, SpoolError> + Send + 'static,
+    ) -> Result<T, SpoolError> {
+        self.refresh_usage().await?;
+        let result = run_blocking(change).await;
+        // The change has been made either way, and the next refresh reports it.
+        drop(self.refresh_usage().await);
+        result
+    }
+
+    async fn refresh_usage(&self) -> Result<(), SpoolError> {
+        match &self.shared {
+            Some((shared, _)) => Box::pin(shared.refresh_usage()).await,
+            None => Ok(()),
+        }
+    }
+
     /// Waits until the appended bytes are durable.
     pub async fn sync(&self, name: &str) -> Result<(), SpoolError> {
-        match &self.backend {
+        match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 run_blocking(move || folder.sync(&name)).await
@@ -146,7 +226,7 @@ impl Spool {
 
     /// Reads up to `max_len` bytes at `offset`. The result is empty at the end.
     pub async fn read(&self, name: &str, offset: u64, max_len: usize) -> Result<Bytes, SpoolError> {
-        match &self.backend {
+        match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 run_blocking(move || folder.read(&name, offset, max_len)).await
@@ -166,21 +246,32 @@ impl Spool {
         name: &str,
         offset: u64,
     ) -> Result<u64, SpoolError> {
-        match &self.backend {
+        match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
-                let (folder, name) = (Arc::clone(folder), name.to_owned());
-                run_blocking(move || folder.truncate(&name, offset)).await
+                let truncate =
+                    move |folder: &DirectorySpool, file: &File| folder.truncate(file, offset);
+                self.change_file(folder, name, Some(lease), truncate).await
             }
-            SpoolBackend::Table(rows) => rows.truncate(name, offset, Some(lease)).await,
+            SpoolBackend::Table(rows) => {
+                let length = rows.truncate(name, offset, Some(lease)).await?;
+                // While uploads.spool_dir is rolled out, the entry may be in a directory that this control plane does not know.
+                if length == 0
+                    && self.shared.is_none()
+                    && let Some(recorded) = identity::recorded(&self.store).await?
+                {
+                    return Err(identity::not_configured(&recorded).into());
+                }
+                Ok(length)
+            }
         }
     }
 
     /// Deletes an entry, if it exists.
     pub async fn remove(&self, name: &str) -> Result<(), SpoolError> {
-        match &self.backend {
+        match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                run_blocking(move || folder.remove(&name)).await
+                self.change_directory(move || folder.remove(&name)).await
             }
             SpoolBackend::Table(rows) => rows.truncate(name, 0, None).await.map(drop),
         }
@@ -188,6 +279,7 @@ impl Spool {
 
     /// Returns the remaining capacity in bytes.
     pub(crate) async fn free_bytes(&self) -> Result<u64, SpoolError> {
+        self.refresh_usage().await?;
         match &self.backend {
             SpoolBackend::Folder(folder) => Ok(folder.free_bytes()),
             SpoolBackend::Table(rows) => rows.free_bytes().await,
@@ -201,10 +293,18 @@ impl Spool {
         Ok(file)
     }
 
+    /// Opens an entry's own file, which stays readable after the entry is removed. Returns `None` for the table.
+    pub(crate) async fn open_entry_in_place(&self, name: &str) -> Result<Option<File>, SpoolError> {
+        match self.locate(name).await? {
+            SpoolBackend::Table(_) => Ok(None),
+            _ => self.open_incomplete_entry(name).await.map(Some),
+        }
+    }
+
     /// Returns a file for an entry that is still growing. Only ranges that were [filled](Self::fill) are sure to be
     /// present.
     pub(crate) async fn open_incomplete_entry(&self, name: &str) -> Result<File, SpoolError> {
-        match &self.backend {
+        match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 run_blocking(move || folder.open_entry(&name)).await
@@ -220,7 +320,7 @@ impl Spool {
         file: &File,
         bytes: Range<u64>,
     ) -> Result<(), SpoolError> {
-        match &self.backend {
+        match self.locate(name).await? {
             SpoolBackend::Folder(_) => Ok(()),
             SpoolBackend::Table(rows) => rows.copy_range_to_file(name, bytes, file).await,
         }
@@ -229,19 +329,27 @@ impl Spool {
     /// Creates an anonymous temporary file that is deleted on close.
     pub(crate) async fn temp_file(&self) -> Result<File, SpoolError> {
         let folder = match &self.backend {
-            SpoolBackend::Folder(folder) => folder.path().to_owned(),
-            SpoolBackend::Table(_) => std::env::temp_dir(),
+            SpoolBackend::Folder(folder) if self.shared.is_none() => folder.path().to_owned(),
+            SpoolBackend::Folder(_) | SpoolBackend::Table(_) => std::env::temp_dir(),
         };
         run_blocking(move || Ok(folder::temp_file(&folder)?)).await
     }
 
-    /// Lists entries created before `before_ms` that no upload or pending blob refers to.
+    /// Lists entries created before `before_ms` that no upload or pending blob refers to. Also recounts the usage of a shared
+    /// directory.
     pub(crate) async fn list_orphans(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
         let before = encode_entry_name(before_ms, [0; 14]);
         let mut names = match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let folder = Arc::clone(folder);
-                run_blocking(move || folder.list_names_before(&before)).await?
+                let files = run_blocking(move || Ok(folder.list_files()?)).await?;
+                let mut names = Vec::new();
+                if let Some((shared, SpoolBackend::Table(rows))) = &self.shared {
+                    shared.recount_usage(&files).await?;
+                    names = rows.list_names_before(&before).await?;
+                }
+                names.extend(files.into_iter().map(|(name, _)| name).filter(|name| *name < before));
+                names
             }
             SpoolBackend::Table(rows) => rows.list_names_before(&before).await?,
         };
@@ -251,6 +359,10 @@ impl Spool {
         }
         Ok(names)
     }
+}
+
+fn missing_bytes() -> SpoolError {
+    io::Error::from(io::ErrorKind::UnexpectedEof).into()
 }
 
 fn encode_entry_name(now_ms: u64, random: [u8; 14]) -> String {
@@ -267,5 +379,7 @@ pub(crate) async fn run_blocking<T: Send + 'static>(
     spawn_blocking(work).await.unwrap_or_else(|error| Err(io::Error::other(error).into()))
 }
 
+#[cfg(test)]
+mod directory_tests;
 #[cfg(test)]
 mod tests;

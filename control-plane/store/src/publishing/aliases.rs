@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, RemovalTarget};
 
-use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
+use super::{
+    CORRUPT_BLOB_ERROR,
+    blob_key::{BlobKey, is_placeholder},
+};
 use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number};
 
 /// Bytes that are stored on Walrus as a standalone blob, with their IPFS CID.
@@ -30,6 +33,9 @@ macro_rules! select {
 
 type Row = (Vec<u8>, String, i64);
 
+/// The key, content ID, CID and digest of a row.
+type AliasRow = (Vec<u8>, Vec<u8>, String, Vec<u8>);
+
 /// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their patch ID in each vault.
 pub(crate) async fn all_content_aliases(
     tx: &mut Tx,
@@ -45,15 +51,20 @@ pub(crate) async fn all_content_aliases(
     }
     let mut found: BTreeMap<String, BTreeSet<RemovalTarget>> = BTreeMap::new();
     for cids in Vec::from_iter(cids).chunks(ROWS) {
-        let mut select =
-            Statement::new(tx, "SELECT id, content, cid FROM blobs WHERE cid <> '' AND cid IN ");
+        let mut select = Statement::new(
+            tx,
+            "SELECT id, content, cid, digest FROM blobs WHERE cid <> '' AND cid IN ",
+        );
         select.list(cids.iter().cloned());
-        let rows: Vec<(Vec<u8>, Vec<u8>, String)> = select.build_as().fetch_all(&mut **tx).await?;
-        for (key, content, cid) in rows {
+        let rows: Vec<AliasRow> = select.build_as().fetch_all(&mut **tx).await?;
+        for (key, content, cid, digest) in rows {
             let blob = BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?.blob();
             let ipfs = RemovalTarget::Ipfs(cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?);
             let names = found.entry(cid).or_default();
-            names.extend([ipfs, ContentId::Blob(blob).into()]);
+            names.insert(ipfs);
+            if !is_placeholder(&blob, &digest) {
+                names.insert(ContentId::Blob(blob).into());
+            }
             // A file that is waiting for a quilt has no content ID yet.
             if !content.is_empty() {
                 names.insert(

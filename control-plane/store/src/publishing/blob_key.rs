@@ -14,6 +14,18 @@ pub struct BlobKey {
     suffix: Option<NonZeroU64>,
 }
 
+/// Returns the ID that keys a row whose real blob ID was never computed, from the BLAKE3 digest of its bytes.
+///
+/// Walrus does not know this ID, so such a row is only ever stored inside a quilt, and callers must never be shown the ID.
+pub fn placeholder_id(digest: &[u8; 32]) -> BlobId {
+    BlobId::from_bytes(blake3::derive_key("wcdn 2026-12-27 placeholder blob ID", digest))
+}
+
+/// Returns whether `id` is the [placeholder](placeholder_id) for bytes with this digest. Linked content has an empty digest.
+pub fn is_placeholder(id: &BlobId, digest: &[u8]) -> bool {
+    digest.try_into().is_ok_and(|digest| placeholder_id(digest) == *id)
+}
+
 impl BlobKey {
     /// Creates a key with a random suffix.
     pub fn random(blob: BlobId) -> Self {
@@ -35,7 +47,7 @@ impl BlobKey {
         (blob.as_bytes().to_vec(), [&blob.as_bytes()[..], &[u8::MAX; 9]].concat())
     }
 
-    /// Returns the ID that the bytes have as a blob of their own.
+    /// Returns the ID that the bytes have as a blob of their own, or their [placeholder](placeholder_id).
     pub fn blob(self) -> BlobId {
         self.blob
     }

@@ -5,8 +5,11 @@ use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
 pub use super::attempts::PublishAttempt;
 use super::{
-    CORRUPT_BLOB_ERROR, RequestedEpochs, attempts, attempts::encode_blob_keys, blob_key::BlobKey,
-    budget, state_code,
+    CORRUPT_BLOB_ERROR, RequestedEpochs, attempts,
+    attempts::encode_blob_keys,
+    blob_key::{BlobKey, is_placeholder},
+    budget, content_id_upper_bound, state_code, trashed,
+    trashed::is_trashed,
 };
 use crate::{
     Store, StoreError, Tx, audit,
@@ -35,6 +38,10 @@ pub struct PendingBlob {
     pub epochs: RequestedEpochs,
     /// Whether the upload may join a quilt.
     pub is_batchable: bool,
+    /// Whether `id` is a placeholder, so that the upload can only be stored in a quilt.
+    pub is_placeholder: bool,
+    /// Whether the upload is to be suspended, because all of its files are in the trash.
+    pub is_trashed: bool,
     /// The quilt that holds or will hold the upload, if known.
     pub quilt: Option<BlobId>,
     /// The epoch at whose start the blob expires, if it is already on Walrus.
@@ -71,7 +78,7 @@ pub enum BeginAttemptOutcome {
 }
 
 from_row! {
-    struct Row {
+    pub(super) struct Row {
         id: Vec<u8>,
         length: i64,
         digest: Vec<u8>,
@@ -89,17 +96,21 @@ from_row! {
         end_epoch: i64,
         backend: String,
         remote: String,
+        trashed: i64,
     }
 }
 
 /// SQL for the endpoint that stores a row. A certified row (state 3) also has a content ID, but may have expired since.
+/// A placeholder row (`batches` 2) never goes to Tusky, which would store it under a blob ID that cannot be verified.
 macro_rules! backend {
     () => {
-        "CASE WHEN LENGTH(b.content) > 0 AND b.state <> 3 THEN '' ELSE \
+        "CASE WHEN b.batches = 2 OR (LENGTH(b.content) > 0 AND b.state <> 3) THEN '' ELSE \
          COALESCE((SELECT MIN(v.backend) FROM versions r JOIN files f ON f.id = r.file \
          JOIN vaults v ON v.id = f.vault WHERE r.blob = b.id), '') END"
     };
 }
+
+pub(super) use backend;
 
 /// Selects pending rows.
 macro_rules! select {
@@ -113,14 +124,18 @@ macro_rules! select {
              CASE WHEN b.vault <> '' THEN 0 ELSE (SELECT COUNT(DISTINCT f.vault) FROM versions r \
              JOIN files f ON f.id = r.file WHERE r.blob = b.id) END AS legacy_vaults, ",
             backend!(),
-            " AS backend FROM blobs b WHERE b.spool <> '' AND ",
+            " AS backend, CAST(CASE WHEN ",
+            is_trashed!(),
+            " THEN 1 ELSE 0 END AS BIGINT) AS trashed FROM blobs b WHERE b.spool <> '' AND ",
             $($and)*
         )
     };
 }
 
+pub(super) use select;
+
 impl Row {
-    fn into_pending_blob(self) -> Result<PendingBlob, StoreError> {
+    pub(super) fn into_pending_blob(self) -> Result<PendingBlob, StoreError> {
         let content = match self.content.is_empty() {
             true => None,
             false => Some(ContentId::try_from(&self.content[..]).map_err(|_| CORRUPT_BLOB_ERROR)?),
@@ -131,8 +146,9 @@ impl Row {
         };
         let is_certified = self.state == state_code(VersionState::Certified);
         let end_epoch = u32::try_from(self.end_epoch).map_err(|_| CORRUPT_BLOB_ERROR)?;
+        let id = BlobKey::parse(&self.id).ok_or(CORRUPT_BLOB_ERROR)?;
         Ok(PendingBlob {
-            id: BlobKey::parse(&self.id).ok_or(CORRUPT_BLOB_ERROR)?,
+            id,
             length: number(self.length),
             digest: self.digest[..].try_into().map_err(|_| CORRUPT_BLOB_ERROR)?,
             vault: self.vault,
@@ -142,6 +158,8 @@ impl Row {
             epochs: RequestedEpochs(self.epochs),
             // Bytes that several vaults share stay out of quilts.
             is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
+            is_placeholder: is_placeholder(&id.blob(), &self.digest),
+            is_trashed: self.trashed == 1,
             quilt,
             end_epoch: is_certified.then_some(end_epoch),
             received_at_ms: number(self.received_at_ms),
@@ -154,45 +172,23 @@ impl Row {
 }
 
 impl Store {
-    /// Returns the pending blobs that are due for one kind of backend, longest overdue first.
-    pub async fn due_blobs(
-        &self,
-        kind: BackendKind,
-        now_ms: u64,
-        limit: u32,
-    ) -> Result<Vec<PendingBlob>, StoreError> {
-        let query = match kind {
-            BackendKind::Publishers => select!(
-                "b.next_at_ms <= $1 AND ",
-                backend!(),
-                " = '' ORDER BY b.next_at_ms, b.id LIMIT $2"
-            ),
-            BackendKind::Tusky => select!(
-                "b.next_at_ms <= $1 AND ",
-                backend!(),
-                " <> '' ORDER BY b.next_at_ms, b.id LIMIT $2"
-            ),
-        };
-        let rows: Vec<Row> = sqlx::query_as(query)
-            .bind(sql(now_ms))
-            .bind(i64::from(limit))
-            .fetch_all(&self.readers)
-            .await?;
-        rows.into_iter().map(Row::into_pending_blob).collect()
-    }
-
     /// Returns the pending members of a quilt that is not certified yet, whether due or not, unordered.
     pub async fn pending_blobs_in_quilt(
         &self,
         quilt: &BlobId,
     ) -> Result<Vec<PendingBlob>, StoreError> {
-        // The condition on `next_at_ms` makes SQLite scan only the pending rows.
-        let rows: Vec<Row> = sqlx::query_as(select!(
-            "b.next_at_ms >= 0 AND b.state <> 3 AND SUBSTR(b.content, 1, 32) = $1"
-        ))
-        .bind(&quilt.as_bytes()[..])
-        .fetch_all(&self.readers)
-        .await?;
+        let mut members = self.pending_members(quilt).await?;
+        members.retain(|blob| blob.end_epoch.is_none());
+        Ok(members)
+    }
+
+    /// Returns all pending members of a quilt, including certified ones that were uploaded again.
+    pub async fn pending_members(&self, quilt: &BlobId) -> Result<Vec<PendingBlob>, StoreError> {
+        let rows: Vec<Row> = sqlx::query_as(select!("b.content >= $1 AND b.content < $2"))
+            .bind(&quilt.as_bytes()[..])
+            .bind(content_id_upper_bound(quilt))
+            .fetch_all(&self.readers)
+            .await?;
         rows.into_iter().map(Row::into_pending_blob).collect()
     }
 
@@ -211,6 +207,7 @@ impl Store {
         let now = now_ms();
         budget::charge_all_reservations(&mut tx, now).await?;
         attempts::prune_unconfirmed_purchases(&mut tx, now).await?;
+        trashed::resume_uploads(&mut tx, None).await?;
         sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
             .bind(sql(now))
             .execute(&mut *tx)
@@ -371,7 +368,7 @@ async fn schedule_retry(
 pub(super) async fn write_blob_audit_entry(
     tx: &mut Tx,
     action: AuditAction,
-    blob: &BlobId,
+    blob: &(impl ToString + Sync + ?Sized),
     blobs: Vec<Vec<u8>>,
     mut detail: Value,
 ) -> Result<(), StoreError> {

@@ -4,8 +4,12 @@ use serde_json::json;
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
 use super::{
-    attempts, attempts::encode_blob_keys, blob_key::BlobKey, budget,
-    pending::write_blob_audit_entry, state_code,
+    attempts,
+    attempts::encode_blob_keys,
+    blob_key::{BlobKey, is_placeholder},
+    budget,
+    pending::write_blob_audit_entry,
+    state_code,
 };
 use crate::{
     Store, StoreError, audit,
@@ -42,8 +46,8 @@ impl Store {
         update.bind(sql(now_ms())).push(", problem = ").bind(problem.to_owned());
         update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
         update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
-        update.list(encode_blob_keys(blobs)).push(" RETURNING id, state");
-        let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut *tx).await?;
+        update.list(encode_blob_keys(blobs)).push(" RETURNING id, state, digest");
+        let rows: Vec<(Vec<u8>, i64, Vec<u8>)> = update.build_as().fetch_all(&mut *tx).await?;
         let mut insert = Statement::new(
             &tx,
             "INSERT INTO retained_spool (name) SELECT DISTINCT retained FROM blobs \
@@ -51,13 +55,16 @@ impl Store {
         );
         insert.list(encode_blob_keys(blobs)).push(" ON CONFLICT DO NOTHING");
         insert.build().execute(&mut *tx).await?;
+        // A placeholder that failed before its quilt was built has no ID to show, so the entry is about its vault.
+        let has_no_id = rows.iter().any(|(.., digest)| is_placeholder(blob, digest));
+        let target = if has_no_id { payer.to_owned() } else { blob.to_string() };
         let failed =
-            rows.into_iter().filter(|(_, state)| *state == state_code(VersionState::Failed));
-        let failed = failed.map(|(id, _)| id).collect();
+            rows.into_iter().filter(|(_, state, _)| *state == state_code(VersionState::Failed));
+        let failed = failed.map(|(id, ..)| id).collect();
         write_blob_audit_entry(
             &mut tx,
             AuditAction::FILE_FAIL,
-            blob,
+            &target,
             failed,
             json!({"problem": problem}),
         )
@@ -102,25 +109,35 @@ impl Store {
         Ok(queued)
     }
 
-    /// Returns the spool bytes of an owner's failed uploads, plus those of its pending ones if it has failed uploads.
+    /// Returns the spool bytes of an owner's failed and suspended uploads, plus those of its pending ones if it has failed uploads.
     ///
     /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
     /// all be retained.
     pub async fn stuck_upload_spool_bytes(&self, owner: &str) -> Result<u64, StoreError> {
         let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) = sqlx::query_as(
-            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.retained, '')), \
+            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.state, 1)), \
              COUNT(NULLIF(b.problem, '')), \
              (SELECT COUNT(*) FROM (SELECT id FROM vaults WHERE owner <> $1 LIMIT 1) AS others) \
-             FROM (SELECT length, retained, problem, vault, owner FROM blobs WHERE retained <> '' \
-             UNION ALL SELECT length, '', CASE WHEN state = 1 THEN problem ELSE '' END, vault, owner \
-             FROM blobs WHERE spool <> '') AS b \
+             FROM (SELECT length, state, '' AS problem, vault, owner FROM blobs WHERE retained <> '' \
+             UNION ALL SELECT 0, state, problem, vault, owner \
+             FROM blobs WHERE spool <> '' AND problem <> '' AND state = 1) AS b \
              LEFT JOIN vaults v ON v.id = b.vault WHERE COALESCE(v.owner, b.owner) = $1",
         )
         .bind(owner)
         .fetch_one(&self.readers)
         .await?;
-        let is_stuck = failed > 0 || (delayed > 0 && other_owners > 0);
-        Ok(if is_stuck { number(bytes) } else { 0 })
+        // This runs for each upload to a half-full spool, so a healthy backlog must not be read.
+        if failed == 0 && (delayed == 0 || other_owners == 0) {
+            return Ok(number(bytes));
+        }
+        let pending: i64 = sqlx::query_scalar(
+            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM blobs b \
+             LEFT JOIN vaults v ON v.id = b.vault WHERE b.spool <> '' AND COALESCE(v.owner, b.owner) = $1",
+        )
+        .bind(owner)
+        .fetch_one(&self.readers)
+        .await?;
+        Ok(number(bytes).saturating_add(number(pending)))
     }
 
     /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.

@@ -2,6 +2,7 @@
 
 mod attempts;
 mod copies;
+mod due;
 mod expiry;
 mod found;
 mod refused;

@@ -2,25 +2,29 @@
 
 use std::{
     fs::{self, DirBuilder, File, OpenOptions},
-    io,
+    io::{self, Read as _, Seek as _, SeekFrom},
     os::unix::fs::{DirBuilderExt as _, FileExt as _, OpenOptionsExt as _},
     path::{Path, PathBuf},
     sync::atomic::{
-        AtomicU64,
+        AtomicI64, AtomicU64,
         Ordering::{AcqRel, Acquire},
     },
 };
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 
-use super::{Spool, SpoolError};
+use super::{Spool, SpoolError, identity::IDENTITY_FILE};
 
 #[derive(Debug)]
 pub(super) struct DirectorySpool {
     path: PathBuf,
     /// Total size of all files, and its limit, in bytes.
-    used_bytes: AtomicU64,
+    used_bytes: AtomicI64,
     max_bytes: u64,
+    /// Number of files created, and the number of those whose names are durable.
+    created: AtomicU64,
+    synced: Mutex<u64>,
 }
 
 /// Creates an unlinked file in `folder`. It is freed on close, however the process exits.
@@ -39,22 +43,103 @@ pub fn spool_directory(store: &Path) -> PathBuf {
     path.into()
 }
 
+/// Creates a directory that only its owner can access, unless it exists.
+pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// Adds the path to an I/O error at startup.
+pub(super) fn spool_error(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("cannot use {}: {error}", path.display()))
+}
+
+/// Lists the name and length of every entry in a directory.
+fn list_files(path: &Path) -> io::Result<Vec<(String, u64)>> {
+    let mut files = Vec::new();
+    for file in fs::read_dir(path)? {
+        let file = file?;
+        // Skip files that were deleted during the listing. NFS gives a name with a dot to a deleted file that is still open.
+        if let (Ok(name), Ok(metadata)) = (file.file_name().into_string(), file.metadata())
+            && metadata.is_file()
+            && name != IDENTITY_FILE
+            && !name.contains('.')
+        {
+            files.push((name, metadata.len()));
+        }
+    }
+    Ok(files)
+}
+
+fn signed(bytes: u64) -> i64 {
+    i64::try_from(bytes).unwrap_or(i64::MAX)
+}
+
 impl DirectorySpool {
-    /// Opens the spool directory next to the database file.
-    pub(super) fn open(store: &Path, max_bytes: u64) -> io::Result<Self> {
-        let path = spool_directory(store);
-        DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
-        let folder = Self { path, used_bytes: AtomicU64::new(0), max_bytes };
-        let used_bytes = folder.list_files()?.iter().map(|(_, length)| length).sum();
-        Ok(Self { used_bytes: AtomicU64::new(used_bytes), ..folder })
+    /// Opens a spool directory.
+    pub(super) fn open(path: &Path, max_bytes: u64) -> io::Result<Self> {
+        create_directory(path)?;
+        let used_bytes = signed(list_files(path)?.iter().map(|(_, length)| length).sum()).into();
+        let (created, synced) = Default::default();
+        Ok(Self { path: path.to_owned(), used_bytes, max_bytes, created, synced })
+    }
+
+    /// Moves the entries of another directory here. It can be repeated after a crash.
+    pub(super) fn move_entries_from(&self, old: &Path) -> io::Result<()> {
+        let files = list_files(old)?;
+        if !files.is_empty() {
+            tracing::info!(files = files.len(), "moving pending uploads to uploads.spool_dir");
+        }
+        for (name, length) in &files {
+            let (from, to) = (old.join(name), self.path.join(name));
+            if to.exists() {
+                continue;
+            }
+            // A link fails across file systems.
+            if fs::hard_link(&from, &to).is_err() {
+                let partial = self.path.join(Spool::new_entry_name());
+                fs::copy(&from, &partial)?;
+                File::open(&partial)?.sync_all()?;
+                fs::rename(&partial, &to)?;
+            }
+            self.adjust_used_bytes(signed(*length));
+        }
+        File::open(&self.path)?.sync_all()?;
+        files.iter().try_for_each(|(name, _)| fs::remove_file(old.join(name)))
     }
 
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    pub(super) fn append(&self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), SpoolError> {
-        let file = self.open_for_write(name)?;
+    /// Creates a durable entry. The directory is synced last, when a concurrent writer has often done that already.
+    pub(super) fn write_entry(&self, name: &str, bytes: &[u8]) -> Result<(), SpoolError> {
+        let (file, number) = self.create(name)?;
+        let write = || {
+            self.append(&file, 0, bytes)?;
+            file.sync_data()?;
+            Ok(self.sync_directory(number)?)
+        };
+        // If the removal fails too, the sweep deletes the file.
+        write().inspect_err(|_| drop(self.remove(name)))
+    }
+
+    /// Appends the first `length` bytes of the entry `source`, regardless of the size limit.
+    pub(super) fn append_entry(
+        &self,
+        mut file: &File,
+        source: &str,
+        length: u64,
+    ) -> Result<(), SpoolError> {
+        let old_len = file.seek(SeekFrom::End(0))?;
+        let copied = io::copy(&mut self.open_entry(source)?.take(length), &mut file);
+        self.adjust_used_bytes(signed(file.metadata()?.len().saturating_sub(old_len)));
+        if copied? < length {
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+        }
+        Ok(())
+    }
+
+    pub(super) fn append(&self, file: &File, offset: u64, bytes: &[u8]) -> Result<(), SpoolError> {
         let old_len = file.metadata()?.len();
         if offset > old_len {
             // The file was removed externally, and a hole would read as zeros.
@@ -87,8 +172,7 @@ impl DirectorySpool {
         Ok(bytes.into())
     }
 
-    pub(super) fn truncate(&self, name: &str, offset: u64) -> Result<u64, SpoolError> {
-        let file = self.open_for_write(name)?;
+    pub(super) fn truncate(&self, file: &File, offset: u64) -> Result<u64, SpoolError> {
         let old_len = file.metadata()?.len();
         if old_len > offset {
             file.set_len(offset)?;
@@ -105,8 +189,12 @@ impl DirectorySpool {
             Err(error) if is_not_found(&error) => return Ok(()),
             Err(error) => return Err(error.into()),
         };
-        fs::remove_file(&path)?;
-        self.release_bytes(length);
+        match fs::remove_file(&path) {
+            Ok(()) => self.release_bytes(length),
+            // Another control plane was faster.
+            Err(error) if is_not_found(&error) => {}
+            Err(error) => return Err(error.into()),
+        }
         Ok(())
     }
 
@@ -114,52 +202,67 @@ impl DirectorySpool {
         Ok(File::open(self.path.join(name))?)
     }
 
-    pub(super) fn list_names_before(&self, before: &str) -> Result<Vec<String>, SpoolError> {
-        let names = self.list_files()?.into_iter().map(|(name, _)| name);
-        Ok(names.filter(|name| name.as_str() < before).collect())
-    }
-
     pub(super) fn free_bytes(&self) -> u64 {
-        self.max_bytes.saturating_sub(self.used_bytes.load(Acquire))
+        self.max_bytes.saturating_sub(self.used_bytes().max(0).unsigned_abs())
     }
 
-    /// Lists the name and length of every file.
+    pub(super) fn max_bytes(&self) -> u64 {
+        self.max_bytes
+    }
+
+    /// Returns the usage. It can be negative for a moment, after the removal of entries that another control plane wrote.
+    pub(super) fn used_bytes(&self) -> i64 {
+        self.used_bytes.load(Acquire)
+    }
+
+    pub(super) fn adjust_used_bytes(&self, change: i64) {
+        self.used_bytes.fetch_add(change, AcqRel);
+    }
+
+    /// Lists the name and length of every entry.
     pub(super) fn list_files(&self) -> io::Result<Vec<(String, u64)>> {
-        let mut files = Vec::new();
-        for file in fs::read_dir(&self.path)? {
-            let file = file?;
-            // Skip files that were deleted during the listing.
-            if let (Ok(name), Ok(metadata)) = (file.file_name().into_string(), file.metadata())
-                && metadata.is_file()
-            {
-                files.push((name, metadata.len()));
-            }
-        }
-        Ok(files)
+        list_files(&self.path)
     }
 
     /// Opens a file for writing. If it creates the file, it syncs the directory so that the entry survives a crash.
-    fn open_for_write(&self, name: &str) -> io::Result<File> {
-        let path = self.path.join(name);
-        match OpenOptions::new().write(true).open(&path) {
+    pub(super) fn open_for_write(&self, name: &str) -> io::Result<File> {
+        match OpenOptions::new().write(true).open(self.path.join(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             opened => return opened,
         }
-        let file =
-            OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&path)?;
-        File::open(&self.path)?.sync_all()?;
+        let (file, number) = self.create(name)?;
+        self.sync_directory(number)?;
         Ok(file)
+    }
+
+    /// Creates a file, and returns it with its number for [`Self::sync_directory`].
+    fn create(&self, name: &str) -> io::Result<(File, u64)> {
+        let path = self.path.join(name);
+        let file =
+            OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path)?;
+        Ok((file, self.created.fetch_add(1, AcqRel) + 1))
+    }
+
+    /// Makes the name of the file with this number durable. One sync covers all files that were created before it began.
+    fn sync_directory(&self, number: u64) -> io::Result<()> {
+        let mut synced = self.synced.lock();
+        if *synced < number {
+            let created = self.created.load(Acquire);
+            File::open(&self.path)?.sync_all()?;
+            *synced = created;
+        }
+        Ok(())
     }
 
     fn reserve_bytes(&self, bytes: u64) -> Result<(), SpoolError> {
         let reserved = self.used_bytes.try_update(AcqRel, Acquire, |used| {
-            used.checked_add(bytes).filter(|used| bytes == 0 || *used <= self.max_bytes)
+            let used = used.checked_add(signed(bytes))?;
+            (bytes == 0 || used <= signed(self.max_bytes)).then_some(used)
         });
         reserved.map(drop).map_err(|_| SpoolError::Full)
     }
 
     fn release_bytes(&self, bytes: u64) {
-        let _used =
-            self.used_bytes.try_update(AcqRel, Acquire, |used| Some(used.saturating_sub(bytes)));
+        self.adjust_used_bytes(-signed(bytes));
     }
 }

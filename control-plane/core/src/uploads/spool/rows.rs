@@ -42,12 +42,23 @@ impl TableSpool {
         bytes: &[u8],
         lease: Option<&UploadLease>,
     ) -> Result<(), SpoolError> {
+        if !bytes.is_empty() && self.free_bytes().await? < bytes.len() as u64 {
+            return Err(SpoolError::Full);
+        }
+        self.insert(name, offset, bytes, lease).await
+    }
+
+    /// Adds a chunk, regardless of the size limit.
+    pub(super) async fn insert(
+        &self,
+        name: &str,
+        offset: u64,
+        bytes: &[u8],
+        lease: Option<&UploadLease>,
+    ) -> Result<(), SpoolError> {
         let count = bytes.len() as u64;
         if count == 0 {
             return Ok(());
-        }
-        if self.free_bytes().await? < count {
-            return Err(SpoolError::Full);
         }
         let _permit = self.write_permits.acquire().await.expect("nobody closes it");
         let insert = self.store.add_spool_chunk(name, offset, bytes, lease);

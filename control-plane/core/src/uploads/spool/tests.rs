@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::timeout;
+use wcdn_config::Uploads;
 use wcdn_proto::ByteSize;
 use wcdn_store::uploads::Upload;
 
@@ -27,7 +28,7 @@ async fn spool(on: Backend, most: u64) -> (TestStore, Spool) {
     (fresh, spool)
 }
 
-async fn all(spool: &Spool, name: &str) -> Vec<u8> {
+pub(super) async fn all(spool: &Spool, name: &str) -> Vec<u8> {
     let mut all = Vec::new();
     loop {
         let bytes = spool.read(name, all.len() as u64, 3).await.unwrap();

@@ -21,7 +21,8 @@ const SELECT_FILES_IN_USE: &str = "SELECT spool, MAX(length) FROM (SELECT spool,
     UNION ALL SELECT retained, length FROM blobs WHERE retained <> '' \
     UNION ALL SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0) GROUP BY spool";
 
-/// Streams the files that the store refers to, and compares their total size. Orphaned files are skipped.
+/// Streams the files that the store refers to, and compares their total size. Orphaned files are skipped. Files in
+/// `uploads.spool_dir` are only checked, because the copy of the store goes on using that directory.
 pub(super) async fn copy(
     directory: &Path,
     from: &mut SqliteConnection,
@@ -29,12 +30,24 @@ pub(super) async fn copy(
     report: &mut MigrationReport,
 ) -> Result<(), MigrationError> {
     let failed = |cause| MigrationError::Copy { table: "spool".to_owned(), cause };
+    let configured = sqlx::query_scalar::<_, String>("SELECT path FROM spool_directory");
+    let configured = configured.fetch_optional(&mut *from).await.map_err(failed)?;
     let columns = ["name", "start", "bytes"].map(str::to_owned);
     let mut writer = CopyWriter::begin(to, "spool", &columns).await.map_err(failed)?;
     let mut uploads = sqlx::query_as::<_, (String, i64)>(SELECT_FILES_IN_USE).fetch(from);
     let mut chunk = Vec::new();
     while let Some((name, length)) = uploads.try_next().await.map_err(failed)? {
         let (path, expected) = (directory.join(&name), number(length));
+        if let Some(configured) = &configured
+            && !path.exists()
+        {
+            let path = Path::new(configured).join(&name);
+            let found = path.metadata().map_or(0, |metadata| metadata.len());
+            if found < expected {
+                return Err(MigrationError::SpoolIncomplete { path, found, expected });
+            }
+            continue;
+        }
         let unreadable = |cause| StoreError::File { path: path.clone(), cause };
         let mut found = 0;
         match File::open(&path) {

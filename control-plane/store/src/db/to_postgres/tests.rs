@@ -158,3 +158,19 @@ async fn a_source_in_use_a_newer_schema_and_a_target_with_data_are_rejected() {
     std::fs::write(absent.path(), "").unwrap();
     assert!(error(&absent, &target).await.contains("there is no SQLite database"));
 }
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn uploads_in_a_configured_directory_are_checked_and_stay_there() {
+    let (source, store, target) = stores().await;
+    let path = source.folder.path().join("configured");
+    let directory =
+        crate::uploads::SpoolDirectory { id: "id".to_owned(), path: path.display().to_string() };
+    store.record_spool_directory(&directory).await.unwrap();
+    begin(&store, &Upload { received: 5, ..upload("partial") }).await;
+    assert!(error(&source, &target).await.contains("configured/place-partial has only 0 of 5"));
+    std::fs::create_dir(&path).unwrap();
+    std::fs::write(path.join("place-partial"), "01234").unwrap();
+    assert_eq!(migrate(&source, &target).await.unwrap().uploads, 0);
+    assert_eq!(target.open().await.spool_directory().await.unwrap(), Some(directory));
+}

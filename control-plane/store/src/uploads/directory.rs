@@ -1,0 +1,84 @@
+//! The record of the directory in `uploads.spool_dir`, which all control planes of a database must share.
+
+use super::UploadLease;
+use crate::{Store, StoreError, base32, keys::PEPPER, sql};
+
+/// The spool directory that a database uses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SpoolDirectory {
+    /// The content of the directory's identity file.
+    pub id: String,
+    /// The path at which a control plane last found the directory.
+    pub path: String,
+}
+
+impl Store {
+    /// Returns the recorded spool directory, if `uploads.spool_dir` has been used.
+    pub async fn spool_directory(&self) -> Result<Option<SpoolDirectory>, StoreError> {
+        let row: Option<(String, String)> = sqlx::query_as("SELECT id, path FROM spool_directory")
+            .fetch_optional(&self.readers)
+            .await?;
+        Ok(row.map(|(id, path)| SpoolDirectory { id, path }))
+    }
+
+    /// Returns the prefix of this database's spool directory IDs. Backups and migrated copies have the same prefix.
+    pub async fn spool_directory_id_prefix(&self) -> Result<String, StoreError> {
+        let pepper: Vec<u8> = sqlx::query_scalar("SELECT value FROM secrets WHERE name = $1")
+            .bind(PEPPER)
+            .fetch_one(&self.readers)
+            .await?;
+        Ok(base32::encode(&blake3::derive_key("wcdn spool directory owner", &pepper)[..10]))
+    }
+
+    /// Records the spool directory or its new path. Returns false if a directory with another ID is recorded.
+    pub async fn record_spool_directory(
+        &self,
+        directory: &SpoolDirectory,
+    ) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        let recorded = sqlx::query(
+            "INSERT INTO spool_directory (one, id, path, bytes) VALUES (1, $1, $2, 0) \
+             ON CONFLICT (one) DO UPDATE SET path = excluded.path WHERE spool_directory.id = excluded.id",
+        )
+        .bind(&directory.id)
+        .bind(&directory.path)
+        .execute(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        Ok(recorded.rows_affected() == 1)
+    }
+
+    /// Adds `change` bytes to the directory's usage, and returns the total of all control planes.
+    pub async fn add_spool_usage(&self, change: i64) -> Result<i64, StoreError> {
+        if change == 0 {
+            let select = sqlx::query_scalar("SELECT bytes FROM spool_directory");
+            return Ok(select.fetch_one(&self.readers).await?);
+        }
+        let mut tx = self.write().await?;
+        let total = sqlx::query_scalar(
+            "UPDATE spool_directory SET bytes = CASE WHEN bytes + $1 > 0 THEN bytes + $1 ELSE 0 END \
+             RETURNING bytes",
+        )
+        .bind(change)
+        .fetch_one(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        Ok(total)
+    }
+
+    /// Replaces the directory's usage with a measured value.
+    pub async fn set_spool_usage(&self, bytes: u64) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        let update = sqlx::query("UPDATE spool_directory SET bytes = $1");
+        update.bind(sql(bytes)).execute(&mut *tx).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Extends a write lease. Returns false if another writer has taken over.
+    pub async fn renew_upload_lease(&self, lease: &UploadLease) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        let is_held = lease.renew(&mut tx).await?;
+        tx.commit().await?;
+        Ok(is_held)
+    }
+}
