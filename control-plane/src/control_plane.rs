@@ -3,6 +3,7 @@
 mod hosting;
 mod monitoring;
 mod open_store;
+mod serve;
 pub(crate) mod start;
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -46,6 +47,7 @@ pub struct ControlPlane {
 struct Addresses {
     grpc: SocketAddr,
     http: SocketAddr,
+    s3: Option<SocketAddr>,
     admin: SocketAddr,
     gossip: Option<SocketAddr>,
 }
@@ -66,6 +68,11 @@ impl ControlPlane {
     /// Where the REST API is.
     pub fn http_addr(&self) -> SocketAddr {
         self.addresses.http
+    }
+
+    /// Returns the address of the S3 API, if `listen.s3` is set.
+    pub fn s3_addr(&self) -> Option<SocketAddr> {
+        self.addresses.s3
     }
 
     /// Where the operator looks.

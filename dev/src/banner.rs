@@ -35,6 +35,7 @@ struct Edge<'a> {
 struct ControlPlane<'a> {
     grpc: String,
     http: String,
+    s3: Option<String>,
     admin: String,
     key: &'a str,
     run: Option<&'a ProcessInfo>,
@@ -59,6 +60,7 @@ impl<'a> Banner<'a> {
         let control_planes = cluster.control_planes().map(|control_plane| ControlPlane {
             grpc: control_plane.grpc.to_string(),
             http: control_plane.http.to_string(),
+            s3: control_plane.s3_addr().map(|address| format!("http://{address}")),
             admin: control_plane.admin.to_string(),
             key: &control_plane.key,
             run: None,
@@ -82,6 +84,7 @@ impl<'a> Banner<'a> {
         let control_planes = cluster.control_planes().iter().map(|control_plane| ControlPlane {
             grpc: control_plane.grpc.to_string(),
             http: control_plane.http.to_string(),
+            s3: control_plane.s3.map(|address| format!("http://{address}")),
             admin: control_plane.admin.to_string(),
             key: &control_plane.key,
             run: Some(&control_plane.run),
@@ -167,6 +170,7 @@ impl<'a> Banner<'a> {
             rows.push(("API key", first.key.to_owned()));
             rows.push(("REST API docs", format!("http://{}/docs/", first.http)));
             rows.push(("gRPC API", self.grpc_endpoints()));
+            rows.extend(first.s3.clone().map(|url| ("S3 API", url)));
             let sites = &self.infrastructure.topology.control.sites;
             let url = format!("{}://NAME.{}:{}", sites.url_scheme, sites.domain, sites.url_port);
             rows.push(("Sites", format!("{url} after `wcdn deploy DIR --site NAME`")));
@@ -209,6 +213,9 @@ impl<'a> Banner<'a> {
             let note = format!("dashboard and REST API{}", process(control_plane.run));
             row(&name, format!("http://{}", control_plane.http), note);
             row("", format!("http://{}", control_plane.grpc), "gRPC API, with reflection".into());
+            if let Some(url) = &control_plane.s3 {
+                row("", url.clone(), "S3 API".into());
+            }
             row(
                 "",
                 format!("http://{}", control_plane.admin),
@@ -351,6 +358,7 @@ mod tests {
         let control_plane = |n| ControlPlane {
             grpc: format!("grpc-{n}"),
             http: format!("http-{n}"),
+            s3: Some(format!("s3-{n}")),
             admin: format!("admin-{n}"),
             key: "wcdn_key",
             run,

@@ -102,6 +102,11 @@ impl ControlPlane {
         Ok(Self { grpc, http, admin, gossip, key, shutdown, plane })
     }
 
+    /// Returns the address of the S3 API, if it is enabled.
+    pub fn s3_addr(&self) -> Option<SocketAddr> {
+        self.plane.s3_addr()
+    }
+
     /// Configures an edge to follow only this control plane.
     pub fn connect_edge(&self, edge: &mut wcdn_node::Config) {
         configure_edge(edge, &[self.connection_info()]);

@@ -22,6 +22,7 @@ Ports (on 127.0.0.1):
   4500, 4501, 4600   Control plane: dashboard and REST API, gRPC API, admin
   4510, 4520, 4530   First edge in us-west, eu-west and asia-pacific; add 2 for each further
                      edge, and 1 for an edge's admin port
+  4550               Control plane: S3 API
   4580-4582          Tusky simulator
   4583-4585          IPFS gateway simulator
   4590-4597          Walrus simulator: publisher, 3 aggregators, 3 storage nodes, Sui full node
@@ -128,7 +129,8 @@ fn main() -> ExitCode {
             ..Topology::default()
         };
         // As deployments start theirs: it takes whatever can be uploaded.
-        let max_file = topology.control.uploads.max_file.bytes();
+        let max_file =
+            topology.control.uploads.max_file.max(topology.control.s3.max_object).bytes();
         topology.max_body = usize::try_from(max_file).unwrap_or(usize::MAX);
         topology.edge.check()?;
         if topology.network == WalrusNetwork::Local {

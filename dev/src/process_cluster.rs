@@ -41,6 +41,8 @@ pub struct ControlPlaneProcess {
     pub grpc: SocketAddr,
     /// Address of the REST API.
     pub http: SocketAddr,
+    /// Address of the S3 API.
+    pub s3: Option<SocketAddr>,
     /// Address of the health probes and metrics.
     pub admin: SocketAddr,
     /// API key for requests.
@@ -147,8 +149,9 @@ impl ProcessCluster {
         let issuer_key =
             process.said("issuer_key").context("the control plane did not log its issuer key")?;
         let issuer_key = issuer_key.to_owned();
+        let s3 = process.said("s3").and_then(|address| address.parse().ok());
         let run = supervise(&name, process, &self.processes, &self.shutdown);
-        Ok(ControlPlaneProcess { name, grpc, http, admin, key, issuer_key, run })
+        Ok(ControlPlaneProcess { name, grpc, http, s3, admin, key, issuer_key, run })
     }
 
     async fn start_edge(

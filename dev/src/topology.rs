@@ -119,6 +119,9 @@ pub const CONTROL_PORT: u16 = 4500;
 /// Its port for the operator; those of further ones follow.
 pub const CONTROL_ADMIN_PORT: u16 = 4600;
 
+/// The S3 port of the first control plane; those of further ones follow.
+pub const S3_PORT: u16 = 4550;
+
 /// The port of the first region's Redis; those of the others follow in tens.
 pub const REDIS_PORT: u16 = 4610;
 

@@ -7,6 +7,7 @@ mod health;
 mod limits;
 mod outgoing;
 mod parts;
+mod s3;
 mod sites;
 mod store;
 mod storing;
@@ -25,6 +26,7 @@ pub use self::{
     limits::Limits,
     outgoing::Outgoing,
     parts::{Audit, Cluster, Cors, Gossip, Keys, Listen, Log, Receipts, Tls},
+    s3::S3,
     sites::{Sites, SitesAcme},
     store::{InvalidStoreUrl, Store, StoreUrl},
     storing::{PublisherToken, Storing},
@@ -77,6 +79,8 @@ pub struct Config {
     pub uploads: Uploads,
     /// How what was uploaded gets to Walrus.
     pub storing: Storing,
+    /// The S3-compatible API.
+    pub s3: S3,
     /// Website hosting and custom domains.
     pub sites: Sites,
     /// Where webhooks and alerts may go.
@@ -115,6 +119,7 @@ impl Config {
         self.storing.check(&mut problems);
         let tokens = &self.storing.tokens;
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
+        self.s3.check(&mut problems);
         self.sites.check(&mut problems);
         self.alerts.check(&mut problems);
         self.healing.check(&mut problems);

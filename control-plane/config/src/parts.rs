@@ -20,6 +20,9 @@ pub struct Listen {
     pub grpc_proxy_protocol: bool,
     /// REST, and the pages that describe it.
     pub http: SocketAddr,
+    /// The S3-compatible API. It is disabled unless this is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub s3: Option<SocketAddr>,
     /// For the operator: `/livez`, `/readyz`, `/metrics`. Keep it off the internet.
     pub admin: SocketAddr,
     /// UDP, for events to edges; nowhere if not given. `[gossip]` says who it is there.
@@ -166,6 +169,7 @@ impl Default for Listen {
             grpc: ([127, 0, 0, 1], 4501).into(),
             grpc_proxy_protocol: false,
             http: ([127, 0, 0, 1], 4500).into(),
+            s3: None,
             admin: ([127, 0, 0, 1], 4600).into(),
             gossip: None,
         }
@@ -213,11 +217,16 @@ impl Listen {
             let problem = "is true, but proxy.trusted is empty; list the proxies that send the PROXY protocol header";
             problems.push("listen.grpc_proxy_protocol", problem);
         }
-        for (key, address, other, taken) in [
+        let pairs = [
             ("listen.admin", self.admin, "listen.grpc", self.grpc),
             ("listen.admin", self.admin, "listen.http", self.http),
             ("listen.http", self.http, "listen.grpc", self.grpc),
-        ] {
+        ];
+        let s3_pairs = self.s3.into_iter().flat_map(|s3| {
+            [("listen.grpc", self.grpc), ("listen.http", self.http), ("listen.admin", self.admin)]
+                .map(|(other, taken)| ("listen.s3", s3, other, taken))
+        });
+        for (key, address, other, taken) in pairs.into_iter().chain(s3_pairs) {
             if address == taken && address.port() != 0 {
                 let problem = format!(
                     "is {address}, the same as {other}; each listener needs its own address"

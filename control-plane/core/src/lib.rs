@@ -1,7 +1,7 @@
 //! The control plane's operations and background jobs, independent of REST and gRPC.
 //!
 //! A feature's `ops` module implements its API operations. Each takes the caller and a `wcdn.admin.v1` request, and returns a response or a
-//! [`Refusal`](refusal::Refusal). Operations may use any component, but only `services` may use an operation. Otherwise, each module uses
+//! [`Refusal`](refusal::Refusal). Operations may use any component, but only `s3` and `services` may use an operation. Otherwise, each module uses
 //! only those listed before it:
 //!
 //! - `lifecycle`: stages of graceful shutdown
@@ -31,6 +31,7 @@
 //! - `background`: periodic cleanup
 //! - `files`, `members`, `purge`, `signed_urls`, `vaults`: features that consist of operations only
 //! - `ops`: helpers for operations
+//! - `s3`: credentials, buckets, objects and multipart uploads
 //! - `services`: the state that handlers share
 
 #![allow(
@@ -63,6 +64,7 @@ pub mod publishing;
 pub mod purge;
 pub mod records;
 pub mod refusal;
+pub mod s3;
 pub mod secrets;
 pub mod services;
 pub mod signed_urls;

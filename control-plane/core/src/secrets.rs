@@ -40,6 +40,8 @@ pub struct Secrets {
     pub tokens: ClusterTokens,
     /// What secrets of others are sealed with in the store.
     pub sealer: Sealer,
+    /// The keys from which S3 secrets are derived; the first is the current one.
+    pub s3_roots: Vec<Key>,
     /// API keys of the operator's choice, where there is a file with some.
     pub fixed_keys: Option<Vec<ApiKey>>,
     /// Of the Redis of the limits.
@@ -143,6 +145,8 @@ impl Secrets {
                 publishers.insert(token.publisher.clone(), secret);
             }
         }
+        let s3_root = config.s3.key_file.as_deref().map(Key::read);
+        let s3_root = s3_root.and_then(|read| each(&mut problems, "s3.key_file", read));
         let tls = server_tls(&config.tls, &mut problems);
         problems.into_result()?;
         let signing = signing.map_or([0; 32], |key| *key.expose());
@@ -154,6 +158,10 @@ impl Secrets {
             signing: Arc::new(signing),
             tokens: ClusterTokens::new(key.iter().chain(&previous)),
             sealer: Sealer::new(key.iter().chain(&previous).map(Key::expose)),
+            s3_roots: match s3_root {
+                Some(root) => vec![root],
+                None => key.into_iter().chain(previous).collect(),
+            },
             fixed_keys,
             limits: Credentials { password, authorities },
             full_node: full_node.unwrap_or_default(),

@@ -21,6 +21,7 @@ use crate::{
     origins::Monitor,
     publishing::TuskyEndpoints,
     records::Records,
+    s3::api::S3Api,
     sites::SiteHosting,
     uploads::UploadPipeline,
     webhooks::WebhookSender,
@@ -52,6 +53,7 @@ pub struct Services {
     /// Renders files for API responses.
     pub file_view: Arc<FileView>,
     pub intake: UploadPipeline,
+    pub s3: S3Api,
     pub sites: SiteHosting,
     pub domains: DomainManager,
     pub importer: Importer,

@@ -1,7 +1,7 @@
 //! The key service of `wcdn.admin.v1`: each call, and where it is done.
 
 use tonic::Request;
-use wcdn_core::keys::ops;
+use wcdn_core::{keys::ops, s3::credentials};
 use wcdn_proto::pb::admin::v1::{self as admin, key_service_server::KeyService};
 
 use crate::server::{
@@ -64,6 +64,6 @@ impl KeyService for GrpcHandlers {
         &self,
         request: Request<admin::GetS3CredentialsRequest>,
     ) -> GrpcResult<admin::GetS3CredentialsResponse> {
-        answer!(self, request, ops::s3_credentials::get, s3, access)
+        answer!(self, request, credentials::get, s3, access)
     }
 }

@@ -16,6 +16,7 @@ use wcdn_core::{
     auth::{Caller, Operation},
     keys::ops,
     refusal::Refusal,
+    s3::credentials,
 };
 use wcdn_json::{
     Page,
@@ -220,7 +221,7 @@ pub(crate) async fn s3_credentials(call: ApiCall, key: Id) -> Result<Json<S3Cred
     let host = host.or_else(|| call.head.headers.get(HOST)?.to_str().ok()).unwrap_or_default();
     let request = admin::GetS3CredentialsRequest { key: key.read()?, host: host.to_owned() };
     let (s3, access) = (&call.services.s3, &call.services.access);
-    Ok(Json(ops::s3_credentials::get(s3, access, &caller, request).await?.into()))
+    Ok(Json(credentials::get(s3, access, &caller, request).await?.into()))
 }
 
 /// Get the current API key

@@ -19,7 +19,6 @@ mod handler;
 pub(crate) mod id;
 mod openapi;
 pub(crate) mod paths;
-mod peer;
 pub(crate) mod read;
 pub(crate) mod request;
 mod serve;
@@ -42,7 +41,7 @@ use wcdn_core::services::Services;
 pub use self::{
     assets::{Assets, EmbeddedFile},
     cors::Cors,
-    serve::serve,
+    serve::{serve, serve_router},
 };
 use self::{
     bodies::BodyBudget,
@@ -102,6 +101,7 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(keys, update))
         .routes(route!(keys, revoke))
         .routes(route!(keys, rotate))
+        .routes(route!(keys, s3_credentials))
         .routes(route!(keys, me))
         .routes(route!(keys, sign_in))
         .routes(route!(audit, list))

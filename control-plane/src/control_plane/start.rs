@@ -1,11 +1,9 @@
 //! Control plane startup: builds the components in dependency order.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use prometheus_client::registry::Registry;
-use serde_json::json;
 use tokio::{
     net::{TcpListener, UdpSocket},
     time::Instant,
@@ -13,11 +11,9 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_config::{Config, Limits};
 use wcdn_core::{
-    analytics,
     analytics::LiveTrafficStats,
     audit::AuditLog,
-    auth::{AccessControl, Keyring, MAX_KEYS},
-    background::BackgroundTasks,
+    auth::{AccessControl, Keyring, MAX_KEYS, s3::S3Credentials},
     committee::CommitteeTracker,
     doctor::Doctor,
     files::ops::FileView,
@@ -31,7 +27,7 @@ use wcdn_core::{
     jobs::Jobs,
     keys::bootstrap,
     lifecycle::Lifecycle,
-    limits::{Limiter, connections::ConnectionLimits},
+    limits::Limiter,
     log::{Log, LogLimits, OnCommit},
     metrics::Metrics,
     ops::streams::StreamFactory,
@@ -39,28 +35,25 @@ use wcdn_core::{
     publishing,
     publishing::{Publishing, TuskyEndpoints},
     records::Records,
-    secrets::{Secrets, ServerTls},
+    s3::{api::S3Api, downloads::Downloads},
+    secrets::Secrets,
     services::Services,
     uploads,
     uploads::{ContentHasher, UploadPipeline, spool::Spool},
     webhooks::WebhookSender,
 };
 use wcdn_daemon::{
-    admin,
     config::Problems,
     health::Health,
-    proxy::{Proxies, Proxy},
+    listen::{self, BindError},
+    proxy::Proxies,
 };
-use wcdn_grpc::server as grpc;
-use wcdn_rest::server::{self as rest, Cors};
-use wcdn_store::{
-    Location, Store, StoreError,
-    audit::model::{AuditAction, AuditDraft},
-    log::Most,
-};
-use wcdn_ui::guides::GUIDES;
+use wcdn_store::{Location, Store, StoreError, log::Most};
 
-use super::{Addresses, ControlPlane, hosting, monitoring, open_store::open_with_retry};
+use super::{
+    Addresses, ControlPlane, hosting, monitoring, open_store::open_with_retry,
+    serve::ClientListeners,
+};
 use crate::listeners::Listeners;
 
 /// Failure to start a control plane.
@@ -94,10 +87,7 @@ pub enum StartError {
 const MAX_REOPENED_RECEIPT_AGE_MS: u64 = 10 * 60 * 1_000;
 const MAX_REOPENED_RECEIPTS: u32 = 16_384;
 
-/// Interval between checks of the certificate files for changes.
-const CERTIFICATE_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
-
-/// Starts a control plane on bound sockets. It runs until `shutdown`, then drains.
+/// Starts a control plane on bound sockets, and binds `listen.s3` if that is set. It runs until `shutdown`, then drains.
 ///
 /// # Errors
 /// [`StartError`], before anything is served.
@@ -125,7 +115,8 @@ async fn start_components(
 ) -> Result<ControlPlane, StartError> {
     config.check().map_err(StartError::Config)?;
     let secrets = Secrets::open(&config).map_err(StartError::Config)?;
-    let addresses = Addresses::from_listeners(&listeners)?;
+    let s3_listener = bind_s3(config.listen.s3).await?;
+    let addresses = Addresses::from_listeners(&listeners, s3_listener.as_ref())?;
     let location = Location::of(&config.store)?;
     let lock = location.lock().await?;
     let store = open_with_retry(&location, &shutdown).await?;
@@ -187,6 +178,7 @@ async fn start_components(
         key_grace: config.keys.grace.duration(),
     };
     access.keyring.recognise(store.key_hashes(MAX_KEYS).await?);
+    access.keyring.recognise_ids(store.key_ids(MAX_KEYS).await?);
 
     let (instance, issuer) = (rand::random_range(1..=u64::MAX), secrets.signing.public());
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
@@ -258,6 +250,18 @@ async fn start_components(
     };
     let (cordons, alerting) = Box::pin(monitoring::start(deps, &mut registry, &jobs)).await?;
     let view = Arc::new(FileView::new(Arc::clone(&nodes), committees.clone(), &config));
+    let s3_roots = secrets.s3_roots.iter().map(|root| *root.expose()).collect();
+    let s3 = S3Api {
+        records: records.clone(),
+        intake: intake.clone(),
+        nodes: Arc::clone(&nodes),
+        health: health.clone(),
+        downloads: Downloads::default(),
+        config: config.s3.clone(),
+        credentials: addresses.s3.map(|_| S3Credentials::new(s3_roots)),
+        address: addresses.s3,
+        uses_tls: secrets.tls.is_some(),
+    };
     let services = Services {
         instance,
         issuer,
@@ -276,6 +280,7 @@ async fn start_components(
         file_view: view,
         intake,
         importer,
+        s3,
         sites,
         domains,
         webhook_sender,
@@ -299,8 +304,12 @@ async fn start_components(
         _claim: lock,
     };
     cancel_guard.disarm();
-    let sockets =
-        ClientListeners { grpc: listeners.grpc, http: listeners.http, admin: listeners.admin };
+    let sockets = ClientListeners {
+        grpc: listeners.grpc,
+        http: listeners.http,
+        s3: s3_listener,
+        admin: listeners.admin,
+    };
     plane.serve(&config, sockets, secrets.tls, registry, &jobs, shutdown);
     Ok(plane)
 }
@@ -310,13 +319,23 @@ fn system_error(what: &'static str) -> impl Fn(io::Error) -> StartError {
     move |cause| StartError::System { what, cause }
 }
 
+async fn bind_s3(address: Option<SocketAddr>) -> Result<Option<TcpListener>, StartError> {
+    let Some(address) = address else { return Ok(None) };
+    let bind = || {
+        listen::bind(address, false).map_err(|cause| BindError::new("listen.s3", address, cause))
+    };
+    let listener = listen::when_free(bind).await.map_err(io::Error::other);
+    listener.map(Some).map_err(system_error("the S3 port"))
+}
+
 impl Addresses {
-    fn from_listeners(listeners: &Listeners) -> Result<Self, StartError> {
+    fn from_listeners(listeners: &Listeners, s3: Option<&TcpListener>) -> Result<Self, StartError> {
         let gossip = listeners.gossip.as_ref().map(UdpSocket::local_addr).transpose();
         Ok(Self {
             grpc: listeners.grpc.local_addr().map_err(system_error("the gRPC port"))?,
             admin: listeners.admin.local_addr().map_err(system_error("the admin port"))?,
             http: listeners.http.local_addr().map_err(system_error("the REST port"))?,
+            s3: s3.map(TcpListener::local_addr).transpose().map_err(system_error("the S3 port"))?,
             gossip: gossip.map_err(system_error("the gossip port"))?,
         })
     }
@@ -352,97 +371,4 @@ fn build_log_commit_callback(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossi
             None => {}
         }
     })
-}
-
-/// The TCP listeners that clients connect to.
-struct ClientListeners {
-    grpc: TcpListener,
-    http: TcpListener,
-    admin: TcpListener,
-}
-
-impl ControlPlane {
-    fn serve(
-        &self,
-        config: &Config,
-        sockets: ClientListeners,
-        tls: Option<ServerTls>,
-        registry: Registry,
-        jobs: &Jobs,
-        shutdown: CancellationToken,
-    ) {
-        let health = self.health.clone();
-        let admin_pages = admin::Admin::new(registry, health.clone());
-        self.background.spawn(admin::serve(sockets.admin, admin_pages, self.close.clone()));
-        self.spawn_background_tasks(config, jobs);
-        if let Some(ServerTls { certificates, .. }) = tls.clone() {
-            self.background
-                .spawn(certificates.keep_fresh(CERTIFICATE_RELOAD_INTERVAL, self.close.clone()));
-        }
-        let (services, stop_accepting) = (Arc::clone(&self.services), self.refuse.clone());
-        let cors = Cors::new(&config.cors);
-        let guides = GUIDES.iter().map(|guide| (guide.name, guide.page().into())).collect();
-        let assets = rest::Assets { dashboard: wcdn_ui::DASHBOARD, guides };
-        let tasks = self.serving.clone();
-        let server =
-            rest::serve(services, sockets.http, tls.clone(), cors, assets, stop_accepting, tasks);
-        self.serving.spawn(health.needs("the REST port", server));
-        let protocol = config.listen.grpc_proxy_protocol;
-        let proxies = Proxies::new(&Proxy { protocol, ..config.proxy.clone() });
-        let clients = ConnectionLimits::new(proxies, self.limits.max_connections_per_client);
-        let port = grpc::Port { listener: sockets.grpc, tls, clients };
-        let server = serve_grpc(Arc::clone(&self.services), port, self.refuse.clone());
-        self.serving.spawn(health.needs("the gRPC port", server));
-        let (stop_accepting, end_streams) =
-            (self.refuse.clone(), self.services.lifecycle.end_streams.clone());
-        let delay = self.limits.drain_delay.duration();
-        health.ready();
-        self.background.spawn(async move {
-            shutdown.cancelled().await;
-            health.draining();
-            tokio::time::sleep(delay).await;
-            stop_accepting.cancel();
-            end_streams.cancel();
-        });
-        let Records { log, audit, .. } = &self.services.records;
-        let head = log.head();
-        let detail = json!({
-            "version": env!("CARGO_PKG_VERSION"), "node": config.gossip.node.to_string(),
-            "position": format!("{}:{}", head.epoch, head.seq),
-        });
-        audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_START, "", detail));
-        let Addresses { grpc, http, admin, .. } = self.addresses;
-        tracing::info!(
-            %grpc, %http, %admin, epoch = head.epoch, seq = head.seq, issuer_key = %self.issuer,
-            "control plane started"
-        );
-    }
-
-    fn spawn_background_tasks(&self, config: &Config, jobs: &Jobs) {
-        let Services { records, access, nodes, metrics, .. } = &*self.services;
-        if let Some(gossip) = &nodes.gossip {
-            let follow_task = gossip.follow(Arc::clone(&nodes.tracker));
-            self.background.spawn(self.rest.clone().run_until_cancelled_owned(follow_task));
-        }
-        let background = BackgroundTasks {
-            records: records.clone(),
-            access: Arc::clone(access),
-            nodes: Arc::clone(nodes),
-            metrics: Arc::clone(metrics),
-        };
-        let (sweeper, stop_background) = (background.clone(), self.rest.clone());
-        self.background.spawn(async move { sweeper.sweep_loop(stop_background).await });
-        let (log, audit) = (config.log.clone(), config.audit.clone());
-        analytics::start(jobs, records.store.clone(), Arc::clone(metrics), &config.analytics);
-        jobs.run_as_singleton("prune", move |fence| {
-            let (background, log, audit) = (background.clone(), log.clone(), audit.clone());
-            async move { background.prune_loop(log, audit, fence).await }
-        });
-    }
-}
-
-async fn serve_grpc(services: Arc<Services>, port: grpc::Port, stop_accepting: CancellationToken) {
-    if let Err(error) = grpc::serve(services, port, stop_accepting).await {
-        tracing::error!(error = &error as &dyn std::error::Error, "gRPC listener failed");
-    }
 }

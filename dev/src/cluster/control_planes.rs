@@ -1,5 +1,7 @@
 //! The control planes of a development cluster, and their shared database.
 
+use std::net::Ipv4Addr;
+
 use anyhow::Context;
 use tokio::net::TcpSocket;
 use wcdn_postgres::Postgres;
@@ -8,7 +10,7 @@ use super::{Cluster, Home};
 use crate::{
     control_plane::{ConnectionInfo, ControlPlane, ControlPlaneFiles, Sockets},
     gossip_socket::{self, GossipSocket, listen_tcp},
-    topology::{CONTROL_ADMIN_PORT, CONTROL_PORT, Ports, Topology},
+    topology::{CONTROL_ADMIN_PORT, CONTROL_PORT, Ports, S3_PORT, Topology},
 };
 
 /// Name of the shared database.
@@ -168,6 +170,11 @@ impl Cluster {
         if let Some(postgres) = &self.control_planes.postgres {
             config.store.url = Some(postgres.url(DATABASE_NAME).parse()?);
         }
+        let s3_port = match self.topology.ports {
+            Ports::Documented => S3_PORT + u16::try_from(n)?,
+            Ports::Any => 0,
+        };
+        config.listen.s3.get_or_insert((Ipv4Addr::LOCALHOST, s3_port).into());
         let shared_dir = self.home.path.join("control-plane");
         let home = match n {
             0 => shared_dir.clone(),

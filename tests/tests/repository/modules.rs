@@ -30,13 +30,14 @@ const CRATES: [&str; 14] = [
 
 /// Crates that are checked file by file. In the store, one transaction spans several features, and the API's router and its
 /// handlers use each other's folders, so only their files can be ordered.
-const LAYERS: [&str; 6] = [
+const LAYERS: [&str; 7] = [
     "control-plane",
     "control-plane/config",
     "control-plane/store",
     "control-plane/core",
     "control-plane/grpc",
     "control-plane/rest",
+    "control-plane/s3",
 ];
 
 /// The modules that each module names.

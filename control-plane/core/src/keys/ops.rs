@@ -1,7 +1,6 @@
 //! API keys: made, looked at, changed and ended.
 
 mod rotation;
-pub mod s3_credentials;
 mod settings;
 mod vaults;
 
@@ -302,7 +301,7 @@ fn within(
 }
 
 /// Describes the first way in which `settings` permit more than the caller's own key.
-fn excess_permission(
+pub(crate) fn excess_permission(
     access: &AccessControl,
     caller: &Caller,
     settings: &Settings,

@@ -7,6 +7,10 @@ use wcdn_daemon::proxy::{Customer, Proxies};
 
 use crate::limits::concurrency::{ConcurrencyLimits, Permit};
 
+/// The request extension with the address that a connection comes from, or the one in its PROXY header.
+#[derive(Debug, Clone, Copy)]
+pub struct PeerAddress(pub IpAddr);
+
 /// How many connections each client of a port may have.
 #[derive(Debug)]
 pub struct ConnectionLimits {

@@ -12,10 +12,8 @@ use axum::{
     response::Response,
 };
 use http::{Version, header::CONTENT_TYPE};
-use wcdn_core::services::Services;
+use wcdn_core::{limits::connections::PeerAddress, services::Services};
 use wcdn_grpc::server::OperatorApi;
-
-use super::peer::PeerAddress;
 
 /// Routes operator gRPC calls to their services, and every other request to `rest`.
 pub(crate) fn add_to_router(rest: Router, services: &Arc<Services>) -> Router {

@@ -26,6 +26,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 use wcdn_core::{
     auth::{AccessControl, Caller, Operation, request_id},
+    limits::connections::PeerAddress,
     limits::{Decision, whole_seconds},
     metrics::Metrics,
     refusal::Refusal,
@@ -38,9 +39,7 @@ use super::{
     cors::{Cors, is_preflight},
     discard::UnreadBody,
     error::Problem,
-    paths,
-    peer::PeerAddress,
-    read,
+    paths, read,
     read::Nothing,
     timeouts::UnderWay,
 };

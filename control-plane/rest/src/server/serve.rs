@@ -2,8 +2,17 @@
 
 use std::{net::IpAddr, pin::pin, sync::Arc, time::Duration};
 
-use axum::{Router, response::Response};
-use http::Uri;
+use axum::{
+    Router,
+    body::HttpBody as _,
+    extract::{Request, State},
+    middleware::{Next, from_fn_with_state},
+    response::Response,
+};
+use http::{
+    HeaderValue, Uri, Version,
+    header::{CONNECTION, EXPECT},
+};
 use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
     server::conn::auto,
@@ -21,13 +30,22 @@ use tower::{
     ServiceBuilder,
     util::{MapRequestLayer, MapResponseLayer},
 };
-use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
-use wcdn_daemon::{line_ends::LineEnds, listen};
+use wcdn_core::{
+    lifecycle::Lifecycle,
+    limits::connections::{ConnectionLimits, PeerAddress},
+    secrets::ServerTls,
+    services::Services,
+};
+use wcdn_daemon::{
+    line_ends::{LineEnds, leads_beyond},
+    listen,
+};
 
 use super::{
-    Assets, Cors, grpc_calls,
+    Assets, Cors,
+    discard::UnreadBody,
+    grpc_calls,
     paths::HOME,
-    peer::PeerAddress,
     router,
     stalls::StallTimer,
     timeouts::{TimedStream, UnderWay},
@@ -82,11 +100,67 @@ pub async fn serve(
     refuse: CancellationToken,
     tasks: TaskTracker,
 ) {
+    let app = grpc_calls::add_to_router(router(&services, cors, assets), &services);
+    let app = App { router: app, rewrite: leave_out_last_slash };
+    accept(services, listener, tls, app, refuse, tasks).await;
+}
+
+/// Serves another API with the connection limits, timeouts and TLS of the REST port.
+pub async fn serve_router(
+    services: Arc<Services>,
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    app: Router,
+    refuse: CancellationToken,
+    tasks: TaskTracker,
+) {
+    let manage = from_fn_with_state(services.lifecycle.clone(), manage_connection);
+    let app = App { router: app.layer(manage), rewrite: |_| () };
+    accept(services, listener, tls, app, refuse, tasks).await;
+}
+
+/// Suspends the idle timeout during a request, and drains an unread body. Closes the connection if the next request could not be
+/// checked for smuggling.
+async fn manage_connection(
+    State(lifecycle): State<Lifecycle>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let _under_way = request.extensions().get::<UnderWay>().map(UnderWay::begin);
+    let is_last = leads_beyond(request.version(), request.headers());
+    let (head, body) = request.into_parts();
+    let expects_continue = head.version <= Version::HTTP_11 && head.headers.contains_key(EXPECT);
+    let is_empty = body.is_end_stream();
+    let leftover = UnreadBody::new(head.version, true);
+    let body = leftover.track(body, &head.headers);
+    let mut response = next.run(Request::from_parts(head, body)).await;
+    leftover.discard(&lifecycle);
+    // After a response without `100 Continue`, the body may or may not follow, and botocore misreads the next response.
+    if is_last || (expects_continue && (is_empty || !response.status().is_success())) {
+        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    }
+    response
+}
+
+/// An API, and the change to each request's URI before routing.
+#[derive(Clone)]
+struct App {
+    router: Router,
+    rewrite: fn(&mut Uri),
+}
+
+async fn accept(
+    services: Arc<Services>,
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    app: App,
+    refuse: CancellationToken,
+    tasks: TaskTracker,
+) {
     let acceptor = tls.map(|tls| TlsAcceptor::from(tls.certificates.server_config(&ALPN, None)));
     let room = Arc::new(Semaphore::new(services.limits.max_connections));
     let most = services.limits.max_connections_per_client;
     let clients = Arc::new(ConnectionLimits::new(services.access.proxies.clone(), most));
-    let app = grpc_calls::add_to_router(router(&services, cors, assets), &services);
     let admit = |stream, permit| {
         let connection = Connection {
             services: Arc::clone(&services),
@@ -99,7 +173,7 @@ pub async fn serve(
         tasks.spawn(async move {
             let served = cut.run_until_cancelled(connection.run(stream)).await;
             if let Some(Err(error)) = served {
-                tracing::debug!(%error, "connection on the REST port closed with an error");
+                tracing::debug!(%error, "HTTP connection closed with an error");
             }
             drop(permit);
         });
@@ -110,7 +184,7 @@ pub async fn serve(
             None => break,
             Some(Ok((stream, _))) => admit(stream, permit),
             Some(Err(error)) => {
-                tracing::warn!(%error, "cannot accept a connection on the REST port");
+                tracing::warn!(%error, "cannot accept an HTTP connection");
                 sleep(ACCEPT_PAUSE).await;
             }
         }
@@ -126,7 +200,7 @@ pub async fn serve(
 struct Connection {
     services: Arc<Services>,
     clients: Arc<ConnectionLimits>,
-    app: Router,
+    app: App,
     acceptor: Option<TlsAcceptor>,
     refuse: CancellationToken,
 }
@@ -171,18 +245,19 @@ impl Connection {
         let has_asked = asked.clone();
         let under_way = UnderWay::default();
         let timed = TimedStream::new(stream, stall.duration(), under_way.clone());
+        let App { router, rewrite } = self.app;
         let noted = MapRequestLayer::new(move |mut request: http::Request<_>| {
             has_asked.cancel();
             request.extensions_mut().insert(PeerAddress(peer));
             request.extensions_mut().insert(under_way.clone());
-            leave_out_last_slash(request.uri_mut());
+            rewrite(request.uri_mut());
             request
         });
         let bodies = timer.clone();
         let paced = MapResponseLayer::new(move |response: Response| {
             response.map(|body| bodies.watch(body))
         });
-        let service = ServiceBuilder::new().layer(noted).layer(paced).service(self.app);
+        let service = ServiceBuilder::new().layer(noted).layer(paced).service(router);
         let service = TowerToHyperService::new(service);
         let io = TokioIo::new(LineEnds::new(timed).in_time(HEAD));
         let mut served = pin!(builder.serve_connection_with_upgrades(io, service));

@@ -185,6 +185,9 @@ impl Store {
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
+        if !is_trashed {
+            crate::publishing::trashed::resume_uploads(&mut tx, Some(id)).await?;
+        }
         bump_revision(&mut tx, id, now).await?;
         names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
         let action = if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };

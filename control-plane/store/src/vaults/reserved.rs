@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Number of reserved names at which an owner's keys can only reuse those names.
-pub(super) const MAX_RESERVED_NAMES_PER_OWNER: i64 = 1_000;
+pub(super) const MAX_RESERVED_NAMES_PER_OWNER: i64 = 10_000;
 
 /// The field of an audit entry that holds the name which the change reserved.
 pub(super) const RESERVED_NAME_AUDIT_FIELD: &str = "reservedName";

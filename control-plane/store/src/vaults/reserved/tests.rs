@@ -92,7 +92,7 @@ async fn renaming_in_a_loop_stops_at_the_limit(on: Backend) {
     let vault = create(&store, &ann, ("a", "ann"), 0).await.unwrap();
     store
         .run(
-            "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 999) \
+            "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9999) \
              INSERT INTO reserved_names (name, owner, vault, operator_max_bytes, reserved_at_ms) \
              SELECT 'old' || i, 'ann', '', 0, 1 FROM n",
         )

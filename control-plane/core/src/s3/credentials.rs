@@ -14,13 +14,13 @@ use wcdn_store::{
     now_ms,
 };
 
-use super::excess_permission;
+use super::api::S3Api;
 use crate::{
     auth::{AccessControl, Caller, Operation},
+    keys::ops::excess_permission,
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
-    s3::api::S3Api,
 };
 
 const AUDIT_ACTION: AuditAction = Operation::GetS3Credentials.audit_action();
