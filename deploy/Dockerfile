@@ -69,8 +69,10 @@ ENTRYPOINT ["/usr/local/bin/wcdn-node"]
 
 FROM base AS control-plane
 COPY --from=build /out/wcdn-control-plane /out/wcdn /usr/local/bin/
-# REST; gRPC, and gossip; for the operator.
-EXPOSE 4500/tcp 4501/tcp 4501/udp 4600/tcp
+# A new volume at /var/spool/wcdn inherits the owner and mode of this empty directory.
+COPY --from=build --chown=65532:0 /out/state /var/spool
+# REST; gRPC and gossip; S3; admin.
+EXPOSE 4500/tcp 4501/tcp 4501/udp 4550/tcp 4600/tcp
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD ["/usr/local/bin/wcdn-control-plane", "--probe"]
 ENTRYPOINT ["/usr/local/bin/wcdn-control-plane"]
 

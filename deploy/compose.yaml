@@ -58,6 +58,8 @@ x-control-plane: &control-plane
     WCDN_CONFIG: /etc/wcdn/control-plane.toml
     # Passed through from .env. With the "scanner" profile, set it to tcp://10.77.4.4:3310.
     WCDN_UPLOADS__SCANNER:
+    # Both control planes keep pending uploads in one volume, instead of in PostgreSQL.
+    WCDN_UPLOADS__SPOOL_DIR: /var/spool/wcdn/uploads
     # Temporary space for computing the blob IDs of uploads.
     TMPDIR: /var/lib/wcdn
   configs: [{source: control-plane.toml, target: /etc/wcdn/control-plane.toml}]
@@ -208,8 +210,8 @@ services:
     networks:
       backbone: {ipv4_address: 10.77.0.2}
       control:
-    ports: ["127.0.0.1:4501:4501", "127.0.0.1:4500:4500", "127.0.0.1:4600:4600"]
-    volumes: ["control-plane-1:/var/lib/wcdn"]
+    ports: ["127.0.0.1:4501:4501", "127.0.0.1:4500:4500", "127.0.0.1:4550:4550", "127.0.0.1:4600:4600"]
+    volumes: ["control-plane-1:/var/lib/wcdn", "spool:/var/spool/wcdn"]
 
   control-plane-2:
     <<: *control-plane
@@ -217,8 +219,8 @@ services:
     networks:
       backbone: {ipv4_address: 10.77.0.3}
       control:
-    ports: ["127.0.0.1:4503:4501", "127.0.0.1:4502:4500", "127.0.0.1:4601:4600"]
-    volumes: ["control-plane-2:/var/lib/wcdn"]
+    ports: ["127.0.0.1:4503:4501", "127.0.0.1:4502:4500", "127.0.0.1:4551:4550", "127.0.0.1:4601:4600"]
+    volumes: ["control-plane-2:/var/lib/wcdn", "spool:/var/spool/wcdn"]
 
   postgres:
     image: postgres:17-alpine
@@ -373,6 +375,7 @@ volumes:
   asia-pacific-2-cache:
   control-plane-1:
   control-plane-2:
+  spool:
   postgres:
   publisher:
   scanner:

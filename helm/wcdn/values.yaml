@@ -211,6 +211,20 @@ controlPlane:
   # -- Volume for the SQLite database and for uploads that are waiting to be stored on Walrus. By default, waiting uploads can
   # fill up to half of the volume. The volume is kept when you uninstall the chart. With PostgreSQL, no volume is used.
   persistence: {existingClaim: "", size: 10Gi, storageClass: ""}
+  # -- Name of a ReadWriteMany PersistentVolumeClaim in which the control planes keep uploads until they are on Walrus. Without
+  # one, control planes that use PostgreSQL keep them in the database. Size it for `config.uploads.max_spool` (10 GiB) plus three
+  # times the largest file.
+  spool: {existingClaim: ""}
+  s3:
+    # -- Serve the S3-compatible API on port 4550 of the control plane's Service. Objects can be as large as
+    # `config.uploads.max_file`, unless you set `config.s3.max_object`.
+    enabled: false
+    # -- Host names that `controlPlane.ingress` or `controlPlane.gateway` routes to the S3 API, such as
+    # `[s3.example.com, "*.s3.example.com"]`. Also set `config.s3.public_url`.
+    hosts: []
+    # -- Name of a Secret whose `s3.key` entry is the key from which secret access keys are derived. If empty, they are derived
+    # from the cluster key, and change when you rotate it.
+    existingSecret: ""
   postgres:
     # -- PostgreSQL URL without the password, such as `postgres://wcdn@db.example.com/wcdn?sslmode=verify-full`.
     url: ""
@@ -222,7 +236,7 @@ controlPlane:
     # -- Keep the edges' caches when a PostgreSQL standby is promoted. Enable this setting only with synchronous replication.
     keepEpochOnFailover: false
   tls:
-    # -- Serve gRPC and REST over TLS. TLS is required if edges in other regions connect over the internet.
+    # -- Serve gRPC, REST and S3 over TLS. TLS is required if edges in other regions connect over the internet.
     enabled: false
     # -- Name of a Secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for `localhost`,
     # `FULLNAME-control-plane.NAMESPACE.svc` and `FULLNAME-control-plane-nodes.NAMESPACE.svc`. If this value is empty, the chart
@@ -242,7 +256,7 @@ controlPlane:
   ipFamilyPolicy: ""
   # -- IP families of the Service, such as `[IPv4, IPv6]`.
   ipFamilies: []
-  # -- Run control planes in the host network of their Kubernetes node, on ports 4500, 4501 and 4600.
+  # -- Run control planes in the host network of their Kubernetes node, on ports 4500, 4501, 4550 (S3) and 4600.
   hostNetwork: false
   # -- Create a `LoadBalancer` or `NodePort` Service for each control plane, so that edges in other regions can connect. To also
   # send purges to other regions over UDP, set `controlPlane.external.addresses` to one external `IP:PORT` per replica.

@@ -1,6 +1,7 @@
 {{/* An Ingress before the service of a part. `annotations` are those that it needs, unless the values say otherwise. */}}
 {{- define "wcdn.ingress" -}}
 {{- $ingress := .values.ingress }}
+{{- $s3Hosts := .s3Hosts | default list }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -16,16 +17,16 @@ spec:
   ingressClassName: {{ . }}
   {{- end }}
   {{- with $ingress.tlsSecret }}
-  tls: [{secretName: {{ . }}, hosts: {{ toJson $ingress.hosts }}}]
+  tls: [{secretName: {{ . }}, hosts: {{ toJson (concat $ingress.hosts $s3Hosts) }}}]
   {{- end }}
   rules:
-    {{- range $ingress.hosts }}
+    {{- range concat $ingress.hosts $s3Hosts }}
     - host: {{ . | quote }}
       http:
         paths:
           - path: /
             pathType: Prefix
-            backend: {service: {name: {{ include "wcdn.part" $ }}, port: {name: http}}}
+            backend: {service: {name: {{ include "wcdn.part" $ }}, port: {name: {{ has . $s3Hosts | ternary "http-s3" "http" }}}}}
     {{- end }}
 {{- end }}
 
@@ -34,7 +35,7 @@ spec:
 apiVersion: gateway.networking.k8s.io/v1
 kind: {{ .kind }}
 metadata:
-  name: {{ include "wcdn.part" . }}
+  name: {{ include "wcdn.part" . }}{{ .suffix | default "" }}
   labels:
     {{- include "wcdn.labels" . | nindent 4 }}
 spec:

@@ -207,18 +207,32 @@
 {{- $wrong = append $wrong "scanner.enabled is true, and controlPlane.enabled is false; only control planes accept uploads, so enable the scanner in a region that has one" }}
 {{- end }}
 {{- $largest := include "wcdn.controlPlane.largestFile" . | int64 }}
+{{- $setting := include "wcdn.controlPlane.largestSetting" . | fromJson }}
+{{- $settingName := splitList "." $setting.key | last }}
 {{- $memory := include "wcdn.mebibytes" .Values.publisher.resources.limits.memory | int64 }}
 {{- if and .Values.publisher.enabled (gt (mul 24 $largest) $memory) }}
-{{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but files of %d MiB (controlPlane.config.uploads.max_file) need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit or lower max_file" .Values.publisher.resources.limits.memory (sub $largest 1) (mul 24 $largest)) }}
+{{- $wrong = append $wrong (printf "publisher.resources.limits.memory is %s, but files of %d MiB (controlPlane.config.%s) need %d MiB, because the publisher stores four at once and each uses six times its size; raise the memory limit or lower %s" .Values.publisher.resources.limits.memory (sub $largest 1) $setting.key (mul 24 $largest) $settingName) }}
 {{- end }}
-{{- if and $plane.enabled (not $plane.postgres.url) (not $plane.persistence.existingClaim) }}
+{{- if and $plane.enabled (not $plane.postgres.url) (not $plane.persistence.existingClaim) (not (include "wcdn.controlPlane.spoolClaim" .)) }}
 {{- $room := include "wcdn.mebibytes" $plane.persistence.size | int64 }}
 {{- $spool := include "wcdn.mebibytes" (dig "uploads" "max_spool" (printf "%d MiB" (div $room 2)) $plane.config) | int64 }}
 {{- if gt (mul 4 $spool) (mul 3 $room) }}
 {{- $wrong = append $wrong (printf "controlPlane.config.uploads.max_spool is %d MiB, and controlPlane.persistence.size is %v; keep max_spool within three quarters of the volume, which also holds the database" $spool $plane.persistence.size) }}
 {{- end }}
-{{- if and (lt $spool $largest) (dig "uploads" "max_file" "" $plane.config) }}
-{{- $wrong = append $wrong (printf "controlPlane.persistence.size is %v, and its share for pending uploads (half by default) is too small for files of %d MiB (controlPlane.config.uploads.max_file); use a larger volume or lower max_file" $plane.persistence.size (sub $largest 1)) }}
+{{- if and (lt $spool $largest) $setting.isSet }}
+{{- $wrong = append $wrong (printf "controlPlane.persistence.size is %v, and its share for pending uploads (half by default) is too small for files of %d MiB (controlPlane.config.%s); use a larger volume or lower %s" $plane.persistence.size (sub $largest 1) $setting.key $settingName) }}
+{{- end }}
+{{- end }}
+
+{{- $s3 := include "wcdn.controlPlane.s3" . | fromJson }}
+{{- if and $plane.enabled $s3.enabled $s3.hosts }}
+{{- if not (or $plane.ingress.enabled $plane.gateway.enabled) }}
+{{- $wrong = append $wrong "controlPlane.s3.hosts is set, but nothing routes these host names; enable controlPlane.ingress or controlPlane.gateway" }}
+{{- end }}
+{{- range $s3.hosts }}
+{{- if has . (concat $plane.ingress.hosts $plane.gateway.hostnames $plane.gateway.grpcHostnames) }}
+{{- $wrong = append $wrong (printf "%s in controlPlane.s3.hosts is also a host name of the REST or gRPC API; give the S3 API its own" .) }}
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -55,7 +55,7 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     - ports: [{port: udp-gossip, protocol: UDP}{{ if $isOpen }}, {port: grpc}{{ end }}]
-    - ports: [{port: grpc}, {port: http}]
+    - ports: [{port: grpc}, {port: http}{{ if (include "wcdn.controlPlane.s3" . | fromJson).enabled }}, {port: http-s3}{{ end }}]
       from:
         {{- include "wcdn.from" $edge | nindent 8 }}
         {{- include "wcdn.from" (dict "root" . "part" "test") | nindent 8 }}

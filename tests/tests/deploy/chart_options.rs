@@ -181,6 +181,34 @@ fn sites_get_their_wildcard_certificate_and_egress_for_custom_domains() {
 }
 
 #[test]
+fn the_s3_api_gets_its_port_host_names_key_and_shared_spool() {
+    let values = helm::file("wcdn/ci/s3-values.yaml");
+    let release = Release::of(&values);
+    let s3_section = |release: &Release| {
+        let plane = programs(release).into_iter().find(|one| one.image == "wcdn-control-plane");
+        let config: Table = plane.unwrap().config().parse().unwrap();
+        assert_eq!(config["listen"]["s3"].as_str(), Some("0.0.0.0:4550"));
+        config["s3"].clone()
+    };
+    assert_eq!(s3_section(&release)["key_file"].as_str(), Some("/run/secrets/s3/s3.key"));
+    let volumes = spec(&release, "wcdn-control-plane")["template"]["spec"]["volumes"].to_string();
+    assert!(volumes.contains("wcdn-spool") && volumes.contains("wcdn-s3"), "{volumes}");
+    let ingress = release.find("Ingress", "wcdn-control-plane").unwrap();
+    let port =
+        |n: usize| &ingress["spec"]["rules"][n]["http"]["paths"][0]["backend"]["service"]["port"];
+    assert_eq!([0, 1, 2].map(|n| &port(n)["name"]), ["http", "http-s3", "http-s3"]);
+    let policy = release.find("NetworkPolicy", "wcdn-control-plane").unwrap();
+    assert!(policy["spec"]["ingress"][1].to_string().contains("http-s3"));
+
+    // The publisher is sized for uploads.max_file, so objects are no larger by default.
+    let release = Release::with(&[
+        "--set",
+        "region=us-west,controlPlane.s3.enabled=true,controlPlane.config.uploads.max_file=50MiB",
+    ]);
+    assert_eq!(s3_section(&release)["max_object"].as_str(), Some("50MiB"));
+}
+
+#[test]
 fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
     let notes = |values: &str| {
         let mut helm = helm::helm(4);

@@ -26,7 +26,29 @@
 
 {{/* MiB of the largest file that is taken in, and one more for whoever has to let it through. */}}
 {{- define "wcdn.controlPlane.largestFile" -}}
-{{- add1 (include "wcdn.mebibytes" (dig "uploads" "max_file" "100 MiB" .Values.controlPlane.config) | int64) -}}
+{{- add1 (include "wcdn.mebibytes" (include "wcdn.controlPlane.largestSetting" . | fromJson).size | int64) -}}
+{{- end }}
+
+{{/* The `key` and `size` of the setting that allows the largest file, and whether it `isSet` in the values. */}}
+{{- define "wcdn.controlPlane.largestSetting" -}}
+{{- $config := .Values.controlPlane.config -}}
+{{- $file := dig "uploads" "max_file" "" $config -}}
+{{- $largest := dict "key" "uploads.max_file" "size" ($file | default "100 MiB") "isSet" (not (empty $file)) -}}
+{{- with and (include "wcdn.controlPlane.s3" . | fromJson).enabled (dig "s3" "max_object" "" $config) -}}
+{{- if gt (include "wcdn.mebibytes" . | int64) (include "wcdn.mebibytes" $largest.size | int64) -}}
+{{- $largest = dict "key" "s3.max_object" "size" . "isSet" true -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $largest -}}
+{{- end }}
+
+{{/* controlPlane.s3 and the name of the spool's claim. After `--reuse-values` from an older chart, these values are absent. */}}
+{{- define "wcdn.controlPlane.s3" -}}
+{{- .Values.controlPlane.s3 | default dict | toJson -}}
+{{- end }}
+
+{{- define "wcdn.controlPlane.spoolClaim" -}}
+{{- dig "existingClaim" "" (.Values.controlPlane.spool | default dict) -}}
 {{- end }}
 
 {{/* Publishers, and what they want to see: the region's own before those of controlPlane.config. */}}
@@ -54,7 +76,9 @@
 {{- $tls = dict "certificate" "/run/secrets/tls/tls.crt" "key" "/run/secrets/tls/tls.key" -}}
 {{- end -}}
 {{- $uploads := dict -}}
-{{- if not (or $values.postgres.url $values.persistence.existingClaim) -}}
+{{- if include "wcdn.controlPlane.spoolClaim" . -}}
+{{- $_ := set $uploads "spool_dir" "/var/spool/wcdn/uploads" -}}
+{{- else if not (or $values.postgres.url $values.persistence.existingClaim) -}}
 {{- /* What Walrus does not have yet lies beside the log, and leaves it room. */ -}}
 {{- $room := div (include "wcdn.mebibytes" $values.persistence.size | int64) 2 -}}
 {{- $_ := set $uploads "max_spool" (printf "%d MiB" $room) -}}
@@ -84,5 +108,12 @@
       "walrus" (dict "network" .Values.network)
       "uploads" $uploads
       "limits" (dict "replicas" (max 1 $values.replicas) "drain_delay" "5s" "drain_timeout" "10s") -}}
+{{- $s3 := include "wcdn.controlPlane.s3" . | fromJson -}}
+{{- if $s3.enabled -}}
+{{- $_ := set $own.listen "s3" (include "wcdn.everywhere" (dict "root" . "port" 4550 "values" $values)) -}}
+{{- /* The publisher's memory and the temporary volume are sized for max_file. */ -}}
+{{- $_ := set $own "s3" (dict "max_object" (dig "uploads" "max_file" ($uploads.max_file | default "100 MiB") $given)) -}}
+{{- if $s3.existingSecret }}{{ $_ := set $own.s3 "key_file" "/run/secrets/s3/s3.key" }}{{ end -}}
+{{- end -}}
 {{- toJson (merge $given $own) -}}
 {{- end }}

@@ -15,6 +15,9 @@ spec:
   ports:
     - {name: http, port: 4500, targetPort: http}
     - {name: grpc, port: 4501, targetPort: grpc}
+    {{- if (include "wcdn.controlPlane.s3" . | fromJson).enabled }}
+    - {name: http-s3, port: 4550, targetPort: http-s3}
+    {{- end }}
 ---
 # For edges, which have a session with each of them.
 apiVersion: v1

@@ -2,6 +2,8 @@
 {{- $values := .Values.controlPlane }}
 {{- $at := dict "root" . "part" "control-plane" "values" $values "port" 4501 "admin" 4600 }}
 {{- $name := include "wcdn.part" $at }}
+{{- $s3 := include "wcdn.controlPlane.s3" . | fromJson }}
+{{- $spoolClaim := include "wcdn.controlPlane.spoolClaim" . }}
 {{- $hasTmp := contains "\"mountPath\":\"/tmp\"" (toJson $values.extraVolumeMounts) }}
 # Their names stay, by which nodes and receipts know them. What they write is in a claim of its own, or in PostgreSQL.
 apiVersion: apps/v1
@@ -59,6 +61,9 @@ spec:
             - {name: grpc, containerPort: 4501}
             - {name: udp-gossip, containerPort: 4501, protocol: UDP}
             - {name: http-admin, containerPort: 4600}
+            {{- if $s3.enabled }}
+            - {name: http-s3, containerPort: 4550}
+            {{- end }}
           {{- if $values.maintenance }}
           args: [idle]
           {{- else }}
@@ -81,6 +86,12 @@ spec:
             {{- end }}
             {{- if .Values.publisher.enabled }}
             - {name: publisher, mountPath: /run/secrets/publisher, readOnly: true}
+            {{- end }}
+            {{- if and $s3.enabled $s3.existingSecret }}
+            - {name: s3-key, mountPath: /run/secrets/s3, readOnly: true}
+            {{- end }}
+            {{- if $spoolClaim }}
+            - {name: upload-spool, mountPath: /var/spool/wcdn}
             {{- end }}
             {{- with $values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
@@ -127,6 +138,14 @@ spec:
         {{- if .Values.publisher.enabled }}
         - name: publisher
           secret: {secretName: {{ include "wcdn.publisher.token" . }}, defaultMode: 0440, items: [{key: jwt, path: jwt}]}
+        {{- end }}
+        {{- if and $s3.enabled $s3.existingSecret }}
+        - name: s3-key
+          secret: {secretName: {{ $s3.existingSecret }}, defaultMode: 0440, items: [{key: s3.key, path: s3.key}]}
+        {{- end }}
+        {{- with $spoolClaim }}
+        - name: upload-spool
+          persistentVolumeClaim: {claimName: {{ . }}}
         {{- end }}
         {{- with $values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
