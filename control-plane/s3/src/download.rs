@@ -9,12 +9,17 @@ use http::{
         ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE,
         LAST_MODIFIED, RANGE,
     },
+    request::Parts,
 };
 use wcdn_core::s3::{
+    api::S3Api,
     error::{S3Code, S3Result},
     objects,
 };
-use wcdn_store::s3::model::{Object, ObjectChecksum};
+use wcdn_store::{
+    s3::model::{Object, ObjectChecksum},
+    vaults::model::Vault,
+};
 
 use crate::{
     conditions,
@@ -25,6 +30,9 @@ use crate::{
 
 /// The stored headers that a 304 response repeats.
 const CACHE_HEADERS: [&str; 2] = ["cache-control", "expires"];
+
+/// How often a read restarts because an overwrite removed the bytes before the first one was sent.
+const MAX_OVERWRITE_RETRIES: u32 = 4;
 
 /// The bytes that a request selects.
 #[derive(Debug, PartialEq, Eq)]
@@ -41,20 +49,43 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, query, key, caller, .. } = request;
     check_version(query.get("versionId"))?;
-    let object = objects::head(&services.s3, &vault, &key).await?;
+    let mut object = objects::head(&services.s3, &vault, &key).await?;
+    let mut retries = 0..MAX_OVERWRITE_RETRIES;
+    loop {
+        match respond(&services.s3, &vault, &object, &parts, &query, &caller.request_id).await {
+            Err(error) if error.code == S3Code::ServiceUnavailable && retries.next().is_some() => {
+                let current = objects::head(&services.s3, &vault, &key).await?;
+                if current == object {
+                    return Err(error);
+                }
+                object = current;
+            }
+            result => return result,
+        }
+    }
+}
+
+async fn respond(
+    s3: &S3Api,
+    vault: &Vault,
+    object: &Object,
+    parts: &Parts,
+    query: &Query,
+    request_id: &str,
+) -> S3Result<Response> {
     let mut response = response::empty(StatusCode::OK);
     response::set_etag(&mut response, &object.details.etag);
     set_header(&mut response, LAST_MODIFIED, &conditions::format_time(object.modified_at_ms));
-    if !conditions::is_modified(&parts.headers, "", &object)? {
+    if !conditions::is_modified(&parts.headers, "", object)? {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
-        set_stored_headers(&mut response, &CACHE_HEADERS, &object, &query);
+        set_stored_headers(&mut response, &CACHE_HEADERS, object, query);
         return Ok(response);
     }
-    let selection = select(&parts.headers, &query, &object)?;
+    let selection = select(&parts.headers, query, object)?;
     let range = match &selection {
         Selection::Whole => 0..object.size,
         Selection::Range(range) | Selection::Part(_, range) => range.clone(),
-        Selection::Unsatisfiable => return Ok(unsatisfiable(object.size, &caller.request_id)),
+        Selection::Unsatisfiable => return Ok(unsatisfiable(object.size, request_id)),
     };
     if selection != Selection::Whole && !range.is_empty() {
         *response.status_mut() = StatusCode::PARTIAL_CONTENT;
@@ -67,11 +98,11 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
     }
     let checksum_mode = headers::text(&parts.headers, "x-amz-checksum-mode");
     if checksum_mode.is_some_and(|mode| mode.eq_ignore_ascii_case("ENABLED")) {
-        set_checksum(&mut response, &object, &selection);
+        set_checksum(&mut response, object, &selection);
     }
-    describe(&mut response, &object, &query);
+    describe(&mut response, object, query);
     if parts.method == Method::GET {
-        let bytes = objects::read(&services.s3, &vault, &object, range).await?;
+        let bytes = objects::read(s3, vault, object, range).await?;
         *response.body_mut() = Body::from_stream(bytes);
     }
     Ok(response)
