@@ -20,6 +20,8 @@ mod peers;
 mod proto_lint;
 #[path = "clients/python.rs"]
 mod python;
+#[path = "clients/s3.rs"]
+mod s3;
 #[path = "clients/sites.rs"]
 mod sites;
 #[path = "clients/tusky.rs"]
