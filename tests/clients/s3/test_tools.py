@@ -75,6 +75,7 @@ def test_duckdb_writes_and_queries_parquet(alice, s3):
             (SELECT sum(n)::bigint FROM 's3://lake/numbers.parquet') AS total,
             (SELECT count(*) FROM 's3://lake/by parity/*/*.parquet' WHERE odd = 1) AS odd;
     """
-    output = run("duckdb", "-bail", "-jsonlines", "-c", script, env=alice.env())
+    # conda-forge builds httpfs from source, so the extension has no signature from DuckDB.
+    output = run("duckdb", "-unsigned", "-bail", "-jsonlines", "-c", script, env=alice.env())
     assert json.loads(output.splitlines()[-1]) == {"total": sum(range(50000)), "odd": 25000}
     assert len(listing(s3, "lake")) == 3
