@@ -38,27 +38,26 @@ const EMPTY_BODY_CHECKSUM: (&str, &str) = ("x-amz-checksum-crc32", "AAAAAA==");
 pub(crate) async fn authenticate(
     services: &Services,
     parts: &Parts,
+    query: &Query,
     body: Body,
     address: Option<IpAddr>,
     operation: Operation,
 ) -> S3Result<(Caller, Payload)> {
-    let query = Query::parse(parts.uri.query().unwrap_or_default())?;
     // This rejects expired URLs first, so that replaying one cannot use up the key's rate limit.
-    let request = SignedRequest::parse(parts, &query, now_ms())?;
+    let request = SignedRequest::parse(parts, query, now_ms())?;
     let claim = request.as_ref().map(|request| &request.claim);
     let verify = |signer: &Signer| request.as_ref().is_some_and(|request| request.verify(signer));
     let (caller, signer) =
         admit(services, &parts.headers, address, operation, claim, verify).await?;
     let seed = claim.map_or("", |claim| &claim.signature);
-    body::check_length(parts, &query, operation)?;
+    body::check_length(parts, operation)?;
     let bytes = body::with_stall_timeout(body, services.intake.stall_timeout());
-    Ok((caller, body::payload(parts, &query, bytes, signer, seed)?))
+    Ok((caller, body::payload(parts, query, bytes, signer, seed)?))
 }
 
 /// Copies the `x-amz-*` parameters of a presigned URL to its headers, so that handlers find metadata, ACLs and checksums in one
 /// place. The signature covers all parameters. A header of the same name takes precedence, and must be signed itself.
-pub(crate) fn promote_query_headers(parts: &mut Parts) -> S3Result<()> {
-    let query = Query::parse(parts.uri.query().unwrap_or_default())?;
+pub(crate) fn promote_query_headers(headers: &mut HeaderMap, query: &Query) -> S3Result<()> {
     if !query.has(request::SIGNATURE) {
         return Ok(());
     }
@@ -66,9 +65,9 @@ pub(crate) fn promote_query_headers(parts: &mut Parts) -> S3Result<()> {
         let name = name.to_ascii_lowercase();
         if name.starts_with(AMZ_PREFIX)
             && (name.as_str(), value) != EMPTY_BODY_CHECKSUM
-            && !parts.headers.contains_key(&name)
+            && !headers.contains_key(&name)
         {
-            insert_header(&mut parts.headers, &name, value)?;
+            insert_header(headers, &name, value)?;
         }
     }
     Ok(())

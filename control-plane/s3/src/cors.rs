@@ -1,5 +1,6 @@
 //! Cross-origin requests: preflights, and the CORS headers of actual responses.
 
+pub(crate) mod limiter;
 pub(crate) mod rules;
 
 use axum::response::Response;
@@ -20,6 +21,7 @@ use wcdn_core::s3::{
 };
 use wcdn_store::s3::model::CorsRule;
 
+use self::limiter::LookupLimiter;
 use crate::{
     headers::text,
     response::{self, set_header},
@@ -38,7 +40,12 @@ pub(crate) struct CrossOrigin {
 }
 
 /// Handles a preflight, which is not signed. A missing bucket is treated like one without rules.
-pub(crate) async fn preflight(s3: &S3Api, bucket: &str, headers: &HeaderMap) -> S3Result<Response> {
+pub(crate) async fn preflight(
+    s3: &S3Api,
+    limiter: &LookupLimiter,
+    bucket: &str,
+    headers: &HeaderMap,
+) -> S3Result<Response> {
     let (Some(origin), Some(method)) =
         (text(headers, ORIGIN), text(headers, ACCESS_CONTROL_REQUEST_METHOD))
     else {
@@ -54,7 +61,8 @@ pub(crate) async fn preflight(s3: &S3Api, bucket: &str, headers: &HeaderMap) -> 
     }
     let request = CrossOrigin { origin: origin.into(), method: method.into(), headers };
     let mut response = response::empty(StatusCode::OK);
-    if !request.apply(&buckets::cors_rules(s3, bucket).await?, &mut response) {
+    let rules = limiter.run(buckets::cors_rules(s3, bucket)).await?;
+    if !request.apply(&rules, &mut response) {
         let message = "no CORS rule of the bucket allows this origin, method and headers";
         return Err(S3Code::AccessForbidden.error(message));
     }
@@ -72,8 +80,18 @@ impl CrossOrigin {
     }
 
     /// Adds CORS headers to a response if a rule of the bucket allows the request.
-    pub(crate) async fn allow(&self, s3: &S3Api, bucket: &str, response: &mut Response) {
-        match buckets::cors_rules(s3, bucket).await {
+    pub(crate) async fn allow(
+        &self,
+        s3: &S3Api,
+        limiter: &LookupLimiter,
+        bucket: &str,
+        response: &mut Response,
+    ) {
+        let lookup = buckets::cors_rules(s3, bucket);
+        // A request that succeeded was within its key's rate limit, so a flood of anonymous requests must not affect it.
+        let is_error = response.status().as_u16() >= 400;
+        let rules = if is_error { limiter.run(lookup).await } else { lookup.await };
+        match rules {
             Ok(rules) => _ = self.apply(&rules, response),
             Err(error) => tracing::debug!(%error, "cannot load the CORS rules of a bucket"),
         }

@@ -28,7 +28,7 @@ use wcdn_store::{
 
 use self::{
     policy::Policy,
-    reader::{Fields, Form},
+    reader::{Fields, Form, SIGNATURE_FIELDS},
 };
 use crate::{
     auth::{
@@ -96,12 +96,11 @@ fn claim(fields: &Fields) -> S3Result<Option<Claim>> {
     if fields.contains_key("awsaccesskeyid") {
         return Err(sigv4::version_2_unsupported());
     }
-    let names = ["policy", "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature"];
-    if !names.iter().any(|name| fields.contains_key(*name)) {
+    if !SIGNATURE_FIELDS.iter().any(|name| fields.contains_key(*name)) {
         return Ok(None);
     }
     let [policy, algorithm, credential, date, signature] =
-        names.map(|name| fields.get(name).ok_or_else(|| missing(name)));
+        SIGNATURE_FIELDS.map(|name| fields.get(name).ok_or_else(|| missing(name)));
     let (_, algorithm, date) = (policy?, algorithm?, date?);
     if algorithm != ALGORITHM {
         return Err(headers::invalid("x-amz-algorithm", algorithm, ALGORITHM));

@@ -95,8 +95,8 @@ const READ: [&str; 8] = [
     "response-expires",
 ];
 
-/// The parameters of all listings of a bucket. Each listing ignores those of the others.
-const LIST: [&str; 12] = [
+/// The parameters of all listings of a bucket. Each listing ignores those of the others, and MinIO's extension `metadata`.
+const LIST: [&str; 13] = [
     "prefix",
     "delimiter",
     "encoding-type",
@@ -109,6 +109,7 @@ const LIST: [&str; 12] = [
     "version-id-marker",
     "max-uploads",
     "upload-id-marker",
+    "metadata",
 ];
 
 /// The parameters of Signature Version 2. Authentication rejects them with advice.
@@ -180,6 +181,8 @@ mod tests {
             ("GET /?max-buckets=1", "ListBuckets"),
             ("GET /b/?prefix=acl", "ListObjects"),
             ("GET /b?prefix=&list-type=2", "ListObjectsV2"),
+            ("GET /b?list-type=2&metadata=true", "ListObjectsV2"),
+            ("GET /b?versions&metadata=true", "ListObjectVersions"),
             ("GET /b/k?partNumber=1&X-Amz-Signature=0&x-id=GetObject", "GetObject"),
             ("GET /b/k?acl=", "GetObjectAcl"),
             ("PUT /b/k?uploadId=u&partNumber=1", "UploadPart"),

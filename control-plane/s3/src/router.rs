@@ -26,7 +26,7 @@ use wcdn_core::{
 
 use crate::{
     auth,
-    cors::{self, CrossOrigin},
+    cors::{self, CrossOrigin, limiter::LookupLimiter},
     form, headers,
     request::{Query, S3Request},
     response,
@@ -43,6 +43,7 @@ struct Server {
     public_host: Option<String>,
     /// Bytes of XML bodies that may be in memory together.
     document_budget: Semaphore,
+    cors_lookups: LookupLimiter,
 }
 
 /// What is known about a request, for the steps that follow its handler.
@@ -59,6 +60,7 @@ pub fn router(services: Arc<Services>) -> Router {
     let server = Server {
         public_host: services.s3.config.public_host(),
         document_budget: Semaphore::new(budget.clamp(MAX_DOCUMENT, Semaphore::MAX_PERMITS)),
+        cors_lookups: LookupLimiter::new(),
         services,
     };
     Router::new().fallback(handle).with_state(Arc::new(server))
@@ -82,7 +84,7 @@ async fn handle(State(server): State<Arc<Server>>, request: Request) -> Response
     let code = result.as_ref().err().map(|error| error.code.name());
     let mut response = result.unwrap_or_else(|error| response::error(&error, &request_id));
     if let Some(cross_origin) = cross_origin {
-        cross_origin.allow(&services.s3, &bucket, &mut response).await;
+        cross_origin.allow(&services.s3, &server.cors_lookups, &bucket, &mut response).await;
     }
     if is_head && code.is_some() {
         *response.body_mut() = Body::empty();
@@ -110,7 +112,13 @@ impl Server {
         exchange.bucket.clone_from(&target.bucket);
         if parts.method == Method::OPTIONS {
             exchange.operation = "Preflight";
-            return cors::preflight(&services.s3, &target.bucket, &parts.headers).await;
+            return cors::preflight(
+                &services.s3,
+                &self.cors_lookups,
+                &target.bucket,
+                &parts.headers,
+            )
+            .await;
         }
         let query = Query::parse(parts.uri.query().unwrap_or_default())?;
         let is_bucket = !target.bucket.is_empty() && target.key.is_empty();
@@ -121,11 +129,11 @@ impl Server {
             headers::reject_unsupported(&parts.headers)?;
             return form::post_object(services, parts, body, address, target.bucket).await;
         }
-        auth::promote_query_headers(&mut parts)?;
+        auth::promote_query_headers(&mut parts.headers, &query)?;
         let route = Route::select(&parts, &target, &query)?;
         exchange.operation = route.name;
         let (caller, payload) =
-            auth::authenticate(&services, &parts, body, address, route.operation).await?;
+            auth::authenticate(&services, &parts, &query, body, address, route.operation).await?;
         headers::reject_unsupported(&parts.headers)?;
         let _reserved = if route.buffers_body() { self.reserve(payload.size)? } else { None };
         let caller = Caller { request_id: exchange.request_id.clone(), ..caller };

@@ -5,7 +5,7 @@
 
 use std::{fmt, net::IpAddr, sync::Arc};
 
-use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use data_encoding::BASE32_NOPAD;
 use http::HeaderMap;
 use tokio::time::Instant;
 use wcdn_proto::KeyId;
@@ -31,8 +31,8 @@ pub struct Signature<'a> {
     pub verify: &'a mut (dyn FnMut(&str) -> bool + Send),
 }
 
-/// Bytes in a secret access key. They encode to 40 characters, the length that AWS uses.
-const SECRET_BYTES: usize = 30;
+/// Bytes in a secret access key. They encode to 40 letters and digits, the length that AWS uses.
+const SECRET_BYTES: usize = 25;
 
 impl S3Credentials {
     /// Takes the current root key, followed by any previous ones whose secrets are still accepted.
@@ -121,5 +121,17 @@ impl AccessControl {
 
 fn derive_secret(root: &[u8; 32], hash: &ApiKeyHash) -> String {
     let derived = blake3::keyed_hash(root, hash.as_bytes());
-    BASE64_URL_SAFE_NO_PAD.encode(&derived.as_bytes()[..SECRET_BYTES])
+    BASE32_NOPAD.encode(&derived.as_bytes()[..SECRET_BYTES])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Secrets are not stored, so a change to the derivation would invalidate the credentials of every client.
+    #[test]
+    fn the_derivation_of_secrets_never_changes() {
+        let secret = S3Credentials::new(vec![[1; 32], [3; 32]]).secret(&ApiKeyHash::new([2; 32]));
+        assert_eq!(secret, "QZUUI74QRH7LV46V46KPBDYD3DBGU324DDU5MTVJ");
+    }
 }

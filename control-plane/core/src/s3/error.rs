@@ -29,18 +29,17 @@ macro_rules! codes {
 codes! {
     BAD_REQUEST: AuthorizationHeaderMalformed, AuthorizationQueryParametersError, BadDigest, BadRequest, EntityTooLarge,
         EntityTooSmall, IncompleteBody, InvalidArgument, InvalidBucketName, InvalidDigest, InvalidPart, InvalidPartOrder,
-        InvalidPolicyDocument, InvalidRequest, InvalidStorageClass, InvalidURI, KeyTooLongError, MalformedPOSTRequest,
+        InvalidPolicyDocument, InvalidRequest, InvalidURI, KeyTooLongError, MalformedPOSTRequest,
         MalformedTrailerError, MalformedXML, MaxMessageLengthExceeded, MaxPostPreDataLengthExceededError,
-        MetadataTooLarge, RequestTimeout, TooManyBuckets,
-        XAmzContentSHA256Mismatch;
+        MetadataTooLarge, RequestTimeout, XAmzContentSHA256Mismatch;
     FORBIDDEN: AccessDenied, AccessForbidden, InvalidAccessKeyId, InvalidObjectState, QuotaExceeded, RequestTimeTooSkewed,
         SignatureDoesNotMatch;
-    NOT_FOUND: NoSuchBucket, NoSuchCORSConfiguration, NoSuchKey, NoSuchUpload, NoSuchVersion;
+    NOT_FOUND: NoSuchBucket, NoSuchCORSConfiguration, NoSuchKey, NoSuchUpload;
     METHOD_NOT_ALLOWED: MethodNotAllowed;
     CONFLICT: BucketAlreadyExists, BucketAlreadyOwnedByYou, BucketNotEmpty, ConditionalRequestConflict, OperationAborted;
     LENGTH_REQUIRED: MissingContentLength;
     PRECONDITION_FAILED: PreconditionFailed;
-    RANGE_NOT_SATISFIABLE: InvalidPartNumber, InvalidRange;
+    RANGE_NOT_SATISFIABLE: InvalidRange;
     INTERNAL_SERVER_ERROR: InternalError;
     NOT_IMPLEMENTED: NotImplemented;
     SERVICE_UNAVAILABLE: ServiceUnavailable, SlowDown;
@@ -57,10 +56,18 @@ pub struct S3Error {
 
 pub type S3Result<T> = Result<T, S3Error>;
 
+/// Length in bytes at which a message is truncated. Messages quote the input of unauthenticated clients.
+const MAX_MESSAGE: usize = 1 << 10;
+
 impl S3Code {
     /// Returns an error with this code.
     pub fn error(self, message: impl Into<Cow<'static, str>>) -> S3Error {
-        S3Error { code: self, message: message.into() }
+        let mut message = message.into();
+        if message.len() > MAX_MESSAGE {
+            let (start, _) = message.split_at(message.floor_char_boundary(MAX_MESSAGE));
+            message = format!("{start}…").into();
+        }
+        S3Error { code: self, message }
     }
 }
 

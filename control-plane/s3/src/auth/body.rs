@@ -60,12 +60,11 @@ pub(crate) fn with_stall_timeout(body: Body, stall_timeout: Duration) -> ByteStr
 }
 
 /// Rejects an upload that declares neither a length nor a chunked body. HTTP would treat it as empty.
-pub(super) fn check_length(parts: &Parts, query: &Query, operation: Operation) -> S3Result<()> {
+pub(super) fn check_length(parts: &Parts, operation: Operation) -> S3Result<()> {
     let has = |name: &str| parts.headers.contains_key(name);
     let is_upload = parts.method == Method::PUT
         && operation == Operation::UploadFile
-        && !has("x-amz-copy-source")
-        && !query.has("acl");
+        && !has("x-amz-copy-source");
     let is_delimited =
         has(CONTENT_LENGTH.as_str()) || has(DECODED_LENGTH) || has(TRANSFER_ENCODING.as_str());
     if is_upload && !is_delimited {

@@ -30,7 +30,8 @@ fn parts(head: &str) -> Parts {
         request = request.header(name, value.as_bytes());
     }
     let mut parts = request.body(()).unwrap().into_parts().0;
-    promote_query_headers(&mut parts).unwrap();
+    let query = query(&parts);
+    promote_query_headers(&mut parts.headers, &query).unwrap();
     parts
 }
 
@@ -74,7 +75,7 @@ async fn read(head: &str, claim: Option<Claim>, body: &[u8]) -> Result<Bytes, S3
     };
     let pieces: Vec<_> = body.chunks(1_000).map(|it| Ok(Bytes::copy_from_slice(it))).collect();
     let read = async {
-        body::check_length(&parts, &query(&parts), Operation::UploadFile)?;
+        body::check_length(&parts, Operation::UploadFile)?;
         let bytes = stream::iter(pieces).boxed();
         body::payload(&parts, &query(&parts), bytes, signer, &seed)?.read_all(70_000).await
     };

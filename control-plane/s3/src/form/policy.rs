@@ -47,7 +47,7 @@ impl Policy {
         for condition in conditions.ok_or_else(|| invalid("it needs a list of conditions"))? {
             policy
                 .add(condition)
-                .ok_or_else(|| invalid(format!("{condition} is not a condition")))?;
+                .ok_or_else(|| invalid(format!("this is not a condition: {condition}")))?;
         }
         Ok(policy)
     }

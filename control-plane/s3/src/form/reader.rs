@@ -13,8 +13,15 @@ use crate::{auth::body::ByteStream, headers};
 /// Maximum number of bytes before the file's content, including boundaries and part headers.
 const MAX_PREFIX: usize = 20 << 10;
 
-/// Maximum length of the file's name in bytes. It bounds the expansion of `${filename}`.
+/// Maximum length of the file's name in bytes.
 const MAX_FILE_NAME: usize = 1 << 10;
+
+/// The variable that stands for the file's name.
+const FILE_NAME_VARIABLE: &str = "${filename}";
+
+/// The fields that authenticate the form. They are never expanded.
+pub(super) const SIGNATURE_FIELDS: [&str; 5] =
+    ["policy", "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature"];
 
 /// Text fields by lowercase name.
 pub(super) type Fields = BTreeMap<String, String>;
@@ -106,15 +113,25 @@ impl Input {
     }
 }
 
-/// Replaces `${filename}` in all fields. Some browsers send a whole path, of which only the last segment is used.
+/// Replaces `${filename}` in the fields. Some browsers send a whole path, of which only the last segment is used.
 fn expand_file_name(fields: &mut Fields, path: &str) -> S3Result<()> {
     let name = path.rsplit(['/', '\\']).next().unwrap_or_default();
     if name.len() > MAX_FILE_NAME {
         let message = format!("the name of the file is longer than {MAX_FILE_NAME} bytes");
         return Err(S3Code::InvalidArgument.error(message));
     }
-    for value in fields.values_mut() {
-        *value = value.replace("${filename}", name);
+    // The client is not authenticated yet, so the size is checked before anything is allocated.
+    let mut inserted = 0;
+    for (_, value) in
+        fields.iter_mut().filter(|(field, _)| !SIGNATURE_FIELDS.contains(&field.as_str()))
+    {
+        inserted += value.matches(FILE_NAME_VARIABLE).count() * name.len();
+        if inserted > MAX_PREFIX {
+            return Err(S3Code::MaxPostPreDataLengthExceededError.error(format!(
+                "{FILE_NAME_VARIABLE} adds more than {MAX_PREFIX} bytes to the fields"
+            )));
+        }
+        *value = value.replace(FILE_NAME_VARIABLE, name);
     }
     Ok(())
 }

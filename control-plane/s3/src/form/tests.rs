@@ -54,6 +54,20 @@ async fn a_form_is_read_in_any_split_and_rejected_if_truncated() {
 }
 
 #[tokio::test]
+async fn the_expansion_of_the_file_name_is_bounded_and_skips_the_signature() {
+    let read_fields = async |pairs: &[(&str, &str)]| {
+        let form = form_prefix(pairs).replace("é.txt", &"a".repeat(1_000));
+        read(in_pieces(&form, 999)).await.map(|form| form.fields).map_err(|error| error.code)
+    };
+    let repeated = "${filename}".repeat(15);
+    let signature = SIGNATURE_FIELDS.map(|name| (name, repeated.as_str()));
+    assert_eq!(read_fields(&signature).await, Ok(fields(&signature)));
+    assert_eq!(read_fields(&[("a", &repeated)]).await.unwrap()["a"].len(), 15_000);
+    let both = read_fields(&[("a", &repeated), ("b", &repeated)]).await;
+    assert_eq!(both, Err(MaxPostPreDataLengthExceededError));
+}
+
+#[tokio::test]
 async fn an_endless_form_is_never_buffered() {
     let endless = |prefix: &str| {
         in_pieces(prefix, 100).chain(stream::repeat(Ok(Bytes::from_static(&[b'a'; 999])))).boxed()
@@ -125,6 +139,10 @@ fn malformed_policies_are_rejected() {
         json!([["content-length-range", -1, 0]]),
     ] {
         assert_eq!(policy(&conditions).unwrap_err().code, InvalidPolicyDocument, "{conditions}");
+    }
+    for long in ["é".repeat(5_000), format!("a{}", "é".repeat(5_000))] {
+        let message = policy(&json!([long])).unwrap_err().message;
+        assert!(message.len() < 1_100 && message.ends_with("é…"), "{message}");
     }
     for document in ["[]", "{", r#"{"expiration": "2027-01-01 00:00:00+00:00", "conditions": []}"#]
     {
