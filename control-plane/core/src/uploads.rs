@@ -14,12 +14,14 @@ mod checksum;
 mod early_hashing;
 mod identity;
 mod media;
+mod multipart;
 pub mod ops;
 mod resumable;
 mod scanner;
 mod share;
 pub mod spool;
 mod spool_writer;
+mod staging;
 mod sweep;
 mod writers;
 
@@ -156,6 +158,11 @@ impl UploadPipeline {
         self.0.stall_timeout
     }
 
+    /// Returns the storage for pending uploads.
+    pub(crate) fn spool(&self) -> &Spool {
+        &self.0.spool
+    }
+
     /// Runs `work` in its own task, so that it completes even if the client disconnects. Only process exit interrupts
     /// it.
     ///
@@ -183,12 +190,7 @@ impl UploadPipeline {
         mut bytes: UploadStream<'_>,
     ) -> Result<File, Refusal> {
         let _permit = self.acquire_upload_permit()?;
-        let size = spec.size.unwrap_or(0);
-        self.check_size_limits(&spec.vault, spec.max_file, size)?;
-        self.check_owner_spool_limit(&spec.vault, size).await?;
-        if self.0.spool.free_bytes().await? < size {
-            return Err(Refusal::SpoolFull);
-        }
+        self.check_capacity(spec).await?;
         let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashState::Possible);
         let result = match self.spool_stream(spec, &name, &mut bytes, &mut early_hashing).await {
             Ok(length) => {
@@ -202,6 +204,17 @@ impl UploadPipeline {
             Err(_) => self.remove_spooled(&name).await,
         }
         result
+    }
+
+    /// Checks that a file of the declared size is allowed, and that the spool has capacity for it.
+    pub(crate) async fn check_capacity(&self, spec: &UploadSpec) -> Result<(), Refusal> {
+        let size = spec.size.unwrap_or(0);
+        self.check_size_limits(&spec.vault, spec.max_file, size)?;
+        self.check_owner_spool_limit(&spec.vault, size).await?;
+        if self.0.spool.free_bytes().await? < size {
+            return Err(Refusal::SpoolFull);
+        }
+        Ok(())
     }
 
     /// Writes the stream to the spool, and returns its length once it is durable.
@@ -247,7 +260,7 @@ impl UploadPipeline {
     }
 
     /// Acquires a permit for one more concurrent upload.
-    fn acquire_upload_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
+    pub(crate) fn acquire_upload_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let permit = Arc::clone(&self.0.upload_slots).try_acquire_owned();
         permit.map_err(|_| Refusal::Full { what: "uploads" })
     }
@@ -266,7 +279,7 @@ impl UploadPipeline {
 
     /// Checks `length` against the file size limit and the vault's quota. Existing usage is checked when the version is
     /// added, because duplicate content takes no space.
-    fn check_size_limits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
+    pub(crate) fn check_size_limits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
         self.check_file_size(max_file, length)?;
         let max_bytes = vault.settings.max_bytes;
         match max_bytes > 0 && length > max_bytes {
@@ -312,7 +325,7 @@ impl UploadPipeline {
     }
 
     /// Deletes spooled data that is no longer needed. If that fails, the sweep deletes it later.
-    async fn remove_spooled(&self, name: &str) {
+    pub(crate) async fn remove_spooled(&self, name: &str) {
         self.0.paused_hashers.forget(name);
         if let Err(error) = self.0.spool.remove(name).await {
             tracing::warn!(

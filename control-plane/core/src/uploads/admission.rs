@@ -3,11 +3,13 @@
 use bytes::BytesMut;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::{
+    StoreError,
     files::{
         AddedVersion,
         model::{File, NewVersion, ReceivedBlob},
     },
     uploads::UploadLease,
+    vaults::model::VaultId,
 };
 
 use super::{
@@ -35,29 +37,7 @@ impl UploadPipeline {
         hash_task: Option<HashTask>,
         lease: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
-        self.check_size_limits(&spec.vault, spec.max_file, length)?;
-        self.check_owner_spool_limit(&spec.vault, length).await?;
-        let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
-        let identity =
-            Box::pin(self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task));
-        let ((), ContentHashes { id, digest, cid }) =
-            tokio::try_join!(self.scan_for_viruses(name), identity)?;
-        let version = NewVersion {
-            vault: spec.vault.id.clone(),
-            name: spec.name.clone(),
-            tags: spec.tags.clone(),
-            metadata: spec.metadata.clone(),
-            media_type,
-            blob: ReceivedBlob {
-                id,
-                length,
-                digest,
-                cid: Some(cid),
-                spool: name.to_owned(),
-                epochs: spec.epochs,
-            },
-            author: spec.author.clone(),
-        };
+        let version = self.inspect_spooled_file(spec, name, length, hash_task).await?;
         let store = &self.0.store;
         let added = match (lease, spec.fence) {
             (Some(lease), _) => {
@@ -67,15 +47,44 @@ impl UploadPipeline {
             (None, None) => store.in_time(store.add_version(&version)).await?,
         };
         let AddedVersion { file, needs_spool: is_kept } = added?;
-        if is_kept {
-            (self.0.on_ingested)();
-        } else {
-            self.remove_spooled(name).await;
-        }
+        self.publish_or_remove(&version.vault, &version.blob, is_kept).await?;
         Ok(file)
     }
 
-    async fn scan_for_viruses(&self, name: &str) -> Result<(), Refusal> {
+    /// Wakes the publishing job if a version that was just added needs its spool entry. Otherwise the entry is a duplicate, and is
+    /// removed unless the earlier entry with the same bytes is lost.
+    pub(crate) async fn publish_or_remove(
+        &self,
+        vault: &VaultId,
+        blob: &ReceivedBlob,
+        is_needed: bool,
+    ) -> Result<(), StoreError> {
+        if is_needed || Box::pin(self.0.spool.replace_lost_entry(vault, blob)).await? {
+            (self.0.on_ingested)();
+        } else {
+            self.remove_spooled(&blob.spool).await;
+        }
+        Ok(())
+    }
+
+    /// Checks and hashes the spooled file `name`, and returns the version to add.
+    pub(super) async fn inspect_spooled_file(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        length: u64,
+        hash_task: Option<HashTask>,
+    ) -> Result<NewVersion, Refusal> {
+        self.check_size_limits(&spec.vault, spec.max_file, length)?;
+        self.check_owner_spool_limit(&spec.vault, length).await?;
+        let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
+        let identity =
+            Box::pin(self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task));
+        let ((), hashes) = tokio::try_join!(self.scan_for_viruses(name), identity)?;
+        Ok(spec.to_version(name, length, media_type, hashes))
+    }
+
+    pub(super) async fn scan_for_viruses(&self, name: &str) -> Result<(), Refusal> {
         match &self.0.scanner {
             Some(scanner) => scanner.check_file(&self.0.spool, name).await,
             None => Ok(()),
@@ -95,8 +104,7 @@ impl UploadPipeline {
             true => self.detect_text_encoding(name, &prefix, length).await?,
             false => TextEncoding::Other,
         };
-        let file_name = if spec.vault.settings.is_encrypted { "" } else { spec.name.as_str() };
-        Ok(detected.media_type_to_store(&prefix, encoding, file_name))
+        Ok(detected.media_type_to_store(&prefix, encoding, spec.name_for_media_type()))
     }
 
     /// Reads the spooled file after `prefix`, up to its first byte that is not UTF-8.
@@ -134,5 +142,38 @@ impl UploadPipeline {
             prefix.extend_from_slice(&chunk);
         }
         Ok(prefix)
+    }
+}
+
+impl UploadSpec {
+    /// Returns the name that the media type may depend on. The name of an encrypted file says nothing about its bytes.
+    pub(super) fn name_for_media_type(&self) -> &str {
+        if self.vault.settings.is_encrypted { "" } else { self.name.as_str() }
+    }
+
+    /// Describes the version that the spooled file `name` becomes.
+    pub(super) fn to_version(
+        &self,
+        name: &str,
+        length: u64,
+        media_type: String,
+        ContentHashes { id, digest, cid }: ContentHashes,
+    ) -> NewVersion {
+        NewVersion {
+            vault: self.vault.id.clone(),
+            name: self.name.clone(),
+            tags: self.tags.clone(),
+            metadata: self.metadata.clone(),
+            media_type,
+            blob: ReceivedBlob {
+                id,
+                length,
+                digest,
+                cid: Some(cid),
+                spool: name.to_owned(),
+                epochs: self.epochs,
+            },
+            author: self.author.clone(),
+        }
     }
 }

@@ -18,6 +18,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use wcdn_config::Uploads;
 use wcdn_ipfs::Cid;
 use wcdn_proto::BlobId;
+use wcdn_store::publishing::blob_key::placeholder_id;
 use wcdn_walrus::{BlobTooLarge, Encoding, Hashing, SliverHashes, Turn};
 
 pub(super) use self::hash_task::{HashTask, UploadProgress};
@@ -44,6 +45,16 @@ pub(crate) struct ContentHashes {
     pub(crate) digest: [u8; 32],
     /// The CID that `ipfs add --cid-version=1` would give.
     pub(crate) cid: Cid,
+}
+
+impl ContentHashes {
+    /// Hashes bytes that will only be stored in a quilt, with a placeholder instead of the slow blob ID.
+    pub(super) fn with_placeholder_id(bytes: &[u8]) -> Self {
+        let mut sequential = SequentialHasher::default();
+        sequential.update(bytes);
+        let id = placeholder_id(&sequential.digest());
+        sequential.finish(id)
+    }
 }
 
 /// Largest file that is hashed in memory.

@@ -16,13 +16,14 @@ pub struct BlobResponse {
     offset: u64,
     length: u64,
     received: u64,
+    is_immutable: bool,
     body: Body,
 }
 
 impl BlobResponse {
     pub(super) fn whole(response: Response<Body>) -> Result<Self, AggregatorError> {
         let length = content_length(response.headers()).ok_or(InvalidAnswer::LengthUnknown)?;
-        Ok(Self { total: length, offset: 0, length, received: 0, body: response.into_body() })
+        Ok(Self::new(response, 0, length, length))
     }
 
     pub(super) fn part(
@@ -40,7 +41,7 @@ impl BlobResponse {
         if content_length(response.headers()).is_some_and(|said| said != length) {
             return Err(InvalidAnswer::Contradiction.into());
         }
-        Ok(Self { total, offset: range.start, length, received: 0, body: response.into_body() })
+        Ok(Self::new(response, range.start, length, total))
     }
 
     /// Wraps a response of `/byte-range`, which states neither its position nor the blob's length.
@@ -53,7 +54,19 @@ impl BlobResponse {
         if content_length(response.headers()).is_some_and(|stated| stated != length) {
             return Err(InvalidAnswer::IgnoredRange.into());
         }
-        Ok(Self { total, offset, length, received: 0, body: response.into_body() })
+        Ok(Self::new(response, offset, length, total))
+    }
+
+    fn new(response: Response<Body>, offset: u64, length: u64, total: u64) -> Self {
+        let cache_control = response.headers().get(header::CACHE_CONTROL);
+        let directives = cache_control.and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let is_immutable = directives.split(',').any(|directive| directive.trim() == "immutable");
+        Self { total, offset, length, received: 0, is_immutable, body: response.into_body() }
+    }
+
+    /// Returns whether `Cache-Control` has `immutable`. A WCDN edge sends that only with content that it verifies.
+    pub fn is_immutable(&self) -> bool {
+        self.is_immutable
     }
 
     /// Returns the position in the blob of the body's first byte.

@@ -41,8 +41,13 @@ impl SequentialHasher {
         Ok(())
     }
 
+    /// Returns the digest of the bytes so far.
+    pub(super) fn digest(&self) -> [u8; 32] {
+        *self.digest.finalize().as_bytes()
+    }
+
     /// Finalizes the hashes and combines them with the blob ID.
     pub(super) fn finish(self, id: BlobId) -> ContentHashes {
-        ContentHashes { id, digest: *self.digest.finalize().as_bytes(), cid: self.cid.finish() }
+        ContentHashes { id, digest: self.digest(), cid: self.cid.finish() }
     }
 }

@@ -1,0 +1,211 @@
+//! Bucket operations. A bucket is a vault, addressed by its name or by the alias `vlt-…` of its ID.
+
+use std::net::Ipv4Addr;
+
+use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
+use wcdn_store::{
+    now_ms,
+    purge::bulk::model::BulkJob,
+    s3::model::CorsRule,
+    vaults::{
+        VaultQuery,
+        model::{Vault, VaultId},
+    },
+};
+
+use super::{
+    api::S3Api,
+    error::{S3Code, S3Error, S3Result},
+};
+use crate::{auth::Caller, purge::ops::bulk, refusal::Refusal, vaults::ops};
+
+/// Number of vaults or files that are read from the database at once.
+const BATCH_SIZE: u32 = 1_000;
+
+/// A bucket in a listing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Bucket {
+    pub name: String,
+    /// Unix time in milliseconds.
+    pub created_at_ms: u64,
+}
+
+/// Finds a bucket in which the caller may perform its operation.
+///
+/// # Errors
+/// `NoSuchBucket`, or `AccessDenied` for another tenant's bucket.
+pub async fn find(s3: &S3Api, caller: &Caller, bucket: &str) -> S3Result<Vault> {
+    let vault = lookup(s3, bucket).await?.ok_or_else(|| not_found(bucket))?;
+    match caller.can_access(&s3.records.store, &vault).await? {
+        true => Ok(vault),
+        false => Err(S3Code::AccessDenied
+            .error(format!("the API key {:?} has no access to this bucket", caller.key.name))),
+    }
+}
+
+/// Lists the caller's buckets, sorted by name.
+pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
+    let store = &s3.records.store;
+    let scope = caller.accessible_vaults(store).await?;
+    let query = VaultQuery { scope, text: String::new(), owner: String::new(), tag: String::new() };
+    let (mut buckets, mut after) = (Vec::new(), String::new());
+    loop {
+        let vaults = store.in_time(store.list_vaults(&query, &after, BATCH_SIZE)).await?;
+        buckets.extend(vaults.iter().map(|vault| Bucket {
+            name: bucket_name(&vault.name, &vault.id),
+            created_at_ms: vault.created_at_ms,
+        }));
+        match vaults.into_iter().nth(BATCH_SIZE as usize - 1) {
+            Some(last) => after = last.name,
+            None => break,
+        }
+    }
+    buckets.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+    Ok(buckets)
+}
+
+/// Creates a private vault that batches small files and renews its storage.
+pub async fn create(s3: &S3Api, caller: &Caller, name: &str) -> S3Result<()> {
+    // Clients create a bucket to make sure that it exists, also by its alias and with keys that cannot create vaults.
+    check_not_taken(s3, caller, name).await?;
+    if let Err(rule) = check_name(name) {
+        let message = format!("the bucket name {:?} is invalid: it {rule}", excerpt(name));
+        return Err(S3Code::InvalidBucketName.error(message));
+    }
+    let request = admin::CreateVaultRequest {
+        name: name.to_owned(),
+        access: VaultAccess::Private.into(),
+        batch: true,
+        renew: true,
+        ..admin::CreateVaultRequest::default()
+    };
+    let Err(refusal) = ops::create(&s3.records, caller, request).await else { return Ok(()) };
+    if matches!(refusal, Refusal::VaultNameTaken { .. }) {
+        check_not_taken(s3, caller, name).await?;
+    }
+    Err(refusal.into())
+}
+
+/// Deletes a bucket that has no objects, together with its trash. Its multipart uploads are removed in the background.
+pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
+    let (records, store) = (&s3.records, &s3.records.store);
+    loop {
+        if store.in_time(store.has_objects(&vault.id)).await? {
+            return Err(S3Code::BucketNotEmpty.error("the bucket has objects; delete them first"));
+        }
+        let trashed = store.in_time(store.trashed_files(&vault.id, BATCH_SIZE)).await?;
+        if trashed.is_empty() {
+            break;
+        }
+        let job = BulkJob::for_trash(caller.author(), vault.id.clone(), trashed, now_ms());
+        if bulk::submit_and_wait(records, caller, job).await?.is_running() {
+            return Err(S3Code::SlowDown.error("the bucket's trash is still being emptied; retry"));
+        }
+    }
+    store
+        .in_time(store.remove_bucket(&vault.id, &caller.author()))
+        .await?
+        .map_err(Refusal::from)?;
+    s3.intake.spawn_multipart_sweep();
+    ops::try_notify_edges(records, caller).await;
+    Ok(())
+}
+
+/// Returns a bucket's CORS rules, without authorization. A missing bucket has none.
+pub async fn cors_rules(s3: &S3Api, bucket: &str) -> S3Result<Vec<CorsRule>> {
+    let Some(vault) = lookup(s3, bucket).await? else { return Ok(Vec::new()) };
+    Ok(s3.records.store.in_time(s3.records.store.bucket_cors(&vault.id)).await?)
+}
+
+/// Replaces a bucket's CORS rules. An empty list deletes the configuration.
+pub async fn set_cors_rules(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    rules: Vec<CorsRule>,
+) -> S3Result<()> {
+    let (store, author) = (&s3.records.store, caller.author());
+    let exists = store.in_time(store.set_bucket_cors(&vault.id, &rules, &author)).await?;
+    if exists { Ok(()) } else { Err(not_found(&vault.name)) }
+}
+
+async fn lookup(s3: &S3Api, bucket: &str) -> S3Result<Option<Vault>> {
+    // PostgreSQL rejects NUL in text.
+    if bucket.contains('\0') {
+        return Ok(None);
+    }
+    // An alias never matches a name, so that nobody can take over an alias by naming a vault after it.
+    let (store, id) = (&s3.records.store, parse_alias(bucket));
+    Ok(store.in_time(store.vault(id.as_ref().map_or(bucket, VaultId::as_str))).await?)
+}
+
+async fn check_not_taken(s3: &S3Api, caller: &Caller, name: &str) -> S3Result<()> {
+    let Some(vault) = lookup(s3, name).await? else { return Ok(()) };
+    Err(match caller.is_owner(&s3.records.store, &vault).await? {
+        true => {
+            S3Code::BucketAlreadyOwnedByYou.error(format!("you already own the bucket {name:?}"))
+        }
+        false => S3Code::BucketAlreadyExists
+            .error(format!("another tenant has a bucket named {name:?}; choose another name")),
+    })
+}
+
+fn not_found(bucket: &str) -> S3Error {
+    S3Code::NoSuchBucket.error(format!("the bucket {:?} does not exist", excerpt(bucket)))
+}
+
+fn excerpt(name: &str) -> String {
+    name.chars().take(100).collect()
+}
+
+/// Returns a vault's name if S3 clients accept it, or else its alias.
+fn bucket_name(name: &str, id: &VaultId) -> String {
+    if check_name(name).is_ok() { name.to_owned() } else { id.as_str().replacen('_', "-", 1) }
+}
+
+fn parse_alias(bucket: &str) -> Option<VaultId> {
+    format!("vlt_{}", bucket.strip_prefix("vlt-")?).parse().ok()
+}
+
+/// Applies S3's naming rules, and returns the one that the name breaks.
+fn check_name(name: &str) -> Result<(), &'static str> {
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
+    let is_bad_label =
+        |label: &str| label.is_empty() || label.starts_with('-') || label.ends_with('-');
+    if !name.chars().all(is_allowed) {
+        Err("may contain only lowercase letters, digits, hyphens and dots")
+    } else if !(3..=63).contains(&name.len()) {
+        Err("must have 3 to 63 characters")
+    } else if name.split('.').any(is_bad_label) {
+        Err("must have a letter or digit at each end, and on both sides of each dot")
+    } else if name.parse::<Ipv4Addr>().is_ok() {
+        Err("must not be an IP address")
+    } else if parse_alias(name).is_some() {
+        Err("must not look like the alias of a vault ID")
+    } else {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn vaults_whose_names_break_the_rules_are_listed_by_alias() {
+        let id = VaultId::new(1);
+        let alias = bucket_name("My Photos", &id);
+        assert_eq!(parse_alias(&alias), Some(id.clone()));
+        for name in ["abc", "1.2.3", "a-b.c--d", "vlt-photos", &"a".repeat(63)] {
+            assert_eq!(bucket_name(name, &id), name);
+        }
+        let other_alias = bucket_name("", &VaultId::new(2));
+        let long = "a".repeat(64);
+        for name in ["ab", "a_b", "Abc", "äbc", "-ab", "ab-", "ab.", "a..b", "a.-b", "a-.b"]
+            .into_iter()
+            .chain(["192.168.5.4", &long, &other_alias])
+        {
+            assert_eq!(bucket_name(name, &id), alias, "{name}");
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Object operations. An object is the current version of a file, or a folder marker.
+
+mod copy;
+mod download;
+mod source;
+mod write;
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use futures_util::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
+use wcdn_store::{
+    s3::model::{ListQuery, Object, ObjectKey, ObjectPage, ObjectRefused, WriteConditions},
+    vaults::model::Vault,
+};
+
+pub use self::{
+    copy::{check_copy, copy},
+    write::{check_upload, max_size, put, put_assembled},
+};
+use super::{
+    api::S3Api,
+    error::{S3Code, S3Error, S3Result},
+};
+use crate::{auth::Caller, refusal::Refusal};
+
+/// Looks up an object.
+///
+/// # Errors
+/// `NoSuchKey`, also for a key that a vault cannot hold.
+pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
+    let (store, key) = (&s3.records.store, ObjectKey::parse(key).map_err(|_| not_found())?);
+    store.in_time(store.find_object(&vault.id, &key)).await?.ok_or_else(not_found)
+}
+
+/// Streams a range of an object. The stream ends with an error if its bytes turn out to be wrong.
+///
+/// # Errors
+/// The content is blocked or expired, or no source returns its first bytes.
+pub async fn read(
+    s3: &S3Api,
+    object: &Object,
+    range: Range<u64>,
+) -> S3Result<BoxStream<'static, S3Result<Bytes>>> {
+    if range.end > object.size {
+        let message = format!("the range ends beyond the object's {} bytes", object.size);
+        return Err(S3Code::InvalidRange.error(message));
+    }
+    match &object.content {
+        _ if range.is_empty() => Ok(stream::empty().boxed()),
+        Some(content) => download::start(s3, content, range).await,
+        None => {
+            let offset = |offset| usize::try_from(offset).unwrap_or(usize::MAX);
+            let bytes = object.marker_body.get(offset(range.start)..offset(range.end));
+            Ok(stream::iter(bytes.map(Bytes::copy_from_slice).map(Ok)).boxed())
+        }
+    }
+}
+
+/// Returns one page of a listing.
+pub async fn list(s3: &S3Api, vault: &Vault, query: &ListQuery) -> S3Result<ObjectPage> {
+    Ok(s3.records.store.in_time(s3.records.store.list_objects(&vault.id, query)).await?)
+}
+
+/// Deletes objects, and returns one result for each. Deleting a missing object succeeds.
+///
+/// Edges learn of the deletion from the log's background task, so that no request waits for a second commit.
+pub async fn delete(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    objects: &[(String, WriteConditions)],
+) -> S3Result<Vec<S3Result<()>>> {
+    let (mut keys, mut positions) = (Vec::new(), Vec::new());
+    for (position, (key, conditions)) in objects.iter().enumerate() {
+        if let Ok(key) = ObjectKey::parse(key) {
+            keys.push((key, conditions.clone()));
+            positions.push(position);
+        }
+    }
+    let (store, author) = (&s3.records.store, caller.author());
+    let deleted = store.in_time(store.delete_objects(&vault.id, &keys, &author)).await?;
+    release_spool_entries(s3, &deleted.released_spool).await;
+    let mut results = vec![Ok(()); objects.len()];
+    for (position, result) in positions.into_iter().zip(deleted.results) {
+        results[position] = result.map_err(S3Error::from);
+    }
+    Ok(results)
+}
+
+/// Removes the spool entries of versions that were dropped before they were published.
+async fn release_spool_entries(s3: &S3Api, names: &[String]) {
+    for name in names {
+        s3.intake.remove_spooled(name).await;
+    }
+}
+
+fn not_found() -> S3Error {
+    S3Code::NoSuchKey.error("the bucket has no object with this key")
+}
+
+impl From<ObjectRefused> for S3Error {
+    fn from(refused: ObjectRefused) -> Self {
+        match refused {
+            ObjectRefused::File(refused) => Refusal::from(refused).into(),
+            ObjectRefused::NoSuchKey => not_found(),
+            ObjectRefused::PreconditionFailed => S3Code::PreconditionFailed
+                .error("the object does not meet the conditions of the request"),
+            ObjectRefused::SourceChanged | ObjectRefused::NeedsBytes => {
+                S3Code::ConditionalRequestConflict
+                    .error("the source object changed during the copy; retry")
+            }
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! Writing objects through the upload pipeline.
+
+use std::{collections::BTreeMap, pin::pin};
+
+use data_encoding::HEXLOWER;
+use futures_util::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
+use tokio::time::timeout;
+use wcdn_store::{
+    files::model::NewVersion,
+    s3::model::{
+        Object, ObjectAttributes, ObjectDetails, ObjectKey, ObjectRefused, ObjectWrite,
+        WriteConditions, WrittenObject,
+    },
+    vaults::model::Vault,
+};
+
+use super::release_spool_entries;
+use crate::{
+    auth::{Caller, Operation},
+    purge::ops::note_refused,
+    refusal::Refusal,
+    s3::{
+        api::S3Api,
+        error::{S3Code, S3Error, S3Result},
+        payload::Payload,
+    },
+    uploads::{UploadSpec, spool::Spool},
+};
+
+/// Size above which a write's conditions are also checked before its body is received.
+const EARLY_CONDITION_BYTES: u64 = 1 << 20;
+
+/// Maximum size of a folder marker, whose bytes are kept in the database.
+const MAX_MARKER_BYTES: u64 = 1 << 10;
+
+/// Returns the size in bytes of the largest object that the caller may write.
+pub fn max_size(s3: &S3Api, caller: &Caller) -> u64 {
+    s3.intake.max_object_bytes(match caller.key.settings.max_file {
+        0 => s3.config.max_object.bytes(),
+        own_limit => own_limit,
+    })
+}
+
+/// Checks the key and the size of an object that is yet to be received.
+pub fn check_upload(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    key: &str,
+    size: Option<u64>,
+) -> S3Result<()> {
+    if ObjectKey::parse(key)?.is_folder() && size.is_some_and(|size| size > MAX_MARKER_BYTES) {
+        return Err(marker_too_large());
+    }
+    let checked = s3.intake.check_size_limits(vault, max_size(s3, caller), size.unwrap_or(0));
+    checked.map_err(|refusal| audit_refusal(s3, caller, refusal))
+}
+
+/// Receives an object. Returns once it is durable and visible to reads.
+pub async fn put(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    key: &str,
+    attributes: ObjectAttributes,
+    conditions: WriteConditions,
+    payload: Payload,
+) -> S3Result<Object> {
+    check_upload(s3, caller, vault, key, payload.size)?;
+    let details = ObjectDetails { attributes, ..ObjectDetails::default() };
+    let write = ObjectWrite { key: ObjectKey::parse(key)?, details, conditions };
+    let upload = Upload::new(s3, caller, vault, write, payload.size);
+    s3.intake.run_detached(Box::pin(upload.receive(payload))).await
+}
+
+/// Adds the complete spool entry of a multipart upload as an object. Syncs the entry, and removes it if it is not needed.
+#[expect(
+    clippy::too_many_arguments,
+    reason = "mirrors `put`, with an entry in place of the payload"
+)]
+pub async fn put_assembled(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    key: &str,
+    details: ObjectDetails,
+    conditions: WriteConditions,
+    spool_name: &str,
+    length: u64,
+) -> S3Result<Object> {
+    if let Err(error) = check_upload(s3, caller, vault, key, Some(length)) {
+        s3.intake.remove_spooled(spool_name).await;
+        return Err(error);
+    }
+    let write = ObjectWrite { key: ObjectKey::parse(key)?, details, conditions };
+    let upload = Upload::new(s3, caller, vault, write, Some(length));
+    s3.intake.run_detached(Box::pin(upload.admit(spool_name.to_owned(), length))).await
+}
+
+/// One write, with everything that its detached task needs.
+struct Upload {
+    s3: S3Api,
+    caller: Caller,
+    spec: UploadSpec,
+    write: ObjectWrite,
+}
+
+impl Upload {
+    fn new(
+        s3: &S3Api,
+        caller: &Caller,
+        vault: &Vault,
+        write: ObjectWrite,
+        size: Option<u64>,
+    ) -> Self {
+        let spec = UploadSpec {
+            vault: vault.clone(),
+            name: write.key.name().clone(),
+            tags: Vec::new(),
+            metadata: BTreeMap::new(),
+            epochs: 0,
+            max_file: max_size(s3, caller),
+            media_type: declared_type(&write.details.attributes).to_owned(),
+            size,
+            author: caller.author(),
+            fence: None,
+        };
+        Self { s3: s3.clone(), caller: caller.clone(), spec, write }
+    }
+
+    async fn receive(mut self, mut payload: Payload) -> S3Result<Object> {
+        if self.write.key.is_folder() {
+            return self.put_folder_marker(payload).await;
+        }
+        let intake = self.s3.intake.clone();
+        intake.check_capacity(&self.spec).await.map_err(|refusal| self.refuse(refusal))?;
+        self.check_conditions_early().await?;
+        let (name, mut payload_error) = (Spool::new_entry_name(), None);
+        let staged = {
+            let bytes = pin!(payload.by_ref().map_err(|error| {
+                payload_error = Some(error);
+                Refusal::UploadBroken
+            }));
+            intake.stage_stream(&self.spec, &name, bytes).await
+        };
+        match staged {
+            Ok(version) => {
+                self.record_digests(&payload);
+                self.commit(version).await
+            }
+            Err(refusal) => {
+                intake.remove_spooled(&name).await;
+                let is_broken = matches!(refusal, Refusal::UploadBroken);
+                let error = self.refuse(refusal);
+                // The payload reports every broken body itself, except one that stalls.
+                Err(if is_broken { payload_error.unwrap_or_else(stalled) } else { error })
+            }
+        }
+    }
+
+    async fn admit(self, name: String, length: u64) -> S3Result<Object> {
+        let intake = &self.s3.intake;
+        let staged = async {
+            self.check_conditions_early().await?;
+            let sync = intake.spool().sync(&name).err_into();
+            let staged = tokio::try_join!(intake.stage_entry(&self.spec, &name, length), sync);
+            staged.map_err(|refusal| self.refuse(refusal))
+        };
+        match staged.await {
+            Ok((version, ())) => self.commit(version).await,
+            Err(error) => {
+                intake.remove_spooled(&name).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Avoids receiving and hashing a large object in vain. The transaction of the write decides.
+    async fn check_conditions_early(&self) -> S3Result<()> {
+        let ObjectWrite { key, conditions, .. } = &self.write;
+        let is_small = self.spec.size.is_some_and(|size| size <= EARLY_CONDITION_BYTES);
+        if is_small || *conditions == WriteConditions::default() {
+            return Ok(());
+        }
+        let store = &self.s3.records.store;
+        let current = store.in_time(store.find_object(&self.spec.vault.id, key)).await?;
+        Ok(conditions.check(current.as_ref())?)
+    }
+
+    fn record_digests(&mut self, payload: &Payload) {
+        let digests = payload.digests();
+        self.write.details.etag = HEXLOWER.encode(&digests.md5);
+        self.write.details.checksum = digests.checksum;
+    }
+
+    async fn put_folder_marker(mut self, mut payload: Payload) -> S3Result<Object> {
+        let (mut body, stall_timeout) = (Vec::new(), self.s3.intake.stall_timeout());
+        while let Some(chunk) =
+            timeout(stall_timeout, payload.try_next()).await.map_err(|_| stalled())??
+        {
+            if (body.len() + chunk.len()) as u64 > MAX_MARKER_BYTES {
+                return Err(marker_too_large());
+            }
+            body.extend_from_slice(&chunk);
+        }
+        self.record_digests(&payload);
+        let (store, spec) = (&self.s3.records.store, &self.spec);
+        let put = store.put_folder_marker(&spec.vault.id, &self.write, &body, &spec.author);
+        Ok(store.in_time(put).await??)
+    }
+
+    async fn commit(self, version: NewVersion) -> S3Result<Object> {
+        let Self { s3, caller, write, .. } = self;
+        let (store, vault, blob) = (&s3.records.store, version.vault.clone(), version.blob.clone());
+        // After a database failure the version may still be committed, so the entry is left to the sweep.
+        let written = store.in_time(store.put_object(version, write)).await;
+        let written = written.map_err(|error| audit_refusal(&s3, &caller, error.into()))?;
+        match &written {
+            Ok(written) => s3.intake.publish_or_remove(&vault, &blob, written.needs_spool).await?,
+            Err(_) => s3.intake.remove_spooled(&blob.spool).await,
+        }
+        finish(&s3, &caller, written).await
+    }
+
+    fn refuse(&self, refusal: Refusal) -> S3Error {
+        audit_refusal(&self.s3, &self.caller, refusal)
+    }
+}
+
+/// Cleans up after a write that was committed, or audits one that was rejected.
+pub(super) async fn finish(
+    s3: &S3Api,
+    caller: &Caller,
+    written: Result<WrittenObject, ObjectRefused>,
+) -> S3Result<Object> {
+    match written {
+        Ok(WrittenObject { object, released_spool, .. }) => {
+            release_spool_entries(s3, &released_spool).await;
+            Ok(object)
+        }
+        Err(ObjectRefused::File(refused)) => Err(audit_refusal(s3, caller, refused.into())),
+        Err(refused) => Err(refused.into()),
+    }
+}
+
+/// Records a rejected upload in the audit log, and returns its S3 error.
+pub(super) fn audit_refusal(s3: &S3Api, caller: &Caller, refusal: Refusal) -> S3Error {
+    let action = const { Operation::UploadFile.audit_action() };
+    note_refused(&s3.records, action, caller.author(), &refusal);
+    refusal.into()
+}
+
+/// Returns the `Content-Type` as sent. The pipeline ignores the generic types that S3 clients send by default.
+pub(super) fn declared_type(attributes: &ObjectAttributes) -> &str {
+    attributes.headers.get("content-type").map_or("", String::as_str)
+}
+
+fn marker_too_large() -> S3Error {
+    S3Code::InvalidArgument
+        .error("a key that ends in \"/\" is a folder marker, and can hold at most 1 KiB")
+}
+
+fn stalled() -> S3Error {
+    S3Code::RequestTimeout.error("the client stopped sending the request body; retry")
+}

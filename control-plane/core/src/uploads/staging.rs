@@ -1,0 +1,131 @@
+//! Spooling and checking of S3 objects, whose versions the caller adds itself.
+//!
+//! A small object that will be stored in a quilt is checked and hashed in memory, and gets a placeholder ID, because a
+//! blob ID takes about 200 ms of CPU time however small the file is.
+
+use std::{io, pin::pin};
+
+use bytes::{Bytes, BytesMut};
+use futures_util::{StreamExt as _, stream};
+use wcdn_site::media_type::{EncodingScan, TextEncoding};
+use wcdn_store::files::model::NewVersion;
+
+use super::{
+    UploadPipeline, UploadSpec, UploadStream,
+    early_hashing::EarlyHashState,
+    identity::ContentHashes,
+    media::SNIFF_LEN,
+    spool::{SpoolError, run_blocking},
+    spool_writer::next_chunk,
+};
+use crate::refusal::Refusal;
+
+/// Largest object that gets a placeholder ID.
+const MAX_SMALL_BYTES: u64 = 1 << 20;
+
+/// Largest object that is hashed without a blocking thread.
+const MAX_INLINE_HASH_BYTES: usize = 64 << 10;
+
+impl UploadPipeline {
+    /// Lowers a size limit in bytes to what the scanner and an empty spool accept.
+    pub(crate) fn max_object_bytes(&self, limit: u64) -> u64 {
+        self.size_limit(limit).min(self.0.config.max_spool.bytes())
+    }
+
+    /// Receives a file into the new spool entry `name`, checks it, and returns the version to add.
+    ///
+    /// # Errors
+    /// The reason for the rejection. The caller must then remove the entry.
+    pub(crate) async fn stage_stream(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        mut bytes: UploadStream<'_>,
+    ) -> Result<NewVersion, Refusal> {
+        let _permit = self.acquire_upload_permit()?;
+        let mut buffer = BytesMut::new();
+        while is_small(spec, spec.size.unwrap_or(0).max(buffer.len() as u64)) {
+            match next_chunk(&mut bytes, self.0.stall_timeout).await? {
+                Some(chunk) => buffer.extend_from_slice(&chunk),
+                None => return self.stage_small_file(spec, name, buffer.freeze()).await,
+            }
+        }
+        let mut bytes: UploadStream<'_> = pin!(stream::iter([Ok(buffer.freeze())]).chain(bytes));
+        let mut early_hashing = EarlyHashState::Possible;
+        let length = self.spool_stream(spec, name, &mut bytes, &mut early_hashing).await?;
+        self.inspect_spooled_file(spec, name, length, early_hashing.take()).await
+    }
+
+    /// Checks the complete spool entry `name`, and returns the version to add.
+    ///
+    /// # Errors
+    /// The reason for the rejection. The caller must then remove the entry.
+    pub(crate) async fn stage_entry(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        length: u64,
+    ) -> Result<NewVersion, Refusal> {
+        if !is_small(spec, length) {
+            return self.inspect_spooled_file(spec, name, length, None).await;
+        }
+        let mut buffer = BytesMut::new();
+        while (buffer.len() as u64) < length {
+            let chunk = self.0.spool.read(name, buffer.len() as u64, usize::MAX).await?;
+            if chunk.is_empty() {
+                return Err(SpoolError::from(io::Error::from(io::ErrorKind::UnexpectedEof)).into());
+            }
+            buffer.extend_from_slice(&chunk);
+        }
+        let version = self.inspect_small_file(spec, name, buffer.freeze()).await?;
+        self.scan_for_viruses(name).await?;
+        Ok(version)
+    }
+
+    async fn stage_small_file(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        bytes: Bytes,
+    ) -> Result<NewVersion, Refusal> {
+        let version = self.inspect_small_file(spec, name, bytes.clone()).await?;
+        self.0.spool.write_entry(name, bytes).await?;
+        self.scan_for_viruses(name).await?;
+        Ok(version)
+    }
+
+    /// Applies the size and media type rules to a file in memory, and hashes it.
+    async fn inspect_small_file(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        bytes: Bytes,
+    ) -> Result<NewVersion, Refusal> {
+        let length = bytes.len() as u64;
+        if spec.size.is_some_and(|size| size != length) {
+            return Err(Refusal::UploadBroken);
+        }
+        self.check_size_limits(&spec.vault, spec.max_file, length)?;
+        let prefix = &bytes[..bytes.len().min(SNIFF_LEN)];
+        let detected = self.check_media_type(spec, prefix)?;
+        let encoding = if detected.needs_text_encoding() {
+            let mut scan = EncodingScan::default();
+            scan.update(&bytes);
+            scan.finish()
+        } else {
+            TextEncoding::Other
+        };
+        let media_type = detected.media_type_to_store(prefix, encoding, spec.name_for_media_type());
+        let hashes = match bytes.len() <= MAX_INLINE_HASH_BYTES {
+            true => ContentHashes::with_placeholder_id(&bytes),
+            false => run_blocking(move || Ok(ContentHashes::with_placeholder_id(&bytes))).await?,
+        };
+        Ok(spec.to_version(name, length, media_type, hashes))
+    }
+}
+
+/// Returns whether a file of this length gets a placeholder ID.
+fn is_small(spec: &UploadSpec, length: u64) -> bool {
+    let settings = &spec.vault.settings;
+    length <= MAX_SMALL_BYTES && settings.batches && settings.backend.is_empty()
+}
