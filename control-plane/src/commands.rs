@@ -183,3 +183,27 @@ pub async fn raise_epoch(store: &config::Store, least: u64) -> Result<Position, 
     store.close().await;
     Ok(raised?)
 }
+
+/// Marks the uploads that are missing from a shared spool directory as failed, and returns their number. With SQLite, the control
+/// plane does this when it starts.
+///
+/// # Errors
+/// If the database or the directory cannot be used.
+pub async fn fail_lost_uploads(config: &config::Config) -> std::io::Result<usize> {
+    let location = Location::of(&config.store).map_err(std::io::Error::other)?;
+    if !location.is_shared() {
+        return Ok(0);
+    }
+    let store = Store::open(&location).await.map_err(std::io::Error::other)?;
+    let reconcile = async {
+        // Opening the spool would otherwise record this host's directory, or read the whole table in vain.
+        if store.spool_directory().await.map_err(std::io::Error::other)?.is_none() {
+            return Ok(0);
+        }
+        let spool = spool::Spool::open(&config.uploads, &location, &store).await?;
+        spool.fail_lost_uploads().await.map_err(std::io::Error::other)
+    };
+    let failed = Box::pin(reconcile).await;
+    store.close().await;
+    failed
+}

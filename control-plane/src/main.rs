@@ -100,7 +100,8 @@ enum Command {
     /// Start a new log epoch after a PostgreSQL restore or a failover that lost data.
     ///
     /// Run this after pg_restore, or after promoting a standby that was lagging. Edges stop trusting their cached
-    /// content. Running control planes switch to the new log epoch automatically.
+    /// content. Running control planes switch to the new log epoch automatically. Uploads that are missing from
+    /// uploads.spool_dir are marked as failed.
     #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml raise-epoch")]
     RaiseEpoch {
         /// Minimum value for the new log epoch. If this host's clock is behind, pass a value greater than the
@@ -210,6 +211,16 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
         Command::RaiseEpoch { least } => {
             let head = commands::raise_epoch(store, least).await.map_err(Failure::other)?;
             println!("started log epoch {}", head.epoch);
+            match commands::fail_lost_uploads(config).await {
+                Ok(0) => {}
+                Ok(count) => {
+                    eprintln!("files missing from the spool, now marked as failed: {count}")
+                }
+                // The epoch has been raised, and the publishing worker also detects lost uploads.
+                Err(error) => {
+                    eprintln!("warning: cannot check the spool for lost uploads: {error}")
+                }
+            }
         }
     }
     Ok(())

@@ -20,8 +20,8 @@ mod publishers;
 mod quilts;
 mod renewals;
 mod request;
-pub(crate) mod sources;
 mod schedule;
+pub(crate) mod sources;
 mod tusky;
 mod worker;
 
@@ -245,6 +245,10 @@ impl PublishingLeader {
                 .retry_forever("count pending blobs", || self.store().count_pending_blobs())
                 .await;
             self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
+            let bytes = self
+                .retry_forever("sum suspended uploads", || self.store().suspended_upload_bytes())
+                .await;
+            self.shared.metrics.suspended_bytes.set(i64::try_from(bytes).unwrap_or(i64::MAX));
             sleep(METRICS_INTERVAL).await;
         }
     }
@@ -254,6 +258,7 @@ impl Drop for PublishingLeader {
     fn drop(&mut self) {
         // The next leader reports these metrics, and will have newer information about the publishers.
         self.shared.metrics.pending_blobs.set(0);
+        self.shared.metrics.suspended_bytes.set(0);
         self.shared.metrics.set_expiry_gauges(ExpiryCounts::default());
         self.shared.metrics.clear_publisher_failing_gauges();
         self.shared.publishers.clear_history();

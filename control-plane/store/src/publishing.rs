@@ -10,6 +10,7 @@ mod budget;
 pub(crate) mod certify;
 pub mod due;
 pub mod expiry;
+pub(crate) mod lost;
 pub mod mixed;
 pub mod pending;
 mod remote;

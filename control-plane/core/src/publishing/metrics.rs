@@ -15,6 +15,7 @@ use wcdn_store::publishing::expiry::ExpiryCounts;
 pub(super) struct PublishingMetrics {
     /// The number of blobs waiting to be stored.
     pub(super) pending_blobs: Gauge,
+    pub(super) suspended_bytes: Gauge,
     pub(super) preloads_skipped: Counter,
     files_expiring: Gauge,
     renewals_overdue: Gauge,
@@ -46,6 +47,7 @@ impl Default for PublishingMetrics {
     fn default() -> Self {
         Self {
             pending_blobs: Gauge::default(),
+            suspended_bytes: Gauge::default(),
             preloads_skipped: Counter::default(),
             files_expiring: Gauge::default(),
             renewals_overdue: Gauge::default(),
@@ -61,6 +63,8 @@ impl PublishingMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
         let help = "Files waiting to be stored on Walrus";
         registry.register("storing_open", help, self.pending_blobs.clone());
+        let help = "Spool bytes used by files that were moved to the trash before they were stored on Walrus";
+        registry.register("storing_trashed_bytes", help, self.suspended_bytes.clone());
         let help = "Uploaded blobs that were not preloaded into the regions";
         registry.register("storing_preloads_skipped", help, self.preloads_skipped.clone());
         let help = "Files that expire within 14 days, in vaults without automatic renewal";

@@ -40,6 +40,16 @@ struct QuiltBatch {
     bytes: u64,
     /// The size of the largest file.
     max_file_size: u64,
+    /// Whether earlier files with the same vault and storage term have filled a quilt.
+    is_remainder: bool,
+}
+
+impl QuiltBatch {
+    /// Returns the job, with the time at which its oldest file was received.
+    fn into_job(self) -> (u64, PublishJob) {
+        let oldest_ms = self.files.iter().map(|file| file.received_at_ms).min();
+        (oldest_ms.unwrap_or(0), PublishJob::NewQuilt(self.files))
+    }
 }
 
 impl PublishJob {
@@ -58,10 +68,13 @@ impl PublishJob {
 }
 
 impl BatchingLimits {
-    /// Plans jobs for the due blobs, in their order, and skips those that are already in progress.
+    /// Plans jobs for the due blobs, ordered by their oldest member, and skips those that are already in progress.
+    ///
+    /// `has_more` is set if further uploads are due. The files that are left over after a full quilt then wait for those.
     pub(super) fn plan(
         &self,
         due: Vec<PendingBlob>,
+        has_more: bool,
         in_flight: &BTreeSet<BlobKey>,
         now_ms: u64,
     ) -> Vec<PublishJob> {
@@ -74,23 +87,25 @@ impl BatchingLimits {
             if in_flight.contains(&blob.id) || target.is_some_and(is_busy) {
                 continue;
             }
+            let received_at_ms = blob.received_at_ms;
             if !blob.backend.is_empty() {
-                jobs.push(PublishJob::Tusky(blob));
+                jobs.push((received_at_ms, PublishJob::Tusky(blob)));
                 continue;
             }
             if let Some(quilt) = blob.quilt {
                 if quilts.insert(quilt) {
                     let is_certified = blob.end_epoch.is_some();
-                    jobs.push(if is_certified {
+                    let job = if is_certified {
                         PublishJob::Single(blob)
                     } else {
                         PublishJob::PlannedQuilt(quilt)
-                    });
+                    };
+                    jobs.push((received_at_ms, job));
                 }
                 continue;
             }
             if !is_quilted {
-                jobs.push(PublishJob::Single(blob));
+                jobs.push((received_at_ms, PublishJob::Single(blob)));
                 continue;
             }
             // A patch ID opens its whole quilt, so a quilt holds files of one vault only.
@@ -102,7 +117,8 @@ impl BatchingLimits {
             }
             // A placeholder may be too large for any quilt with others, and then gets its own.
             if !group.files.is_empty() && !self.fits_in_quilt(group, &blob) {
-                jobs.push(PublishJob::NewQuilt(std::mem::take(group).files));
+                jobs.push(std::mem::take(group).into_job());
+                group.is_remainder = true;
             }
             group.bytes += blob.length;
             group.max_file_size = group.max_file_size.max(blob.length);
@@ -111,10 +127,11 @@ impl BatchingLimits {
         let has_waited = |blob: &PendingBlob| now_ms >= self.deadline_ms(blob);
         let ready = groups.into_values().filter(|group| {
             let is_full = group.files.len() >= self.max_files || group.bytes >= self.max_bytes;
-            is_full || group.files.iter().any(has_waited)
+            is_full || (!(has_more && group.is_remainder) && group.files.iter().any(has_waited))
         });
-        jobs.extend(ready.map(|group| PublishJob::NewQuilt(group.files)));
-        jobs
+        jobs.extend(ready.map(QuiltBatch::into_job));
+        jobs.sort_by_key(|(oldest_ms, _)| *oldest_ms);
+        jobs.into_iter().map(|(_, job)| job).collect()
     }
 
     /// Returns the time at which a blob stops waiting for others to join its quilt.
@@ -210,7 +227,7 @@ pub(super) mod tests {
     }
 
     fn plan(due: Vec<PendingBlob>, now_ms: u64) -> Vec<PublishJob> {
-        BATCHING.plan(due, &BTreeSet::new(), now_ms)
+        BATCHING.plan(due, false, &BTreeSet::new(), now_ms)
     }
 
     #[test]
@@ -232,7 +249,7 @@ pub(super) mod tests {
         let quilts = |short: u32, long: u64| {
             let short = (1..=short).map(|n| blob(n, 1_000, true));
             let files: Vec<_> = short.chain([blob(0, long, true)]).collect();
-            batching.plan(files, &BTreeSet::new(), 5_000).len()
+            batching.plan(files, false, &BTreeSet::new(), 5_000).len()
         };
         // One would have some 160 MB, of which 16 are files.
         assert_eq!(quilts(599, 15 << 20), 2);
@@ -264,8 +281,8 @@ pub(super) mod tests {
             let first = blob(1, 50, batches);
             PendingBlob { id: BlobKey::random(first.id.blob()), ..first }
         };
-        assert!(BATCHING.plan(vec![second(false)], &under_way, 5_000).is_empty());
-        assert_eq!(BATCHING.plan(vec![second(true)], &under_way, 5_000).len(), 1);
+        assert!(BATCHING.plan(vec![second(false)], false, &under_way, 5_000).is_empty());
+        assert_eq!(BATCHING.plan(vec![second(true)], false, &under_way, 5_000).len(), 1);
         let duplicates = vec![blob(1, 50, true), second(true)];
         assert_eq!(plan(duplicates, 5_000), [PublishJob::NewQuilt(vec![blob(1, 50, true)])]);
     }
@@ -283,7 +300,7 @@ pub(super) mod tests {
         let of = |n| PendingBlob { quilt: Some(quilt), ..blob(n, 50, true) };
         assert_eq!(plan(vec![of(1), of(2)], 0), [PublishJob::PlannedQuilt(quilt)]);
         let under_way = BTreeSet::from([quilt.into(), blob(3, 0, false).id]);
-        assert!(BATCHING.plan(vec![of(1), blob(3, 50, false)], &under_way, 0).is_empty());
+        assert!(BATCHING.plan(vec![of(1), blob(3, 50, false)], false, &under_way, 0).is_empty());
     }
 
     #[test]

@@ -89,6 +89,7 @@ impl PublishingLeader {
             self.store().assign_patch_ids(self.fence, payer, &assignments)
         })
         .await;
+        self.prune_s3_versions(&ids).await;
     }
 
     async fn publish_quilt(&self, files: &[PendingBlob], parts: Vec<QuiltPart>, quilt: BuiltQuilt) {
@@ -120,10 +121,11 @@ impl PublishingLeader {
                     certificate,
                 )
                 .await;
-                self.release_spooled_uploads(&files).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &files, &failure).await,
         }
+        // Also after a failure: files may have been deleted during the attempt.
+        self.release_spooled_uploads(&files).await;
     }
 
     /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
@@ -138,6 +140,9 @@ impl PublishingLeader {
                     if file.quilt.is_none()
                         && self.drop_unwanted_files(&mut vec![file.clone()]).await
                     {
+                        return None;
+                    }
+                    if self.fail_if_lost(file).await {
                         return None;
                     }
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");

@@ -151,12 +151,13 @@ fn plan_turn(
     }
     let all_wait = due.iter().all(|blob| limits.is_waiting(blob, in_flight));
     let deadline_ms = due.iter().map(|blob| limits.deadline_ms(blob)).min().unwrap_or(u64::MAX);
-    let plan = |delay_ms, due| BatchingLimits { delay_ms, ..limits }.plan(due, in_flight, now_ms);
+    let plan = |delay_ms, due| {
+        BatchingLimits { delay_ms, ..limits }.plan(due, has_more, in_flight, now_ms)
+    };
     let mut jobs = if has_more {
-        // The uploads that were not read will fill the partial quilts. But partial quilts of several storage terms can take up the
-        // whole page, and must then go first.
-        let full = plan(u64::MAX, due.clone());
-        if full.is_empty() && all_wait { plan(0, due) } else { full }
+        // Partial quilts of several storage terms can take up the whole page, and must then go before their deadline.
+        let ready = plan(limits.delay_ms, due.clone());
+        if ready.is_empty() && all_wait { plan(0, due) } else { ready }
     } else {
         plan(limits.delay_ms, due)
     };
@@ -213,6 +214,18 @@ mod tests {
         let term = |n| PendingBlob { epochs: RequestedEpochs::exactly(n), ..blob(n, 50, true) };
         let Turn::Jobs(jobs) = turn(3_600, vec![term(1), term(2)], true, 0) else { panic!() };
         assert_eq!(jobs.len(), 2, "partial quilts do not block the uploads behind them");
+    }
+
+    #[test]
+    fn an_overdue_partial_quilt_goes_before_newer_large_files_and_full_quilts() {
+        let oldest = PendingBlob { epochs: RequestedEpochs::exactly(9), ..blob(0, 50, true) };
+        for (length, has_more) in [(2_000, false), (2_000, true), (50, false), (50, true)] {
+            let newer =
+                (1..200).map(|n| PendingBlob { received_at_ms: 1, ..blob(n, length, true) });
+            let due = [oldest.clone()].into_iter().chain(newer).collect();
+            let Turn::Jobs(jobs) = turn(0, due, has_more, 5_000) else { panic!() };
+            assert_eq!(jobs[0], PublishJob::NewQuilt(vec![oldest.clone()]), "{length} {has_more}");
+        }
     }
 
     #[test]

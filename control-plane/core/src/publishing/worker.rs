@@ -92,6 +92,7 @@ impl PublishingLeader {
         }
         let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
         let (info, content, fetched) = match &blob.quilt {
+            None if self.fail_if_lost(&blob).await => return,
             None => (info, PublishContent::Spooled(blob.spool.clone()), None),
             // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
             Some(quilt) => match self.fetch_for_renewal(quilt, None).await {
@@ -135,10 +136,23 @@ impl PublishingLeader {
                     }
                 };
                 self.mark_certified(info, blobs, &blob.vault, epochs, certificate).await;
-                self.release_spooled_uploads(&[&blob]).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &[&blob], &failure).await,
         }
+        // Also after a failure: the file may have been deleted during the attempt.
+        self.release_spooled_uploads(&[&blob]).await;
+    }
+
+    /// Marks an upload as failed if its spool entry is lost, because no retry can succeed. Returns whether the entry is lost.
+    pub(super) async fn fail_if_lost(&self, blob: &PendingBlob) -> bool {
+        // An error is reported, and retried, when the entry is read.
+        let is_lost = self.shared.spool.is_lost(&blob.spool, blob.length).await.unwrap_or(false);
+        if is_lost {
+            tracing::warn!(blob = %blob.id, "an upload is missing from the spool; skipping it");
+            let fail = || self.store().fail_lost_upload(self.fence, blob);
+            self.retry_forever("fail lost upload", fail).await;
+        }
+        is_lost
     }
 
     /// Records that Walrus has stored an upload, and submits it for preloading.
@@ -230,6 +244,11 @@ impl PublishingLeader {
         failure: &PublishFailure,
     ) {
         let PublishFailure { problem, retry, needs_operator, attempts_made } = failure;
+        let unreplaced = || self.store().omit_replaced_blobs(blobs);
+        let blobs = &self.retry_forever("replaced blobs", unreplaced).await;
+        if blobs.is_empty() {
+            return;
+        }
         let (config, now) = (&self.shared.config, now_ms());
         let attempts = blobs.iter().map(|blob| blob.attempts).max().unwrap_or(0);
         let oldest = blobs.iter().map(|blob| blob.received_at_ms).min().unwrap_or(now);
@@ -272,8 +291,18 @@ impl PublishingLeader {
         self.retry_forever("give up", giving_up).await;
     }
 
-    /// Deletes the uploads from the spool, unless they must be stored again because a longer retention was requested.
+    /// Removes the S3 versions that were kept only until these uploads were certified or abandoned.
+    pub(super) async fn prune_s3_versions(&self, ids: &[BlobKey]) {
+        let author = Author::internal(AUDIT_AUTHOR);
+        let prune = || self.store().prune_s3_versions(ids, &author);
+        for name in self.retry_forever("prune versions", prune).await {
+            self.remove_from_spool(&name).await;
+        }
+    }
+
+    /// Deletes the uploads from the spool, unless they are still pending or are retained for a retry.
     pub(super) async fn release_spooled_uploads(&self, blobs: &[&PendingBlob]) {
+        self.prune_s3_versions(&Vec::from_iter(blobs.iter().map(|blob| blob.id))).await;
         let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
         let needed = self
             .retry_forever("needed in spool", || self.store().filter_needed_spool_names(&names))

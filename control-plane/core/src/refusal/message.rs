@@ -324,8 +324,8 @@ impl Refusal {
             }
             Self::SpoolFull => {
                 "the queue of pending uploads (the spool) is full, or your share of it is used up; wait for \
-                 pending uploads to finish, or clear failed uploads by deleting them or running `wcdn files \
-                 retry`; an operator can also raise uploads.max_spool"
+                 pending uploads to finish, empty the trash, or clear failed uploads by deleting them or running \
+                 `wcdn files retry`; an operator can also raise uploads.max_spool"
                     .into()
             }
             Self::NoUpload => "upload not found; start a new upload".into(),

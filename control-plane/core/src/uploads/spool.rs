@@ -6,6 +6,7 @@
 
 mod folder;
 mod identity;
+mod lost;
 mod open;
 mod rows;
 mod shared;
@@ -218,6 +219,12 @@ impl Spool {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 run_blocking(move || folder.sync(&name)).await
+            }
+            // With a shared directory, even an empty entry has a file, unless it is in the table.
+            SpoolBackend::Table(rows)
+                if self.shared.is_some() && rows.read(name, 0, 1).await?.is_empty() =>
+            {
+                Err(missing_bytes())
             }
             // Committed rows are already durable.
             SpoolBackend::Table(_) => Ok(()),

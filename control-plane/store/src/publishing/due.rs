@@ -126,6 +126,22 @@ impl Store {
         Ok(blobs.iter().filter(is_wanted).cloned().collect())
     }
 
+    /// Omits the uploads that were deleted, and whose key now belongs to a newer upload of the same bytes, possibly another tenant's.
+    pub async fn omit_replaced_blobs<'a>(
+        &self,
+        blobs: &[&'a PendingBlob],
+    ) -> Result<Vec<&'a PendingBlob>, StoreError> {
+        let mut readers = self.readers.acquire().await?;
+        let mut select = Statement::new(&readers, "SELECT id, spool FROM blobs WHERE id IN ");
+        select.list(blobs.iter().map(|blob| blob.id.to_vec()));
+        let rows: Vec<(Vec<u8>, String)> = select.build_as().fetch_all(&mut *readers).await?;
+        let spools = BTreeMap::from_iter(rows);
+        let is_same = |blob: &&PendingBlob| {
+            spools.get(&blob.id.to_vec()).is_none_or(|it| it.is_empty() || *it == blob.spool)
+        };
+        Ok(blobs.iter().copied().filter(is_same).collect())
+    }
+
     /// Returns up to `limit` due uploads of each vault.
     #[cfg(test)]
     pub(crate) async fn due_blobs(

@@ -6,7 +6,7 @@
 use super::{attempts::encode_blob_keys, blob_key::BlobKey};
 use crate::{
     ROWS, Store, StoreError, Tx, db::statement::Statement, files::model::FileId,
-    jobs::FencingToken, now_ms, sql,
+    jobs::FencingToken, now_ms, number, sql,
 };
 
 /// SQL condition that the pending row `b` is to be suspended. A member of a planned quilt is not, nor is an upload that Tusky has
@@ -21,6 +21,14 @@ macro_rules! is_trashed {
 pub(super) use is_trashed;
 
 impl Store {
+    /// Returns the spool bytes that suspended uploads use.
+    pub async fn suspended_upload_bytes(&self) -> Result<u64, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT CAST(COALESCE(SUM(length), 0) AS BIGINT) FROM blobs WHERE retained <> '' AND state = 1",
+        );
+        Ok(number(select.fetch_one(&self.readers).await?))
+    }
+
     /// Suspends those of these uploads whose files are all in the trash.
     pub async fn suspend_trashed_uploads(
         &self,

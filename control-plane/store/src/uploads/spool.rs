@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::UploadLease;
-use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number, sql};
-
-/// Error message for a file whose data was lost before it reached Walrus.
-const DATA_LOST_MESSAGE: &str = "the uploaded data was lost; upload the file again";
+use crate::{
+    ROWS, Store, StoreError, db::statement::Statement, number, publishing::lost::fail_lost_blobs,
+    sql,
+};
 
 impl Store {
     /// Adds a chunk. Returns false, and adds nothing, if another writer has taken over the upload.
@@ -130,66 +130,43 @@ impl Store {
         &self,
         on_disk: &BTreeMap<String, u64>,
     ) -> Result<usize, StoreError> {
-        let is_lost = |(name, length): &(String, i64)| {
-            on_disk.get(name).is_none_or(|actual_len| *actual_len < number(*length))
-        };
-        let mut tx = self.write().await?;
-        let files = query_expected_spool_lengths(
-            &mut tx,
-            "SELECT spool, length FROM blobs WHERE spool <> ''",
+        let mut lost = self.expected_spool_entries().await?;
+        lost.retain(|(name, length)| on_disk.get(name).is_none_or(|actual| actual < length));
+        let names: Vec<String> = lost.into_iter().map(|(name, _)| name).collect();
+        self.fail_lost_spool_entries(&names).await
+    }
+
+    /// Returns the name and minimum length of every spool entry that is needed.
+    pub async fn expected_spool_entries(&self) -> Result<Vec<(String, u64)>, StoreError> {
+        let entries: Vec<(String, i64)> = sqlx::query_as(
+            "SELECT spool, length FROM blobs WHERE spool <> '' \
+             UNION ALL SELECT retained, length FROM blobs WHERE retained <> '' \
+             UNION ALL SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0",
         )
+        .fetch_all(&self.readers)
         .await?;
-        let files: Vec<String> = files.into_iter().filter(is_lost).map(|(name, _)| name).collect();
-        for names in files.chunks(ROWS) {
-            // A certified blob stays certified until it expires.
-            let mut update = Statement::new(
-                &tx,
-                "UPDATE blobs SET spool = '', state = CASE WHEN state = 3 THEN 3 ELSE 4 END, \
-                 problem = CASE WHEN state = 3 THEN '' ELSE ",
-            );
-            update.bind(DATA_LOST_MESSAGE.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
-            update.list(names.iter().cloned());
-            update.build().execute(&mut *tx).await?;
-        }
-        let retained = "SELECT retained, length FROM blobs WHERE retained <> ''";
-        for (name, _) in
-            query_expected_spool_lengths(&mut tx, retained).await?.into_iter().filter(is_lost)
-        {
-            sqlx::query(
-                "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
-                 WHERE retained <> '' AND retained = $2",
-            )
-            .bind(DATA_LOST_MESSAGE)
-            .bind(name)
-            .execute(&mut *tx)
-            .await?;
-        }
-        let uploads = "SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0";
-        let uploads =
-            query_expected_spool_lengths(&mut tx, uploads).await?.into_iter().filter(is_lost);
-        let uploads: Vec<String> = uploads.map(|(name, _)| name).collect();
-        for names in uploads.chunks(ROWS) {
+        Ok(entries.into_iter().map(|(name, length)| (name, number(length))).collect())
+    }
+
+    /// Marks the files with these missing entries as failed, and deletes such unfinished uploads. Returns the number of failed files.
+    pub async fn fail_lost_spool_entries(&self, names: &[String]) -> Result<usize, StoreError> {
+        let mut failed = 0;
+        for names in names.chunks(ROWS) {
+            let mut tx = self.write().await?;
+            failed += fail_lost_blobs(&mut tx, names).await?.len();
             let mut delete =
                 Statement::new(&tx, "DELETE FROM uploads WHERE spool <> '' AND spool IN ");
             delete.list(names.iter().cloned());
             delete.build().execute(&mut *tx).await?;
+            tx.commit().await?;
         }
-        tx.commit().await?;
-        Ok(files.len())
+        Ok(failed)
     }
 
     /// Returns the size of the write connection pool.
     pub fn writer_pool_size(&self) -> u32 {
         self.writer.options().get_max_connections()
     }
-}
-
-/// Runs a query for spool names and their expected lengths.
-async fn query_expected_spool_lengths(
-    tx: &mut Tx,
-    select: &'static str,
-) -> Result<Vec<(String, i64)>, StoreError> {
-    Ok(sqlx::query_as(select).fetch_all(&mut **tx).await?)
 }
 
 #[cfg(test)]

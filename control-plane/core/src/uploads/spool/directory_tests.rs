@@ -5,18 +5,23 @@ use std::{fs, path::Path, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 use wcdn_config::Uploads;
-use wcdn_proto::ByteSize;
-use wcdn_store::uploads::Upload;
+use wcdn_proto::{BlobId, ByteSize};
+use wcdn_store::{
+    audit::author::Author,
+    files::model::{FileName, NewVersion, ReceivedBlob},
+    uploads::Upload,
+};
 
-use super::{identity::IDENTITY_FILE, tests::all, *};
+use super::{folder::IDENTITY_FILE, tests::all, *};
 use crate::{
-    fixtures::{begin, upload},
+    fixtures::{begin, seed, upload},
     testing::{Backend, StoreExt as _, TestStore, on_both},
 };
 
 on_both!(
     earlier_entries_stay_usable_after_the_switch,
     a_wrong_directory_fails_with_a_way_out,
+    lost_entries_are_replaced_by_duplicates_or_marked_as_failed,
     concurrent_small_entries_are_written_whole_or_not_at_all,
 );
 
@@ -109,6 +114,53 @@ async fn a_wrong_directory_fails_with_a_way_out(on: Backend) {
 
     fs::write(unmounted.join(IDENTITY_FILE), id).unwrap();
     open(&fresh, &store, Some(&unmounted)).await.unwrap();
+}
+
+async fn lost_entries_are_replaced_by_duplicates_or_marked_as_failed(on: Backend) {
+    let (fresh, store) = on.store().await;
+    let directory = fresh.folder.path().join("spool");
+    let spool = open(&fresh, &store, Some(&directory)).await.unwrap();
+    let template = NewVersion {
+        vault: seed(&store, "ann", 1, 1).await,
+        name: FileName::parse("a.txt").unwrap(),
+        tags: Vec::new(),
+        metadata: [].into(),
+        media_type: "text/plain".to_owned(),
+        blob: ReceivedBlob {
+            id: BlobId::from_bytes([1; 32]),
+            length: 10,
+            digest: [1; 32],
+            cid: None,
+            spool: String::new(),
+            epochs: 0,
+        },
+        author: Author::internal("test"),
+    };
+    let add = async |name: &str| {
+        let mut new = template.clone();
+        new.blob.spool = name.to_owned();
+        spool.write_entry(name, "0123456789".into()).await.unwrap();
+        (store.add_version(&new).await.unwrap().unwrap().needs_spool, new.blob)
+    };
+    let replace = async |blob| spool.replace_lost_entry(&template.vault, &blob).await.unwrap();
+    let lose = |name: &str| fs::remove_file(directory.join(name)).unwrap();
+    assert!(add("first").await.0);
+    assert!(!replace(add("unused").await.1).await);
+    assert_eq!(spool.fail_lost_uploads().await.unwrap(), 0);
+
+    lose("first");
+    assert!(spool.sync("first").await.is_err());
+    assert!(replace(add("second").await.1).await);
+    assert_eq!(store.expected_spool_entries().await.unwrap(), [("second".to_owned(), 10)]);
+
+    lose("second");
+    let (is_needed, third) = add("third").await;
+    fs::rename(directory.join(IDENTITY_FILE), directory.join("id")).unwrap();
+    assert!(spool.fail_lost_uploads().await.is_err(), "the volume may only be unmounted");
+    fs::rename(directory.join("id"), directory.join(IDENTITY_FILE)).unwrap();
+    assert_eq!(spool.fail_lost_uploads().await.unwrap(), 1);
+    assert!(!is_needed && replace(third).await, "marked as lost after the duplicate's commit");
+    assert_eq!(store.count_pending_blobs().await.unwrap(), 1);
 }
 
 async fn concurrent_small_entries_are_written_whole_or_not_at_all(on: Backend) {

@@ -14,7 +14,10 @@ use std::{
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use super::{Spool, SpoolError, identity::IDENTITY_FILE};
+use super::{Spool, SpoolError};
+
+/// The file that identifies a spool directory. It is not an entry.
+pub(super) const IDENTITY_FILE: &str = "wcdn-spool-id";
 
 #[derive(Debug)]
 pub(super) struct DirectorySpool {

@@ -10,9 +10,7 @@ use std::{
 
 use wcdn_store::{Store, base32, uploads::SpoolDirectory};
 
-use super::folder::{create_directory, spool_error};
-
-pub(super) const IDENTITY_FILE: &str = "wcdn-spool-id";
+use super::folder::{IDENTITY_FILE, create_directory, spool_error};
 
 /// Checks that `path` is the recorded directory. If none is recorded, it becomes the database's directory; it must then be empty,
 /// unless `is_default` says that it is the spool already.
@@ -56,8 +54,8 @@ pub(super) fn verify(path: &Path, recorded: &SpoolDirectory) -> io::Result<()> {
 pub(super) fn not_configured(SpoolDirectory { path, .. }: &SpoolDirectory) -> io::Error {
     io::Error::other(format!(
         "uploads.spool_dir is not set, but this database keeps its pending uploads in the directory {path}; set \
-         uploads.spool_dir to that directory. To stop using it, wait until no uploads are pending or failed, stop all \
-         control planes, and run `DELETE FROM spool_directory` in the database"
+         uploads.spool_dir to that directory. To stop using it, stop all control planes, check that it contains \
+         only the file {IDENTITY_FILE}, and run `DELETE FROM spool_directory` in the database"
     ))
 }
 

@@ -54,7 +54,8 @@ impl Spool {
         Ok(spool)
     }
 
-    /// Opens the spool of a database server. It is not reconciled, because other control planes may be writing to it.
+    /// Opens the spool of a database server. Other control planes may be writing to it, so no entry is deleted, and lost
+    /// entries are left to the publishing worker and to [`Self::fail_lost_uploads`].
     async fn open_shared(
         directory: Option<&Path>,
         max_bytes: u64,

@@ -17,6 +17,7 @@ on_both!(
     a_placeholder_goes_into_a_quilt_and_is_never_shown,
     an_upload_is_suspended_while_all_of_its_files_are_in_the_trash,
     a_backlog_is_not_scanned_and_hides_no_other_vault,
+    a_lost_upload_fails_even_if_it_is_suspended,
 );
 
 async fn a_placeholder_goes_into_a_quilt_and_is_never_shown(on: Backend) {
@@ -55,6 +56,26 @@ async fn a_placeholder_goes_into_a_quilt_and_is_never_shown(on: Backend) {
     let (mut tx, name) = (store.write().await.unwrap(), RemovalTarget::Ipfs(copies::cid(1)));
     let aliases = all_content_aliases(&mut tx, &[&name]).await.unwrap();
     assert_eq!(Vec::from_iter(&aliases[0]), [&name]);
+}
+
+async fn a_lost_upload_fails_even_if_it_is_suspended(on: Backend) {
+    let scene = scene(on, false, true).await;
+    let store = &scene.store;
+    scene.upload("pending", 1, 0).await;
+    let pending = scene.open().await.remove(0);
+    let replaced = PendingBlob { spool: "former".to_owned(), ..pending.clone() };
+    store.fail_lost_upload(scene.fence, &replaced).await.unwrap();
+    assert_eq!(scene.open().await.len(), 1);
+    store.fail_lost_upload(scene.fence, &pending).await.unwrap();
+    assert_eq!(scene.version("pending").await.stored.state, VersionState::Failed);
+
+    scene.upload("trashed", 2, 0).await;
+    store.run("UPDATE files SET trashed_at_ms = 1").await;
+    store.suspend_trashed_uploads(scene.fence, &[key(2)]).await.unwrap();
+    assert_eq!(store.suspended_upload_bytes().await.unwrap(), 100);
+    assert_eq!(store.reconcile_spool(&BTreeMap::new()).await.unwrap(), 1);
+    assert_eq!(store.suspended_upload_bytes().await.unwrap(), 0);
+    assert_eq!(store.alert_metrics(now_ms()).await.unwrap().uploads_failed, 2);
 }
 
 async fn an_upload_is_suspended_while_all_of_its_files_are_in_the_trash(on: Backend) {

@@ -1,0 +1,63 @@
+//! Detection of entries that the database names, but that are missing or too short.
+
+use std::io;
+
+use wcdn_store::{StoreError, files::model::ReceivedBlob, vaults::model::VaultId};
+
+use super::{Spool, SpoolBackend, SpoolError, identity, run_blocking};
+
+impl Spool {
+    /// Marks the uploads that are missing from `uploads.spool_dir` as lost, and returns the number of failed files. Control planes
+    /// may be running: an entry is written before a row names it, and rows are read first.
+    pub async fn fail_lost_uploads(&self) -> Result<usize, SpoolError> {
+        let mut lost = Vec::new();
+        for (name, length) in self.store.expected_spool_entries().await? {
+            if self.is_lost(&name, length).await? {
+                lost.push(name);
+            }
+        }
+        Ok(self.store.fail_lost_spool_entries(&lost).await?)
+    }
+
+    /// Returns whether an entry is certain to be lost, because it is missing although the directory's identity is verified.
+    pub(crate) async fn is_lost(&self, name: &str, length: u64) -> Result<bool, SpoolError> {
+        if self.has_entry(name, length).await? {
+            return Ok(false);
+        }
+        let (SpoolBackend::Folder(folder), Some(recorded)) =
+            (&self.backend, identity::recorded(&self.store).await?)
+        else {
+            return Ok(false);
+        };
+        let path = folder.path().to_owned();
+        run_blocking(move || Ok(identity::verify(&path, &recorded)?)).await?;
+        // The volume may have been mounted again since the first check.
+        Ok(!self.has_entry(name, length).await?)
+    }
+
+    /// Makes the entry of a duplicate upload replace the earlier entry with the same bytes, if that cannot be read. Returns whether
+    /// it did. If not, the duplicate's entry can be removed.
+    pub(crate) async fn replace_lost_entry(
+        &self,
+        vault: &VaultId,
+        duplicate: &ReceivedBlob,
+    ) -> Result<bool, StoreError> {
+        let (store, mut is_replaced) = (&self.store, false);
+        for name in store.in_time(store.spool_entries_of_blob(vault, duplicate)).await? {
+            if name.is_empty() || !self.has_entry(&name, duplicate.length).await.unwrap_or(false) {
+                let replace = store.replace_lost_spool_entry(vault, duplicate, &name);
+                is_replaced |= store.in_time(replace).await?;
+            }
+        }
+        Ok(is_replaced)
+    }
+
+    /// Returns whether an entry has at least `length` bytes.
+    async fn has_entry(&self, name: &str, length: u64) -> Result<bool, SpoolError> {
+        let Some(last) = length.checked_sub(1) else { return Ok(true) };
+        match self.read(name, last, 1).await {
+            Err(SpoolError::File(error)) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+            read => Ok(!read?.is_empty()),
+        }
+    }
+}
