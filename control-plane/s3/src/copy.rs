@@ -19,7 +19,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    conditions, headers,
+    conditions, headers, multipart,
     request::{Query, S3Request, check_owner, check_version, percent_decode},
     response,
     xml::XmlWriter,
@@ -40,6 +40,7 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
         Some("REPLACE") => Some(headers::attributes(&parts.headers)?),
         Some(other) => return Err(headers::invalid(DIRECTIVE, other, "COPY or REPLACE")),
     };
+    let algorithm = multipart::parse_checksum_algorithm(&parts.headers)?;
     let (source_vault, source) = find_source(&services.s3, &caller, &parts.headers).await?;
     if replace.is_none() && source_vault.id == vault.id && source.key == key {
         let message = format!("a copy of an object onto itself needs {DIRECTIVE}: REPLACE");
@@ -49,8 +50,10 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
     let (shared, request_id) = (Arc::clone(&services), caller.request_id.clone());
     let copy = async move {
         let source = (&source_vault, &source);
-        let object =
-            objects::copy(&shared.s3, &caller, source, &vault, &key, replace, conditions).await?;
+        let object = objects::copy(
+            &shared.s3, &caller, source, &vault, &key, replace, algorithm, conditions,
+        )
+        .await?;
         let checksum = object.details.checksum.as_ref();
         let mut document = XmlWriter::new("CopyObjectResult");
         document

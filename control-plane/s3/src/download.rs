@@ -16,10 +16,7 @@ use wcdn_core::s3::{
     error::{S3Code, S3Result},
     objects,
 };
-use wcdn_store::{
-    s3::model::{Object, ObjectChecksum},
-    vaults::model::Vault,
-};
+use wcdn_store::s3::model::{Object, ObjectChecksum};
 
 use crate::{
     conditions,
@@ -52,7 +49,7 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
     let mut object = objects::head(&services.s3, &vault, &key).await?;
     let mut retries = 0..MAX_OVERWRITE_RETRIES;
     loop {
-        match respond(&services.s3, &vault, &object, &parts, &query, &caller.request_id).await {
+        match respond(&services.s3, &object, &parts, &query, &caller.request_id).await {
             Err(error) if error.code == S3Code::ServiceUnavailable && retries.next().is_some() => {
                 let current = objects::head(&services.s3, &vault, &key).await?;
                 if current == object {
@@ -67,7 +64,6 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
 
 async fn respond(
     s3: &S3Api,
-    vault: &Vault,
     object: &Object,
     parts: &Parts,
     query: &Query,
@@ -102,7 +98,7 @@ async fn respond(
     }
     describe(&mut response, object, query);
     if parts.method == Method::GET {
-        let bytes = objects::read(s3, vault, object, range).await?;
+        let bytes = objects::read(s3, object, range).await?;
         *response.body_mut() = Body::from_stream(bytes);
     }
     Ok(response)
@@ -228,7 +224,14 @@ mod tests {
     fn object() -> Object {
         let parts = [6, 4].map(|size| ObjectPart { size, checksum: None }).into();
         let details = ObjectDetails { etag: "e".into(), parts, ..ObjectDetails::default() };
-        Object { key: "k".into(), size: 10, modified_at_ms: 1000, details, content: None }
+        Object {
+            key: "k".into(),
+            size: 10,
+            modified_at_ms: 1000,
+            details,
+            content: None,
+            marker_body: Vec::new(),
+        }
     }
 
     fn header_map(pairs: &[(&'static str, &str)]) -> HeaderMap {

@@ -171,17 +171,20 @@ fn parse_copy_range(text: &str, size: u64) -> S3Result<Range<u64>> {
     }
 }
 
+/// Parses `x-amz-checksum-algorithm`.
+pub(crate) fn parse_checksum_algorithm(headers: &HeaderMap) -> S3Result<Option<ChecksumAlgorithm>> {
+    let Some(name) = headers::text(headers, CHECKSUM_ALGORITHM) else { return Ok(None) };
+    ChecksumAlgorithm::parse(&name).map(Some).ok_or_else(|| {
+        let valid = ChecksumAlgorithm::ALL.map(ChecksumAlgorithm::name).join(", ");
+        S3Code::InvalidRequest
+            .error(format!("{CHECKSUM_ALGORITHM} is {name:?}; use one of {valid}"))
+    })
+}
+
 fn parse_checksum_mode(headers: &HeaderMap) -> S3Result<Option<ChecksumMode>> {
     let is_composite = parse_is_composite(headers)?;
-    match headers::text(headers, CHECKSUM_ALGORITHM) {
-        Some(name) => {
-            let algorithm = ChecksumAlgorithm::parse(&name).ok_or_else(|| {
-                let valid = ChecksumAlgorithm::ALL.map(ChecksumAlgorithm::name).join(", ");
-                S3Code::InvalidRequest
-                    .error(format!("{CHECKSUM_ALGORITHM} is {name:?}; use one of {valid}"))
-            })?;
-            multipart::checksum_mode(algorithm, is_composite).map(Some)
-        }
+    match parse_checksum_algorithm(headers)? {
+        Some(algorithm) => multipart::checksum_mode(algorithm, is_composite).map(Some),
         None if is_composite.is_some() => {
             Err(S3Code::InvalidRequest
                 .error(format!("{CHECKSUM_TYPE} requires {CHECKSUM_ALGORITHM}")))

@@ -39,7 +39,7 @@ CREATE TABLE s3_parts (
 -- What S3 recorded about a version: its ETag, and its attributes, checksum and parts as JSON. Empty for uploads of other APIs.
 ALTER TABLE versions ADD COLUMN etag TEXT NOT NULL DEFAULT '';
 ALTER TABLE versions ADD COLUMN s3_details TEXT NOT NULL DEFAULT '';
--- 1 if S3 created the version, which may then be pruned.
+-- 1 if S3 created the version, which may then be pruned. 2 if S3 has also deleted it, but its quilt had already been sent.
 ALTER TABLE versions ADD COLUMN from_s3 BIGINT NOT NULL DEFAULT 0;
 
 -- A copy of the ETag and size of the version s3_version. While that is the current one, a listing needs no other table.
@@ -51,11 +51,12 @@ ALTER TABLE files ADD COLUMN spelling BLOB;
 ALTER TABLE files ADD COLUMN spelling_of BLOB;
 CREATE INDEX files_spelling ON files (vault, spelling) WHERE spelling IS NOT NULL AND trashed_at_ms = 0;
 
--- Empty objects whose key ends in a slash. The name is in NFC and has no trailing slash, and the spelling is the key as written.
+-- Objects of at most 1 KiB whose key ends in a slash. The name is in NFC and has no trailing slash, and the spelling is the key as written.
 CREATE TABLE folder_markers (
     vault TEXT NOT NULL,
     name BLOB NOT NULL,
     spelling BLOB NOT NULL,
+    body BLOB NOT NULL,
     etag TEXT NOT NULL,
     s3_details TEXT NOT NULL,
     changed_at_ms BIGINT NOT NULL,

@@ -10,6 +10,7 @@ mod list;
 pub(crate) mod markers;
 pub mod model;
 pub mod multipart;
+mod prune;
 pub(crate) mod put;
 #[cfg(test)]
 mod tests;

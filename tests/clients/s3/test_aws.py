@@ -72,6 +72,10 @@ def test_objects_keep_their_headers_metadata_and_checksums(s3, bucket):
     s3.copy_object(Bucket=bucket, Key="copy", CopySource=target)
     s3.copy_object(**target, CopySource=target, MetadataDirective="REPLACE", Metadata={"n": "2"})
     assert s3.head_object(Bucket=bucket, Key="copy")["Metadata"] == {"color": "blue"}
+    copy = s3.copy_object(Bucket=bucket, Key="copy", CopySource=target, ChecksumAlgorithm="SHA256")
+    checked = s3.get_object(Bucket=bucket, Key="copy", ChecksumMode="ENABLED")
+    assert checked["ChecksumSHA256"] == copy["CopyObjectResult"]["ChecksumSHA256"]
+    assert checked["Body"].read() == body
     assert s3.head_object(**target)["Metadata"] == {"n": "2"}
     s3.delete_object(**target)
     assert read(s3, bucket, "copy") == body

@@ -10,7 +10,7 @@ from support import MIB, NFC, NFD, Upload, eventually, fails, listing, noise, re
 
 def test_objects_read_the_same_before_and_after_certification(network, alice, s3):
     bucket, before = alice.new_bucket(batchDelay=1), network.spooled()
-    objects = {"small": noise(1, 5000), "large": noise(2, 2 * MIB), "empty": b"", "folder/": b""}
+    objects = {"small": noise(1, 5000), "large": noise(2, 2 * MIB), "empty": b"", "dir/": b"x" * 999}
 
     def observe():
         for key, body in objects.items():
@@ -141,6 +141,8 @@ def test_an_object_stays_readable_after_storing_it_has_failed(network, alice, s3
 def test_media_rules_and_encrypted_vaults_apply(network, alice, s3, bucket):
     network.restart_control_plane(WCDN_UPLOADS__DENY='["text/html"]')
     network.rest("POST", "/vaults", {"name": "safe", "encrypted": True}, alice.key)
+    encrypted = {"Bucket": "safe", "Key": "a"}
+    encrypted["UploadId"] = s3.create_multipart_upload(**encrypted)["UploadId"]
     page = b"<!DOCTYPE html><html><body>A page</body></html>"
     s3.put_object(Bucket=bucket, Key="plain", Body=b"text")
     upload = Upload(s3, bucket, "parts")
@@ -152,6 +154,7 @@ def test_media_rules_and_encrypted_vaults_apply(network, alice, s3, bucket):
         lambda: upload.complete(s3),
         lambda: s3.put_object(Bucket="safe", Key="a", Body=b"not encrypted"),
         lambda: s3.copy_object(Bucket="safe", Key="a", CopySource=f"{bucket}/plain"),
+        lambda: s3.upload_part_copy(**encrypted, PartNumber=1, CopySource=f"{bucket}/plain"),
     ]:
         with pytest.raises(ClientError) as caught:
             write()

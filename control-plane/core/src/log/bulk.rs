@@ -215,8 +215,12 @@ impl Log {
             Err(VaultRefused::NotEmpty { .. }) => {
                 run.deleted_before = Some(job.deleted);
                 let deletion = FileDeletion::OfVault(vault.clone());
-                job.task =
-                    RemainingWork::Delete { deletion, created_until_ms: None, from: Vec::new() };
+                job.task = RemainingWork::Delete {
+                    deletion,
+                    created_until_ms: None,
+                    from: Vec::new(),
+                    trashed_in: None,
+                };
                 job.removes = Some(vault);
             }
             _ => {

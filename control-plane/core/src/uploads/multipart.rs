@@ -45,6 +45,15 @@ impl UploadPipeline {
         Ok(self.0.spool.sync(name).await?)
     }
 
+    /// Runs [`Self::expire_multipart_uploads`] in the background. After a failure, the periodic sweep removes the uploads.
+    pub(crate) fn spawn_multipart_sweep(&self) {
+        let pipeline = self.clone();
+        self.0
+            .lifecycle
+            .tasks
+            .spawn(async move { drop(pipeline.expire_multipart_uploads().await) });
+    }
+
     /// Deletes the multipart uploads that have expired or whose vault was deleted.
     pub(crate) async fn expire_multipart_uploads(&self) -> Result<(), SpoolError> {
         let (store, now_ms) = (&self.0.store, now_ms());

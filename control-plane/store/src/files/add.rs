@@ -325,8 +325,21 @@ async fn add_version_to_existing_file(
             .execute(&mut **tx)
             .await?;
     }
+    if is_same_content {
+        protect_current_version(tx, &id).await?;
+    }
     bump_revision(tx, &id, now_ms()).await?;
     Ok(id)
+}
+
+/// Stops S3 from pruning or dropping the current version, which another API has uploaded again or selected.
+pub(super) async fn protect_current_version(tx: &mut Tx, file: &FileId) -> Result<(), StoreError> {
+    let update = sqlx::query(
+        "UPDATE versions SET from_s3 = 0 WHERE file = $1 AND from_s3 <> 0 \
+         AND number = (SELECT f.current FROM files f WHERE f.id = $1)",
+    );
+    update.bind(file.as_str()).execute(&mut **tx).await?;
+    Ok(())
 }
 
 /// Gives the current version the type of a repeated upload, if that has one. Returns whether the type changed.

@@ -140,6 +140,7 @@ impl Store {
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
+        super::add::protect_current_version(&mut tx, id).await?;
         bump_revision(&mut tx, id, now_ms()).await?;
         let after = load_existing_file(&mut tx, id).await?;
         if before.current.number != number {
@@ -187,6 +188,10 @@ impl Store {
             .await?;
         if !is_trashed {
             crate::publishing::trashed::resume_uploads(&mut tx, Some(id)).await?;
+            // Versions that S3 had deleted are wanted again.
+            let keep =
+                sqlx::query("UPDATE versions SET from_s3 = 1 WHERE file = $1 AND from_s3 = 2");
+            keep.bind(id.as_str()).execute(&mut *tx).await?;
         }
         bump_revision(&mut tx, id, now).await?;
         names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;

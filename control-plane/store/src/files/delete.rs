@@ -14,6 +14,7 @@ use crate::{
     keys,
     purge::bulk::model::{FilePath, MAX_FILES_PER_BATCH, RemainingWork},
     sql, vaults,
+    vaults::model::VaultId,
     webhooks::model::AffectedFile,
 };
 
@@ -51,8 +52,11 @@ pub(crate) async fn delete_first_batch(
     deletion: &FileDeletion,
 ) -> Result<DeletedFiles, StoreError> {
     let (deletion, from) = (deletion.clone(), Vec::new());
-    delete_next_batch(tx, &mut RemainingWork::Delete { deletion, created_until_ms: None, from })
-        .await
+    delete_next_batch(
+        tx,
+        &mut RemainingWork::Delete { deletion, created_until_ms: None, from, trashed_in: None },
+    )
+    .await
 }
 
 /// Deletes the next batch of files and advances the task.
@@ -60,13 +64,14 @@ pub(crate) async fn delete_next_batch(
     tx: &mut Tx,
     task: &mut RemainingWork,
 ) -> Result<DeletedFiles, StoreError> {
-    let RemainingWork::Delete { deletion, created_until_ms, from } = task else {
+    let RemainingWork::Delete { deletion, created_until_ms, from, trashed_in } = task else {
         return Ok(DeletedFiles::default());
     };
     let mut page =
         read_file_page(tx, deletion, *created_until_ms, from, MAX_FILES_PER_BATCH).await?;
     let ids: Vec<String> = page.iter().map(|(id, _)| id.clone()).collect();
-    let deleted = delete_matching_files(tx, &ids, deletion, *created_until_ms).await?;
+    let deleted =
+        delete_matching_files(tx, &ids, deletion, *created_until_ms, trashed_in.as_ref()).await?;
     if let FileDeletion::Files(files) = deletion {
         files.drain(..ids.len());
     }
@@ -137,6 +142,7 @@ async fn delete_matching_files(
     ids: &[String],
     deletion: &FileDeletion,
     created_until_ms: Option<u64>,
+    trashed_in: Option<&VaultId>,
 ) -> Result<DeletedFiles, StoreError> {
     if ids.is_empty() {
         return Ok(DeletedFiles::default());
@@ -146,6 +152,9 @@ async fn delete_matching_files(
     // scan a vault.
     let mut select = Statement::new(tx, "SELECT f.id, CAST(CASE WHEN ");
     push_delete_condition(&mut select, deletion, created_until_ms);
+    if let Some(vault) = trashed_in {
+        select.push(" AND f.trashed_at_ms > 0 AND f.vault = ").bind(vault.to_string());
+    }
     select.push(" THEN 1 ELSE 0 END AS BIGINT) FROM files f WHERE f.id IN ");
     select.list(ids.iter().cloned());
     let ids: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;

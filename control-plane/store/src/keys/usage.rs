@@ -1,8 +1,8 @@
 //! Storage usage per API key: the total size of the existing versions that it uploaded.
 //!
 //! Usage is counted by key name, because versions refer to keys by name, as the audit log does. Each key has two rows:
-//! added bytes, which uploads write, and deleted bytes (negative), which only the log's transaction writes. Neither
-//! waits for the other, and no upload has to sum all versions.
+//! added bytes, which uploads write, and deleted bytes (negative), which deletions and S3 overwrites write. A transaction
+//! that only adds never waits for one that only deletes, and no upload has to sum all versions.
 
 use crate::{StoreError, Tx, number, sql};
 

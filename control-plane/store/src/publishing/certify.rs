@@ -18,6 +18,9 @@ use crate::{
 /// Marks blobs as certified under their content IDs. A row that was deleted in the meantime is not recreated, and one
 /// whose requested term has grown stays pending. Returns the number of names whose target changes, and the keys of the
 /// newly certified rows.
+///
+/// The key of a deleted row may since belong to another tenant. A row outside the paying vault is therefore certified only if it was
+/// part of this upload, and then moved or shared: it already has the patch ID, or was itself sent to a publisher or to Tusky.
 pub(crate) async fn mark_certified(
     tx: &mut Tx,
     certification: &Certification,
@@ -35,10 +38,11 @@ pub(crate) async fn mark_certified(
     }
     attempts::clear_unconfirmed_purchases(tx, id, &certification.payer).await?;
     let billed = paying_vault_blob_keys(tx, certification).await?;
+    let mut newly_certified = Vec::new();
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
         let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
-        sqlx::query(
+        let updated = sqlx::query(
             "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
              object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
              cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
@@ -47,7 +51,9 @@ pub(crate) async fn mark_certified(
              retained = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN retained \
              ELSE '' END, certified_at_ms = $7, \
              next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
-             OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8",
+             OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8 \
+             AND ($12 = '' OR vault IN ('', $12) OR (content = $2 AND (state >= 3 OR LENGTH(content) > 32)) \
+             OR (attempts > 0 AND LENGTH($2) = 32) OR SUBSTR(remote, 1, LENGTH($3) + 1) = $3 || ' ')",
         )
         .bind(state_code(VersionState::Certified))
         .bind(blob.content.to_vec())
@@ -60,18 +66,16 @@ pub(crate) async fn mark_certified(
         .bind(i64::from(certification.epochs))
         .bind(i64::from(certification.configured_epochs))
         .bind(share(certification.estimated_cost_frost))
+        .bind(&certification.payer)
         .execute(&mut **tx)
         .await?;
+        // A blob whose term was only extended keeps its content ID.
+        let id_and_content = (blob.id.to_vec(), blob.content.to_vec());
+        if updated.rows_affected() > 0 && !certified_before.contains(&id_and_content) {
+            newly_certified.push(id_and_content.0);
+        }
     }
     analytics::record_purchase(tx, certification).await?;
-    // A blob whose term was only extended keeps its content ID.
-    let id_and_content = |blob: &CertificationEntry| (blob.id.to_vec(), blob.content.to_vec());
-    let changed = certification
-        .blobs
-        .iter()
-        .map(id_and_content)
-        .filter(|id_and_content| !certified_before.contains(id_and_content));
-    let newly_certified: Vec<Vec<u8>> = changed.map(|(id, _)| id).collect();
     Ok((names::enqueue_for_blobs(tx, &newly_certified).await?, newly_certified))
 }
 

@@ -136,10 +136,9 @@ async fn load_source(tx: &mut Tx, content: &ObjectContent) -> Result<Option<Sour
     Ok(select.fetch_optional(&mut **tx).await?)
 }
 
-/// Returns whether the bytes of a row are on Walrus or in the spool.
+/// Returns whether the bytes of a row are on Walrus or queued. Only an upload queues a failed or suspended row again.
 async fn has_bytes(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
-    let select = sqlx::query(
-        "SELECT state FROM blobs WHERE id = $1 AND (state = 3 OR spool <> '' OR retained <> '')",
-    );
+    let select =
+        sqlx::query("SELECT state FROM blobs WHERE id = $1 AND (state = 3 OR spool <> '')");
     Ok(select.bind(key.to_vec()).fetch_optional(&mut **tx).await?.is_some())
 }

@@ -1,7 +1,7 @@
 //! Deleting objects.
 //!
 //! Versions that S3 created and that are not on Walrus are dropped, so that they are never paid for. The file moves to the trash with
-//! its other versions, or is deleted if it has none.
+//! its other versions, or is deleted if it has none. Members of a quilt that was already sent stay until that quilt is settled.
 
 use std::collections::BTreeSet;
 
@@ -28,8 +28,10 @@ use crate::{
 
 /// The changes that a deletion is going to make to files.
 #[derive(Debug, Default)]
-struct Removal {
-    versions: DroppedVersions,
+pub(super) struct Removal {
+    pub(super) versions: DroppedVersions,
+    /// The versions that would be dropped if their quilt had not been sent.
+    deferred: Vec<(FileId, i64)>,
     trashed: Vec<FileId>,
     deleted: Vec<FileId>,
     /// The names that edges may be serving.
@@ -38,9 +40,13 @@ struct Removal {
 
 impl Removal {
     /// Adds a file, and returns its audit entry.
-    fn add(&mut self, vault: &Vault, name: &str, file: &LiveFile, author: &Author) -> AuditDraft {
-        let is_dropped = |it: &&StoredVersion| it.is_from_s3 && it.state != VersionState::Certified;
-        let dropped: Vec<&StoredVersion> = file.versions.iter().filter(is_dropped).collect();
+    pub(super) fn add(&mut self, vault: &Vault, file: &LiveFile, author: &Author) -> AuditDraft {
+        let name = file.name.as_str();
+        let is_unwanted =
+            |it: &&StoredVersion| it.is_from_s3 && it.state != VersionState::Certified;
+        let (deferred, dropped): (Vec<&StoredVersion>, Vec<&StoredVersion>) =
+            file.versions.iter().filter(is_unwanted).partition(|it| it.is_in_sent_quilt);
+        self.deferred.extend(deferred.iter().map(|it| (file.id.clone(), it.number)));
         self.versions.add(&file.id, &dropped);
         if file.versions.iter().any(|version| version.state != VersionState::Received) {
             self.served_names.push(name.to_owned());
@@ -60,8 +66,17 @@ impl Removal {
     }
 
     /// Makes the changes, and returns the spool entries that are no longer needed.
-    async fn apply(&self, tx: &mut Tx, vault: &VaultId) -> Result<Vec<String>, StoreError> {
+    pub(super) async fn apply(
+        &self,
+        tx: &mut Tx,
+        vault: &VaultId,
+    ) -> Result<Vec<String>, StoreError> {
         let released_spool = self.versions.delete(tx).await?;
+        for (file, number) in &self.deferred {
+            let defer =
+                sqlx::query("UPDATE versions SET from_s3 = 2 WHERE file = $1 AND number = $2");
+            defer.bind(file.as_str()).bind(*number).execute(&mut **tx).await?;
+        }
         let now = sql(now_ms());
         for files in self.trashed.chunks(ROWS) {
             // If the current version was dropped, the latest remaining one takes its place.
@@ -128,7 +143,7 @@ impl Store {
             } else if let Some(file) = files.get(name) {
                 result = conditions.evaluate(Some(file.validators()));
                 if result.is_ok() {
-                    drafts.push(removal.add(&vault, name, file, author));
+                    drafts.push(removal.add(&vault, file, author));
                     files.remove(name);
                 }
             }

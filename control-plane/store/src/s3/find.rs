@@ -50,6 +50,7 @@ fn decode_object(row: &AnyRow) -> Result<Object, StoreError> {
     }
     let spool = Some(row.spool).filter(|name| !name.is_empty());
     Ok(Object {
+        marker_body: Vec::new(),
         key: parse_key(row.spelling)?,
         size: version.size,
         modified_at_ms: last_modified_ms(row.changed_at_ms),

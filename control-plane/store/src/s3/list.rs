@@ -66,7 +66,7 @@ impl KeyIndex {
                 "f.spelling",
             ),
             Self::Markers => (
-                "SELECT f.spelling, CAST(0 AS BIGINT), f.changed_at_ms, f.etag, f.name FROM folder_markers f \
+                "SELECT f.spelling, CAST(LENGTH(f.body) AS BIGINT), f.changed_at_ms, f.etag, f.name FROM folder_markers f \
                  WHERE 1 = 1",
                 "f.spelling",
             ),
@@ -142,16 +142,17 @@ fn end_of_prefix(prefix: &str) -> Vec<u8> {
     prefix_upper_bound(prefix.as_bytes()).unwrap_or_else(|| vec![u8::MAX])
 }
 
-impl ListQuery {
-    /// Returns the common prefix that stands for `key` in the listing, if there is one.
-    fn common_prefix_of<'a>(&self, key: &'a str) -> Option<&'a str> {
-        let rest = key.strip_prefix(&self.prefix).filter(|_| !self.delimiter.is_empty())?;
-        key.get(..self.prefix.len() + rest.find(&self.delimiter)? + self.delimiter.len())
-    }
+/// Returns the common prefix that stands for `key` in a listing, if there is one.
+pub(super) fn common_prefix<'a>(key: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
+    let rest = key.strip_prefix(prefix).filter(|_| !delimiter.is_empty())?;
+    key.get(..prefix.len() + rest.find(delimiter)? + delimiter.len())
+}
 
+impl ListQuery {
     /// Returns the lowest key that can follow `key` in the listing.
     fn position_after(&self, key: &str) -> Vec<u8> {
-        self.common_prefix_of(key).map_or_else(|| successor(key.as_bytes()), end_of_prefix)
+        common_prefix(key, &self.prefix, &self.delimiter)
+            .map_or_else(|| successor(key.as_bytes()), end_of_prefix)
     }
 }
 
@@ -191,7 +192,7 @@ impl Store {
                 break;
             }
             from = query.position_after(&object.key);
-            match query.common_prefix_of(&object.key) {
+            match common_prefix(&object.key, &query.prefix, &query.delimiter) {
                 Some(prefix) => page.common_prefixes.push(prefix.to_owned()),
                 None => page.objects.push(object),
             }

@@ -1,4 +1,4 @@
-//! Folder markers: empty objects whose key ends in "/". They are not files, and exist only in the database.
+//! Folder markers: objects, usually empty, whose key ends in "/". They are not files, and exist only in the database.
 
 use serde_json::json;
 use sqlx::AnyConnection;
@@ -18,25 +18,28 @@ use crate::{
     vaults::model::{Vault, VaultId},
 };
 
+type Row = (Vec<u8>, Vec<u8>, String, String, i64);
+
 pub(super) async fn find(
     connection: &mut AnyConnection,
     vault: &VaultId,
     key: &ObjectKey,
 ) -> Result<Option<Object>, StoreError> {
-    let row: Option<(Vec<u8>, String, String, i64)> = sqlx::query_as(
-        "SELECT spelling, etag, s3_details, changed_at_ms FROM folder_markers WHERE vault = $1 AND name = $2",
+    let row: Option<Row> = sqlx::query_as(
+        "SELECT spelling, body, etag, s3_details, changed_at_ms FROM folder_markers WHERE vault = $1 AND name = $2",
     )
     .bind(vault.as_str())
     .bind(key.name().as_str().as_bytes())
     .fetch_optional(connection)
     .await?;
-    let Some((spelling, etag, details, changed_at_ms)) = row else { return Ok(None) };
+    let Some((spelling, body, etag, details, changed_at_ms)) = row else { return Ok(None) };
     Ok(Some(Object {
         key: parse_key(spelling)?,
-        size: 0,
+        size: body.len() as u64,
         modified_at_ms: last_modified_ms(changed_at_ms),
         details: StoredDetails::decode(&details)?.with_etag(etag),
         content: None,
+        marker_body: body,
     }))
 }
 
@@ -55,11 +58,10 @@ pub(super) async fn delete(
     Ok(audit_draft(AuditAction::FILE_DELETE, vault, key, author))
 }
 
-/// Deletes the markers of a vault that is being deleted.
-pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<(), StoreError> {
+/// Deletes the markers of a vault that is being deleted, and returns their number.
+pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<u64, StoreError> {
     let delete = sqlx::query("DELETE FROM folder_markers WHERE vault = $1");
-    delete.bind(vault.as_str()).execute(&mut **tx).await?;
-    Ok(())
+    Ok(delete.bind(vault.as_str()).execute(&mut **tx).await?.rows_affected())
 }
 
 /// Builds an entry whose target is the vault. It causes no webhook event, because it names no file.
@@ -75,6 +77,7 @@ impl Store {
         &self,
         vault: &VaultId,
         write: &ObjectWrite,
+        body: &[u8],
         author: &Author,
     ) -> Result<Result<Object, ObjectRefused>, StoreError> {
         let ObjectWrite { key, details, conditions } = write;
@@ -87,9 +90,9 @@ impl Store {
         }
         let now = sql(now_ms());
         sqlx::query(
-            "INSERT INTO folder_markers (vault, name, spelling, etag, s3_details, changed_at_ms) \
-             VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (vault, name) DO UPDATE SET spelling = excluded.spelling, \
-             etag = excluded.etag, s3_details = excluded.s3_details, changed_at_ms = excluded.changed_at_ms",
+            "INSERT INTO folder_markers (vault, name, spelling, etag, s3_details, changed_at_ms, body) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (vault, name) DO UPDATE SET spelling = excluded.spelling, \
+             etag = excluded.etag, s3_details = excluded.s3_details, changed_at_ms = excluded.changed_at_ms, body = excluded.body",
         )
         .bind(vault.id.as_str())
         .bind(key.name().as_str().as_bytes())
@@ -97,6 +100,7 @@ impl Store {
         .bind(&details.etag)
         .bind(StoredDetails::encode(details, ""))
         .bind(now)
+        .bind(body)
         .execute(&mut *tx)
         .await?;
         audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author)])
@@ -104,10 +108,11 @@ impl Store {
         tx.commit().await?;
         Ok(Ok(Object {
             key: key.as_str().to_owned(),
-            size: 0,
+            size: body.len() as u64,
             modified_at_ms: last_modified_ms(now),
             details: details.clone(),
             content: None,
+            marker_body: body.to_vec(),
         }))
     }
 }

@@ -146,6 +146,8 @@ pub struct Object {
     pub details: ObjectDetails,
     /// `None` for a folder marker.
     pub content: Option<ObjectContent>,
+    /// The bytes of a folder marker; empty for a file.
+    pub marker_body: Vec<u8>,
 }
 
 /// The location of an object's bytes.

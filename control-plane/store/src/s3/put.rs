@@ -62,7 +62,8 @@ impl<'a> AcceptedPut<'a> {
         let next = existing.map_or(1, |file| file.latest + 1);
         let number = reused.map_or(next, |current| current.number);
         let file = existing.map_or_else(|| FileId::new(now_ms()), |file| file.id.clone());
-        let pruned = existing.map(|file| file.superseded_versions(number)).unwrap_or_default();
+        let pruned =
+            existing.map(|file| file.superseded_versions(number, vault)).unwrap_or_default();
         Self { put, file, number, existing, reused, pruned }
     }
 
@@ -154,6 +155,7 @@ async fn apply(
     puts: &[AcceptedPut<'_>],
 ) -> Result<Result<BTreeMap<FileId, WrittenObject>, FileRefused>, StoreError> {
     let blobs = rows::write_blobs(tx, vault, puts).await?;
+    rows::inherit_batch_deadlines(tx, puts, &blobs).await?;
     rows::write_files(tx, puts).await?;
     rows::write_versions(tx, puts, &blobs).await?;
     // This comes after the new versions, which may use the same blobs.

@@ -2,6 +2,7 @@
 
 mod copies;
 mod listings;
+mod pruning;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -74,7 +75,7 @@ impl Bucket {
 
     async fn put_marker(&self, key: &str) -> Object {
         let (write, by) = (write(key, 0), author("test"));
-        self.store.put_folder_marker(&self.vault, &write, &by).await.unwrap().unwrap()
+        self.store.put_folder_marker(&self.vault, &write, b"", &by).await.unwrap().unwrap()
     }
 
     async fn find(&self, key: &str) -> Option<Object> {

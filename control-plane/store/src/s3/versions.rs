@@ -18,11 +18,14 @@ use crate::{
         delete::delete_unreferenced_blob_rows,
         model::{FileId, FileName},
     },
-    keys, number,
+    keys, now_ms, number,
     publishing::blob_key::BlobKey,
     sql,
-    vaults::model::VaultId,
+    vaults::model::{Vault, VaultId},
 };
+
+/// How long after its batch was due a pending version stops being replaced, so that constant overwrites cannot starve a key.
+const OVERDUE_AFTER_MS: u64 = 60_000;
 
 from_row! {
     struct Row {
@@ -40,13 +43,16 @@ from_row! {
         created_by: String,
         length: i64,
         state: i64,
+        received_at_ms: i64,
+        in_sent_quilt: i64,
     }
 }
 
-/// A file that is not in the trash.
+/// A file with its versions. Only [`load_files_by_id`] returns files in the trash.
 #[derive(Debug)]
 pub(super) struct LiveFile {
     pub(super) id: FileId,
+    pub(super) name: String,
     pub(super) latest: i64,
     /// Whether any bulk job exists. If none does, none is going to delete this file.
     pub(super) has_bulk_jobs: bool,
@@ -65,6 +71,10 @@ pub(super) struct StoredVersion {
     pub(super) media_type: String,
     pub(super) size: u64,
     pub(super) state: VersionState,
+    /// When the bytes began to wait for their batch, as Unix time in milliseconds.
+    pub(super) received_at_ms: u64,
+    /// Whether the bytes are in a pending quilt that may have been paid for. Without them, a retry would pay for another quilt.
+    pub(super) is_in_sent_quilt: bool,
     etag: String,
     created_by: String,
 }
@@ -75,28 +85,56 @@ impl LiveFile {
         Validators { etag, size: *size, modified_at_ms: self.modified_at_ms }
     }
 
-    /// Returns the versions to prune when `current` becomes the current one: those that S3 created, except the one that edges serve.
-    pub(super) fn superseded_versions(&self, current: i64) -> Vec<&StoredVersion> {
+    /// Returns the versions to prune when `current` is the current one.
+    ///
+    /// These are the ones that S3 created, except the one that edges serve, those that they will serve next, and members of sent quilts.
+    pub(super) fn superseded_versions(&self, current: i64, vault: &Vault) -> Vec<&StoredVersion> {
         let certified = self.versions.iter().filter(|it| it.state == VersionState::Certified);
         let served = certified.map(|it| it.number).filter(|number| *number <= current).max();
-        let is_kept = |number: i64| number == current || Some(number) == served;
-        self.versions.iter().filter(|it| it.is_from_s3 && !is_kept(it.number)).collect()
+        let unserved = || self.versions.iter().filter(|it| Some(it.number) > served);
+        let is_sent =
+            |it: &&StoredVersion| it.state == VersionState::Storing || it.is_in_sent_quilt;
+        let mut next: Vec<i64> = unserved().filter(is_sent).map(|it| it.number).collect();
+        if next.is_empty() {
+            let wait_ms = u64::from(vault.settings.batch_delay_s) * 1_000 + OVERDUE_AFTER_MS;
+            let overdue = unserved().filter(|it| {
+                it.state == VersionState::Received && it.received_at_ms + wait_ms <= now_ms()
+            });
+            next.extend(overdue.map(|it| it.number).min());
+        }
+        let is_kept =
+            |number| number == current || Some(number) == served || next.contains(&number);
+        let prunable = self.versions.iter().filter(|it| it.is_from_s3 && !it.is_in_sent_quilt);
+        prunable.filter(|it| !is_kept(it.number)).collect()
     }
 }
+
+/// SQL that is 1 if row `b` is in a pending quilt that a publisher is storing, or may have paid for.
+macro_rules! in_sent_quilt {
+    () => {
+        "CAST(CASE WHEN b.state < 3 AND LENGTH(b.content) > 32 AND (b.state = 2 OR SUBSTR(b.content, 1, 32) = \
+         (SELECT SUBSTR(u.blob, 1, 32) FROM unconfirmed_purchases u WHERE u.blob >= SUBSTR(b.content, 1, 32) \
+         ORDER BY u.blob LIMIT 1)) THEN 1 ELSE 0 END AS BIGINT)"
+    };
+}
+pub(super) use in_sent_quilt;
+
+/// Selects the versions of files `f`. The caller adds a condition.
+const SELECT_VERSIONS: &str = concat!(
+    "SELECT f.id, f.name, f.current, f.latest, f.changed_at_ms, \
+     CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
+     r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, b.length, b.state, b.received_at_ms, ",
+    in_sent_quilt!(),
+    " AS in_sent_quilt FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob"
+);
 
 pub(super) fn live_files_statement(
     connection: &AnyConnection,
     vault: &VaultId,
     names: &[&FileName],
 ) -> Statement {
-    let mut select = Statement::new(
-        connection,
-        "SELECT f.id, f.name, f.current, f.latest, f.changed_at_ms, \
-         CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
-         r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, b.length, b.state \
-         FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
-         WHERE r.file = f.id AND b.id = r.blob AND f.trashed_at_ms = 0 AND f.vault = ",
-    );
+    let mut select = Statement::new(connection, SELECT_VERSIONS);
+    select.push(" AND f.trashed_at_ms = 0 AND f.vault = ");
     select.bind(vault.as_str()).push(" AND f.name IN ");
     select.list(names.iter().map(|name| name.as_str().as_bytes()));
     select
@@ -108,37 +146,57 @@ pub(super) async fn load_live_files(
     vault: &VaultId,
     names: &[&FileName],
 ) -> Result<BTreeMap<String, LiveFile>, StoreError> {
-    let mut files: BTreeMap<String, LiveFile> = BTreeMap::new();
+    let mut files = BTreeMap::new();
     for names in names.chunks(ROWS) {
         let select = live_files_statement(tx, vault, names);
-        let mut rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
-        // The first row of each file is then its current version.
-        rows.sort_by_key(|row| row.number != row.current);
-        for row in rows {
-            let state = i32::try_from(row.state).ok().and_then(|it| it.try_into().ok());
-            let version = StoredVersion {
-                number: row.number,
-                blob: BlobKey::parse(&row.blob).ok_or(CORRUPT_OBJECT_ERROR)?,
-                is_from_s3: row.from_s3 != 0,
-                media_type: row.media_type,
-                size: number(row.length),
-                state: state.ok_or(CORRUPT_OBJECT_ERROR)?,
-                etag: etag_of_version(row.etag, &row.blob),
-                created_by: row.created_by,
-            };
-            let id = row.id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)?;
-            let file = files.entry(parse_key(row.name)?).or_insert_with(|| LiveFile {
-                id,
-                latest: row.latest,
-                has_bulk_jobs: row.bulk_jobs != 0,
-                current: version.clone(),
-                versions: Vec::new(),
-                modified_at_ms: last_modified_ms(row.changed_at_ms),
-            });
-            file.versions.push(version);
-        }
+        files.extend(load_files(tx, select).await?.into_iter().map(|it| (it.name.clone(), it)));
     }
     Ok(files)
+}
+
+/// Reads up to [`ROWS`] files.
+pub(super) async fn load_files_by_id(
+    tx: &mut Tx,
+    ids: &[String],
+) -> Result<Vec<LiveFile>, StoreError> {
+    let mut select = Statement::new(tx, SELECT_VERSIONS);
+    select.push(" AND f.id IN ").list(ids);
+    load_files(tx, select).await
+}
+
+async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, StoreError> {
+    let mut files: BTreeMap<String, LiveFile> = BTreeMap::new();
+    let mut rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
+    // The first row of each file is then its current version.
+    rows.sort_by_key(|row| row.number != row.current);
+    for row in rows {
+        let state = i32::try_from(row.state).ok().and_then(|it| it.try_into().ok());
+        let version = StoredVersion {
+            number: row.number,
+            blob: BlobKey::parse(&row.blob).ok_or(CORRUPT_OBJECT_ERROR)?,
+            is_from_s3: row.from_s3 != 0,
+            media_type: row.media_type,
+            size: number(row.length),
+            state: state.ok_or(CORRUPT_OBJECT_ERROR)?,
+            received_at_ms: number(row.received_at_ms),
+            is_in_sent_quilt: row.in_sent_quilt != 0,
+            etag: etag_of_version(row.etag, &row.blob),
+            created_by: row.created_by,
+        };
+        let id = row.id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)?;
+        let name = parse_key(row.name)?;
+        let file = files.entry(row.id).or_insert_with(|| LiveFile {
+            id,
+            name,
+            latest: row.latest,
+            has_bulk_jobs: row.bulk_jobs != 0,
+            current: version.clone(),
+            versions: Vec::new(),
+            modified_at_ms: last_modified_ms(row.changed_at_ms),
+        });
+        file.versions.push(version);
+    }
+    Ok(files.into_values().collect())
 }
 
 /// The versions that a transaction is going to delete.
@@ -177,7 +235,7 @@ impl DroppedVersions {
         for (key, bytes) in &self.bytes_by_key {
             keys::usage::subtract_usage(tx, key, sql(*bytes)).await?;
         }
-        // An entry that is being sent to a publisher is left to the sweep, because removing it would fail a whole quilt.
+        // An entry that is being sent to a publisher is removed when that attempt ends.
         let idle = rows.into_iter().filter(|row| row.state != VersionState::Storing as i64);
         let names = idle.map(|row| row.spool).filter(|name| !name.is_empty());
         unused_spool_names(tx, names.collect()).await

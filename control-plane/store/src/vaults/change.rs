@@ -140,6 +140,24 @@ impl Store {
         id: &VaultId,
         author: &Author,
     ) -> Result<Result<(), VaultRefused>, StoreError> {
+        self.remove_empty_vault(id, author, false).await
+    }
+
+    /// Deletes a vault that has neither files nor folder markers.
+    pub async fn remove_bucket(
+        &self,
+        id: &VaultId,
+        author: &Author,
+    ) -> Result<Result<(), VaultRefused>, StoreError> {
+        self.remove_empty_vault(id, author, true).await
+    }
+
+    async fn remove_empty_vault(
+        &self,
+        id: &VaultId,
+        author: &Author,
+        counts_markers: bool,
+    ) -> Result<Result<(), VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
         let Some(vault) = load_and_lock(&mut tx, id).await? else {
@@ -148,11 +166,14 @@ impl Store {
         if vault.files > 0 {
             return Ok(Err(VaultRefused::NotEmpty { files: vault.files }));
         }
+        let markers = crate::s3::markers::delete_for_vault(&mut tx, id).await?;
+        if counts_markers && markers > 0 {
+            return Ok(Err(VaultRefused::NotEmpty { files: markers }));
+        }
         let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
         reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
         tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
         members::delete_for_vault(&mut tx, id).await?;
-        crate::s3::markers::delete_for_vault(&mut tx, id).await?;
         sites::delete_for_vault(&mut tx, &vault, author).await?;
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;

@@ -46,7 +46,7 @@ pub async fn delete_files(
 }
 
 /// Starts a job and waits for it, at most until shortly before the caller's deadline. The job continues either way.
-pub(super) async fn submit_and_wait(
+pub(crate) async fn submit_and_wait(
     records: &Records,
     caller: &Caller,
     job: BulkJob,

@@ -37,12 +37,39 @@ pub async fn upload_part(
     vault: &Vault,
     upload: &MultipartUpload,
     number: u32,
-    mut payload: Payload,
+    payload: Payload,
 ) -> S3Result<Part> {
     let size = payload.size.ok_or_else(|| {
         S3Code::MissingContentLength
             .error("a part needs Content-Length or x-amz-decoded-content-length")
     })?;
+    check_size(s3, caller, vault, upload, number, size).await?;
+    receive_part(s3, caller, upload, number, size, payload).await
+}
+
+/// Checks that the object stays within its limits with a part of `size` bytes.
+async fn check_size(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    upload: &MultipartUpload,
+    number: u32,
+    size: u64,
+) -> S3Result<()> {
+    let store = &s3.records.store;
+    let others = store.in_time(store.size_of_other_parts(&upload.id, number)).await?;
+    objects::check_upload(s3, caller, vault, &upload.key, Some(others.saturating_add(size)))
+}
+
+/// Selects the part's checksum, and stores it in a task that outlives the request.
+async fn receive_part(
+    s3: &S3Api,
+    caller: &Caller,
+    upload: &MultipartUpload,
+    number: u32,
+    size: u64,
+    mut payload: Payload,
+) -> S3Result<Part> {
     if let Some(mode) = upload.settings.checksum {
         if let Some(other) = payload.checksum_algorithm().filter(|it| *it != mode.algorithm) {
             return Err(S3Code::InvalidRequest.error(format!(
@@ -53,10 +80,6 @@ pub async fn upload_part(
         }
         payload.default_checksum(mode.algorithm);
     }
-    let store = &s3.records.store;
-    let others = store.in_time(store.size_of_other_parts(&upload.id, number)).await?;
-    objects::check_upload(s3, caller, vault, &upload.key, Some(others.saturating_add(size)))?;
-
     let (shared, caller, id) = (s3.clone(), caller.clone(), upload.id.clone());
     let work = async move { store_part(&shared, &caller, &id, number, size, payload).await };
     s3.intake.run_detached(Box::pin(work)).await
@@ -76,9 +99,11 @@ pub async fn copy_part(
     range: Range<u64>,
 ) -> S3Result<Part> {
     let size = range.end - range.start;
-    let bytes = objects::read(s3, source_vault, source, range).await?;
+    objects::check_copy(s3, caller, source_vault, vault)?;
+    check_size(s3, caller, vault, upload, number, size).await?;
+    let bytes = objects::read(s3, source, range).await?;
     let payload = Payload::new(bytes, Some(size), ExpectedDigests::default());
-    upload_part(s3, caller, vault, upload, number, payload).await
+    receive_part(s3, caller, upload, number, size, payload).await
 }
 
 /// Lists up to `limit` parts with numbers above `after`, and returns whether more follow.

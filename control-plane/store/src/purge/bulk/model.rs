@@ -40,6 +40,10 @@ pub enum RemainingWork {
         created_until_ms: Option<u64>,
         /// The name at which the scan of a vault continues.
         from: Vec<u8>,
+        /// If set, files are kept unless they are in this vault's trash. It is not a kind of [`FileDeletion`], because older control
+        /// planes must be able to read the job.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        trashed_in: Option<VaultId>,
     },
     /// Only pending events are left.
     Flush,
@@ -114,7 +118,9 @@ impl RemainingWork {
     /// Whether the task is going to delete this file, which is not in the trash.
     pub(crate) fn will_delete_file(&self, file: &FileId, vault: &str, created_at_ms: u64) -> bool {
         match self {
-            Self::Delete { deletion: FileDeletion::Files(ids), .. } => ids.contains(file),
+            Self::Delete { deletion: FileDeletion::Files(ids), trashed_in: None, .. } => {
+                ids.contains(file)
+            }
             Self::Delete { deletion: FileDeletion::OfVault(id), created_until_ms, .. } => {
                 id.as_str() == vault && created_until_ms.is_none_or(|until| created_at_ms <= until)
             }
@@ -155,9 +161,23 @@ impl BulkJob {
         Self::new(
             by,
             summary,
-            RemainingWork::Delete { deletion, created_until_ms, from: Vec::new() },
+            RemainingWork::Delete {
+                deletion,
+                created_until_ms,
+                from: Vec::new(),
+                trashed_in: None,
+            },
             now_ms,
         )
+    }
+
+    /// Creates a job that deletes those of `files` that are still in the trash of `vault`.
+    pub fn for_trash(by: Author, vault: VaultId, files: Vec<FileId>, now_ms: u64) -> Self {
+        let mut job = Self::for_deletion(by, FileDeletion::Files(files), now_ms);
+        if let RemainingWork::Delete { trashed_in, .. } = &mut job.task {
+            *trashed_in = Some(vault);
+        }
+        job
     }
 
     /// Returns the key under which a repeated request finds this job.

@@ -1,7 +1,7 @@
 //! Listing of a vault's open multipart uploads.
 
 use super::{MultipartUpload, Row};
-use crate::{Store, StoreError, now_ms, sql, vaults::model::VaultId};
+use crate::{Store, StoreError, now_ms, s3::list::common_prefix, sql, vaults::model::VaultId};
 
 /// A request for one page of uploads.
 #[derive(Debug, Clone, Default)]
@@ -31,19 +31,15 @@ pub struct UploadPage {
 const AFTER_UTF8: u8 = 0xff;
 
 impl UploadListQuery {
-    /// Returns the common prefix that `key` is rolled up into.
-    fn common_prefix<'a>(&self, key: &'a str) -> Option<&'a str> {
-        let rest = key.strip_prefix(&self.prefix).filter(|_| !self.delimiter.is_empty())?;
-        key.get(..self.prefix.len() + rest.find(&self.delimiter)? + self.delimiter.len())
-    }
-
     /// Returns the key and ID after which the page starts.
     fn start(&self) -> (Vec<u8>, String) {
-        let marker = match (self.common_prefix(&self.key_marker), &self.id_marker) {
-            (Some(prefix), _) => (with_suffix(prefix, AFTER_UTF8), String::new()),
-            (None, Some(id)) => (self.key_marker.clone().into_bytes(), id.clone()),
-            (None, None) => (with_suffix(&self.key_marker, 0), String::new()),
-        };
+        let marker =
+            match (common_prefix(&self.key_marker, &self.prefix, &self.delimiter), &self.id_marker)
+            {
+                (Some(prefix), _) => (with_suffix(prefix, AFTER_UTF8), String::new()),
+                (None, Some(id)) => (self.key_marker.clone().into_bytes(), id.clone()),
+                (None, None) => (with_suffix(&self.key_marker, 0), String::new()),
+            };
         marker.max((self.prefix.clone().into_bytes(), String::new()))
     }
 }
@@ -86,7 +82,7 @@ impl Store {
                 }
                 remaining -= 1;
                 let upload = row.into_upload()?;
-                if let Some(prefix) = query.common_prefix(&upload.key) {
+                if let Some(prefix) = common_prefix(&upload.key, &query.prefix, &query.delimiter) {
                     after = (with_suffix(prefix, AFTER_UTF8), String::new());
                     page.last = (prefix.to_owned(), String::new());
                     page.common_prefixes.push(prefix.to_owned());

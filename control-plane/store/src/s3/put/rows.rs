@@ -105,6 +105,23 @@ async fn insert_unknown_small_blobs(
     Ok(insert.build_scalar::<String>().fetch_all(&mut **tx).await?.into_iter().collect())
 }
 
+/// Gives each write the batch deadline of the pending version that it replaces. Otherwise every overwrite would restart the wait.
+pub(super) async fn inherit_batch_deadlines(
+    tx: &mut Tx,
+    puts: &[AcceptedPut<'_>],
+    blobs: &[WrittenBlob],
+) -> Result<(), StoreError> {
+    for (put, blob) in puts.iter().zip(blobs).filter(|(_, blob)| blob.needs_spool) {
+        let pending = put.pruned.iter().filter(|it| it.state == VersionState::Received);
+        if let Some(received_at_ms) = pending.map(|it| it.received_at_ms).min() {
+            let update =
+                sqlx::query("UPDATE blobs SET received_at_ms = $1 WHERE id = $2 AND state = 1");
+            update.bind(sql(received_at_ms)).bind(blob.key.to_vec()).execute(&mut **tx).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Creates the new files, and updates the existing ones except for their tags and metadata.
 pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result<(), StoreError> {
     let mut upsert = Statement::new(

@@ -36,6 +36,19 @@ async fn copies_share_a_blob_only_where_that_is_safe(on: Backend) {
     assert_eq!(copy(&pending, &bucket, "c").await, Err(SourceChanged));
     assert_eq!(bucket.usage().await, (1, 10));
 
+    // Nothing would store a copy of a suspended or failed upload, but uploading the bytes queues them again.
+    let stuck = bucket.find("b").await.unwrap().content.unwrap();
+    for change in ["UPDATE blobs SET state = 1", "UPDATE blobs SET state = 4"] {
+        store.run("UPDATE blobs SET retained = spool, spool = ''").await;
+        store.run(change).await;
+        assert_eq!(copy(&stuck, &bucket, "c").await, Err(NeedsBytes));
+        assert!(bucket.put("b", 1).await.needs_spool);
+        assert_eq!(
+            bucket.count("SELECT COUNT(*) FROM blobs WHERE state = 1 AND spool <> ''").await,
+            1
+        );
+    }
+
     add_file(store, &bucket.vault, "blob", 2).await;
     bucket.certify().await;
     let source = bucket.find("blob").await.unwrap().content.unwrap();

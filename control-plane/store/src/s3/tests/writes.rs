@@ -170,7 +170,16 @@ async fn markers_and_cors_rules_belong_to_their_bucket(on: Backend) {
     assert!(store.has_objects(vault).await.unwrap());
     let mut write = super::write("dir/", 0);
     write.conditions = if_none_match("*");
-    assert_eq!(store.put_folder_marker(vault, &write, &by).await.unwrap(), Err(PreconditionFailed));
+    assert_eq!(
+        store.put_folder_marker(vault, &write, b"", &by).await.unwrap(),
+        Err(PreconditionFailed)
+    );
+    let filled = store.put_folder_marker(vault, &super::write("dir/", 0), b"abc", &by).await;
+    let filled = filled.unwrap().unwrap();
+    assert_eq!((filled.size, &*filled.marker_body), (3, &b"abc"[..]));
+    assert_eq!(bucket.find("dir/").await, Some(filled));
+    let query = crate::s3::model::ListQuery { limit: 1, ..Default::default() };
+    assert_eq!(store.list_objects(vault, &query).await.unwrap().objects[0].size, 3);
     let deleted = bucket.delete(&[("dir/", if_match("e1")), ("dir/", if_match("e0"))]).await;
     assert_eq!(deleted.results, [Err(PreconditionFailed), Ok(())]);
     assert!(!store.has_objects(vault).await.unwrap());
