@@ -136,6 +136,8 @@ enum Scenario {
     Files,
     /// Ingestion of a day of analytics from 100 edges and one million blobs, on SQLite and PostgreSQL.
     Traffic,
+    /// The S3 API, compared with Garage: small PUTs, a multipart upload and listing.
+    S3,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
     Scale,
 }
@@ -176,6 +178,7 @@ impl Scenario {
             Self::Uploads => claims::uploads::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,
+            Self::S3 => claims::s3::measure,
             Self::Sites => claims::sites::measure,
             Self::Traffic => claims::traffic::measure,
         };

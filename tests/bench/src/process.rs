@@ -11,6 +11,8 @@ use std::{
 
 use anyhow::{Context, bail, ensure};
 
+use crate::cpu::Stopwatch;
+
 /// A program that runs, and is asked to stop when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Process(Child);
@@ -37,6 +39,18 @@ impl Process {
 
     pub(crate) fn pid(&self) -> u32 {
         self.0.id()
+    }
+
+    /// Waits until the process has used less than a tenth of a core for one second.
+    pub(crate) fn wait_until_idle(&self) -> anyhow::Result<()> {
+        for _ in 0..600 {
+            let cpu = Stopwatch::start(self.pid());
+            pause(Duration::from_secs(1));
+            if cpu.seconds()? < 0.1 {
+                return Ok(());
+            }
+        }
+        bail!("process {} is still busy after 10 minutes", self.pid())
     }
 
     /// Takes the memory that it has now for the most that it ever had.

@@ -2,7 +2,7 @@
 //! should hold.
 
 mod huge;
-mod plane;
+pub(super) mod plane;
 mod tus;
 
 use std::time::Duration;

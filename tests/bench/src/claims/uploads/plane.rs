@@ -1,6 +1,11 @@
 //! A control plane as its users run it, and a stand-in Walrus in this process that it stores at.
 
-use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
+use std::{
+    fs,
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use anyhow::ensure;
 use http::Method;
@@ -17,7 +22,7 @@ use crate::{
     viewer::Viewer,
 };
 
-pub(super) const KEY: &str = "bench-bench-bench-bench";
+pub(crate) const KEY: &str = "bench-bench-bench-bench";
 
 /// The vault that everything goes to.
 pub(super) const VAULT: &str = "bench";
@@ -30,37 +35,46 @@ const MOST_STORED: usize = 256 << 20;
 
 /// A running control plane.
 #[derive(Debug)]
-pub(super) struct Plane {
-    pub(super) process: Process,
+pub(crate) struct Plane {
+    pub(crate) process: Process,
     /// Of the REST API.
     pub(super) port: u16,
     /// `http://…/api/v1`.
-    pub(super) api: String,
+    pub(crate) api: String,
+    pub(crate) s3_port: u16,
     pub(super) publisher: String,
     shutdown: CancellationToken,
     _standin: Standin,
-    _home: TempDir,
+    home: TempDir,
 }
 
 impl Plane {
     /// Starts both, and makes the vault.
-    pub(super) fn start(runtime: &Runtime) -> anyhow::Result<Self> {
+    pub(crate) fn start(runtime: &Runtime) -> anyhow::Result<Self> {
         let topology =
             Topology { encoding: Encoding::PUBLIC, max_body: MOST_STORED, ..Topology::for_tests() };
         let (shutdown, home) = (CancellationToken::new(), tempfile::tempdir()?);
         let here = [127, 0, 0, 1].into();
         let standin = runtime.block_on(walrus::start(&topology, here, shutdown.clone()))?;
         let publisher = standin.publisher_url.to_string().trim_end_matches('/').to_owned();
-        let (http, admin) = (free_port()?, free_port()?);
+        let (http, s3_port, admin) = (free_port()?, free_port()?, free_port()?);
         let config = home.path().join("control-plane.toml");
-        fs::write(&config, text(home.path(), http, admin, &publisher)?)?;
+        fs::write(&config, text(home.path(), http, s3_port, admin, &publisher)?)?;
         let mut command = Command::new(sibling("wcdn-control-plane")?);
         command.args(["--log", "error", "--config"]).arg(config);
         let process = Process::start(&mut command)?;
         wait_until("the control plane is ready", || Viewer::text(admin, "/readyz").is_ok())?;
         let api = format!("http://127.0.0.1:{http}/api/v1");
-        let plane =
-            Self { process, port: http, api, publisher, shutdown, _standin: standin, _home: home };
+        let plane = Self {
+            process,
+            port: http,
+            api,
+            s3_port,
+            publisher,
+            shutdown,
+            _standin: standin,
+            home,
+        };
         runtime.block_on(plane.make_vault())?;
         Ok(plane)
     }
@@ -72,6 +86,16 @@ impl Plane {
         let reply = asking.body(json!({"name": VAULT}).to_string()).send().await;
         ensure!(reply.status.is_success(), "cannot create the vault: {reply:?}");
         Ok(())
+    }
+
+    /// Returns the path of the SQLite file.
+    pub(crate) fn database(&self) -> PathBuf {
+        self.home.path().join("control-plane.db")
+    }
+
+    /// Returns whether no uploaded bytes are waiting to be published.
+    pub(crate) fn has_empty_spool(&self) -> anyhow::Result<bool> {
+        Ok(fs::read_dir(self.home.path().join("control-plane.db.spool"))?.next().is_none())
     }
 
     /// Whether Walrus has all that was uploaded: then nothing is under way.
@@ -92,7 +116,7 @@ impl Drop for Plane {
 }
 
 /// Its configuration; the secrets that this names are written beside it.
-fn text(home: &Path, http: u16, admin: u16, publisher: &str) -> anyhow::Result<String> {
+fn text(home: &Path, http: u16, s3: u16, admin: u16, publisher: &str) -> anyhow::Result<String> {
     let secret = |name: &str, text: &str| -> anyhow::Result<String> {
         let path = home.join(name);
         fs::write(&path, text)?;
@@ -101,6 +125,7 @@ fn text(home: &Path, http: u16, admin: u16, publisher: &str) -> anyhow::Result<S
     };
     Ok(format!(
         "[listen]\ngrpc = \"127.0.0.1:{}\"\nhttp = \"127.0.0.1:{http}\"\nadmin = \"127.0.0.1:{admin}\"\n\
+         s3 = \"127.0.0.1:{s3}\"\n[s3]\nper_minute = 0\n\
          [store]\npath = \"{}\"\n[cluster]\nkey_file = \"{}\"\nsigning_key_file = \"{}\"\n\
          [keys]\nfixed_key_file = \"{}\"\n[walrus]\nnetwork = \"local\"\n\
          [limits]\ndrain_delay = \"0s\"\nkey_per_minute = 0\n[uploads]\nmax_file = \"{LARGEST} B\"\n\
