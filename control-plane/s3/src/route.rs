@@ -138,8 +138,11 @@ impl Route {
                     .all(|name| route.required.contains(name) || route.optional.contains(name))
         };
         ROUTES.iter().find(is_match).ok_or_else(|| {
-            let request = format!("{method} with the query parameters {names:?}");
-            S3Code::NotImplemented.error(format!("{request} is not supported on this resource"))
+            S3Code::NotImplemented.error(format!(
+                "WCDN does not support the operation `{method} ?{}` on this resource; \
+                 docs/guides/s3.md lists the supported operations",
+                names.join("&")
+            ))
         })
     }
 

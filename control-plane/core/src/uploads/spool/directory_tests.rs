@@ -134,7 +134,7 @@ async fn lost_entries_are_replaced_by_duplicates_or_marked_as_failed(on: Backend
             spool: String::new(),
             epochs: 0,
         },
-        author: Author::internal("test"),
+        author: Author::internal("command line"),
     };
     let add = async |name: &str| {
         let mut new = template.clone();
