@@ -20,6 +20,9 @@ use wcdn_store::{Store, StoreError, base32, now_ms, uploads::UploadLease};
 pub use self::folder::spool_directory;
 use self::{folder::DirectorySpool, rows::TableSpool, shared::SharedDirectory};
 
+/// Largest read whose buffer is allocated before the length of the entry is known.
+const MAX_CHUNK_BYTES: usize = 1 << 20;
+
 /// Storage for pending uploads. Clones share it.
 #[derive(Debug, Clone)]
 pub struct Spool {
@@ -236,7 +239,10 @@ impl Spool {
         match self.locate(name).await? {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                run_blocking(move || folder.read(&name, offset, max_len)).await
+                // The allocator keeps freed memory per thread, so buffers from the many blocking threads would add up.
+                let buffer =
+                    Vec::with_capacity(if max_len <= MAX_CHUNK_BYTES { max_len } else { 0 });
+                run_blocking(move || folder.read(&name, offset, max_len, buffer)).await
             }
             SpoolBackend::Table(rows) => rows.read(name, offset, max_len).await,
         }

@@ -167,10 +167,11 @@ impl DirectorySpool {
         name: &str,
         offset: u64,
         max_len: usize,
+        mut bytes: Vec<u8>,
     ) -> Result<Bytes, SpoolError> {
         let file = self.open_entry(name)?;
         let remaining = file.metadata()?.len().saturating_sub(offset);
-        let mut bytes = vec![0; usize::try_from(remaining).unwrap_or(usize::MAX).min(max_len)];
+        bytes.resize(usize::try_from(remaining).unwrap_or(usize::MAX).min(max_len), 0);
         file.read_exact_at(&mut bytes, offset)?;
         Ok(bytes.into())
     }
