@@ -279,7 +279,12 @@ impl UploadPipeline {
 
     /// Checks `length` against the file size limit and the vault's quota. Existing usage is checked when the version is
     /// added, because duplicate content takes no space.
-    pub(crate) fn check_size_limits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
+    pub(crate) fn check_size_limits(
+        &self,
+        vault: &Vault,
+        max_file: u64,
+        length: u64,
+    ) -> Result<(), Refusal> {
         self.check_file_size(max_file, length)?;
         let max_bytes = vault.settings.max_bytes;
         match max_bytes > 0 && length > max_bytes {

@@ -48,8 +48,7 @@ pub(crate) async fn record_uploads(
     bytes: u64,
 ) -> Result<(), StoreError> {
     let label = vault.name.clone();
-    let tally =
-        BucketCounters { uploads, upload_bytes: bytes, label, ..BucketCounters::default() };
+    let tally = BucketCounters { uploads, upload_bytes: bytes, label, ..BucketCounters::default() };
     let (name, owner) = (vault.id.to_string(), vault.settings.owner.clone());
     enqueue_activity(
         tx,
