@@ -10,7 +10,12 @@ from support import MIB, NFC, NFD, Upload, eventually, fails, listing, noise, re
 
 def test_objects_read_the_same_before_and_after_certification(network, alice, s3):
     bucket, before = alice.new_bucket(batchDelay=1), network.spooled()
-    objects = {"small": noise(1, 5000), "large": noise(2, 2 * MIB), "empty": b"", "dir/": b"x" * 999}
+    objects = {
+        "small": noise(1, 5000),
+        "large": noise(2, 2 * MIB),
+        "empty": b"",
+        "dir/": b"x" * 999,
+    }
 
     def observe():
         for key, body in objects.items():
