@@ -170,7 +170,6 @@ impl<'a> Banner<'a> {
             rows.push(("API key", first.key.to_owned()));
             rows.push(("REST API docs", format!("http://{}/docs/", first.http)));
             rows.push(("gRPC API", self.grpc_endpoints()));
-            rows.extend(first.s3.clone().map(|url| ("S3 API", url)));
             let sites = &self.infrastructure.topology.control.sites;
             let url = format!("{}://NAME.{}:{}", sites.url_scheme, sites.domain, sites.url_port);
             rows.push(("Sites", format!("{url} after `wcdn deploy DIR --site NAME`")));

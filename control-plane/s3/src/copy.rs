@@ -19,7 +19,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    conditions, headers, multipart,
+    conditions, headers,
     request::{Query, S3Request, check_owner, check_version, percent_decode},
     response,
     xml::XmlWriter,
@@ -40,7 +40,7 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
         Some("REPLACE") => Some(headers::attributes(&parts.headers)?),
         Some(other) => return Err(headers::invalid(DIRECTIVE, other, "COPY or REPLACE")),
     };
-    let algorithm = multipart::parse_checksum_algorithm(&parts.headers)?;
+    let algorithm = headers::checksum_algorithm(&parts.headers)?;
     let (source_vault, source) = find_source(&services.s3, &caller, &parts.headers).await?;
     if replace.is_none() && source_vault.id == vault.id && source.key == key {
         let message = format!("a copy of an object onto itself needs {DIRECTIVE}: REPLACE");

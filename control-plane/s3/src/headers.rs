@@ -5,9 +5,12 @@ use std::borrow::Cow;
 use http::{HeaderMap, HeaderValue, header::AsHeaderName};
 use wcdn_core::s3::error::{S3Code, S3Error, S3Result};
 use wcdn_store::{
-    s3::model::ObjectAttributes,
+    s3::model::{ChecksumAlgorithm, ObjectAttributes},
     vaults::model::{Vault, VaultAccessPolicy},
 };
+
+/// The header that selects a checksum algorithm.
+pub(crate) const CHECKSUM_ALGORITHM: &str = "x-amz-checksum-algorithm";
 
 /// The prefix of user metadata.
 pub(crate) const METADATA_PREFIX: &str = "x-amz-meta-";
@@ -115,6 +118,16 @@ pub(crate) fn reject_unsupported(headers: &HeaderMap) -> S3Result<()> {
 /// Returns the `InvalidArgument` error for a header or a parameter.
 pub(crate) fn invalid(name: &str, value: &str, expected: &str) -> S3Error {
     S3Code::InvalidArgument.error(format!("{name} is {value:?}; use {expected}"))
+}
+
+/// Parses `x-amz-checksum-algorithm`.
+pub(crate) fn checksum_algorithm(headers: &HeaderMap) -> S3Result<Option<ChecksumAlgorithm>> {
+    let Some(name) = text(headers, CHECKSUM_ALGORITHM) else { return Ok(None) };
+    ChecksumAlgorithm::parse(&name).map(Some).ok_or_else(|| {
+        let valid = ChecksumAlgorithm::ALL.map(ChecksumAlgorithm::name).join(", ");
+        S3Code::InvalidRequest
+            .error(format!("{CHECKSUM_ALGORITHM} is {name:?}; use one of {valid}"))
+    })
 }
 
 fn decode(value: &HeaderValue) -> Cow<'_, str> {

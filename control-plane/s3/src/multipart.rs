@@ -21,13 +21,13 @@ use wcdn_store::{
 
 pub(crate) use self::list::{list_parts, list_uploads};
 use crate::{
-    conditions, copy, headers,
+    conditions, copy,
+    headers::{self, CHECKSUM_ALGORITHM},
     request::{Query, S3Request},
     response,
     xml::{self, Element, XmlWriter},
 };
 
-const CHECKSUM_ALGORITHM: &str = "x-amz-checksum-algorithm";
 const CHECKSUM_TYPE: &str = "x-amz-checksum-type";
 const COPY_RANGE: &str = "x-amz-copy-source-range";
 const OBJECT_SIZE: &str = "x-amz-mp-object-size";
@@ -171,19 +171,9 @@ fn parse_copy_range(text: &str, size: u64) -> S3Result<Range<u64>> {
     }
 }
 
-/// Parses `x-amz-checksum-algorithm`.
-pub(crate) fn parse_checksum_algorithm(headers: &HeaderMap) -> S3Result<Option<ChecksumAlgorithm>> {
-    let Some(name) = headers::text(headers, CHECKSUM_ALGORITHM) else { return Ok(None) };
-    ChecksumAlgorithm::parse(&name).map(Some).ok_or_else(|| {
-        let valid = ChecksumAlgorithm::ALL.map(ChecksumAlgorithm::name).join(", ");
-        S3Code::InvalidRequest
-            .error(format!("{CHECKSUM_ALGORITHM} is {name:?}; use one of {valid}"))
-    })
-}
-
 fn parse_checksum_mode(headers: &HeaderMap) -> S3Result<Option<ChecksumMode>> {
     let is_composite = parse_is_composite(headers)?;
-    match parse_checksum_algorithm(headers)? {
+    match headers::checksum_algorithm(headers)? {
         Some(algorithm) => multipart::checksum_mode(algorithm, is_composite).map(Some),
         None if is_composite.is_some() => {
             Err(S3Code::InvalidRequest
