@@ -4,7 +4,7 @@ controlPlane:
   replicas: 2
   postgres: {url: "postgres://wcdn@db.example.com/wcdn"}
   spool: {existingClaim: wcdn-spool}
-  s3: {enabled: true, hosts: [s3.example.com, "*.s3.example.com"], existingSecret: wcdn-s3}
+  s3: {enabled: true, hosts: [s3.example.com, "*.s3.example.com"]}
   ingress: {enabled: true, hosts: [api.example.com], tlsSecret: api-tls}
   config:
     proxy: {trusted: [10.244.0.0/16]}

@@ -190,7 +190,11 @@ fn the_s3_api_gets_its_port_host_names_key_and_shared_spool() {
         assert_eq!(config["listen"]["s3"].as_str(), Some("0.0.0.0:4550"));
         config["s3"].clone()
     };
-    assert_eq!(s3_section(&release)["key_file"].as_str(), Some("/run/secrets/s3/s3.key"));
+    assert_eq!(s3_section(&release)["public_url"].as_str(), Some("https://s3.example.com"));
+    let secret = "controlPlane.s3.existingSecret=wcdn-s3";
+    let release = Release::with(&["--values", values.to_str().unwrap(), "--set", secret]);
+    let config = release.find("ConfigMap", "wcdn-control-plane").unwrap()["data"].to_string();
+    assert!(config.contains("/run/secrets/s3/s3.key"), "{config}");
     let volumes = spec(&release, "wcdn-control-plane")["template"]["spec"]["volumes"].to_string();
     assert!(volumes.contains("wcdn-spool") && volumes.contains("wcdn-s3"), "{volumes}");
     let ingress = release.find("Ingress", "wcdn-control-plane").unwrap();

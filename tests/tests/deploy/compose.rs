@@ -167,6 +167,7 @@ fn ports_are_those_of_make_run_and_those_of_operators_stay_on_the_machine() {
         let expected = [
             format!("127.0.0.1:{}:4501", http + 1),
             format!("127.0.0.1:{http}:4500"),
+            format!("127.0.0.1:{}:4550", wcdn_dev::topology::S3_PORT + n),
             format!("127.0.0.1:{admin}:4600"),
         ];
         assert_eq!(texts(&services[&name]["ports"]), expected, "{name}");
