@@ -46,7 +46,7 @@ struct Server {
     cors_lookups: LookupLimiter,
 }
 
-/// What is known about a request, for the steps that follow its handler.
+/// Request details for the steps that run after its handler.
 struct Exchange {
     request_id: String,
     address: Option<IpAddr>,

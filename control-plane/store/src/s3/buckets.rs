@@ -1,4 +1,4 @@
-//! What a vault needs to be a bucket: CORS rules, and the checks before its deletion.
+//! Bucket CORS rules, and the checks before a bucket is deleted.
 
 use serde_json::json;
 

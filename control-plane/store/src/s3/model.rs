@@ -116,7 +116,7 @@ impl ObjectChecksum {
     }
 }
 
-/// What S3 records about a version in addition to its bytes.
+/// The S3 metadata of a version: its ETag, headers, checksum and parts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObjectDetails {
     /// Without quotes.
@@ -214,7 +214,7 @@ pub struct CorsRule {
     pub max_age_s: Option<u32>,
 }
 
-/// What a write stores with an object's bytes, and the conditions under which it applies.
+/// The key, details and conditions of an object write.
 #[derive(Debug, Clone)]
 pub struct ObjectWrite {
     pub key: ObjectKey,
