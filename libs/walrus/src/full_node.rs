@@ -2,27 +2,25 @@
 //!
 //! - `messages`: gRPC requests and responses
 //! - `field`, `layout`: on-chain object IDs and formats
-//! - `channel`: the connection
+//! - `channel`, `connection`: the connection and gRPC calls
 //! - [`Headers`]: extra headers that some full nodes require
 //!
 //! A single full node is trusted, because a wrong committee costs time but cannot corrupt content.
 
 mod channel;
+pub(crate) mod connection;
 pub(crate) mod field;
 mod headers;
 mod layout;
 pub mod messages;
 
-use std::time::Duration;
-
 use bytes::Bytes;
-use http::uri::PathAndQuery;
-use tonic::{Code, Request, Status, client::Grpc, transport::Channel};
-use tonic_prost::ProstCodec;
+use tonic::{Code, Status};
 use wcdn_types::ObjectId;
 
 pub use self::headers::{Headers, InvalidHeaders};
 use self::{
+    connection::Connection,
     field::field_id,
     layout::{CommitteeSeat, NodeRegistration, StakingState},
     messages::{
@@ -38,13 +36,6 @@ pub struct FullNode {
     http: HttpClient,
     url: BaseUrl,
     headers: Headers,
-}
-
-/// A connection used for one committee read. Reads are an hour apart.
-#[derive(Debug)]
-struct FullNodeConnection<'a> {
-    channel: Channel,
-    headers: &'a Headers,
 }
 
 /// The committee and epoch state read from the chain.
@@ -92,17 +83,11 @@ pub enum FullNodeError {
     Committee(#[from] InvalidCommittee),
 }
 
-/// Timeout for one call.
-const CALL_TIMEOUT: Duration = Duration::from_secs(10);
-
 /// Number of nodes requested per call. The limit is 1,000.
 const OBJECTS_PER_BATCH_CALL: usize = 200;
 
-/// Maximum response size in bytes. One node's object is about 1,500 bytes.
-const MAX_RESPONSE_BYTES: usize = 16 << 20;
-
 const GET_OBJECT_PATH: &str = "/sui.rpc.v2.LedgerService/GetObject";
-const BATCH_GET_OBJECTS_PATH: &str = "/sui.rpc.v2.LedgerService/BatchGetObjects";
+pub(crate) const BATCH_GET_OBJECTS_PATH: &str = "/sui.rpc.v2.LedgerService/BatchGetObjects";
 
 impl FullNode {
     /// Creates a client, which connects on first use.
@@ -115,10 +100,8 @@ impl FullNode {
     /// # Errors
     /// [`FullNodeError`].
     pub async fn committee(&self, staking: &ObjectId) -> Result<CommitteeSnapshot, FullNodeError> {
-        let connection = FullNodeConnection {
-            channel: channel::connect_lazy(&self.http, &self.url),
-            headers: &self.headers,
-        };
+        // Reads are an hour apart, so each uses its own connection.
+        let connection = Connection::new(self);
         let (contents, _) = connection.fetch_object(staking).await?;
         let version = layout::read_contract_version(&contents)
             .ok_or(FullNodeError::Layout { id: *staking })?;
@@ -136,7 +119,7 @@ impl FullNode {
     }
 }
 
-impl FullNodeConnection<'_> {
+impl Connection {
     /// Fetches an object's contents and version.
     async fn fetch_object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
         let request =
@@ -147,6 +130,7 @@ impl FullNodeConnection<'_> {
             _ => FullNodeError::Refused(status),
         })?;
         response
+            .into_inner()
             .object
             .and_then(|it| object_contents(it, id))
             .ok_or(FullNodeError::Missing { id: *id })
@@ -162,24 +146,8 @@ impl FullNodeConnection<'_> {
         let response =
             self.call::<_, BatchGetObjectsResponse>(BATCH_GET_OBJECTS_PATH, request).await;
         let response = response.map_err(FullNodeError::Refused)?;
-        let mut results = response.objects.into_iter();
+        let mut results = response.into_inner().objects.into_iter();
         Ok(seats.iter().map(|seat| seat.to_member(results.next()?)).collect())
-    }
-
-    async fn call<Q, A>(&self, path: &'static str, message: Q) -> Result<A, Status>
-    where
-        Q: prost::Message + 'static,
-        A: prost::Message + Default + 'static,
-    {
-        let mut grpc =
-            Grpc::new(self.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);
-        grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
-        let mut request = Request::new(message);
-        request.set_timeout(CALL_TIMEOUT);
-        self.headers.insert_into(request.metadata_mut());
-        let path = PathAndQuery::from_static(path);
-        let response = grpc.unary(request, path, ProstCodec::<Q, A>::default()).await?;
-        Ok(response.into_inner())
     }
 }
 
@@ -214,7 +182,7 @@ impl CommitteeSeat {
     }
 }
 
-fn object_request(id: &ObjectId) -> GetObjectRequest {
+pub(crate) fn object_request(id: &ObjectId) -> GetObjectRequest {
     GetObjectRequest { object_id: Some(id.to_string()), ..GetObjectRequest::default() }
 }
 

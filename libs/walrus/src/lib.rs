@@ -6,6 +6,7 @@
 //! - [`Aggregator`], [`Publisher`]: the HTTP interfaces, with an error for each of their answers
 //! - [`Committee`], [`StorageNode`]: who has the hashes by which a blob is proved
 //! - [`FullNode`]: where Sui tells who that is
+//! - [`sites`]: reads Walrus Sites and SuiNS names from Sui
 //! - [`Network`], [`Operators`]: the public networks and who runs aggregators and publishers
 //!
 //! No caching of blobs, no policy: no timeout but those of names and connections, no retry but
@@ -22,6 +23,7 @@ mod networks;
 mod operators;
 mod publisher;
 pub mod quilt;
+pub mod sites;
 mod storage_node;
 
 pub use aggregator::{

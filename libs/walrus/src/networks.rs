@@ -78,6 +78,18 @@ impl Network {
         id.parse().expect("it is an id")
     }
 
+    /// Returns the original ID of the Walrus Sites package, which its types keep across upgrades.
+    ///
+    /// # Panics
+    /// Never: the constants are valid IDs.
+    pub fn site_package(self) -> ObjectId {
+        let id = match self {
+            Self::Mainnet => "0x26eb7ee8688da02c5f671679524e379f0b837a12f1d1d799f255b7eea260ad27",
+            Self::Testnet => "0xf99aee9f21493e1590e7e5a9aea6f343a1f381031a04a732724871fc294be799",
+        };
+        id.parse().expect("the constant is a valid ID")
+    }
+
     fn lists(self) -> Lists {
         let json = match self {
             Self::Mainnet => include_str!("../networks/mainnet.json"),

@@ -13,6 +13,12 @@ use crate::{BaseUrl, HttpClient};
 /// Connection timeout, including the TLS handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Time without data after which a call sends a ping. A connection that a firewall dropped silently is then replaced.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Timeout for the response to a ping.
+const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Creates a channel that connects lazily and reconnects after a failure.
 pub(super) fn connect_lazy(http: &HttpClient, url: &BaseUrl) -> Channel {
     let target = url.join("/");
@@ -22,7 +28,10 @@ pub(super) fn connect_lazy(http: &HttpClient, url: &BaseUrl) -> Channel {
     let mut plain = url.join("/").into_parts();
     plain.scheme = Some(Scheme::HTTP);
     let plain = Uri::from_parts(plain).expect("another scheme leaves it a URI");
-    let endpoint = Endpoint::from(plain).origin(url.join("/"));
+    let endpoint = Endpoint::from(plain)
+        .origin(url.join("/"))
+        .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(KEEP_ALIVE_TIMEOUT);
     endpoint.connect_timeout(CONNECT_TIMEOUT).connect_with_connector_lazy(connect)
 }
 

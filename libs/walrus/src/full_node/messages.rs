@@ -1,6 +1,21 @@
-//! The `sui.rpc.v2` messages for reading objects, with only the fields that WCDN uses.
+//! The `sui.rpc.v2` messages for reading the chain, with only the fields that WCDN uses.
 //!
 //! Every scalar in that package is `optional`. An absent field was not requested or is unknown.
+
+mod names;
+mod protobuf;
+mod state;
+#[cfg(test)]
+mod wire_tests;
+
+pub use self::{
+    names::{LookupNameRequest, LookupNameResponse, NameRecord},
+    protobuf::{Struct, Timestamp, Value},
+    state::{
+        DynamicField, ListDynamicFieldsRequest, ListDynamicFieldsResponse, ListOwnedObjectsRequest,
+        ListOwnedObjectsResponse,
+    },
+};
 
 /// Request of `LedgerService/GetObject`.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -90,9 +105,55 @@ pub struct Object {
     /// Object version, which increases with each change.
     #[prost(uint64, optional, tag = "3")]
     pub version: Option<u64>,
+    /// The object's owner.
+    #[prost(message, optional, tag = "5")]
+    pub owner: Option<Owner>,
+    /// Move type, such as `0x…::site::Site`, or `package`.
+    #[prost(string, optional, tag = "6")]
+    pub object_type: Option<String>,
     /// The object's contents.
     #[prost(message, optional, tag = "8")]
     pub contents: Option<Bcs>,
+    /// The rendered Display template of the object's type.
+    #[prost(message, optional, tag = "102")]
+    pub display: Option<Display>,
+}
+
+/// The owner of an object.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct Owner {
+    /// Kind of ownership: 1 address, 2 object, 3 shared, 4 immutable, 5 address with consensus.
+    #[prost(int32, optional, tag = "1")]
+    pub kind: Option<i32>,
+    /// The owning address or object.
+    #[prost(string, optional, tag = "2")]
+    pub address: Option<String>,
+}
+
+/// A rendered Display template.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct Display {
+    /// A JSON object with one entry for each key of the template.
+    #[prost(message, optional, tag = "1")]
+    pub output: Option<Value>,
+}
+
+/// Request of `LedgerService/GetServiceInfo`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct GetServiceInfoRequest {}
+
+/// Response of `GetServiceInfo`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct GetServiceInfoResponse {
+    /// Name of the network, such as `mainnet`.
+    #[prost(string, optional, tag = "2")]
+    pub chain: Option<String>,
+    /// Latest checkpoint that the node has executed.
+    #[prost(uint64, optional, tag = "4")]
+    pub checkpoint_height: Option<u64>,
+    /// Time of that checkpoint.
+    #[prost(message, optional, tag = "5")]
+    pub timestamp: Option<Timestamp>,
 }
 
 /// A BCS-encoded value.
@@ -123,7 +184,7 @@ mod tests {
         let mask = b"\x12\x0a\x0a\x08contents";
         let expected = [&[0x0a, u8::try_from(asked.len()).unwrap()], &asked[..], mask].concat();
         assert_eq!(batch.encode_to_vec(), expected);
-        // With a digest (4) and an owner (5), which are passed over.
+        // The digest (4) is ignored.
         let object =
             b"\x12\x030x5\x18\x07\x22\x01d\x2a\x02\x08\x03\x42\x07\x0a\x01T\x12\x02\x01\x02";
         let length = u8::try_from(object.len()).unwrap();
@@ -134,8 +195,13 @@ mod tests {
         let found: Vec<_> = answer.objects.into_iter().map(|it| it.result.unwrap()).collect();
         let contents =
             Bcs { name: Some("T".into()), value: Some(bytes::Bytes::from_static(&[1, 2])) };
-        let object =
-            Object { object_id: Some("0x5".into()), version: Some(7), contents: Some(contents) };
+        let object = Object {
+            object_id: Some("0x5".into()),
+            version: Some(7),
+            owner: Some(Owner { kind: Some(3), address: None }),
+            contents: Some(contents),
+            ..Object::default()
+        };
         let error = Status { code: 5, message: "gone".into() };
         assert_eq!(found, [Found::Object(object.clone()), Found::Error(error)]);
         assert_eq!(GetObjectResponse::decode(&result[..]).unwrap().object, Some(object));
