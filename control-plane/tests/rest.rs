@@ -64,5 +64,7 @@ mod uploads_scanner;
 mod uploads_tus;
 #[path = "rest/vaults.rs"]
 mod vaults;
+#[path = "rest/walrus_sites.rs"]
+mod walrus_sites;
 #[path = "rest/webhooks.rs"]
 mod webhooks;

@@ -3,6 +3,7 @@
 mod grpc_status;
 mod message;
 mod reasons;
+mod summaries;
 
 use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
@@ -214,6 +215,14 @@ refusals! {
     DeployLive { deploy: String } => FailedPrecondition, "DEPLOY_LIVE",
     /// The deploy that the live one replaced is not retained, or there was none.
     NoEarlierDeploy { site: String } => FailedPrecondition, "NO_EARLIER_DEPLOY",
+    /// `walrus_sites.domain` is not set.
+    WalrusSitesDisabled => FailedPrecondition, "WALRUS_SITES_DISABLED",
+    /// The SuiNS name or object ID does not resolve to a Walrus Site.
+    NoWalrusSite { problem: String } => NotFound, "SITE_UNKNOWN",
+    /// The Walrus Site is excluded by the configuration, or exceeds a limit.
+    WalrusSiteRejected { problem: String } => FailedPrecondition, "WALRUS_SITE_REJECTED",
+    /// The Walrus Site cannot be read from Sui at the moment.
+    SuiUnavailable { problem: String } => Unavailable, "SUI_UNAVAILABLE",
     /// The site has no such domain.
     NoDomain { host: String } => NotFound, "DOMAIN_UNKNOWN",
     /// Ownership of the domain is not proved yet.
@@ -299,6 +308,7 @@ impl Refusal {
             | Self::UploadBusy
             | Self::ScannerFailed
             | Self::NoSource { .. }
+            | Self::SuiUnavailable { .. }
             | Self::TuskyFailed => Some(RETRY),
             _ => None,
         }

@@ -24,4 +24,5 @@ pub mod server;
 mod signed_urls;
 mod sites;
 mod vaults;
+mod walrus_sites;
 mod webhooks;

@@ -26,6 +26,7 @@ use wcdn_proto::pb::{
         import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
         link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
         site_service_server::SiteServiceServer, vault_service_server::VaultServiceServer,
+        walrus_site_service_server::WalrusSiteServiceServer,
         webhook_service_server::WebhookServiceServer,
     },
     edge::v1::{
@@ -131,9 +132,11 @@ fn operator_routes(services: &Arc<Services>) -> Routes {
     let files = files.accept_compressed(Gzip).send_compressed(Gzip);
     let sites = SiteServiceServer::new(GrpcHandlers(Arc::clone(services)));
     let sites = sites.accept_compressed(Gzip).send_compressed(Gzip);
+    let walrus_sites = WalrusSiteServiceServer::new(GrpcHandlers(Arc::clone(services)));
     let domains = DomainServiceServer::new(GrpcHandlers(Arc::clone(services)));
     Routes::default()
         .add_service(sites.max_decoding_message_size(most))
+        .add_service(walrus_sites.accept_compressed(Gzip).send_compressed(Gzip))
         .add_service(domains.accept_compressed(Gzip))
         .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
         .add_service(keys.accept_compressed(Gzip))

@@ -29,4 +29,5 @@ mod sites;
 mod tusky_proxy;
 mod uploads;
 mod vaults;
+mod walrus_sites;
 mod webhooks;

@@ -24,6 +24,7 @@ pub mod purge;
 pub mod signed_urls;
 pub mod sites;
 pub mod vaults;
+pub mod walrus_sites;
 pub mod webhooks;
 
 use data_encoding::HEXLOWER;

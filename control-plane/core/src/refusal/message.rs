@@ -1,9 +1,11 @@
 //! User-facing error messages.
 
 use wcdn_proto::{ByteSize, Region};
-use wcdn_store::fleet::pins::Spared;
 
-use super::{Refusal, Violation};
+use super::{
+    Refusal,
+    summaries::{pinned_blobs_message, summarize_violations},
+};
 use crate::limits::whole_seconds;
 
 impl Refusal {
@@ -184,6 +186,12 @@ impl Refusal {
             Self::NoEarlierDeploy { site } => format!(
                 "site {site:?} has no previous deploy to roll back to; name one from `wcdn deployments {site}`"
             ),
+            Self::WalrusSitesDisabled => {
+                "Walrus Sites are disabled; set walrus_sites.domain in the control plane's configuration".into()
+            }
+            Self::NoWalrusSite { problem }
+            | Self::WalrusSiteRejected { problem }
+            | Self::SuiUnavailable { problem } => problem.clone(),
             Self::NoDomain { host } => {
                 format!("the site has no domain {host:?}; `wcdn domains` lists your domains")
             }
@@ -371,31 +379,4 @@ impl Refusal {
                 .into(),
         }
     }
-}
-
-fn pinned_blobs_message(Spared { some, count }: &Spared) -> String {
-    let mut named: Vec<String> = some.iter().map(ToString::to_string).collect();
-    let others = count.saturating_sub(named.len() as u64);
-    if others > 0 && !some.is_empty() {
-        named.push(format!("and {others} more"));
-    }
-    let colon = if some.is_empty() { "" } else { ": " };
-    format!(
-        "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with the \
-         force option (the blobs stay pinned, and the edges fetch them again)",
-        named.join(", ")
-    )
-}
-
-/// Summarizes the first few violations. The error details list all of them.
-fn summarize_violations(violations: &[Violation]) -> String {
-    let mut messages: Vec<String> = violations
-        .iter()
-        .take(3)
-        .map(|Violation { field, problem }| format!("{field} {problem}"))
-        .collect();
-    if violations.len() > 3 {
-        messages.push(format!("and {} more", violations.len() - 3));
-    }
-    messages.join("; ")
 }

@@ -23,6 +23,7 @@ use wcdn_proto::pb::{
         import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
         link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
         site_service_server::SiteServiceServer, vault_service_server::VaultServiceServer,
+        walrus_site_service_server::WalrusSiteServiceServer,
         webhook_service_server::WebhookServiceServer,
     },
     edge::v1::{
@@ -105,6 +106,7 @@ fn is_of_operators(service: &str) -> bool {
         MemberServiceServer::<GrpcHandlers>::NAME,
         FileServiceServer::<GrpcHandlers>::NAME,
         SiteServiceServer::<GrpcHandlers>::NAME,
+        WalrusSiteServiceServer::<GrpcHandlers>::NAME,
         DomainServiceServer::<GrpcHandlers>::NAME,
     ];
     services.contains(&service)

@@ -392,7 +392,7 @@ export interface Operations {
     cursor?: string;
     /** Maximum number of items per page, up to 1,000. Default: 100. */
     limit?: number;
-    /** Only return the domains of the site with this name. */
+    /** Only return the domains of the site with this name, or of the Walrus Site with this object ID. */
     site?: string;
   }; gives: Api.Page<Api.Domain> };
   /**
@@ -1234,10 +1234,13 @@ export interface Operations {
    * Returns the DNS records to create. The domain serves the site once its TXT record verifies ownership. WCDN then
    * orders and renews a TLS certificate by ACME. Repeating the request returns the same records.
    *
+   * For a Walrus Site, `site` is the object ID: `0x` followed by 64 hexadecimal digits. Its domains are available only to
+   * API keys that are not restricted to owners or vaults.
+   *
    * Requires an API key with the scope `files:write`.
    */
   addDomain: { takes: {
-    /** Site name. */
+    /** Site name, or object ID of a Walrus Site. */
     site: string;
     body: Api.NewDomain;
   }; gives: Api.Domain };
@@ -1249,7 +1252,7 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   removeDomain: { takes: {
-    /** Site name. */
+    /** Site name, or object ID of a Walrus Site. */
     site: string;
     /** Host name. */
     host: string;
@@ -1262,7 +1265,7 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   deleteDomainCertificate: { takes: {
-    /** Site name. */
+    /** Site name, or object ID of a Walrus Site. */
     site: string;
     /** Host name. */
     host: string;
@@ -1275,7 +1278,7 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   setDomainCertificate: { takes: {
-    /** Site name. */
+    /** Site name, or object ID of a Walrus Site. */
     site: string;
     /** Host name. */
     host: string;
@@ -1289,7 +1292,7 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   checkDomain: { takes: {
-    /** Site name. */
+    /** Site name, or object ID of a Walrus Site. */
     site: string;
     /** Host name. */
     host: string;
@@ -1550,6 +1553,46 @@ export interface Operations {
     body: Api.Copies;
   }; gives: undefined };
   /**
+   * List Walrus Sites
+   *
+   * Returns the sites that viewers requested, that `walrus_sites.allow` names, or that have a custom domain, sorted by
+   * object ID. If Walrus Sites are disabled, the list is empty and `domain` is null. The API key must not be restricted
+   * to owners or vaults.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  listWalrusSites: { takes: {
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.WalrusSites };
+  /**
+   * Refresh Walrus Sites
+   *
+   * Reads one site, or all listed sites, from Sui now instead of at the next poll. A site that is not listed yet is
+   * added. To wait until every edge serves the new version, pass the response's `change.id` to `GET /changes/{id}` with
+   * the `wait` parameter. The API key must not be restricted to owners or vaults.
+   *
+   * Requires an API key with the scope `cache:purge`.
+   */
+  refreshWalrusSites: { takes: {
+    body?: Api.WalrusSiteRefresh | null;
+  }; gives: Api.RefreshedWalrusSites };
+  /**
+   * Preload a Walrus Site
+   *
+   * Starts a job that fetches the blobs and quilts of the site's current version into each region's cache. To follow its
+   * progress, pass the response's `id` to `GET /preload/{id}`. The API key must not be restricted to owners or vaults.
+   *
+   * Requires an API key with the scope `cache:preload`.
+   */
+  preloadWalrusSite: { takes: {
+    /** SuiNS name, or object ID in hexadecimal or base36. */
+    site: string;
+    body?: Api.WalrusSitePreload | null;
+  }; gives: Api.Preload };
+  /**
    * List webhooks
    *
    * Requires an API key with the scope `hooks:admin`.
@@ -1785,6 +1828,9 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listVaultSecrets: ["GET", "/vaults/{id}/secrets", ["files:read","files:upload"]],
   addVaultSecret: ["POST", "/vaults/{id}/secrets", ["files:write"]],
   sealVaultSecrets: ["PUT", "/vaults/{id}/secrets", ["files:read"]],
+  listWalrusSites: ["GET", "/walrus-sites", ["files:read"]],
+  refreshWalrusSites: ["POST", "/walrus-sites/refresh", ["cache:purge"]],
+  preloadWalrusSite: ["POST", "/walrus-sites/{site}/preload", ["cache:preload"]],
   listWebhooks: ["GET", "/webhooks", ["hooks:admin"]],
   createWebhook: ["POST", "/webhooks", ["hooks:admin"]],
   deleteWebhook: ["DELETE", "/webhooks/{id}", ["hooks:admin"]],

@@ -439,7 +439,7 @@ export type Domain = {
   problem?: string | null;
   /** The DNS records that the domain needs, with the values found at the last check. */
   records: DnsRecord[];
-  /** Name of the site. */
+  /** Name of the site, or object ID of the Walrus Site. */
   site: string;
   /**
    * State of the domain:
@@ -1699,6 +1699,13 @@ export type Refreshed = {
   skipped: number;
 };
 
+/** The result of refreshing Walrus Sites. */
+export type RefreshedWalrusSites = {
+  change?: Change | null;
+  /** The requested site. If no site was requested, the sites that changed. */
+  sites: WalrusSite[];
+};
+
 /** An origin's health as reported by the edges of one region. */
 export type RegionTraffic = {
   bytes: number;
@@ -2157,6 +2164,56 @@ export type Version = {
 /** The version to set as a file's current version. */
 export type VersionChoice = {
   version: number;
+};
+
+/** A website that its owner published on Sui with `site-builder`, at the version that edges serve. */
+export type WalrusSite = {
+  /** Total size of the blobs and quilts that contain the files, in bytes. Null if unknown. */
+  bytes?: number | null;
+  /**
+   * Estimated time when the first of the site's blobs expires. It is in the past if a blob has expired. Null if
+   * unknown.
+   */
+  expiresAt?: string | null;
+  /** Number of files. */
+  files: number;
+  /** Number of files, routes and redirects that are ignored because they are invalid or exceed a limit. */
+  ignoredEntries: number;
+  /** Name that the owner gave the site object. Anyone can choose any name, so treat it as untrusted text. */
+  name: string;
+  /** ID of the site object on Sui. */
+  objectId: string;
+  /** Reason why a newer version is not served. Null if there is none. */
+  problem?: string | null;
+  /** SuiNS names that are known to point to the site. `docs.sui` is served at the subdomain `docs`. */
+  suinsNames: string[];
+  /** Time when this version was read from Sui. */
+  updatedAt?: string | null;
+  /** URL of the site, with the object ID in base36, or with a SuiNS name if `walrus_sites.allow` permits only that name. */
+  url: string;
+  /** Version of the site object. */
+  version: number;
+};
+
+/** Settings for preloading a Walrus Site. */
+export type WalrusSitePreload = {
+  /** Regions in which to preload the site. Default: all regions. */
+  regions?: string[];
+};
+
+/** The Walrus Site to refresh. */
+export type WalrusSiteRefresh = {
+  /** SuiNS name, object ID in hexadecimal or base36, or URL of the site. Default: all listed sites. */
+  site?: string | null;
+};
+
+/** One page of Walrus Sites. */
+export type WalrusSites = {
+  /** Value of `walrus_sites.domain`. Null if Walrus Sites are disabled. */
+  domain?: string | null;
+  items: WalrusSite[];
+  /** Value to send as `cursor` to get the next page. Null on the last page. */
+  next?: string | null;
 };
 
 /** A webhook: a URL that receives events. */

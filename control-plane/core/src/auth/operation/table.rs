@@ -154,6 +154,11 @@ operations! {
     RollBackSite        [FilesWrite]                 Contributor SITE_ROLLBACK        [rollBackSite(404, 409)];
     DeleteDeploy        [FilesWrite]                 Owner       SITE_DEPLOY_DELETE   [deleteDeploy(404, 409)];
 
+    // Walrus Sites
+    ListWalrusSites     [FilesRead]                  -           -                    [listWalrusSites];
+    RefreshWalrusSites  [CachePurge]                 -           WALRUS_SITE_REFRESH  [refreshWalrusSites(404, 409)];
+    PreloadWalrusSite   [CachePreload]               -           PRELOAD              [preloadWalrusSite(404, 409)];
+
     // Domains
     AddDomain           [FilesWrite]                 Owner       DOMAIN_ADD           [addDomain(404, 409)];
     ListDomains         [FilesRead]                  Viewer      -                    [listDomains(404)];

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use serde_json::json;
 use tokio::time::{Instant, sleep};
-use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_proto::{BlobId, pb::admin::v1 as admin};
 use wcdn_store::{
     audit::model::{AuditCategory, AuditDraft},
     now_ms,
@@ -33,9 +33,27 @@ pub async fn begin(
 ) -> Result<admin::PreloadResponse, Refusal> {
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
-    let regions = parse::regions(&request.regions)?;
+    let job = start_job(nodes, caller, &ids, &request.regions)?;
+    let draft = AuditDraft::new_successful(
+        AuditCategory::Operation,
+        const { Operation::Preload.audit_action() },
+        caller.author(),
+    );
+    let detail = json!({"ids": ids.len(), "regions": request.regions});
+    records.audit.note(AuditDraft { target: job.id.clone(), detail, ..draft });
+    Ok(admin::PreloadResponse { job: Some(job) })
+}
+
+/// Starts an operator's preload of distinct blobs in the named regions, or in all regions if none is named.
+pub(crate) fn start_job(
+    nodes: &Nodes,
+    caller: &Caller,
+    ids: &[BlobId],
+    regions: &[String],
+) -> Result<admin::PreloadJob, Refusal> {
+    let regions = parse::regions(regions)?;
     let mut preloads = nodes.preloads.lock();
-    let begun = preloads.begin(&ids, regions, Instant::now(), now_ms());
+    let begun = preloads.begin(ids, regions, Instant::now(), now_ms());
     let id = begun.map_err(|refused| match Refusal::from(refused) {
         Refusal::NoNodes { region, .. } => {
             Refusal::NoNodes { region, known: preloads.known_regions() }
@@ -43,15 +61,8 @@ pub async fn begin(
         other => other,
     })?;
     preloads.include_large_blobs(&id);
-    let draft = AuditDraft::new_successful(
-        AuditCategory::Operation,
-        const { Operation::Preload.audit_action() },
-        caller.author(),
-    );
-    let detail = json!({"ids": ids.len(), "regions": request.regions});
-    records.audit.note(AuditDraft { target: id.clone(), detail, ..draft });
     tracing::info!(job = id, by = caller.key.name, blobs = ids.len(), "preload started");
-    Ok(admin::PreloadResponse { job: preloads.standing(&id) })
+    preloads.standing(&id).ok_or(Refusal::NoPreload { id })
 }
 
 pub fn watch(

@@ -119,6 +119,7 @@ audit_actions! {
     VAULT_ROTATE = "vault.rotate",
     VAULT_SEAL = "vault.seal",
     VAULT_UPDATE = "vault.update",
+    WALRUS_SITE_REFRESH = "walrus_site.refresh",
     WEBHOOK_CREATE = "webhook.create",
     WEBHOOK_DELETE = "webhook.delete",
     WEBHOOK_DISABLE = "webhook.disable",

@@ -593,7 +593,7 @@ class Operations(BaseClient):
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
-        - `site`: Only return the domains of the site with this name.
+        - `site`: Only return the domains of the site with this name, or of the Walrus Site with this object ID.
         """
         return self._list("GET", "/domains", query={"cursor": cursor, "limit": limit, "site": site})
 
@@ -1592,9 +1592,12 @@ class Operations(BaseClient):
         Returns the DNS records to create. The domain serves the site once its TXT record verifies ownership. WCDN then
         orders and renews a TLS certificate by ACME. Repeating the request returns the same records.
 
+        For a Walrus Site, `site` is the object ID: `0x` followed by 64 hexadecimal digits. Its domains are available only to
+        API keys that are not restricted to owners or vaults.
+
         Requires an API key with the scope `files:write`.
 
-        - `site`: Site name.
+        - `site`: Site name, or object ID of a Walrus Site.
         """
         result: api.Domain = self._call("POST", f"/sites/{quote_segment(site)}/domains", body=body)
         return result
@@ -1606,7 +1609,7 @@ class Operations(BaseClient):
 
         Requires an API key with the scope `files:write`.
 
-        - `site`: Site name.
+        - `site`: Site name, or object ID of a Walrus Site.
         - `host`: Host name.
         """
         result: api.Removal = self._call(
@@ -1622,7 +1625,7 @@ class Operations(BaseClient):
 
         Requires an API key with the scope `files:write`.
 
-        - `site`: Site name.
+        - `site`: Site name, or object ID of a Walrus Site.
         - `host`: Host name.
         """
         result: api.Domain = self._call(
@@ -1638,7 +1641,7 @@ class Operations(BaseClient):
 
         Requires an API key with the scope `files:write`.
 
-        - `site`: Site name.
+        - `site`: Site name, or object ID of a Walrus Site.
         - `host`: Host name.
         """
         result: api.Domain = self._call(
@@ -1655,7 +1658,7 @@ class Operations(BaseClient):
 
         Requires an API key with the scope `files:write`.
 
-        - `site`: Site name.
+        - `site`: Site name, or object ID of a Walrus Site.
         - `host`: Host name.
         """
         result: api.Domain = self._call(
@@ -1965,6 +1968,66 @@ class Operations(BaseClient):
         - `id`: Vault ID or name.
         """
         self._call("PUT", f"/vaults/{quote_segment(id)}/secrets", body=body)
+
+    def list_walrus_sites(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> api.WalrusSites:
+        """List Walrus Sites
+
+        Returns the sites that viewers requested, that `walrus_sites.allow` names, or that have a custom domain, sorted by
+        object ID. If Walrus Sites are disabled, the list is empty and `domain` is null. The API key must not be restricted
+        to owners or vaults.
+
+        Requires an API key with the scope `files:read`.
+
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        result: api.WalrusSites = self._call(
+            "GET",
+            "/walrus-sites",
+            query={"cursor": cursor, "limit": limit},
+        )
+        return result
+
+    def refresh_walrus_sites(
+        self,
+        body: api.WalrusSiteRefresh | None = None,
+    ) -> api.RefreshedWalrusSites:
+        """Refresh Walrus Sites
+
+        Reads one site, or all listed sites, from Sui now instead of at the next poll. A site that is not listed yet is
+        added. To wait until every edge serves the new version, pass the response's `change.id` to `GET /changes/{id}` with
+        the `wait` parameter. The API key must not be restricted to owners or vaults.
+
+        Requires an API key with the scope `cache:purge`.
+        """
+        result: api.RefreshedWalrusSites = self._call("POST", "/walrus-sites/refresh", body=body)
+        return result
+
+    def preload_walrus_site(
+        self,
+        site: str,
+        body: api.WalrusSitePreload | None = None,
+    ) -> api.Preload:
+        """Preload a Walrus Site
+
+        Starts a job that fetches the blobs and quilts of the site's current version into each region's cache. To follow its
+        progress, pass the response's `id` to `GET /preload/{id}`. The API key must not be restricted to owners or vaults.
+
+        Requires an API key with the scope `cache:preload`.
+
+        - `site`: SuiNS name, or object ID in hexadecimal or base36.
+        """
+        result: api.Preload = self._call(
+            "POST",
+            f"/walrus-sites/{quote_segment(site)}/preload",
+            body=body,
+        )
+        return result
 
     def list_webhooks(self) -> Pages[api.Webhook]:
         """List webhooks

@@ -607,7 +607,7 @@ class Domain(TypedDict):
     records: list[DnsRecord]
     """The DNS records that the domain needs, with the values found at the last check."""
     site: str
-    """Name of the site."""
+    """Name of the site, or object ID of the Walrus Site."""
     state: str
     """State of the domain:
 
@@ -1873,6 +1873,14 @@ class Refreshed(TypedDict):
     skipped: int
 
 
+class RefreshedWalrusSites(TypedDict):
+    """The result of refreshing Walrus Sites."""
+
+    change: NotRequired[Change | None]
+    sites: list[WalrusSite]
+    """The requested site. If no site was requested, the sites that changed."""
+
+
 class RegionTraffic(TypedDict):
     """An origin's health as reported by the edges of one region."""
 
@@ -2223,6 +2231,59 @@ class VersionChoice(TypedDict):
     """The version to set as a file's current version."""
 
     version: int
+
+
+class WalrusSite(TypedDict):
+    """A website that its owner published on Sui with `site-builder`, at the version that edges serve."""
+
+    bytes: NotRequired[int | None]
+    """Total size of the blobs and quilts that contain the files, in bytes. Null if unknown."""
+    expiresAt: NotRequired[str | None]
+    """Estimated time when the first of the site's blobs expires. It is in the past if a blob has expired. Null if
+    unknown.
+    """
+    files: int
+    """Number of files."""
+    ignoredEntries: int
+    """Number of files, routes and redirects that are ignored because they are invalid or exceed a limit."""
+    name: str
+    """Name that the owner gave the site object. Anyone can choose any name, so treat it as untrusted text."""
+    objectId: str
+    """ID of the site object on Sui."""
+    problem: NotRequired[str | None]
+    """Reason why a newer version is not served. Null if there is none."""
+    suinsNames: list[str]
+    """SuiNS names that are known to point to the site. `docs.sui` is served at the subdomain `docs`."""
+    updatedAt: NotRequired[str | None]
+    """Time when this version was read from Sui."""
+    url: str
+    """URL of the site, with the object ID in base36, or with a SuiNS name if `walrus_sites.allow` permits only that name."""
+    version: int
+    """Version of the site object."""
+
+
+class WalrusSitePreload(TypedDict):
+    """Settings for preloading a Walrus Site."""
+
+    regions: NotRequired[list[str]]
+    """Regions in which to preload the site. Default: all regions."""
+
+
+class WalrusSiteRefresh(TypedDict):
+    """The Walrus Site to refresh."""
+
+    site: NotRequired[str | None]
+    """SuiNS name, object ID in hexadecimal or base36, or URL of the site. Default: all listed sites."""
+
+
+class WalrusSites(TypedDict):
+    """One page of Walrus Sites."""
+
+    domain: NotRequired[str | None]
+    """Value of `walrus_sites.domain`. Null if Walrus Sites are disabled."""
+    items: list[WalrusSite]
+    next: NotRequired[str | None]
+    """Value to send as `cursor` to get the next page. Null on the last page."""
 
 
 class Webhook(TypedDict):

@@ -1,0 +1,32 @@
+//! Error messages that summarize a list.
+
+use wcdn_store::fleet::pins::Spared;
+
+use super::Violation;
+
+pub(super) fn pinned_blobs_message(Spared { some, count }: &Spared) -> String {
+    let mut named: Vec<String> = some.iter().map(ToString::to_string).collect();
+    let others = count.saturating_sub(named.len() as u64);
+    if others > 0 && !some.is_empty() {
+        named.push(format!("and {others} more"));
+    }
+    let colon = if some.is_empty() { "" } else { ": " };
+    format!(
+        "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with the \
+         force option (the blobs stay pinned, and the edges fetch them again)",
+        named.join(", ")
+    )
+}
+
+/// Summarizes the first few violations. The error details list all of them.
+pub(super) fn summarize_violations(violations: &[Violation]) -> String {
+    let mut messages: Vec<String> = violations
+        .iter()
+        .take(3)
+        .map(|Violation { field, problem }| format!("{field} {problem}"))
+        .collect();
+    if violations.len() > 3 {
+        messages.push(format!("and {} more", violations.len() - 3));
+    }
+    messages.join("; ")
+}
