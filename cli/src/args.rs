@@ -246,7 +246,7 @@ pub(crate) enum Command {
     ///
     /// To purge specific content, list up to 100,000 IDs, URLs or files (as VAULT/NAME). To purge in bulk, use a filter
     /// such as --vault, or use --all. If you combine filters, a file must match all of them. A filter purges every
-    /// version of the files that match it at the time of the purge.
+    /// version of the files that match it at the time of the purge. A URL can also be that of a file on a Walrus Site.
     ///
     /// If small files were stored together as one batch, purging one of them purges the whole batch. If any of the
     /// selected content is pinned, nothing is purged unless you pass --force.

@@ -22,6 +22,7 @@ use wcdn_proto::pb::admin::v1::{
     import_service_client::ImportServiceClient, key_service_client::KeyServiceClient,
     link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
     site_service_client::SiteServiceClient, vault_service_client::VaultServiceClient,
+    walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -49,6 +50,7 @@ pub(crate) struct Admin {
     pub(crate) vaults: VaultServiceClient<Keyed>,
     pub(crate) members: MemberServiceClient<Keyed>,
     pub(crate) sites: SiteServiceClient<Keyed>,
+    pub(crate) walrus_sites: WalrusSiteServiceClient<Keyed>,
     pub(crate) domains: DomainServiceClient<Keyed>,
     pub(crate) files: FileServiceClient<Keyed>,
 }
@@ -77,6 +79,8 @@ impl Admin {
             vaults: VaultServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             sites: SiteServiceClient::with_interceptor(channel.clone(), key.clone())
+                .max_decoding_message_size(MAX_ANSWER),
+            walrus_sites: WalrusSiteServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             domains: DomainServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),

@@ -186,7 +186,9 @@ impl Failure {
         match self {
             Self::Unreachable { .. } => true,
             Self::Refused { status, .. } => {
-                status.code() == Code::Unavailable || status.source().is_some()
+                // The control plane is reachable when it reports that Sui is not.
+                (status.code() == Code::Unavailable && !self.is_refused_for("SUI_UNAVAILABLE"))
+                    || status.source().is_some()
             }
             _ => false,
         }

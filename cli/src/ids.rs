@@ -37,7 +37,7 @@ const MAX_LISTED: usize = 100;
 pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
     let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     leave_out(list.not_served.count(), "content that edges do not serve");
-    checked(&args.ids, named, (&list, &urls), most)
+    checked(&args.ids, named, is_site_url, (&list, &urls), most)
 }
 
 /// The same, of a command that keeps no reasons but its own.
@@ -49,7 +49,7 @@ pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, I
             "warning: this command ignores the reasons in the list; use `wcdn blocks import` to keep them",
         );
     }
-    checked(&args.ids, named, (&list, &urls), most)
+    checked(&args.ids, named, is_site_url, (&list, &urls), most)
 }
 
 /// The same of blobs alone, which are to be fetched. What a list names of IPFS is left out.
@@ -59,7 +59,14 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
     leave_out(list.not_served.count(), "content that edges do not serve");
     leave_out(list.cids.len() as u64, "IPFS content, which must be uploaded first");
     list.cids.clear();
-    checked(&args.ids, named_blobs, (&list, &urls), most)
+    checked(&args.ids, named_blobs, |_| false, (&list, &urls), most)
+}
+
+/// Returns whether `text` is a URL without an ID. The control plane resolves it if it belongs to a Walrus Site.
+pub(crate) fn is_site_url(text: &str) -> bool {
+    (text.starts_with("http://") || text.starts_with("https://"))
+        && !text.contains(char::is_whitespace)
+        && matches!(named(text), Err(InvalidLine::Unknown))
 }
 
 /// All that an argument names.
@@ -84,6 +91,7 @@ fn leave_out(lines: u64, why: &str) {
 fn checked(
     args: &[String],
     named: fn(&str) -> Result<Vec<RemovalTarget>, InvalidLine>,
+    is_resolved_remotely: fn(&str) -> bool,
     (list, urls): (&Denylist, &[ListedUrl]),
     most: usize,
 ) -> Result<Vec<String>, InvalidIds> {
@@ -91,8 +99,9 @@ fn checked(
     // Several URLs may be pasted as one argument. A single URL may have unencoded spaces.
     let texts = args.iter().flat_map(|arg| {
         let words: Vec<&str> = arg.split_whitespace().collect();
-        let are_whole =
-            words.iter().all(|word| VaultUrl::parse(word).is_some() || named(word).is_ok());
+        let are_whole = words.iter().all(|word| {
+            VaultUrl::parse(word).is_some() || is_resolved_remotely(word) || named(word).is_ok()
+        });
         if are_whole && !words.is_empty() { words } else { vec![arg.as_str()] }
     });
     for text in texts {
@@ -102,6 +111,7 @@ fn checked(
         }
         match named(text) {
             Ok(all) => ids.extend(all.iter().map(RemovalTarget::to_string)),
+            Err(_) if is_resolved_remotely(text) => ids.push(text.to_owned()),
             Err(problem) => match named_url(text) {
                 Some(url) => ids.push(url),
                 None => wrong.push(told(None, text, &problem)),
@@ -155,7 +165,7 @@ mod tests {
         let mut reader = DenylistReader::with_urls();
         reader.push(file.as_bytes()).unwrap();
         let (list, urls) = reader.end_with_urls().unwrap();
-        checked(args, named, (&list, &urls), most).map_err(|error| error.to_string())
+        checked(args, named, is_site_url, (&list, &urls), most).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -165,6 +175,13 @@ mod tests {
         assert_eq!(of(&args, "http://a/cdn/l/1~1~f~x/v/c spam", 10).unwrap(), sent);
         let error = of(&["see /cdn/l/1~1~f~SECRET/v/c".into()], "", 10).unwrap_err();
         assert!(error.contains("/cdn/l/REDACTED/v/c"), "{error}");
+    }
+
+    #[test]
+    fn urls_of_walrus_sites_are_sent_unchanged_except_to_pin_or_preload() {
+        let urls = ["https://docs.wal.example/", "http://docs.wal.localhost:4510/js/a%20b.js?v=1"];
+        assert_eq!(of(&[urls.join("\n")], "", 10).unwrap(), urls);
+        assert!(read_blobs(&IdArgs { ids: vec![urls[0].into()], from_file: None }, 10).is_err());
     }
 
     #[test]
@@ -187,7 +204,6 @@ mod tests {
             in_quilt.as_str(),
             "a.example/cdn/short",
             "a.example/v1/blobs/short",
-            "https://a.example/a.txt",
             "/demo/a.txt",
             "./ids.txt",
             "demo/",

@@ -23,4 +23,5 @@ mod cli {
     mod uploads;
     mod vaults;
     mod waiting;
+    mod walrus_sites;
 }

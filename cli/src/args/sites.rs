@@ -1,13 +1,17 @@
 //! Arguments of the website hosting commands.
 
 mod domains;
+mod walrus_sites;
 
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
 use wcdn_proto::Span;
 
-pub(crate) use self::domains::{DomainArgs, DomainsArgs, DomainsCommand};
+pub(crate) use self::{
+    domains::{DomainsArgs, DomainsCommand},
+    walrus_sites::WalrusSitesCommand,
+};
 use super::{WaitArgs, help::examples};
 
 const DEPLOY_HELP: &str = "\
@@ -84,6 +88,19 @@ pub(crate) enum HostingCommand {
     Sites {
         #[command(subcommand)]
         command: Option<SitesCommand>,
+    },
+    /// List, refresh and preload Walrus Sites, which their owners publish on Sui with site-builder
+    ///
+    /// Without a subcommand, lists the sites that viewers requested, that walrus_sites.allow names, or that have a custom
+    /// domain. SIZE is the total size of the blobs and quilts that contain a site's files. EXPIRES is the estimated date
+    /// when the first of them expires. Your API key must not be restricted to owners or vaults.
+    #[command(after_long_help = examples(&[
+        "wcdn walrus-sites",
+        "wcdn walrus-sites refresh docs.sui",
+    ]) + walrus_sites::HELP)]
+    WalrusSites {
+        #[command(subcommand)]
+        command: Option<WalrusSitesCommand>,
     },
     /// List and manage the custom domains of sites
     ///

@@ -6,7 +6,8 @@ use serde::Serialize;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use wcdn_json::fleet::preloads as json;
 use wcdn_proto::pb::admin::v1::{
-    PreloadFailure, PreloadJob, PreloadRequest, PreloadedRegion, WatchPreloadRequest,
+    PreloadFailure, PreloadJob, PreloadRequest, PreloadWalrusSiteRequest, PreloadedRegion,
+    WatchPreloadRequest,
 };
 
 use crate::{
@@ -36,8 +37,14 @@ pub(super) struct Preload {
 }
 
 enum Asked {
-    Begin(PreloadRequest),
+    Begin(Content),
     Look(String),
+}
+
+/// The content of a new preload.
+enum Content {
+    Blobs(PreloadRequest),
+    WalrusSite(PreloadWalrusSiteRequest),
 }
 
 /// Why waiting came to an end.
@@ -66,10 +73,15 @@ impl Preload {
             None => {
                 let ids = ids::read_blobs(&args.ids, MAX_PRELOADED)?;
                 let regions = args.regions.iter().map(ToString::to_string).collect();
-                Asked::Begin(PreloadRequest { ids, regions })
+                Asked::Begin(Content::Blobs(PreloadRequest { ids, regions }))
             }
         };
         Ok(Self { asked, wait: args.wait.then(|| args.timeout.duration()) })
+    }
+
+    /// Prepares the preload of a Walrus Site. `wait` is the longest time to wait for its end.
+    pub(super) fn walrus_site(request: PreloadWalrusSiteRequest, wait: Option<Duration>) -> Self {
+        Self { asked: Asked::Begin(Content::WalrusSite(request)), wait }
     }
 
     /// Begins it, or looks at it, and waits for its end, if that is wanted.
@@ -79,8 +91,8 @@ impl Preload {
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
         let job = match self.asked {
-            Asked::Begin(request) => {
-                let job = begin(client, request).await?;
+            Asked::Begin(content) => {
+                let job = begin(client, content).await?;
                 announce(output, &job)?;
                 if self.wait.is_none() {
                     if output.is_json() {
@@ -106,10 +118,20 @@ impl Preload {
     }
 }
 
-async fn begin(client: &mut Client, request: PreloadRequest) -> Result<PreloadJob, Failure> {
-    let rpc = async |admin: &mut Admin, request| admin.preload(request).await;
-    let answer = client.call("preload", request, rpc).await?;
-    client.present("preload", answer.job, "no job")
+async fn begin(client: &mut Client, content: Content) -> Result<PreloadJob, Failure> {
+    let job = match content {
+        Content::Blobs(request) => {
+            let rpc = async |admin: &mut Admin, request| admin.preload(request).await;
+            client.call("preload", request, rpc).await?.job
+        }
+        Content::WalrusSite(request) => {
+            let rpc = async |admin: &mut Admin, request| {
+                admin.walrus_sites.preload_walrus_site(request).await
+            };
+            client.call("preload", request, rpc).await?.job
+        }
+    };
+    client.present("preload", job, "no job")
 }
 
 fn outcome(ended: &Ended, job: &PreloadJob) -> CommandOutcome {

@@ -10,7 +10,7 @@ use crate::{
     args::PurgeArgs,
     client::{Admin, Client},
     failure::Failure,
-    ids::InvalidIds,
+    ids::{InvalidIds, is_site_url},
     outcome::CommandOutcome,
     output::Output,
     text::count,
@@ -75,7 +75,7 @@ impl PurgeCommand {
     ) -> Result<CommandOutcome, Failure> {
         if let Asked::Purge(request) = &self.change
             && (request.files.is_some()
-                || request.ids.iter().any(|id| VaultUrl::parse(id).is_some()))
+                || request.ids.iter().any(|id| VaultUrl::parse(id).is_some() || is_site_url(id)))
         {
             return preview_file_purge(client, output, request.clone()).await;
         }

@@ -4,6 +4,7 @@ mod deploy;
 mod deployments;
 mod domains;
 mod published;
+mod walrus_sites;
 
 use std::io;
 
@@ -63,6 +64,9 @@ pub(super) async fn run(
         C::Deployments(args) => deployments::run(&mut connect().await?, output, args).await,
         C::Rollback(args) => deployments::roll_back(&mut connect().await?, output, args).await,
         C::Domains(args) => domains::run(&mut connect().await?, output, args).await,
+        C::WalrusSites { command } => {
+            walrus_sites::run(&mut connect().await?, output, command).await
+        }
         C::Sites { command: None } => list(&mut connect().await?, output).await,
         C::Sites { command: Some(SitesCommand::Create { name, owner }) } => {
             let site = create_site(&mut connect().await?, name, owner).await?;

@@ -35,11 +35,13 @@ use wcdn_proto::pb::{
         WatchPinsRequest, WatchPinsResponse, WatchPreloadRequest, WatchPreloadResponse,
         WatchReceiptRequest, WatchReceiptResponse,
         admin_service_server::{AdminService, AdminServiceServer},
+        domain_service_server::DomainServiceServer,
         file_service_server::FileServiceServer,
         key_service_server::KeyServiceServer,
         link_service_server::LinkServiceServer,
         member_service_server::MemberServiceServer,
         vault_service_server::VaultServiceServer,
+        walrus_site_service_server::WalrusSiteServiceServer,
     },
     event::v1::Position,
 };
@@ -47,6 +49,7 @@ use wcdn_proto::pb::{
 pub(crate) use self::files::file;
 use self::state::State;
 
+mod domains;
 mod files;
 mod imports;
 mod keys;
@@ -58,6 +61,7 @@ mod service;
 mod state;
 mod uploads;
 mod vaults;
+mod walrus_sites;
 
 /// What opens it.
 pub(crate) const KEY: &str = "wcdn_right";
@@ -117,6 +121,8 @@ impl ControlPlane {
             .add_service(KeyServiceServer::new(service.clone()))
             .add_service(LinkServiceServer::new(service.clone()))
             .add_service(VaultServiceServer::new(service.clone()))
+            .add_service(WalrusSiteServiceServer::new(service.clone()))
+            .add_service(DomainServiceServer::new(service.clone()))
             .add_service(MemberServiceServer::new(service.clone()))
             .add_service(
                 FileServiceServer::new(service.clone()).max_decoding_message_size(MAX_MESSAGE),

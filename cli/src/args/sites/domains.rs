@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
+use clap::{ArgGroup, Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
+use wcdn_proto::{ObjectId, walrus_site::WalrusSiteName};
 
 use super::DeletionArgs;
-use crate::args::help::examples;
+use crate::{args::help::examples, text::quoted};
 
 pub(super) const HELP: &str = "\
 JSON output:
@@ -13,6 +14,8 @@ JSON output:
   problem, createdAt, checkedAt, nextCheckAt}
   No subcommand: {domains: [DOMAIN]}
   delete: {change}; with --wait, the same as for `wcdn receipt`
+
+  `site` is the name of the site, or the object ID of a Walrus Site.
 
   A domain's `state` is one of:
     pending   Ownership is not verified yet, so the site is not served at this host name
@@ -27,7 +30,10 @@ pub(crate) struct DomainsArgs {
     pub(crate) command: Option<DomainsCommand>,
     /// List only this site's domains
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
-    pub(crate) site: Option<String>,
+    site: Option<String>,
+    /// List only the domains of the Walrus Site with this object ID, in hexadecimal or base36
+    #[arg(long, value_name = "ID", value_parser = parse_walrus_site, conflicts_with = "site")]
+    walrus_site: Option<ObjectId>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -36,7 +42,10 @@ pub(crate) enum DomainsCommand {
     ///
     /// The control plane checks the records periodically. Once the TXT record proves that you own the domain, edges
     /// serve the site at this host name, and the control plane orders a certificate.
-    #[command(after_long_help = examples(&["wcdn domains add www.example.com --site blog"]))]
+    #[command(after_long_help = examples(&[
+        "wcdn domains add www.example.com --site blog",
+        "wcdn domains add example.com --walrus-site 29gjzk8yjl1v7zm2etee1siyzaqfj9jaru5ufs6yyh1yqsgun2",
+    ]))]
     Add(DomainArgs),
     /// Check a domain's DNS records now
     ///
@@ -76,10 +85,47 @@ pub(crate) enum DomainsCommand {
 
 /// One domain of a site.
 #[derive(Debug, ClapArgs)]
+#[command(group = ArgGroup::new("target").args(["site", "walrus_site"]).required(true))]
 pub(crate) struct DomainArgs {
     /// Host name, such as www.example.com
-    pub(crate) host: String,
+    host: String,
     /// Name of the site
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
-    pub(crate) site: String,
+    site: Option<String>,
+    /// Object ID of a Walrus Site, in hexadecimal or base36. `wcdn walrus-sites` lists the IDs
+    #[arg(long, value_name = "ID", value_parser = parse_walrus_site)]
+    walrus_site: Option<ObjectId>,
+}
+
+impl DomainsArgs {
+    /// Returns the API's `site` filter, which is empty for all sites.
+    pub(crate) fn site_filter(&self) -> String {
+        site_field(self.site.clone(), self.walrus_site)
+    }
+}
+
+impl DomainArgs {
+    /// Returns the API's `host` and `site` fields.
+    pub(crate) fn into_host_and_site(self) -> (String, String) {
+        (self.host, site_field(self.site, self.walrus_site))
+    }
+}
+
+fn site_field(site: Option<String>, walrus_site: Option<ObjectId>) -> String {
+    walrus_site.map(|id| id.to_string()).or(site).unwrap_or_default()
+}
+
+/// Parses an object ID in hexadecimal or base36, or a URL whose host starts with the ID.
+fn parse_walrus_site(text: &str) -> Result<ObjectId, String> {
+    let first_label = text.split_once("://").and_then(|(_, rest)| rest.split('.').next());
+    match first_label.unwrap_or(text).parse() {
+        Ok(WalrusSiteName::Object(id)) => Ok(id),
+        Ok(WalrusSiteName::SuiNs(_)) => Err(format!(
+            "a custom domain needs the site's object ID, not a SuiNS name; to find the ID, run: wcdn walrus-sites \
+             refresh {}",
+            quoted(text.trim())
+        )),
+        Err(_) => Err("expected a Sui object ID in hexadecimal (0x…) or base36; `wcdn walrus-sites` lists the IDs"
+            .to_owned()),
+    }
 }

@@ -11,7 +11,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{PAGE_SIZE, confirm_deletion, date, fetch_pages, or_dash, report_deletion};
 use crate::{
-    args::sites::{DomainArgs, DomainsArgs, DomainsCommand},
+    args::sites::{DomainsArgs, DomainsCommand},
     client::{Admin, Client},
     failure::{Failure, SiteError, UploadError},
     files,
@@ -27,6 +27,9 @@ const DOMAIN_LIST_LABEL: &str = "the list of domains";
 /// Minimum timeout of a check, which may wait for unresponsive DNS servers.
 const MIN_CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Length of an object ID in hexadecimal. Site names are shorter.
+const OBJECT_ID_LENGTH: usize = 66;
+
 const MAX_PEM_BYTES: u64 = 1 << 20;
 
 #[derive(Debug, Serialize)]
@@ -41,18 +44,22 @@ pub(super) async fn run(
 ) -> Result<CommandOutcome, Failure> {
     use DomainsCommand as C;
     let is_check = matches!(args.command, Some(C::Check(_)));
+    let site_filter = args.site_filter();
     let domain = match args.command {
-        None => return list(client, output, &args.site.unwrap_or_default()).await,
-        Some(C::Add(DomainArgs { host, site })) => {
+        None => return list(client, output, &site_filter).await,
+        Some(C::Add(domain)) => {
+            let (host, site) = domain.into_host_and_site();
             let rpc = async |admin: &mut Admin, request| admin.domains.add_domain(request).await;
             client.call(DOMAIN_LABEL, AddDomainRequest { site, host }, rpc).await?.domain
         }
-        Some(C::Check(DomainArgs { host, site })) => {
+        Some(C::Check(domain)) => {
+            let (host, site) = domain.into_host_and_site();
             client.raise_call_timeout(MIN_CHECK_TIMEOUT);
             let rpc = async |admin: &mut Admin, request| admin.domains.check_domain(request).await;
             client.call(DOMAIN_LABEL, CheckDomainRequest { site, host }, rpc).await?.domain
         }
-        Some(C::Certificate { domain: DomainArgs { host, site }, cert, key, clear }) => {
+        Some(C::Certificate { domain, cert, key, clear }) => {
+            let (host, site) = domain.into_host_and_site();
             let (certificate_pem, key_pem) = match cert.zip(key).filter(|_| !clear) {
                 Some((cert, key)) => (read_pem(&cert)?, read_pem(&key)?),
                 None => Default::default(),
@@ -63,7 +70,8 @@ pub(super) async fn run(
             };
             client.call(DOMAIN_LABEL, request, rpc).await?.domain
         }
-        Some(C::Rm { domain: DomainArgs { host, site }, deletion }) => {
+        Some(C::Rm { domain, deletion }) => {
+            let (host, site) = domain.into_host_and_site();
             let subject = format!("domain {host} of site {site:?}");
             confirm_deletion(&deletion, &subject)?;
             let rpc = async |admin: &mut Admin, request| admin.domains.remove_domain(request).await;
@@ -102,7 +110,9 @@ async fn list(client: &mut Client, output: &Output, site: &str) -> Result<Comman
         let domains = domains.into_iter().map(Into::into).collect();
         output.document(&DomainListJson { domains })?;
     } else if domains.is_empty() {
-        output.remark("no domains; to add one, run: wcdn domains add HOST --site NAME")?;
+        let option =
+            if is_walrus_site(site) { site_option(site) } else { "--site NAME".to_owned() };
+        output.remark(&format!("no domains; to add one, run: wcdn domains add HOST {option}"))?;
     } else {
         print_tables(output, &domains)?;
     }
@@ -119,9 +129,10 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
     if records.iter().all(|record| record.ok) {
         return Ok(());
     }
+    let option = site_option(&site);
     output.remark("")?;
     output.remark(&format!(
-        "create these records at your DNS provider, then run: wcdn domains check {host} --site {site}"
+        "create these records at your DNS provider, then run: wcdn domains check {host} {option}"
     ))?;
     if records.iter().any(|record| !record.ok && record.r#type == "CNAME") {
         output.remark(
@@ -129,6 +140,15 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
         )?;
     }
     Ok(())
+}
+
+fn is_walrus_site(site: &str) -> bool {
+    site.starts_with("0x") && site.len() == OBJECT_ID_LENGTH
+}
+
+/// Returns the command-line option that selects a site.
+fn site_option(site: &str) -> String {
+    format!("{} {site}", if is_walrus_site(site) { "--walrus-site" } else { "--site" })
 }
 
 /// Prints a table of the domains, then one of their DNS records.

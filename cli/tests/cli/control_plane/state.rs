@@ -8,7 +8,7 @@ use wcdn_proto::{
     pb::{
         admin::v1::{
             ApiKey, BlockedId, KeySettings, Node, NodeHolding, OriginHealth, PinnedId, PreloadJob,
-            ProbeOriginsResponse, RefreshOriginsResponse, Vault, WatchPinsResponse,
+            ProbeOriginsResponse, RefreshOriginsResponse, Vault, WalrusSite, WatchPinsResponse,
         },
         edge::v1::OriginPool,
     },
@@ -53,6 +53,8 @@ pub(crate) struct State {
     /// Whether requests for signed URLs succeed.
     pub(crate) signs_urls: bool,
     pub(crate) vaults: Vec<Vault>,
+    /// The Walrus Sites, or `None` if the feature is disabled.
+    pub(crate) walrus_sites: Option<Vec<WalrusSite>>,
     pub(crate) keys: Vec<ApiKey>,
     /// The settings of the key that calls.
     pub(crate) caller: Option<KeySettings>,
