@@ -14,6 +14,7 @@
 //! - [`peers`]: what nodes ask each other, and what they vouch for
 //! - [`config`]: what operators write
 //! - [`s3`]: request bodies of the S3 API
+//! - [`walrus_sites`]: on-chain data, host names and request paths of Walrus Sites
 
 pub mod brains;
 pub mod config;
@@ -26,6 +27,7 @@ pub mod proto;
 pub mod proxies;
 pub mod s3;
 pub mod walrus;
+pub mod walrus_sites;
 
 /// Tries some bytes.
 ///
@@ -34,7 +36,7 @@ pub mod walrus;
 pub type Target = fn(&[u8]);
 
 /// Every target, by the name of its program and of its corpus.
-pub const TARGETS: [(&str, Target); 31] = [
+pub const TARGETS: [(&str, Target); 34] = [
     ("answers", walrus::answers),
     ("api_key", config::api_key),
     ("audit", proto::audit),
@@ -66,4 +68,7 @@ pub const TARGETS: [(&str, Target); 31] = [
     ("unixfs", ipfs::unixfs),
     ("validators", edge::validators),
     ("vouchers", peers::vouchers),
+    ("walrus_site_fields", walrus_sites::fields),
+    ("walrus_site_names", walrus_sites::names),
+    ("walrus_site_requests", walrus_sites::requests),
 ];
