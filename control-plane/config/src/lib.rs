@@ -13,6 +13,7 @@ mod store;
 mod storing;
 mod uploads;
 mod walrus;
+mod walrus_sites;
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::{config::Problems, proxy::Proxy};
@@ -32,6 +33,7 @@ pub use self::{
     storing::{PublisherToken, Storing},
     uploads::{InvalidMediaRange, InvalidScanner, MediaRange, Scanner, Uploads},
     walrus::{OriginConfig, PublisherDialect, Walrus, WalrusNetwork},
+    walrus_sites::{SuiFullNode, WalrusSites},
 };
 // Hidden items are for the other layers of the control plane, and are not a stable API.
 #[doc(hidden)]
@@ -83,6 +85,8 @@ pub struct Config {
     pub s3: S3,
     /// Website hosting and custom domains.
     pub sites: Sites,
+    /// Sites that their owners publish on Sui.
+    pub walrus_sites: WalrusSites,
     /// Where webhooks and alerts may go.
     pub outgoing: Outgoing,
     /// When somebody is told that something is wrong.
@@ -121,6 +125,7 @@ impl Config {
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
         self.s3.check(&mut problems);
         self.sites.check(&mut problems);
+        self.walrus_sites.check(&self.walrus, &self.sites, &mut problems);
         self.alerts.check(&mut problems);
         self.healing.check(&mut problems);
         self.limits.check(&mut problems);
