@@ -7,6 +7,7 @@ mod aggregators;
 mod certificates;
 mod check;
 mod fleet;
+mod full_nodes;
 pub mod ops;
 mod public_urls;
 mod publishers;
@@ -23,7 +24,7 @@ use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
     committee::CommitteeTracker, fleet::Nodes, origins::Monitor, refusal::Refusal,
-    secrets::ServerTls,
+    secrets::ServerTls, walrus_sites::full_nodes::FullNodePool,
 };
 
 /// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
@@ -37,6 +38,8 @@ pub struct Doctor {
     http: HttpClient,
     certificates: Option<Certificates>,
     is_public_network: bool,
+    /// `None` if Walrus Sites are disabled.
+    full_nodes: Option<FullNodePool>,
 }
 
 /// The parts of the control plane that the checks inspect.
@@ -49,13 +52,14 @@ pub struct Deployment<'a> {
 }
 
 impl Doctor {
-    pub fn new(config: &Config, tls: Option<&ServerTls>) -> Self {
+    pub fn new(config: &Config, tls: Option<&ServerTls>, full_nodes: Option<FullNodePool>) -> Self {
         let connect_timeout = public_urls::TIMEOUT;
         Self {
             runs: Semaphore::new(MAX_CONCURRENT_RUNS),
             http: HttpClient::new(HttpOptions { connect_timeout, ..HttpOptions::default() }),
             certificates: tls.map(|tls| tls.certificates.clone()),
             is_public_network: config.walrus.network.public().is_some(),
+            full_nodes,
         }
     }
 
@@ -74,13 +78,14 @@ impl Doctor {
         let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
         let edges = self_tests::fetch_edge_clocks_and_settings(nodes, &statuses).await;
-        let (regions, urls, publishers, database, committee, quilts) = tokio::join!(
+        let (regions, urls, publishers, database, committee, quilts, full_nodes) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
             publishers::check(health, store),
             fleet::measure_database_clock_skew(store),
             storage_nodes::read_committee(committees),
             Box::pin(quilts::check(store)),
+            Box::pin(full_nodes::check(self.full_nodes.as_ref())),
         );
         let mut checks = fleet::check_nodes(&statuses, &stopped);
         checks.extend(edges.skipped);
@@ -93,6 +98,7 @@ impl Doctor {
             regions.tested.iter().map(|edge| storage_nodes::check_blob_metadata(edge, blob)),
         );
         checks.extend(publishers);
+        checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
         checks.extend(urls.checks);

@@ -10,7 +10,7 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
-use wcdn_config::{Config, PublisherToken, Tls};
+use wcdn_config::{Config, PublisherToken, SuiFullNode, Tls};
 use wcdn_daemon::{
     config::Problems,
     secret::{Key, Secret},
@@ -133,6 +133,9 @@ impl Secrets {
         let headers = config.walrus.full_node_headers_file.as_deref().map(headers);
         let full_node =
             headers.and_then(|read| each(&mut problems, "walrus.full_node_headers_file", read));
+        for node in &config.walrus_sites.full_nodes {
+            read_full_node_headers(node, &mut problems);
+        }
         let (mut publishers, mut tusky) = (HashMap::new(), HashMap::new());
         for token in &config.storing.tokens {
             let mut named = config.publishers.iter().filter(|it| it.name == token.publisher);
@@ -269,6 +272,12 @@ fn publisher_secret(token: &PublisherToken) -> Result<TokenSecret, FileError> {
 fn tusky_key(token: &PublisherToken) -> Result<TuskyKey, FileError> {
     let key = TuskyKey::new(Secret::read(&token.file)?.expose());
     key.map_err(|cause| FileError::TuskyKey { path: token.file.clone(), cause })
+}
+
+/// Reads the headers file of a full node for Walrus Sites, if it has one. A failure is added to `problems`.
+pub(crate) fn read_full_node_headers(node: &SuiFullNode, problems: &mut Problems) -> Headers {
+    let read = node.headers_file.as_deref().map(headers);
+    read.and_then(|read| each(problems, "walrus_sites.full_nodes", read)).unwrap_or_default()
 }
 
 fn headers(path: &Path) -> Result<Headers, FileError> {

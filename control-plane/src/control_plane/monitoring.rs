@@ -14,6 +14,7 @@ use wcdn_core::{
     origins::Monitor,
     records::Records,
     secrets::ServerTls,
+    walrus_sites::WalrusSites,
     webhooks::OutboundClient,
 };
 use wcdn_store::{StoreError, sealing::Sealer};
@@ -27,6 +28,7 @@ pub(super) struct MonitoringDeps<'a> {
     pub(super) live: &'a LiveTrafficStats,
     pub(super) health: &'a Monitor,
     pub(super) metrics: &'a Arc<Metrics>,
+    pub(super) walrus_sites: &'a WalrusSites,
     pub(super) tls: Option<&'a ServerTls>,
     pub(super) sealer: Sealer,
     pub(super) outbound_client: &'a OutboundClient,
@@ -60,6 +62,7 @@ pub(super) async fn start(
         metrics: Arc::clone(deps.metrics),
         certificates: deps.tls.map(|tls| tls.certificates.clone()),
         max_frost: config.storing.max_frost_per_day,
+        walrus_sites: deps.walrus_sites.clone(),
     };
     let (records, sealer, outbound_client) =
         (records.clone(), deps.sealer, deps.outbound_client.clone());

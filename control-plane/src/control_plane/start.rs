@@ -40,6 +40,7 @@ use wcdn_core::{
     services::Services,
     uploads,
     uploads::{ContentHasher, UploadPipeline, spool::Spool},
+    walrus_sites::WalrusSites,
     webhooks::WebhookSender,
 };
 use wcdn_daemon::{
@@ -237,6 +238,16 @@ async fn start_components(
     let (sites, domains) =
         hosting::start(&config, &records.store, &secrets.sealer, &nodes, &committees, &jobs)
             .map_err(StartError::Config)?;
+    let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
+    let walrus_sites = WalrusSites::start(
+        &config,
+        records.store.clone(),
+        &committees,
+        &health,
+        sub_registry,
+        &jobs,
+    )
+    .map_err(StartError::Config)?;
     let deps = monitoring::MonitoringDeps {
         config: &config,
         records: &records,
@@ -244,6 +255,7 @@ async fn start_components(
         live: &live,
         health: &health,
         metrics: &metrics,
+        walrus_sites: &walrus_sites,
         tls: secrets.tls.as_ref(),
         sealer: secrets.sealer,
         outbound_client: webhook_sender.outbound_client(),
@@ -275,7 +287,7 @@ async fn start_components(
         cordons,
         alerting,
         committees,
-        doctor: Doctor::new(&config, secrets.tls.as_ref()),
+        doctor: Doctor::new(&config, secrets.tls.as_ref(), walrus_sites.pool().cloned()),
         streams,
         file_view: view,
         intake,
@@ -283,6 +295,7 @@ async fn start_components(
         s3,
         sites,
         domains,
+        walrus_sites,
         webhook_sender,
         tusky,
         live_traffic: live,

@@ -131,6 +131,20 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
              origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
         ),
         build_rule(
+            "walrus-site-expiring",
+            Warning,
+            threshold_above(AlertMetric::WalrusSitesExpiring, GroupBy::Site, 0.0, 0),
+            "Run `wcdn walrus-sites` to see the expiry date. The site's owner must extend its storage with \
+             `site-builder`, or publish it again if it has expired.",
+        ),
+        build_rule(
+            "visited-walrus-sites-expiring",
+            Notice,
+            threshold_above(AlertMetric::VisitedWalrusSitesExpiring, GroupBy::Ungrouped, 0.0, 0),
+            "Run `wcdn walrus-sites` to see the expiry dates. Any viewer can add a site to this list by \
+             requesting it. A site on the allow list or with a custom domain gets its own alert.",
+        ),
+        build_rule(
             "publisher-failing",
             Critical,
             audit_pattern_condition(AuditAction::PUBLISHER_FAILING, 1.0, HOUR_SECS),
@@ -240,7 +254,7 @@ mod tests {
     #[test]
     fn each_could_have_been_set_by_hand_and_says_what_to_do() {
         let rules = built_in_rules();
-        assert!((10..=21).contains(&rules.len()));
+        assert!((10..=23).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());
         for rule in rules {

@@ -12,6 +12,8 @@ pub enum GroupBy {
     Origin,
     Channel,
     Webhook,
+    /// A Walrus Site, by object ID.
+    Site,
 }
 
 /// The unit of a metric's values.
@@ -107,6 +109,10 @@ figures! {
         "Files that expire within 14 days, in vaults without automatic renewal";
     RenewalsOverdue = "renewals_overdue", Count [] "overdue renewals",
         "Files that are still not renewed a quarter of the way through their last Walrus epoch";
+    WalrusSitesExpiring = "walrus_sites_expiring", Count [Site] "expiring Walrus Sites",
+        "Walrus Sites on the allow list or with a custom domain that expire within 14 days or have expired";
+    VisitedWalrusSitesExpiring = "visited_walrus_sites_expiring", Count [] "expiring Walrus Sites that viewers requested",
+        "Walrus Sites that expire within 14 days or have expired, and are neither on the allow list nor have a custom domain";
     BudgetSpent = "budget_spent", Percent [] "daily storage budget used",
         "Percentage of storing.max_frost_per_day spent in the last 24 hours";
     CertificateDays = "certificate_days", Days [] "time until certificate expiry",
@@ -173,6 +179,7 @@ impl GroupBy {
             Self::Origin => "origin",
             Self::Channel => "channel",
             Self::Webhook => "webhook",
+            Self::Site => "site",
         }
     }
 }

@@ -1,8 +1,11 @@
 //! A snapshot of all metrics, in total and for each subject that they can be grouped by.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use wcdn_proto::pb::admin::v1::{Figures, LiveNode, NodeLoad};
+use wcdn_proto::{
+    ObjectId,
+    pb::admin::v1::{Figures, LiveNode, NodeLoad},
+};
 
 use super::metrics::{AlertMetric, GroupBy};
 
@@ -43,6 +46,22 @@ impl MetricReadings {
             if metric.by().contains(&GroupBy::Node) {
                 add(GroupBy::Node, node, value);
             }
+        }
+    }
+
+    /// Counts expiring Walrus Sites. Anyone can get a site listed, so `pinned` sites have their own metric.
+    pub(crate) fn record_walrus_sites(
+        &mut self,
+        pinned: &BTreeSet<ObjectId>,
+        expiring: &[ObjectId],
+    ) {
+        let (own, visited): (BTreeSet<&ObjectId>, _) =
+            expiring.iter().partition(|id| pinned.contains(id));
+        self.set_ungrouped_value(AlertMetric::WalrusSitesExpiring, own.len() as f64);
+        self.set_ungrouped_value(AlertMetric::VisitedWalrusSitesExpiring, visited.len() as f64);
+        for id in pinned {
+            let value = f64::from(u8::from(own.contains(id)));
+            self.set_value(AlertMetric::WalrusSitesExpiring, GroupBy::Site, &id.to_string(), value);
         }
     }
 
@@ -205,6 +224,17 @@ mod tests {
             read(&readings, AlertMetric::Memory, GroupBy::Node).is_empty(),
             "nobody told of a limit"
         );
+    }
+
+    #[test]
+    fn visited_walrus_sites_do_not_mask_pinned_ones() {
+        let [a, b, c, d] = [1, 2, 3, 4].map(|byte| ObjectId::from_bytes([byte; 32]));
+        let mut readings = MetricReadings::default();
+        readings.record_walrus_sites(&[a, b].into(), &[b, c, d]);
+        let by_site = read(&readings, AlertMetric::WalrusSitesExpiring, GroupBy::Site);
+        assert_eq!(by_site, [(&*a.to_string(), 0.0), (&*b.to_string(), 1.0)]);
+        let visited = read(&readings, AlertMetric::VisitedWalrusSitesExpiring, GroupBy::Ungrouped);
+        assert_eq!(visited, [("", 2.0)]);
     }
 
     #[test]

@@ -33,6 +33,7 @@ use crate::{
     },
     metrics::Metrics,
     origins::Monitor,
+    walrus_sites::{EXPIRY_WARNING_MS, WalrusSites},
 };
 
 /// The data sources of alert metrics.
@@ -48,6 +49,7 @@ pub struct MetricSources {
     pub certificates: Option<Certificates>,
     /// Daily storage budget in FROST; 0 for no limit.
     pub max_frost: u64,
+    pub walrus_sites: WalrusSites,
 }
 
 /// Window of traffic metrics, in seconds. A shorter one is noisy, and a longer one reacts late.
@@ -75,6 +77,7 @@ impl MetricSources {
         self.read_node_metrics(&mut readings).await?;
         self.read_origin_metrics(&mut readings, now_ms).await?;
         self.read_store_metrics(&mut readings, now_ms).await?;
+        self.read_walrus_site_metrics(&mut readings, now_ms).await?;
         let validity = self.certificates.as_ref().and_then(Certificates::validity);
         if let Some(validity) = validity {
             let days = validity.left(SystemTime::now()).as_secs_f64() / 86_400.0;
@@ -199,6 +202,21 @@ impl MetricSources {
                 readings.set_value(AlertMetric::OriginErrors, group_by, &subject, share);
             }
         }
+        Ok(())
+    }
+
+    async fn read_walrus_site_metrics(
+        &self,
+        readings: &mut MetricReadings,
+        now_ms: u64,
+    ) -> Result<(), StoreError> {
+        let (mut pinned, mut expiring) = Default::default();
+        if self.walrus_sites.config().is_enabled() {
+            let before_ms = now_ms.saturating_add(EXPIRY_WARNING_MS);
+            pinned = self.walrus_sites.pinned_sites().await?;
+            expiring = self.store.in_time(self.store.expiring_walrus_sites(before_ms)).await?;
+        }
+        readings.record_walrus_sites(&pinned, &expiring);
         Ok(())
     }
 
