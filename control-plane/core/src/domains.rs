@@ -15,11 +15,15 @@ mod schedule;
 use std::sync::Arc;
 
 use tokio_rustls::rustls::RootCertStore;
-use wcdn_config::Sites;
+use wcdn_config::{Config, Sites};
 use wcdn_daemon::config::Problems;
+use wcdn_proto::walrus_site::WalrusSiteName;
 use wcdn_store::{
     Store, StoreError,
-    domains::{change::Updater, model::Domain},
+    domains::{
+        change::Updater,
+        model::{Domain, parse_walrus_site_id},
+    },
     now_ms,
     sealing::Sealer,
 };
@@ -31,6 +35,8 @@ use crate::{fleet::Nodes, jobs::Jobs};
 #[derive(Debug, Clone)]
 pub struct DomainManager {
     config: Arc<Sites>,
+    /// The value of `walrus_sites.domain`.
+    walrus_sites_domain: Arc<str>,
     store: Store,
     sealer: Sealer,
     nodes: Arc<Nodes>,
@@ -45,19 +51,20 @@ impl DomainManager {
     /// # Errors
     /// See [`load_acme_roots`].
     pub fn start(
-        config: &Sites,
+        config: &Config,
         store: Store,
         sealer: Sealer,
         nodes: Arc<Nodes>,
         jobs: &Jobs,
     ) -> Result<Self, Problems> {
         let manager = Self {
-            config: Arc::new(config.clone()),
+            config: Arc::new(config.sites.clone()),
+            walrus_sites_domain: config.walrus_sites.domain.as_str().into(),
             store,
             sealer,
             nodes,
-            dns: Arc::new(DnsChecker::new(&config.dns_servers)),
-            acme_roots: load_acme_roots(config)?,
+            dns: Arc::new(DnsChecker::new(&config.sites.dns_servers)),
+            acme_roots: load_acme_roots(&config.sites)?,
         };
         let shared = manager.clone();
         jobs.run_as_singleton("domains", move |fence| DomainJob::new(shared.clone(), fence).run());
@@ -68,10 +75,13 @@ impl DomainManager {
         Schedule { config: &self.config, sealer: &self.sealer, now_ms: now_ms() }
     }
 
-    /// Returns the CNAME target for a site's custom domains, or `None` if there is no sites domain.
+    /// Returns the CNAME target for a site's custom domains, or `None` if its kind of site has no domain.
     fn cname_target(&self, site: &str) -> Option<String> {
-        let domain = &self.config.domain;
-        (!domain.is_empty()).then(|| format!("{site}.{domain}"))
+        let (label, domain) = match parse_walrus_site_id(site) {
+            Some(id) => (WalrusSiteName::Object(id).subdomain(), &*self.walrus_sites_domain),
+            None => (site.to_owned(), self.config.domain.as_str()),
+        };
+        (!domain.is_empty()).then(|| format!("{label}.{domain}"))
     }
 
     /// Changes the stored state of a claim, and schedules its next check. Returns `None` if it was removed.

@@ -14,7 +14,7 @@ use crate::server::{error::Problem, id::PathParams, read, read::list_query, requ
 list_query! {
     /// Query parameters for listing custom domains.
     pub(crate) struct DomainsQuery {
-        /// Only return the domains of the site with this name.
+        /// Only return the domains of the site with this name, or of the Walrus Site with this object ID.
         #[serde(default)]
         #[param(required = false)]
         site: String,
@@ -42,8 +42,11 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Domain>>, Problem> {
 ///
 /// Returns the DNS records to create. The domain serves the site once its TXT record verifies ownership. WCDN then
 /// orders and renews a TLS certificate by ACME. Repeating the request returns the same records.
+///
+/// For a Walrus Site, `site` is the object ID: `0x` followed by 64 hexadecimal digits. Its domains are available only to
+/// API keys that are not restricted to owners or vaults.
 #[utoipa::path(post, path = "/sites/{site}/domains", tag = "domains", operation_id = "addDomain",
-    params(("site" = String, Path, description = "Site name.")),
+    params(("site" = String, Path, description = "Site name, or object ID of a Walrus Site.")),
     request_body = NewDomain,
     responses((status = 200, body = Domain)))]
 pub(crate) async fn add(
@@ -54,9 +57,10 @@ pub(crate) async fn add(
     let caller = call.admit(Operation::AddDomain).await?;
     let site = site.read()?;
     let NewDomain { host } = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, domains, .. } = &*call.services;
+    let Services { records, domains, walrus_sites, .. } = &*call.services;
     let response =
-        ops::add(records, domains, &caller, admin::AddDomainRequest { site, host }).await?;
+        ops::add(records, domains, walrus_sites, &caller, admin::AddDomainRequest { site, host })
+            .await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -64,7 +68,7 @@ pub(crate) async fn add(
 ///
 /// Checks the records now instead of at `nextCheckAt`, and schedules a certificate order if one is needed.
 #[utoipa::path(post, path = "/sites/{site}/domains/{host}/check", tag = "domains", operation_id = "checkDomain",
-    params(("site" = String, Path, description = "Site name."), ("host" = String, Path, description = "Host name.")),
+    params(("site" = String, Path, description = "Site name, or object ID of a Walrus Site."), ("host" = String, Path, description = "Host name.")),
     responses((status = 200, body = Domain)))]
 pub(crate) async fn check(
     call: ApiCall,
@@ -82,7 +86,7 @@ pub(crate) async fn check(
 ///
 /// Replaces the automatic certificate of a verified domain. An uploaded certificate is not renewed automatically.
 #[utoipa::path(put, path = "/sites/{site}/domains/{host}/certificate", tag = "domains", operation_id = "setDomainCertificate",
-    params(("site" = String, Path, description = "Site name."), ("host" = String, Path, description = "Host name.")),
+    params(("site" = String, Path, description = "Site name, or object ID of a Walrus Site."), ("host" = String, Path, description = "Host name.")),
     request_body = NewCertificate,
     responses((status = 200, body = Domain)))]
 pub(crate) async fn set_certificate(
@@ -103,7 +107,7 @@ pub(crate) async fn set_certificate(
 ///
 /// Returns the domain to automatic certificates.
 #[utoipa::path(delete, path = "/sites/{site}/domains/{host}/certificate", tag = "domains", operation_id = "deleteDomainCertificate",
-    params(("site" = String, Path, description = "Site name."), ("host" = String, Path, description = "Host name.")),
+    params(("site" = String, Path, description = "Site name, or object ID of a Walrus Site."), ("host" = String, Path, description = "Host name.")),
     responses((status = 200, body = Domain)))]
 pub(crate) async fn delete_certificate(
     call: ApiCall,
@@ -121,7 +125,7 @@ pub(crate) async fn delete_certificate(
 ///
 /// Edges stop serving the site at this host name, and the domain's certificate is deleted.
 #[utoipa::path(delete, path = "/sites/{site}/domains/{host}", tag = "domains", operation_id = "removeDomain",
-    params(("site" = String, Path, description = "Site name."), ("host" = String, Path, description = "Host name.")),
+    params(("site" = String, Path, description = "Site name, or object ID of a Walrus Site."), ("host" = String, Path, description = "Host name.")),
     responses((status = 200, body = Removal)))]
 pub(crate) async fn remove(
     call: ApiCall,

@@ -20,7 +20,7 @@ pub(super) fn start(
 ) -> Result<(SiteHosting, DomainManager), Problems> {
     let sites = SiteHosting::new(config.sites.clone(), Arc::clone(nodes), committees.clone());
     let domains = DomainManager::start(
-        &config.sites,
+        config,
         store.clone(),
         sealer.clone(),
         Arc::clone(nodes),

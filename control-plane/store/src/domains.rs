@@ -1,15 +1,20 @@
 //! Storage of custom domains. Any number of sites may claim a host name, and at most one claim is verified.
 //!
 //! A transaction that changes a claim locks all claims to its host name first.
+//!
+//! For a Walrus Site, the `vault` column holds the object ID. No vault has that ID, so no tenant's scope includes it.
 
 pub mod acme;
 pub mod change;
 pub mod model;
+#[cfg(test)]
+mod tests;
 
 use sqlx::AnyConnection;
+use wcdn_proto::{ObjectId, pb::edge::v1::CustomHost};
 
 pub(crate) use self::change::delete_for_vault;
-use self::model::{Certificate, Challenge, Domain};
+use self::model::{Certificate, Challenge, Domain, DomainSite, parse_walrus_site_id};
 use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement},
@@ -19,10 +24,12 @@ use crate::{
 
 const CORRUPT_DOMAIN: StoreError = StoreError::Damaged { what: "domain" };
 
-const SELECT_DOMAINS: &str = "SELECT d.host, d.vault, s.name AS site, v.owner, d.token, d.created_at_ms, \
+const SELECT_DOMAINS: &str = "SELECT d.host, d.vault, COALESCE(s.name, d.vault) AS site, \
+    COALESCE(v.owner, '') AS owner, d.token, d.created_at_ms, \
     d.next_check_at_ms, d.status, h.certificate, h.sealed_key, h.challenge_token, h.key_authorization \
-    FROM domains d JOIN sites s ON s.vault = d.vault JOIN vaults v ON v.id = d.vault \
-    LEFT JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault WHERE ";
+    FROM domains d LEFT JOIN sites s ON s.vault = d.vault LEFT JOIN vaults v ON v.id = d.vault \
+    LEFT JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault \
+    WHERE (s.name IS NOT NULL AND v.id IS NOT NULL OR d.vault LIKE '0x%') AND ";
 
 from_row! {
     struct Row {
@@ -51,13 +58,35 @@ impl Store {
         Ok(select.bind(host).fetch_optional(&self.readers).await?)
     }
 
-    /// Lists every verified host name with its certificate ID, which is empty if it has no certificate.
-    pub async fn verified_hosts(&self) -> Result<Vec<(String, String)>, StoreError> {
-        let select = sqlx::query_as(
-            "SELECT h.host, h.certificate_id FROM verified_hosts h JOIN vaults v ON v.id = h.vault \
-             ORDER BY h.host",
+    /// Returns the object ID of the Walrus Site that has verified `host`.
+    pub async fn walrus_site_of_host(&self, host: &str) -> Result<Option<ObjectId>, StoreError> {
+        let select = sqlx::query_scalar("SELECT vault FROM verified_hosts WHERE host = $1");
+        let vault: Option<String> = select.bind(host).fetch_optional(&self.readers).await?;
+        Ok(vault.as_deref().and_then(parse_walrus_site_id))
+    }
+
+    /// Lists the object IDs of the Walrus Sites that have a verified domain, in order.
+    pub async fn walrus_sites_with_domains(&self) -> Result<Vec<ObjectId>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT DISTINCT vault FROM verified_hosts WHERE vault LIKE '0x%' ORDER BY vault",
         );
-        Ok(select.fetch_all(&self.readers).await?)
+        let ids: Vec<String> = select.fetch_all(&self.readers).await?;
+        Ok(ids.iter().filter_map(|id| parse_walrus_site_id(id)).collect())
+    }
+
+    /// Lists every verified host name with its certificate ID, which is empty if it has no certificate.
+    pub async fn verified_hosts(&self) -> Result<Vec<CustomHost>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT h.host, h.certificate_id, h.vault FROM verified_hosts h LEFT JOIN vaults v ON v.id = h.vault \
+             WHERE v.id IS NOT NULL OR h.vault LIKE '0x%' ORDER BY h.host",
+        );
+        let rows: Vec<(String, String, String)> = select.fetch_all(&self.readers).await?;
+        let hosts = rows.into_iter().map(|(host, certificate_id, vault)| CustomHost {
+            host,
+            certificate_id,
+            walrus_site: parse_walrus_site_id(&vault).is_some(),
+        });
+        Ok(hosts.collect())
     }
 
     /// Returns the verified claims to `hosts`.
@@ -76,16 +105,21 @@ impl Store {
         load(&mut *self.readers.acquire().await?, vault, host).await
     }
 
-    /// Lists the claims in `scope` that sort after the pair of host name and vault ID in `after`.
+    /// Lists the claims in `scope` that sort after the pair of host name and vault ID in `after`. If `site` is set,
+    /// lists only its claims.
     pub async fn list_domains(
         &self,
         scope: &VaultScope,
+        site: Option<&DomainSite>,
         after: (&str, &str),
         limit: u32,
     ) -> Result<Vec<Domain>, StoreError> {
         select(&mut *self.readers.acquire().await?, |query| {
             query.push("(d.host, d.vault) > ").list([after.0.to_owned(), after.1.to_owned()]);
             restrict_to_scope(query, scope);
+            if let Some(site) = site {
+                query.push(" AND d.vault = ").bind(site.to_string());
+            }
             query.push(" ORDER BY d.host, d.vault LIMIT ").bind(i64::from(limit));
         })
         .await

@@ -13,7 +13,7 @@ pub struct Domain {
     /// Host name, in lowercase ASCII (Punycode).
     #[schema(example = "www.example.com")]
     pub host: String,
-    /// Name of the site.
+    /// Name of the site, or object ID of the Walrus Site.
     pub site: String,
     /// State of the domain:
     ///

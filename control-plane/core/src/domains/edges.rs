@@ -10,18 +10,17 @@ use crate::{records::Records, refusal::Refusal};
 
 const MAX_HOSTS_PER_REQUEST: usize = 50;
 
-/// Lists the sites domain and all verified host names, unless the edge already has this list.
+/// Lists the domains of both kinds of site and all verified host names, unless the edge already has this list.
 pub async fn list_hosts(
     records: &Records,
     domains: &DomainManager,
     request: edge::ListHostsRequest,
 ) -> Result<edge::ListHostsResponse, Refusal> {
     let hosts = records.store.in_time(records.store.verified_hosts()).await?;
-    let hosts =
-        hosts.into_iter().map(|(host, certificate_id)| edge::CustomHost { host, certificate_id });
     let list = edge::ListHostsResponse {
         sites_domain: domains.config.domain.clone(),
-        hosts: hosts.collect(),
+        walrus_sites_domain: domains.walrus_sites_domain.to_string(),
+        hosts,
         ..Default::default()
     };
     let version = blake3::hash(&list.encode_to_vec()).as_bytes().to_vec();

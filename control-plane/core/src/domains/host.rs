@@ -33,17 +33,22 @@ pub(super) fn parse(text: &str) -> Result<String, Refusal> {
 pub(super) fn check_claimable(
     host: &str,
     config: &Sites,
+    walrus_sites_domain: &str,
     edge_urls: &[String],
 ) -> Result<(), Refusal> {
-    let is_within = |parent: &String| {
-        host.strip_suffix(parent.as_str())
-            .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+    let is_within = |parent: &str| {
+        host.strip_suffix(parent).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
     };
     let is_edge = |url: &String| {
         url.parse::<http::Uri>()
             .is_ok_and(|url| url.host().is_some_and(|edge| edge.eq_ignore_ascii_case(host)))
     };
-    if config.reserved_hosts.iter().chain([&config.domain]).any(is_within)
+    if config
+        .reserved_hosts
+        .iter()
+        .map(String::as_str)
+        .chain([&*config.domain, walrus_sites_domain])
+        .any(is_within)
         || edge_urls.iter().any(is_edge)
     {
         return Err(invalid(host, "this host name is reserved for the CDN; use your own domain"));
@@ -75,15 +80,15 @@ mod tests {
         let claim = |text: &str| {
             let host = parse(text).ok()?;
             let edges = ["https://Edge.example.org:8443/".to_owned()];
-            check_claimable(&host, &config, &edges).ok().map(|()| host)
+            check_claimable(&host, &config, "wal.example.net", &edges).ok().map(|()| host)
         };
         assert_eq!(claim("WWW.Bücher.de.").unwrap(), "www.xn--bcher-kva.de");
-        for text in ["example.co.uk", "mysites.example.net", "me.github.io"] {
+        for text in ["example.co.uk", "mysites.example.net", "mywal.example.net", "me.github.io"] {
             assert_eq!(claim(text).unwrap(), text);
         }
         let rejected = "|*.example.com|192.0.2.1|[2001:db8::1]|a.0x7f|https://example.com|example.com:443|a..com|\
             a_b.com|a\0.com|co.uk|github.io|intranet|sites.example.net|a.b.sites.example.net|app.cdn.example|\
-            edge.example.org";
+            edge.example.org|wal.example.net|app.docs.wal.example.net";
         for text in rejected.split('|').chain([format!("{}com", "a.".repeat(124)).as_str()]) {
             assert_eq!(claim(text), None, "{text}");
         }

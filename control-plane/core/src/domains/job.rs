@@ -107,7 +107,7 @@ impl DomainJob {
             }
         };
         let hosts = store.in_time(store.verified_hosts()).await?;
-        let hosts: Vec<String> = hosts.into_iter().map(|(host, _)| host).collect();
+        let hosts: Vec<String> = hosts.into_iter().map(|custom| custom.host).collect();
         for batch in hosts.chunks(RESEAL_BATCH_SIZE) {
             for domain in store.in_time(store.verified_domains(batch)).await? {
                 if stale_key(&domain).is_some() {

@@ -5,10 +5,9 @@ use wcdn_proto::pb::admin::v1::{self as admin, DomainState};
 use wcdn_store::{
     domains::{
         change::{DomainRefused, Updater},
-        model::{Domain, RecordCheck},
+        model::{Domain, DomainSite, RecordCheck, parse_walrus_site_id},
     },
     now_ms,
-    vaults::model::VaultScope,
 };
 
 use super::{
@@ -21,24 +20,29 @@ use super::{
 };
 use crate::{
     auth::Caller, ops::page::PageBuilder, records::Records, refusal::Refusal, sites,
-    vaults::ops::try_notify_edges,
+    vaults::ops::try_notify_edges, walrus_sites::WalrusSites,
 };
 
 /// Adds a pending claim. The response does not depend on other sites' claims.
 pub async fn add(
     records: &Records,
     domains: &DomainManager,
+    walrus_sites: &WalrusSites,
     caller: &Caller,
     request: admin::AddDomainRequest,
 ) -> Result<admin::AddDomainResponse, Refusal> {
-    let site = sites::ops::find(records, caller, &request.site).await?;
+    let site = find_site(records, caller, &request.site).await?;
     let host = host::parse(&request.host)?;
     let nodes = domains.nodes.tracker.lock().nodes(Instant::now());
     let edge_urls: Vec<String> = nodes.iter().map(|node| node.who.edge_url.clone()).collect();
-    host::check_claimable(&host, &domains.config, &edge_urls)?;
+    host::check_claimable(&host, &domains.config, &domains.walrus_sites_domain, &edge_urls)?;
+    if let DomainSite::Walrus(id) = site {
+        // The claim keeps the requested ID, so that it follows a pointer object to another site.
+        Box::pin(walrus_sites.resolve_for_domain(id)).await?;
+    }
     let (now, limit, author) = (now_ms(), domains.config.max_domains, caller.author());
     let times = (now, now + MIN_RECHECK_MS);
-    let insert = records.store.add_domain(&site.vault.id, &host, times, limit, &author);
+    let insert = records.store.add_domain(&site, &host, times, limit, &author);
     let domain = records.store.in_time(insert).await?.map_err(|refused| match refused {
         DomainRefused::NoSite => Refusal::NoSite { site: request.site },
         DomainRefused::LimitReached => {
@@ -55,17 +59,18 @@ pub async fn list(
     request: admin::ListDomainsRequest,
 ) -> Result<admin::ListDomainsResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
-    let scope = match request.site.as_str() {
-        "" => caller.accessible_vaults(&records.store).await?,
-        name => {
-            let site = sites::ops::find(records, caller, name).await?;
-            VaultScope::Only { owners: Vec::new(), vaults: vec![site.vault.id] }
-        }
+    let site = match request.site.as_str() {
+        "" => None,
+        name => Some(find_site(records, caller, name).await?),
     };
+    let scope = caller.accessible_vaults(&records.store).await?;
     while let Some(rows) = page.next_batch_size() {
         let cursor = page.text_cursor()?;
         let after = cursor.split_once(' ').unwrap_or_default();
-        let batch = records.store.in_time(records.store.list_domains(&scope, after, rows)).await?;
+        let batch = records
+            .store
+            .in_time(records.store.list_domains(&scope, site.as_ref(), after, rows))
+            .await?;
         page.extend(batch.iter().map(|domain| {
             (format!("{} {}", domain.host, domain.vault).into_bytes(), to_wire(domains, domain))
         }));
@@ -148,10 +153,19 @@ async fn find(
     site: &str,
     host: &str,
 ) -> Result<Domain, Refusal> {
-    let site = sites::ops::find(records, caller, site).await?;
+    let site = find_site(records, caller, site).await?.to_string();
     let host = host::parse(host)?;
-    let found = records.store.in_time(records.store.domain(site.vault.id.as_str(), &host)).await?;
+    let found = records.store.in_time(records.store.domain(&site, &host)).await?;
     found.ok_or(Refusal::NoDomain { host })
+}
+
+/// Finds a deployed site by name, or accepts the object ID of a Walrus Site without reading the chain. A restricted key
+/// gets the same error for an object ID as for any unknown site.
+async fn find_site(records: &Records, caller: &Caller, site: &str) -> Result<DomainSite, Refusal> {
+    match parse_walrus_site_id(site) {
+        Some(id) if !caller.key.settings.is_bound() => Ok(DomainSite::Walrus(id)),
+        _ => Ok(DomainSite::Deployed(sites::ops::find(records, caller, site).await?.vault.id)),
+    }
 }
 
 fn to_wire(domains: &DomainManager, domain: &Domain) -> admin::Domain {

@@ -5,7 +5,7 @@ use wcdn_proto::site;
 
 use super::{
     CORRUPT_DOMAIN, load,
-    model::{Domain, DomainStatus, new_token},
+    model::{Domain, DomainSite, DomainStatus, new_token},
     select,
 };
 use crate::{
@@ -17,8 +17,11 @@ use crate::{
     files::names,
     jobs::FencingToken,
     sql,
-    vaults::{load_and_lock, model::VaultId},
+    vaults::load_and_lock,
 };
+
+/// Key of the advisory lock that serializes new claims of Walrus Sites: "wdom" in ASCII.
+const WALRUS_SITE_CLAIMS_LOCK_KEY: i64 = 0x7764_6f6d;
 
 /// The reason why a claim cannot be added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,15 +45,15 @@ impl Store {
     /// Adds a pending claim, or returns the site's existing claim to `host`.
     pub async fn add_domain(
         &self,
-        vault: &VaultId,
+        site: &DomainSite,
         host: &str,
         (now_ms, first_check_at_ms): (u64, u64),
         max_per_site: u32,
         author: &Author,
     ) -> Result<Result<Domain, DomainRefused>, StoreError> {
         let mut tx = self.write().await?;
-        load_and_lock(&mut tx, vault).await?;
-        let vault = vault.as_str();
+        lock_site(&mut tx, site).await?;
+        let vault = &site.to_string();
         if let Some(existing) = load(&mut tx, vault, host).await? {
             return Ok(Ok(existing));
         }
@@ -152,6 +155,21 @@ async fn delete(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> 
     let verified = sqlx::query("DELETE FROM verified_hosts WHERE host = $1 AND vault = $2");
     if verified.bind(host).bind(vault).execute(&mut **tx).await?.rows_affected() > 0 {
         notify_edges(tx, host).await?;
+    }
+    Ok(())
+}
+
+/// Keeps other transactions from adding a claim for `site`.
+async fn lock_site(tx: &mut Tx, site: &DomainSite) -> Result<(), StoreError> {
+    match site {
+        DomainSite::Deployed(vault) => drop(load_and_lock(tx, vault).await?),
+        // SQLite has a single writer.
+        DomainSite::Walrus(_) if tx.backend_name() == "SQLite" => {}
+        // A Walrus Site need not have a row to lock.
+        DomainSite::Walrus(_) => {
+            let lock = sqlx::query("SELECT 1 FROM pg_advisory_xact_lock($1)");
+            lock.bind(WALRUS_SITE_CLAIMS_LOCK_KEY).execute(&mut **tx).await?;
+        }
     }
     Ok(())
 }

@@ -1,16 +1,33 @@
 //! A site's claim to a host name, and its certificate.
 
-use serde::{Deserialize, Serialize};
+use std::fmt;
 
-use crate::base32;
+use serde::{Deserialize, Serialize};
+use wcdn_proto::ObjectId;
+
+use crate::{base32, vaults::model::VaultId};
+
+/// Length of an object ID with all of its digits. Site names and vault IDs are shorter.
+const FULL_OBJECT_ID_LENGTH: usize = 66;
+
+/// The site that claims a host name. It prints as the value of [`Domain::vault`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DomainSite {
+    /// A deployed site, identified by its vault.
+    Deployed(VaultId),
+    /// A Walrus Site, or an object that points to one.
+    Walrus(ObjectId),
+}
 
 /// A site's claim to a host name.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Domain {
     pub host: String,
-    /// The ID of the site's vault.
+    /// The ID of the site's vault, or the object ID of a Walrus Site.
     pub vault: String,
+    /// The name of the site, or the object ID of a Walrus Site.
     pub site: String,
+    /// Empty for a Walrus Site, which belongs to no tenant.
     pub owner: String,
     /// The value of the TXT record that proves this claim.
     pub token: String,
@@ -78,6 +95,15 @@ pub struct Challenge {
     pub key_authorization: String,
 }
 
+impl fmt::Display for DomainSite {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Deployed(vault) => vault.fmt(f),
+            Self::Walrus(id) => id.fmt(f),
+        }
+    }
+}
+
 impl Domain {
     /// Returns why a verified domain's DNS records no longer work.
     pub fn dns_failure(&self) -> Option<&str> {
@@ -95,6 +121,11 @@ impl Domain {
     pub fn certificate_id(&self) -> &str {
         self.certificate.as_ref().map_or("", |certificate| &certificate.id)
     }
+}
+
+/// Parses the object ID of a Walrus Site. An abbreviated ID such as `0x2a` is a valid site name, and returns `None`.
+pub fn parse_walrus_site_id(site: &str) -> Option<ObjectId> {
+    site.parse().ok().filter(|_| site.len() == FULL_OBJECT_ID_LENGTH)
 }
 
 /// Generates the TXT value for a new claim.
