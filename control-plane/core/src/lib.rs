@@ -20,6 +20,7 @@
 //! - `committee`: the Walrus committee and epoch
 //! - `origins`: probing and ejection of origins
 //! - `fleet`: edge sessions, receipts, pins, preloads and self-healing
+//! - `walrus_sites`: reading Walrus Sites from Sui, and keeping them current
 //! - `doctor`: the checks of `wcdn doctor`
 //! - `alerts`: rule evaluation and notification
 //! - `publishing`: storing uploads on Walrus, and renewing them
@@ -72,6 +73,7 @@ pub mod sites;
 pub mod tusky_proxy;
 pub mod uploads;
 pub mod vaults;
+pub mod walrus_sites;
 pub mod webhooks;
 
 #[cfg(test)]

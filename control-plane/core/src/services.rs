@@ -24,6 +24,7 @@ use crate::{
     s3::api::S3Api,
     sites::SiteHosting,
     uploads::UploadPipeline,
+    walrus_sites::WalrusSites,
     webhooks::WebhookSender,
 };
 
@@ -56,6 +57,7 @@ pub struct Services {
     pub s3: S3Api,
     pub sites: SiteHosting,
     pub domains: DomainManager,
+    pub walrus_sites: WalrusSites,
     pub importer: Importer,
     /// Webhook delivery and outbound HTTP.
     pub webhook_sender: WebhookSender,

@@ -62,7 +62,8 @@ impl EdgeService for GrpcHandlers {
         request: Request<edge::FindNamesRequest>,
     ) -> GrpcResult<edge::FindNamesResponse> {
         admit::edge(&request)?;
-        let found = names::lookup_names(&self.0.records, request.into_inner()).await;
+        let found =
+            names::lookup_names(&self.0.records, &self.0.walrus_sites, request.into_inner()).await;
         to_grpc_response(&self.0.metrics, found)
     }
 

@@ -38,6 +38,7 @@ pub mod signed_urls;
 pub mod sites;
 pub mod uploads;
 pub mod vaults;
+pub mod walrus_sites;
 pub mod webhooks;
 
 use std::{

@@ -2,20 +2,44 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::pb::edge::v1 as edge;
-use wcdn_store::{Store, StoreError, sites::manifests::Manifest};
+use wcdn_proto::{pb::edge::v1 as edge, walrus_site::subdomain_of_lookup_name};
+use wcdn_store::{
+    Store, StoreError, sites::manifests::Manifest, walrus_sites::model::MANIFEST_ID_PREFIX,
+};
 
 use super::{ManifestPages, SiteHosting};
-use crate::{records::Records, refusal::Refusal};
+use crate::{
+    records::Records,
+    refusal::Refusal,
+    walrus_sites::{WalrusSites, manifest_pages},
+};
 
 /// Files in one message. With the longest paths, a message stays below 1 MiB.
 const PAGE_FILES: usize = 500;
 
-/// Resolves a custom domain, `SITE` or `DEPLOY--SITE` to the deploy that it serves.
-pub(crate) async fn resolve_host(
+/// Resolves a lookup name, which is `/` followed by `host`, to a deploy or a Walrus Site.
+pub(crate) async fn lookup_host(
     store: &Store,
+    walrus_sites: &WalrusSites,
+    lookup_name: &str,
     host: &str,
-) -> Result<Option<edge::NamedVault>, StoreError> {
+) -> Result<edge::FindNamesResponse, StoreError> {
+    let mut response = edge::FindNamesResponse::default();
+    if subdomain_of_lookup_name(lookup_name).is_none() {
+        response.vault = store.in_time(resolve_host(store, host)).await?;
+    }
+    if response.vault.is_none() {
+        match walrus_sites.lookup(lookup_name).await? {
+            Some(Ok(vault)) => response.vault = Some(vault),
+            Some(Err(problem)) => response.set_walrus_site_problem(problem),
+            None => {}
+        }
+    }
+    Ok(response)
+}
+
+/// Resolves a custom domain, `SITE` or `DEPLOY--SITE` to the deploy that it serves.
+async fn resolve_host(store: &Store, host: &str) -> Result<Option<edge::NamedVault>, StoreError> {
     let (name, deploy) = match host.split_once("--") {
         _ if host.contains('.') => (store.site_of_host(host).await?.unwrap_or_default(), None),
         Some((deploy, name)) => (name.to_owned(), Some(deploy)),
@@ -56,12 +80,16 @@ pub async fn get_manifest(
         return Err(unknown());
     }
     let load = || async {
+        if id.starts_with(MANIFEST_ID_PREFIX) {
+            let found = records.store.in_time(records.store.walrus_site_manifest(&id)).await?;
+            return Ok(manifest_pages(found.ok_or_else(unknown)?).into());
+        }
         let found = records.store.in_time(records.store.manifest(&id)).await?;
         let Manifest { redirects, headers, files } = found.ok_or_else(unknown)?;
         let rules = edge::GetManifestResponse {
             redirects: redirects.into(),
             headers: headers.into(),
-            files: Vec::new(),
+            ..Default::default()
         };
         let page =
             |files: &[_]| edge::GetManifestResponse { files: files.to_vec(), ..Default::default() };

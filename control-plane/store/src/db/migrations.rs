@@ -49,6 +49,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0033_domains"
     "0034_audit_queue"
     "0035_s3"
+    "0036_walrus_sites"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

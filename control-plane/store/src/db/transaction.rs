@@ -1,6 +1,6 @@
 //! Transactions: lock order, retries after a deadlock, and snapshots for paged reads.
 //!
-//! Transactions lock rows in this order: the log head, a job, vaults by ascending ID, blobs, released content, the webhook
+//! Transactions lock rows in this order: the log head, a job, the Walrus Sites lock, vaults by ascending ID, blobs, released content, the webhook
 //! subscriptions, the audit head.
 //! The log writer commits several requests at once and can break that order, so transactions that lock vaults and blobs are also
 //! retried.

@@ -75,7 +75,7 @@ impl Site {
     /// Returns the route of one deploy's host name.
     pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
         let manifest = format!("{deploy}-{}", self.content_tag);
-        SiteRoute { manifest, fallback_manifest: String::new(), noindex: true }
+        SiteRoute { manifest, noindex: true, ..SiteRoute::default() }
     }
 }
 

@@ -19,6 +19,7 @@ use crate::{
     records::Records,
     refusal::Refusal,
     sites,
+    walrus_sites::WalrusSites,
 };
 
 /// Maximum number of paths in one lookup.
@@ -49,6 +50,7 @@ pub(crate) async fn notify_edges(
 /// [`Refusal::Invalid`], and database errors. An unknown name is not an error; it resolves to nothing.
 pub async fn lookup_names(
     records: &Records,
+    walrus_sites: &WalrusSites,
     request: edge::FindNamesRequest,
 ) -> Result<edge::FindNamesResponse, Refusal> {
     let edge::FindNamesRequest { vault, paths, file, version, key_id } = request;
@@ -65,8 +67,8 @@ pub async fn lookup_names(
     // Take the position before reading the database, so that no later event is older than the response.
     let position = Some(records.log.state().read().position().into());
     if let Some(host) = vault.strip_prefix('/').filter(|host| !host.contains('\0')) {
-        let vault = store.in_time(sites::edges::resolve_host(store, host)).await?;
-        return Ok(edge::FindNamesResponse { position, vault, ..Default::default() });
+        let found = Box::pin(sites::edges::lookup_host(store, walrus_sites, &vault, host)).await?;
+        return Ok(edge::FindNamesResponse { position, ..found });
     }
     let found = match vault.contains('\0') {
         // Stored text never contains NUL.
@@ -95,6 +97,7 @@ pub async fn lookup_names(
         vault: Some(vault_to_edge_wire(&vault, &link_keys)),
         names: names.iter().map(Name::to_wire).collect(),
         reads,
+        ..Default::default()
     })
 }
 

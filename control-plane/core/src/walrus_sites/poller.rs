@@ -1,0 +1,250 @@
+//! The singleton job that polls Sui for changes, and the cleanup after a configuration change.
+
+use std::{
+    collections::{HashMap, HashSet},
+    error::Error,
+    sync::Arc,
+    time::Duration,
+};
+
+use tokio::{
+    sync::Semaphore,
+    task::{self, JoinSet},
+    time::{Instant, sleep, sleep_until},
+};
+use wcdn_proto::{pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
+use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms, walrus_sites::model::Saved};
+use wcdn_walrus::sites::{MAX_BATCH_OBJECTS, Observed};
+
+use super::{
+    WalrusSites,
+    error::SiteError,
+    full_nodes::Priority,
+    load::Load,
+    plan::{Planner, Reason, Snapshot},
+};
+
+/// Maximum number of concurrent loads for each reason.
+const CONCURRENCY: [(Reason, usize); 4] =
+    [(Reason::Update, 8), (Reason::Recheck, 4), (Reason::Revalidate, 1), (Reason::Preload, 2)];
+
+const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The wait after a failed database operation.
+const STORE_BACKOFF: Duration = Duration::from_secs(5);
+
+type Key = (Reason, WalrusSiteName);
+
+/// The running loads, and the backoff of those that failed. Dropping it aborts them.
+struct Loads {
+    sites: WalrusSites,
+    fence: FencingToken,
+    tasks: JoinSet<Result<Saved, SiteError>>,
+    running: HashMap<task::Id, Key>,
+    slots: HashMap<Reason, Arc<Semaphore>>,
+    /// The number of consecutive failures, and the time of the next attempt.
+    failures: HashMap<Key, (u32, Instant)>,
+}
+
+/// Applies the configuration to the stored sites, and then keeps them current until the future is dropped.
+pub(super) async fn run(sites: WalrusSites, fence: FencingToken) {
+    let store = &sites.store;
+    retry(|| apply_configuration(&sites, fence)).await;
+    let prune = async {
+        loop {
+            sleep(PRUNE_INTERVAL).await;
+            retry(|| store.in_time(store.prune_walrus_sites(Some(fence), now_ms()))).await;
+        }
+    };
+    tokio::join!(Box::pin(poll_forever(&sites, fence)), prune);
+}
+
+/// Makes edges repeat their lookups. In a rolling restart, the previous process may have answered with an old
+/// configuration after the job last started.
+pub(super) async fn invalidate_all(store: Store) {
+    retry(|| store.in_time(store.invalidate_walrus_sites(None))).await;
+}
+
+/// Removes all sites from the database and the edges, because the feature is disabled.
+pub(super) async fn remove_all(store: Store) {
+    retry(|| async {
+        let (sites, _) = store.in_time(store.watched_walrus_sites()).await?;
+        for site in &sites {
+            store.in_time(store.remove_walrus_site(&site.id, None, None, now_ms())).await?;
+        }
+        if !sites.is_empty() {
+            // No job will prune later, so everything expires now.
+            store.in_time(store.prune_walrus_sites(None, u64::MAX)).await?;
+        }
+        Ok(())
+    })
+    .await;
+}
+
+/// Reads the stored state, and the current version of every object that it depends on.
+pub(super) async fn poll(sites: &WalrusSites) -> Result<Snapshot, SiteError> {
+    let pool = &sites.chain()?.pool;
+    let mut snapshot = stored_state(&sites.store).await?;
+    for ids in snapshot.watched_objects().chunks(MAX_BATCH_OBJECTS) {
+        let versions = pool.call(Priority::Sync, |node| async move { node.versions(ids).await });
+        let Observed { value: versions, checkpoint } = versions.await?;
+        let versions = versions.into_iter().map(|value| Observed { value, checkpoint });
+        snapshot.versions.extend(ids.iter().copied().zip(versions));
+    }
+    Ok(snapshot)
+}
+
+async fn stored_state(store: &Store) -> Result<Snapshot, StoreError> {
+    let (sites, names) = store.in_time(store.watched_walrus_sites()).await?;
+    let domains = store.in_time(store.walrus_sites_with_domains()).await?.into_iter().collect();
+    Ok(Snapshot { sites, names, domains, versions: HashMap::new() })
+}
+
+/// Invalidates all routes, because the configuration may have changed, and removes what the policy excludes.
+async fn apply_configuration(sites: &WalrusSites, fence: FencingToken) -> Result<(), StoreError> {
+    let (store, fence) = (&sites.store, Some(fence));
+    store.in_time(store.invalidate_walrus_sites(fence)).await?;
+    let (ids, names) = stored_state(store).await?.excluded(&sites.policy);
+    for name in &names {
+        store.in_time(store.remove_walrus_site_name(name, None, fence, now_ms())).await?;
+    }
+    for id in &ids {
+        store.in_time(store.remove_walrus_site(id, None, fence, now_ms())).await?;
+    }
+    Ok(())
+}
+
+async fn poll_forever(sites: &WalrusSites, fence: FencingToken) {
+    let config = sites.config();
+    let mut planner = Planner::new(config.settle_time.duration());
+    let (mut loads, mut is_failing) = (Loads::new(sites.clone(), fence), false);
+    loop {
+        let next_poll = Instant::now() + config.poll_interval.duration();
+        // This precedes the poll, so that a load that finishes during the poll is not started again.
+        loads.collect_finished();
+        let polled = poll(sites).await;
+        let now = Instant::now();
+        match &polled {
+            Ok(snapshot) => {
+                let mut due = planner.plan(snapshot, now, now_ms());
+                due.extend(snapshot.preloads(&config.allow, &sites.policy));
+                loads.start(due, now);
+            }
+            Err(error) if !is_failing => {
+                let error = error as &dyn Error;
+                tracing::warn!(error, "cannot poll Walrus Sites; serving the stored versions");
+            }
+            Err(_) => {}
+        }
+        is_failing = polled.is_err();
+        drop(polled);
+        sleep_until(planner.next_due(now).map_or(next_poll, |due| due.min(next_poll))).await;
+    }
+}
+
+impl Loads {
+    fn new(sites: WalrusSites, fence: FencingToken) -> Self {
+        let slots = CONCURRENCY.map(|(reason, limit)| (reason, Arc::new(Semaphore::new(limit))));
+        let (tasks, running, failures) = Default::default();
+        Self { sites, fence, tasks, running, slots: slots.into(), failures }
+    }
+
+    /// Starts the due loads that are neither running nor backing off. Each waits for a slot, in order.
+    fn start(&mut self, due: Vec<(Reason, Load)>, now: Instant) {
+        let mut running: HashSet<Key> = self.running.values().cloned().collect();
+        // Failures of loads that are no longer due are forgotten.
+        let mut failures = std::mem::take(&mut self.failures);
+        for (reason, load) in due {
+            let key = (reason, load.name.clone());
+            self.failures.extend(failures.remove_entry(&key));
+            let is_backing_off = self.failures.get(&key).is_some_and(|(_, next)| now < *next);
+            if is_backing_off || !running.insert(key.clone()) {
+                continue;
+            }
+            let (sites, slots) = (self.sites.clone(), Arc::clone(&self.slots[&reason]));
+            let load = Load { fence: Some(self.fence), ..load };
+            let task = self.tasks.spawn(async move {
+                let _slot = slots.acquire().await;
+                sites.load(&load).await
+            });
+            self.running.insert(task.id(), key);
+        }
+    }
+
+    fn collect_finished(&mut self) {
+        while let Some(finished) = self.tasks.try_join_next_with_id() {
+            let (task, result) = finished.unwrap_or_else(|error| {
+                (error.id(), Err(SiteError::unavailable("the load was aborted")))
+            });
+            let Some(key) = self.running.remove(&task) else { continue };
+            let previous_failures = self.failures.remove(&key).map_or(0, |(count, _)| count);
+            let (reason, name) = &key;
+            let error = match result {
+                Ok(Saved::Changed) => {
+                    tracing::info!(%name, "updated a Walrus Site");
+                    continue;
+                }
+                Ok(Saved::Unchanged) => continue,
+                Ok(Saved::Stale) => None,
+                Err(error) => Some(error),
+            };
+            if let Some(error) = error.as_ref().filter(|_| previous_failures == 0) {
+                tracing::warn!(%name, error = error as &dyn Error, "cannot load a Walrus Site");
+            }
+            let interval = self.sites.config.poll_interval.duration();
+            let delay = backoff(*reason, error.as_ref(), previous_failures, interval);
+            self.failures
+                .insert(key, (previous_failures.saturating_add(1), Instant::now() + delay));
+        }
+    }
+}
+
+/// Returns the wait after a failed load. The first retry is immediate.
+fn backoff(
+    reason: Reason,
+    error: Option<&SiteError>,
+    previous_failures: u32,
+    poll_interval: Duration,
+) -> Duration {
+    let max_seconds = match (reason, error) {
+        (Reason::Preload, Some(SiteError::Problem(WalrusSiteProblem::TooLarge))) => {
+            return Duration::from_secs(60 * 60);
+        }
+        (Reason::Preload, Some(SiteError::Problem(_))) => 5 * 60,
+        (Reason::Preload | Reason::Revalidate, _) => 60,
+        (Reason::Update | Reason::Recheck, _) => 15,
+    };
+    let polls = 2_u32.saturating_pow(previous_failures) - 1;
+    poll_interval.saturating_mul(polls).min(Duration::from_secs(max_seconds))
+}
+
+/// Repeats a database operation until it succeeds.
+async fn retry<F: Future<Output = Result<(), StoreError>>>(operation: impl Fn() -> F) {
+    while let Err(error) = operation().await {
+        tracing::warn!(
+            error = &error as &dyn Error,
+            "database operation for Walrus Sites failed; retrying"
+        );
+        sleep(STORE_BACKOFF).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_loads_back_off_up_to_a_limit_for_their_reason() {
+        let seconds = |reason, problem: Option<WalrusSiteProblem>| {
+            let (error, interval) = (problem.map(SiteError::Problem), Duration::from_secs(5));
+            [0, 1, 3, u32::MAX].map(|n| backoff(reason, error.as_ref(), n, interval).as_secs())
+        };
+        assert_eq!(seconds(Reason::Update, None), [0, 5, 15, 15]);
+        assert_eq!(seconds(Reason::Preload, None), [0, 5, 35, 60]);
+        assert_eq!(
+            seconds(Reason::Preload, Some(WalrusSiteProblem::NameNotFound)),
+            [0, 5, 35, 300]
+        );
+        assert_eq!(seconds(Reason::Preload, Some(WalrusSiteProblem::TooLarge)), [3_600; 4]);
+    }
+}
