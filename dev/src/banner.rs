@@ -168,11 +168,12 @@ impl<'a> Banner<'a> {
                 self.read_only_key.iter().map(|key| ("Read-only view", first.dashboard_url(key))),
             );
             rows.push(("API key", first.key.to_owned()));
-            rows.push(("REST API docs", format!("http://{}/docs/", first.http)));
-            rows.push(("gRPC API", self.grpc_endpoints()));
-            let sites = &self.infrastructure.topology.control.sites;
-            let url = format!("{}://NAME.{}:{}", sites.url_scheme, sites.domain, sites.url_port);
+            let (rest, grpc) = (&first.http, self.grpc_endpoints());
+            rows.push(("APIs", format!("REST docs at http://{rest}/docs/, gRPC at {grpc}")));
+            let domain = &self.infrastructure.topology.control.sites.domain;
+            let url = self.site_url("NAME", domain);
             rows.push(("Sites", format!("{url} after `wcdn deploy DIR --site NAME`")));
+            rows.extend(self.walrus_sites_row());
         }
         for edges in self.edges.chunk_by(|a, b| a.region == b.region) {
             let urls: Vec<_> = edges.iter().map(|edge| edge.url).collect();
@@ -189,6 +190,21 @@ impl<'a> Banner<'a> {
             rows.push(("Configs and logs", directory.display().to_string()));
         }
         rows
+    }
+
+    fn walrus_sites_row(&self) -> Option<(&str, String)> {
+        let config = &self.infrastructure.topology.control.walrus_sites;
+        let (name, note) = match self.infrastructure.standin() {
+            Some(_) => ("docs", "(example site)"),
+            None => ("NAME", "for the SuiNS name NAME.sui"),
+        };
+        let url = self.site_url(name, &config.domain);
+        config.is_enabled().then(|| ("Walrus Sites", format!("{url} {note}")))
+    }
+
+    fn site_url(&self, name: &str, domain: &str) -> String {
+        let sites = &self.infrastructure.topology.control.sites;
+        format!("{}://{name}.{domain}:{}", sites.url_scheme, sites.url_port)
     }
 
     fn grpc_endpoints(&self) -> String {
@@ -239,7 +255,7 @@ impl<'a> Banner<'a> {
                 let note = "Walrus simulator: PUT /_faults, GET /_stats";
                 row(&format!("storage node {}", n + 1), url.to_string(), note.into());
             }
-            let note = "Sui simulator: lists the storage nodes over gRPC";
+            let note = "Sui simulator: storage nodes and Walrus Sites over gRPC";
             row("full node", standin.full_node_url.to_string(), note.into());
         }
         if let Some(tusky) = self.infrastructure.tusky() {
@@ -342,57 +358,4 @@ fn redis(region: &str, server: &RedisServer) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Topology;
-
-    #[tokio::test]
-    async fn the_largest_banner_fits_25_lines_and_starts_with_the_dashboard() {
-        let cluster = Cluster::start_infrastructure(&Topology::for_tests()).await.unwrap();
-        let run = ProcessInfo { pid: 4242, command: "wcdn-node".to_owned() };
-        let run = Some(&run);
-        let regions = ["us-west", "eu-west", "asia-pacific"].map(|region| [region; 5]);
-        let edge =
-            |region| Edge { region, url: "http://edge", admin_url: "http://edge-admin", run };
-        let control_plane = |n| ControlPlane {
-            grpc: format!("grpc-{n}"),
-            http: format!("http-{n}"),
-            s3: Some(format!("s3-{n}")),
-            admin: format!("admin-{n}"),
-            key: "wcdn_key",
-            run,
-        };
-        let banner = Banner {
-            infrastructure: &cluster,
-            edges: regions.into_iter().flatten().map(edge).collect(),
-            control_planes: (0..5).map(control_plane).collect(),
-            read_only_key: Some("wcdn_reader".to_owned()),
-        };
-
-        let (text, verbose) = (banner.text(None), banner.verbose_text(None));
-        // Leaves room for the PostgreSQL row, and for the PATH line where the CLI is not built.
-        assert!(
-            text.lines().filter(|line| !line.contains("export PATH")).count() <= 25 - 2,
-            "{text}"
-        );
-        let steps =
-            ["wcdn login 'http://http-0/#key=wcdn_key'", "wcdn vaults create", "wcdn upload"];
-        assert!(steps.map(|step| text.find(step).unwrap()).is_sorted(), "{text}");
-        for text in [&text, &verbose] {
-            assert!(text.starts_with("  Dashboard        http://http-0/#key=wcdn_key\n"), "{text}");
-            let keys: Vec<_> = text.lines().filter(|line| line.starts_with("  API key")).collect();
-            assert_eq!(keys, ["  API key          wcdn_key"]);
-            assert!(text.lines().last().unwrap().contains("Ctrl-C drains"), "{text}");
-        }
-        for detail in ["http://edge-admin", "admin-4", "aggregator 3", "PID 4242"] {
-            assert!(verbose.contains(detail), "{detail} is missing in {verbose}");
-        }
-        cluster.stop().await;
-    }
-
-    #[test]
-    fn a_key_that_somebody_made_up_can_stand_in_an_address() {
-        assert_eq!(encoded("wcdn_4f8k2m9q1r_0a-b.c~d"), "wcdn_4f8k2m9q1r_0a-b.c~d");
-        assert_eq!(encoded("50%+\"&key=#1"), "50%25%2B%22%26key%3D%231");
-    }
-}
+mod tests;

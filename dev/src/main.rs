@@ -132,6 +132,7 @@ fn main() -> ExitCode {
         let max_file =
             topology.control.uploads.max_file.max(topology.control.s3.max_object).bytes();
         topology.max_body = usize::try_from(max_file).unwrap_or(usize::MAX);
+        topology.enable_walrus_sites();
         topology.edge.check()?;
         if topology.network == WalrusNetwork::Local {
             topology.control.health.known_blob = Some(seed::demo_blob(topology.encoding)?);
@@ -196,7 +197,10 @@ async fn welcome(
     verbose: bool,
 ) -> anyhow::Result<()> {
     let seeded = match infrastructure.standin() {
-        Some(standin) => Some(seed::through_publisher(&standin.publisher_url).await?),
+        Some(standin) => {
+            standin.sites.publish_examples().await?;
+            Some(seed::through_publisher(&standin.publisher_url).await?)
+        }
         None => None,
     };
     let (banner, seeded) = (banner.with_read_only_key().await, seeded.as_ref());

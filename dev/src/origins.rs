@@ -5,9 +5,12 @@ use wcdn_node::config::OriginSpec;
 use wcdn_walrus::BaseUrl;
 
 use crate::{
-    standin::{Standin, chain::STAKING_OBJECT},
+    standin::{Standin, chain::STAKING_OBJECT, sites},
     topology::{Topology, WalrusNetwork},
 };
+
+/// A request rate that stays below the rate limit of a simulated full node.
+const DEFAULT_REQUESTS_PER_SECOND: u32 = 2;
 
 /// The aggregators of a stand-in, under names.
 pub(crate) fn named(urls: &[BaseUrl]) -> anyhow::Result<Vec<OriginSpec>> {
@@ -35,6 +38,7 @@ pub(crate) fn watch(topology: &Topology, standin: Option<&Standin>) -> anyhow::R
     if let Some(standin) = standin {
         config.walrus.full_node.get_or_insert_with(|| standin.full_node_url.clone());
         config.walrus.staking_object.get_or_insert(STAKING_OBJECT);
+        configure_walrus_sites(&mut config.walrus_sites, topology, standin);
     }
     let Some(standin) = standin.filter(|_| config.origins.is_empty()) else { return Ok(config) };
     let given = &topology.edge.origins;
@@ -43,6 +47,28 @@ pub(crate) fn watch(topology: &Topology, standin: Option<&Standin>) -> anyhow::R
     let publisher = OriginSpec::new("publisher-1".parse()?, standin.publisher_url.clone());
     config.publishers = vec![watched(publisher)];
     Ok(config)
+}
+
+/// Points Walrus Sites at the simulator's package and full nodes, unless they are disabled or configured otherwise.
+fn configure_walrus_sites(
+    settings: &mut config::WalrusSites,
+    topology: &Topology,
+    standin: &Standin,
+) {
+    if !settings.is_enabled() {
+        return;
+    }
+    settings.package.get_or_insert(sites::PACKAGE);
+    let rate = topology.full_node_requests_per_second;
+    // By default, control planes use the first node, which is `walrus.full_node`.
+    if settings.full_nodes.is_empty() && (standin.full_nodes.len() > 1 || rate.is_some()) {
+        let nodes = standin.full_nodes.iter().map(|node| config::SuiFullNode {
+            url: node.url().clone(),
+            headers_file: None,
+            requests_per_second: rate.unwrap_or(DEFAULT_REQUESTS_PER_SECOND),
+        });
+        settings.full_nodes = nodes.collect();
+    }
 }
 
 fn watched(OriginSpec { name, url, trusted, .. }: OriginSpec) -> config::OriginConfig {

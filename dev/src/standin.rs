@@ -18,6 +18,7 @@ mod path_id;
 mod publisher;
 mod range;
 mod reading;
+pub mod sites;
 mod slivers;
 pub(crate) mod socket;
 mod storage_node;
@@ -51,6 +52,7 @@ use self::{
     full_node::FullNode,
     identity::TlsIdentity,
     reading::SharedBandwidth,
+    sites::Sites,
     socket::{Cut, Socket},
     store::Store,
 };
@@ -105,11 +107,16 @@ pub struct Standin {
     pub full_node_url: BaseUrl,
     /// That full node.
     pub full_node: Arc<FullNode>,
+    /// All full nodes, starting with [`Self::full_node`]. They serve the same chain, but have separate faults.
+    pub full_nodes: Vec<Arc<FullNode>>,
     /// What it tells of.
     pub chain: Arc<Chain>,
+    /// Publishes Walrus Sites on the chain.
+    pub sites: Sites,
     storage_node_rtt: RoundTrip,
     symbol_workers: Arc<Semaphore>,
     tasks: TaskTracker,
+    shutdown: CancellationToken,
 }
 
 /// One daemon: the store they share, and its own faults and counts.
@@ -208,23 +215,32 @@ impl Standin {
         {
             storage_node_urls.push(serve(listener, Kind::StorageNode(index), Some(identity))?);
         }
-        let full_node = FullNode::new(Arc::clone(&chain));
-        let full_node_url = format!("http://{}", options.full_node.local_addr()?);
-        let full_node_url = full_node_url.parse().map_err(io::Error::other)?;
-        let (node, ends) = (Arc::clone(&full_node), (tasks.clone(), shutdown.clone()));
-        tasks.spawn(full_node::serve(node, options.full_node, ends.0, ends.1));
+        let full_node = FullNode::start(Arc::clone(&chain), options.full_node, &tasks, &shutdown)?;
         tasks.close();
         Ok(Self {
             publisher_url,
             aggregator_urls,
             storage_node_urls,
-            full_node_url,
+            full_node_url: full_node.url().clone(),
+            full_nodes: vec![Arc::clone(&full_node)],
             full_node,
+            sites: Sites::new(Arc::clone(&chain), store),
             chain,
             storage_node_rtt,
             symbol_workers,
             tasks,
+            shutdown,
         })
+    }
+
+    /// Starts another full node and appends it to [`Self::full_nodes`].
+    ///
+    /// # Errors
+    /// Fails if the listener has no address.
+    pub fn add_full_node(&mut self, listener: TcpListener) -> io::Result<()> {
+        let node = FullNode::start(Arc::clone(&self.chain), listener, &self.tasks, &self.shutdown)?;
+        self.full_nodes.push(node);
+        Ok(())
     }
 
     /// Sets the round-trip time to all storage nodes. A new connection takes two round trips, for TCP and TLS, and

@@ -6,6 +6,8 @@ use wcdn_node::config::OriginSpec;
 use wcdn_proto::Region;
 use wcdn_walrus::{Encoding, Network};
 
+use crate::standin::sites;
+
 /// What a [`Cluster`](crate::Cluster) consists of.
 #[derive(Debug, Clone)]
 pub struct Topology {
@@ -28,6 +30,11 @@ pub struct Topology {
     pub epoch_duration: Duration,
     /// The largest blob that the stand-in's publisher takes.
     pub max_body: usize,
+    /// Number of simulated Sui full nodes. All but the first listen on free ports.
+    pub full_nodes: u16,
+    /// The rate at which control planes may call each simulated full node for Walrus Sites, instead of the default.
+    /// Setting it also disables the full nodes' own rate limit.
+    pub full_node_requests_per_second: Option<u32>,
     /// Whether there is a Tusky of each dialect beside the stand-in Walrus.
     pub tusky: bool,
     /// Files in the account that the first of them has.
@@ -144,6 +151,8 @@ impl Default for Topology {
             visible_after: Duration::ZERO,
             epoch_duration: Duration::from_secs(86_400),
             max_body: crate::standin::MAX_BODY,
+            full_nodes: 1,
+            full_node_requests_per_second: None,
             tusky: true,
             tusky_files: 0,
             ipfs: true,
@@ -176,6 +185,12 @@ impl Topology {
         // They ask as fast as they can.
         topology.control.limits.key_per_minute = 0;
         topology
+    }
+
+    /// Serves Walrus Sites under [`sites::DOMAIN`]. This also enables the control plane, which reads them from Sui.
+    pub fn enable_walrus_sites(&mut self) {
+        self.control_plane = true;
+        self.control.walrus_sites.domain = sites::DOMAIN.to_owned();
     }
 
     /// Every edge: its region, its number in it from 1, and its port.

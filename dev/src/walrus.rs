@@ -49,5 +49,13 @@ pub async fn start(
         max_body: topology.max_body,
         max_quilt_body: standin::MAX_QUILT_BODY,
     };
-    Standin::start(options, shutdown).await.context("cannot start the Walrus simulator")
+    let mut standin =
+        Standin::start(options, shutdown).await.context("cannot start the Walrus simulator")?;
+    for _ in 1..topology.full_nodes {
+        standin.add_full_node(bind(0).await?)?;
+    }
+    if topology.full_node_requests_per_second.is_some() {
+        standin.full_nodes.iter().for_each(|node| node.set_rate_limit(None));
+    }
+    Ok(standin)
 }

@@ -1,23 +1,42 @@
-//! The simulator's on-chain state: its storage nodes, in the layout of the Walrus contract.
+//! The simulator's on-chain state: its storage nodes, in the layout of the Walrus contract, and a ledger of other objects.
 
-mod layout;
+pub(super) mod layout;
+pub(super) mod ledger;
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::field_id;
 
+use self::ledger::{ChainObject, Ledger, Owner};
 use super::EPOCH;
 
 /// The simulated blockchain. Tests can modify it while the full node serves it.
 #[derive(Debug)]
 pub struct Chain {
     state: Mutex<State>,
+    /// Copied on write while a [`Snapshot`] refers to it.
+    ledger: Mutex<Arc<Ledger>>,
+    /// The time of creation, on the monotonic clock and as Unix time in milliseconds.
+    created: (Instant, u64),
 }
 
-/// The complete on-chain state.
+/// The sites, names and `Blob` objects of the chain at one checkpoint. It does not include the storage nodes.
+#[derive(Debug, Clone)]
+pub struct Snapshot {
+    pub(super) ledger: Arc<Ledger>,
+    /// The checkpoint height, which rises with time and with each transaction.
+    pub checkpoint: u64,
+    /// The time of the checkpoint, in milliseconds since the Unix epoch.
+    pub timestamp_ms: u64,
+}
+
+/// The on-chain state of the Walrus contract.
 #[derive(Debug, Clone)]
 pub struct State {
     /// All storage nodes, whether or not they are in a committee.
@@ -54,15 +73,14 @@ pub struct ChainNode {
     pub network_key: Vec<u8>,
 }
 
-/// An object as the full node returns it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct ChainObject {
-    pub(super) version: u64,
-    pub(super) contents: Vec<u8>,
-}
-
 /// ID of the staking object, from which all other state is reached.
 pub const STAKING_OBJECT: ObjectId = ObjectId::from_bytes([0x57; 32]);
+
+/// ID of the package that defines the types of the staking object and of `Blob` objects.
+pub const WALRUS_PACKAGE: ObjectId = ObjectId::from_bytes([0x77; 32]);
+
+/// Time between two checkpoints without transactions.
+const CHECKPOINT_INTERVAL_MS: u64 = 250;
 
 /// The version of the contract in August 2026.
 const CONTRACT_VERSION: u64 = 3;
@@ -84,7 +102,27 @@ impl Chain {
             started: Instant::now(),
             version: 1,
         };
-        Self { state: Mutex::new(state) }
+        let created = (state.started, state.started_ms);
+        Self { state: Mutex::new(state), ledger: Mutex::default(), created }
+    }
+
+    /// Returns the current state, which a full node can later serve as a lagging replica.
+    pub fn snapshot(&self) -> Snapshot {
+        let ledger = self.ledger.lock();
+        let (created, created_ms) = self.created;
+        let elapsed_ms = u64::try_from(created.elapsed().as_millis()).unwrap_or(u64::MAX);
+        // Counting from the Unix epoch keeps the height rising across restarts.
+        let idle_height = created_ms.saturating_add(elapsed_ms) / CHECKPOINT_INTERVAL_MS;
+        let checkpoint = idle_height + ledger.transactions;
+        Snapshot { ledger: Arc::clone(&ledger), checkpoint, timestamp_ms: now_ms() }
+    }
+
+    /// Applies one transaction atomically.
+    pub(super) fn transact<T>(&self, transaction: impl FnOnce(&mut Ledger) -> T) -> T {
+        let mut ledger = self.ledger.lock();
+        let ledger = Arc::make_mut(&mut ledger);
+        ledger.transactions += 1;
+        transaction(ledger)
     }
 
     /// Modifies the on-chain state.
@@ -120,18 +158,25 @@ impl Chain {
         [current, previous].contains(&Some(node)).then_some(holder == Some(node))
     }
 
-    /// Returns the object with this ID, if it exists.
-    pub(super) fn object(&self, id: &ObjectId) -> Option<ChainObject> {
+    /// Returns the object of the Walrus contract with this ID, if it exists.
+    pub(super) fn staking_object(&self, id: &ObjectId) -> Option<ChainObject> {
         let state = self.state.lock();
-        let contents = if *id == STAKING_OBJECT {
-            layout::encode_staking(&state)
+        let type_name = |name: &str| format!("{WALRUS_PACKAGE}::{name}");
+        let (object_type, owner, contents) = if *id == STAKING_OBJECT {
+            (type_name("staking::Staking"), Owner::Shared, layout::encode_staking(&state))
         } else if *id == field_id(&STAKING_OBJECT, state.contract) {
-            layout::encode_staking_field(&state, id)
+            let object_type =
+                layout::field_type("u64", &type_name("staking_inner::StakingInnerV1"));
+            (object_type, Owner::Object(STAKING_OBJECT), layout::encode_staking_field(&state, id))
         } else {
             let number = (0..state.nodes.len()).find(|number| node_id(*number) == *id)?;
-            layout::encode_staking_pool(id, &state.nodes[number])
+            let contents = layout::encode_staking_pool(id, &state.nodes[number]);
+            (type_name("staking_pool::StakingPool"), Owner::Object(STAKING_OBJECT), contents)
         };
-        Some(ChainObject { version: state.version, contents })
+        Some(ChainObject {
+            version: state.version,
+            ..ChainObject::new(*id, object_type, owner, contents)
+        })
     }
 }
 
@@ -147,7 +192,7 @@ fn node_id(number: usize) -> ObjectId {
     ObjectId::from_bytes(id)
 }
 
-fn now_ms() -> u64 {
+pub(super) fn now_ms() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }

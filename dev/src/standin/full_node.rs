@@ -1,19 +1,17 @@
 //! A simulated Sui full node that serves the simulator's [`Chain`] over gRPC without TLS, like a self-hosted node.
 //!
-//! It implements `GetObject` and `BatchGetObjects` of `sui.rpc.v2.LedgerService`, for the current state only. Like
-//! public nodes, it allows each client 100 calls in 30 seconds, and then returns a proxy's plain 429 without a gRPC
-//! status.
+//! It implements each [`Method`] of `sui.rpc.v2`, for the current state only. Like public nodes, it allows each client
+//! 100 calls in 30 seconds, and then returns a proxy's plain 429 without a gRPC status.
 
-use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
+mod lists;
+mod objects;
 
-use axum::{
-    Extension, Router,
-    body::Body,
-    extract::{Request, State},
-    response::{IntoResponse, Response},
-    routing::post,
+use std::{
+    collections::HashMap, convert::Infallible, fmt, io, net::IpAddr, sync::Arc, time::Duration,
 };
-use http::StatusCode;
+
+use axum::response::{IntoResponse, Response};
+use http::{HeaderValue, StatusCode};
 use hyper::{body::Incoming, server::conn::http2, service::service_fn};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use parking_lot::Mutex;
@@ -21,22 +19,30 @@ use tokio::{net::TcpListener, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::{Code, Status, server::Grpc};
 use tonic_prost::ProstCodec;
-use tower::ServiceExt as _;
-use wcdn_proto::ObjectId;
-use wcdn_walrus::sui::{
-    BatchGetObjectsRequest, BatchGetObjectsResponse, Bcs, FieldMask, Found, GetObjectRequest,
-    GetObjectResponse, GetObjectResult, Object, Status as Failure,
+use wcdn_walrus::{
+    BaseUrl,
+    sui::{
+        GetServiceInfoRequest, GetServiceInfoResponse, LookupNameRequest, LookupNameResponse,
+        NameRecord, Timestamp,
+    },
 };
 
-use super::chain::Chain;
+use super::{
+    chain::{Chain, Snapshot},
+    sites::SITE_ID_KEY,
+};
 
 /// A simulated full node with fault injection.
 #[derive(Debug)]
 pub struct FullNode {
+    url: BaseUrl,
     chain: Arc<Chain>,
     faults: Mutex<FullNodeFaults>,
+    rate_limit: Mutex<Option<usize>>,
     /// Times of each client's calls within the rate limit window.
-    calls: Mutex<HashMap<IpAddr, Vec<Instant>>>,
+    recent_calls: Mutex<HashMap<IpAddr, Vec<Instant>>>,
+    call_counts: Mutex<HashMap<Method, u64>>,
+    field_page_hook: Mutex<Option<Hook>>,
 }
 
 /// Faults to inject into the full node.
@@ -48,21 +54,80 @@ pub struct FullNodeFaults {
     pub status: Option<StatusCode>,
     /// Reject calls without this `x-token`.
     pub token: Option<String>,
+    /// Wait this long before handling each call.
+    pub delay: Duration,
+    /// Return at most this many items in a page.
+    pub max_page_size: Option<usize>,
+    /// Report this chain name instead of `unknown`, the name of a local network.
+    pub chain: Option<String>,
+    /// Serve this state with its checkpoint and timestamp, like a replica that has fallen behind.
+    pub lagging_at: Option<Snapshot>,
+    /// List dynamic fields from this state, while objects and response headers are current.
+    pub field_index_at: Option<Snapshot>,
+    /// Raise the version of an object after each page of its dynamic fields.
+    pub touches_site_after_page: bool,
 }
+
+/// A gRPC method that the full node implements.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Method {
+    /// `LedgerService/GetObject`.
+    GetObject,
+    /// `LedgerService/BatchGetObjects`.
+    BatchGetObjects,
+    /// `LedgerService/GetServiceInfo`.
+    GetServiceInfo,
+    /// `StateService/ListDynamicFields`.
+    ListDynamicFields,
+    /// `StateService/ListOwnedObjects`.
+    ListOwnedObjects,
+    /// `NameService/LookupName`.
+    LookupName,
+}
+
+/// The faults and the state for one call. The response and its headers describe the same checkpoint.
+#[derive(Debug)]
+struct Call {
+    node: Arc<FullNode>,
+    faults: FullNodeFaults,
+    state: Snapshot,
+}
+
+struct Hook(Box<dyn FnOnce() + Send>);
+
+type Request = http::Request<Incoming>;
 
 /// Rate limit of public full nodes.
 const RATE_LIMIT_CALLS: usize = 100;
 const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(30);
 
-/// Maximum number of objects in one call.
-const MAX_BATCH_SIZE: usize = 1_000;
-
-/// Fields returned if a call has no read mask.
-const DEFAULT_READ_MASK: [&str; 3] = ["object_id", "version", "digest"];
+/// The name that Sui reports for a chain other than mainnet and testnet.
+const LOCAL_CHAIN: &str = "unknown";
 
 impl FullNode {
-    pub(super) fn new(chain: Arc<Chain>) -> Arc<Self> {
-        Arc::new(Self { chain, faults: Mutex::default(), calls: Mutex::default() })
+    /// Starts a full node that serves connections until `shutdown`.
+    pub(super) fn start(
+        chain: Arc<Chain>,
+        listener: TcpListener,
+        tasks: &TaskTracker,
+        shutdown: &CancellationToken,
+    ) -> io::Result<Arc<Self>> {
+        let node = Arc::new(Self {
+            url: format!("http://{}", listener.local_addr()?).parse().map_err(io::Error::other)?,
+            chain,
+            faults: Mutex::default(),
+            rate_limit: Mutex::new(Some(RATE_LIMIT_CALLS)),
+            recent_calls: Mutex::default(),
+            call_counts: Mutex::default(),
+            field_page_hook: Mutex::default(),
+        });
+        tasks.spawn(serve(Arc::clone(&node), listener, tasks.clone(), shutdown.clone()));
+        Ok(node)
+    }
+
+    /// Returns the URL of the gRPC API.
+    pub fn url(&self) -> &BaseUrl {
+        &self.url
     }
 
     /// Replaces all faults.
@@ -76,14 +141,59 @@ impl FullNode {
         self.set_faults(faults)
     }
 
-    /// Returns the error response if the rate limit or a fault rejects the call.
-    fn injected_rejection(&self, client: IpAddr, request: &Request) -> Option<Response> {
+    /// Sets the number of calls that each client may make in 30 seconds. `None` disables the limit.
+    pub fn set_rate_limit(&self, calls: Option<usize>) {
+        *self.rate_limit.lock() = calls;
+    }
+
+    /// Runs `hook` once, after the next page of dynamic fields is read and before it is sent.
+    pub fn after_next_field_page(&self, hook: impl FnOnce() + Send + 'static) {
+        *self.field_page_hook.lock() = Some(Hook(Box::new(hook)));
+    }
+
+    /// Returns the number of calls to `method` so far, including rejected calls.
+    pub fn calls(&self, method: Method) -> u64 {
+        self.call_counts.lock().get(&method).copied().unwrap_or_default()
+    }
+
+    /// Returns the number of calls to all methods so far, including rejected calls.
+    pub fn total_calls(&self) -> u64 {
+        self.call_counts.lock().values().sum()
+    }
+
+    async fn handle(self: Arc<Self>, client: IpAddr, request: Request) -> Response {
+        let Some(method) = Method::from_path(request.uri().path()) else {
+            return Status::unimplemented("").into_http();
+        };
+        *self.call_counts.lock().entry(method).or_default() += 1;
         let faults = self.faults.lock().clone();
-        let mut calls = self.calls.lock();
-        let client_calls = calls.entry(client).or_default();
-        client_calls.retain(|at| at.elapsed() < RATE_LIMIT_WINDOW);
-        client_calls.push(Instant::now());
-        let is_rate_limited = client_calls.len() > RATE_LIMIT_CALLS;
+        let rejection = self.injected_rejection(&faults, client, &request);
+        if !faults.delay.is_zero() {
+            tokio::time::sleep(faults.delay).await;
+        }
+        if let Some(rejection) = rejection {
+            return rejection;
+        }
+        let state = faults.lagging_at.clone().unwrap_or_else(|| self.chain.snapshot());
+        let call = Call { node: self, faults, state };
+        match method {
+            Method::GetObject => call.respond(request, Call::get_object).await,
+            Method::BatchGetObjects => call.respond(request, Call::batch_get_objects).await,
+            Method::GetServiceInfo => call.respond(request, Call::get_service_info).await,
+            Method::ListDynamicFields => call.respond(request, Call::list_dynamic_fields).await,
+            Method::ListOwnedObjects => call.respond(request, Call::list_owned_objects).await,
+            Method::LookupName => call.respond(request, Call::lookup_name).await,
+        }
+    }
+
+    /// Returns the error response if the rate limit or a fault rejects the call.
+    fn injected_rejection(
+        &self,
+        faults: &FullNodeFaults,
+        client: IpAddr,
+        request: &Request,
+    ) -> Option<Response> {
+        let is_rate_limited = self.exceeds_rate_limit(client);
         let status = faults.status.or(is_rate_limited.then_some(StatusCode::TOO_MANY_REQUESTS));
         let token = request.headers().get("x-token").map(|token| token.as_bytes());
         if let Some(status) = status {
@@ -95,108 +205,122 @@ impl FullNode {
         }
     }
 
-    fn read_object(
-        &self,
-        request: &GetObjectRequest,
-        mask: Option<&FieldMask>,
-    ) -> Result<Object, Status> {
-        let text = request.object_id.as_deref().unwrap_or_default();
-        let id: ObjectId = text
-            .parse()
-            .map_err(|_| Status::invalid_argument(format!("invalid object_id: {text:?}")))?;
-        let stored =
-            self.chain.object(&id).filter(|it| request.version.is_none_or(|v| v == it.version));
-        let stored = stored.ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
-        let is_wanted = |field: &str| match mask {
-            Some(mask) => mask.paths.iter().any(|path| path == field || path == "*"),
-            None => DEFAULT_READ_MASK.contains(&field),
-        };
-        let contents = Bcs { name: None, value: Some(stored.contents.into()) };
-        Ok(Object {
-            object_id: is_wanted("object_id").then(|| id.to_string()),
-            version: is_wanted("version").then_some(stored.version),
-            contents: is_wanted("contents").then_some(contents),
-        })
-    }
-
-    fn read_objects(
-        &self,
-        request: &BatchGetObjectsRequest,
-    ) -> Result<BatchGetObjectsResponse, Status> {
-        if request.requests.len() > MAX_BATCH_SIZE {
-            let reason = format!("number of batch requests exceed limit of {MAX_BATCH_SIZE}");
-            return Err(Status::invalid_argument(reason));
-        }
-        let found = request.requests.iter().map(|item| {
-            let result = match self.read_object(item, request.read_mask.as_ref()) {
-                Ok(object) => Found::Object(object),
-                Err(status) => Found::Error(Failure {
-                    code: status.code().into(),
-                    message: status.message().to_owned(),
-                }),
-            };
-            GetObjectResult { result: Some(result) }
-        });
-        Ok(BatchGetObjectsResponse { objects: found.collect() })
+    /// Records a call, and returns whether it exceeds the rate limit.
+    fn exceeds_rate_limit(&self, client: IpAddr) -> bool {
+        let Some(limit) = *self.rate_limit.lock() else { return false };
+        let mut calls = self.recent_calls.lock();
+        let client_calls = calls.entry(client).or_default();
+        client_calls.retain(|at| at.elapsed() < RATE_LIMIT_WINDOW);
+        client_calls.push(Instant::now());
+        client_calls.len() > limit
     }
 }
 
+impl Method {
+    fn from_path(path: &str) -> Option<Self> {
+        Some(match path.strip_prefix("/sui.rpc.v2.")? {
+            "LedgerService/GetObject" => Self::GetObject,
+            "LedgerService/BatchGetObjects" => Self::BatchGetObjects,
+            "LedgerService/GetServiceInfo" => Self::GetServiceInfo,
+            "StateService/ListDynamicFields" => Self::ListDynamicFields,
+            "StateService/ListOwnedObjects" => Self::ListOwnedObjects,
+            "NameService/LookupName" => Self::LookupName,
+            _ => return None,
+        })
+    }
+}
+
+impl Call {
+    /// Decodes the request, runs `method` and adds the `x-sui-*` headers.
+    async fn respond<In, Out>(
+        &self,
+        request: Request,
+        method: fn(&Self, In) -> Result<Out, Status>,
+    ) -> Response
+    where
+        In: prost::Message + Default + 'static,
+        Out: prost::Message + 'static,
+    {
+        let service = tower::service_fn(|request: tonic::Request<In>| {
+            std::future::ready(method(self, request.into_inner()).map(tonic::Response::new))
+        });
+        let codec = ProstCodec::<Out, In>::default();
+        let mut response = Grpc::new(codec).unary(service, request).await.into_response();
+        let headers = response.headers_mut();
+        headers.insert("x-sui-checkpoint-height", self.state.checkpoint.into());
+        headers.insert("x-sui-timestamp-ms", self.state.timestamp_ms.into());
+        if let Ok(chain) = HeaderValue::from_str(self.chain_name()) {
+            headers.insert("x-sui-chain", chain);
+        }
+        response
+    }
+
+    fn chain_name(&self) -> &str {
+        self.faults.chain.as_deref().unwrap_or(LOCAL_CHAIN)
+    }
+
+    fn get_service_info(&self, _: GetServiceInfoRequest) -> Result<GetServiceInfoResponse, Status> {
+        Ok(GetServiceInfoResponse {
+            chain: Some(self.chain_name().to_owned()),
+            checkpoint_height: Some(self.state.checkpoint),
+            timestamp: Some(timestamp(self.state.timestamp_ms)),
+        })
+    }
+
+    fn lookup_name(&self, request: LookupNameRequest) -> Result<LookupNameResponse, Status> {
+        let name = request.name.unwrap_or_default();
+        if !name.ends_with(".sui") {
+            return Err(Status::invalid_argument(format!("invalid domain: {name:?}")));
+        }
+        let record = self.state.ledger.names.get(&name).ok_or_else(|| Status::not_found(""))?;
+        if record.expires_at_ms < self.state.timestamp_ms {
+            return Err(Status::resource_exhausted("name has expired"));
+        }
+        let data = record.site.map(|site| (SITE_ID_KEY.to_owned(), site.to_string()));
+        let record = NameRecord {
+            id: Some(record.id.to_string()),
+            name: Some(name),
+            expiration_timestamp: Some(timestamp(record.expires_at_ms)),
+            data: data.into_iter().collect(),
+        };
+        Ok(LookupNameResponse { record: Some(record) })
+    }
+}
+
+impl fmt::Debug for Hook {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Hook")
+    }
+}
+
+fn timestamp(unix_ms: u64) -> Timestamp {
+    let seconds = (unix_ms / 1_000).cast_signed();
+    Timestamp { seconds, nanos: (unix_ms % 1_000) as i32 * 1_000_000 }
+}
+
 /// Serves connections until `shutdown`.
-pub(super) async fn serve(
+async fn serve(
     node: Arc<FullNode>,
     listener: TcpListener,
     tasks: TaskTracker,
     shutdown: CancellationToken,
 ) {
-    let routes = Router::new()
-        .route("/sui.rpc.v2.LedgerService/GetObject", post(get_object))
-        .route("/sui.rpc.v2.LedgerService/BatchGetObjects", post(batch_get_objects))
-        .fallback(async || Status::unimplemented("").into_http::<Body>())
-        .with_state(node);
     while let Some(accepted) = shutdown.run_until_cancelled(listener.accept()).await {
         let Ok((stream, client)) = accepted else {
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
-        let (routes, stop) = (routes.clone().layer(Extension(client.ip())), shutdown.clone());
+        // Nagle's algorithm would add up to 40 ms to calls, and distort benchmarks.
+        stream.set_nodelay(true).ok();
+        let (node, stop) = (Arc::clone(&node), shutdown.clone());
         tasks.spawn(async move {
-            let service = service_fn(move |request: http::Request<Incoming>| {
-                routes.clone().oneshot(request.map(Body::new))
+            let service = service_fn(move |request: Request| {
+                let response = Arc::clone(&node).handle(client.ip(), request);
+                async move { Ok::<_, Infallible>(response.await) }
             });
             let connection = http2::Builder::new(TokioExecutor::new())
                 .serve_connection(TokioIo::new(stream), service);
             let _result = stop.run_until_cancelled(connection).await;
         });
     }
-}
-
-async fn get_object(
-    State(node): State<Arc<FullNode>>,
-    Extension(client): Extension<IpAddr>,
-    request: Request,
-) -> Response {
-    if let Some(refusal) = node.injected_rejection(client, &request) {
-        return refusal;
-    }
-    let response = tower::service_fn(move |call: tonic::Request<GetObjectRequest>| {
-        let call = call.into_inner();
-        let found = node.read_object(&call, call.read_mask.as_ref());
-        let response = found.map(|it| tonic::Response::new(GetObjectResponse { object: Some(it) }));
-        std::future::ready(response)
-    });
-    Grpc::new(ProstCodec::default()).unary(response, request).await.map(Body::new)
-}
-
-async fn batch_get_objects(
-    State(node): State<Arc<FullNode>>,
-    Extension(client): Extension<IpAddr>,
-    request: Request,
-) -> Response {
-    if let Some(refusal) = node.injected_rejection(client, &request) {
-        return refusal;
-    }
-    let service = tower::service_fn(move |call: tonic::Request<BatchGetObjectsRequest>| {
-        std::future::ready(node.read_objects(&call.into_inner()).map(tonic::Response::new))
-    });
-    Grpc::new(ProstCodec::default()).unary(service, request).await.map(Body::new)
 }

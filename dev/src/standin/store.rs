@@ -56,7 +56,14 @@ pub(super) struct Object {
 pub(super) struct Encoded {
     pub(super) id: BlobId,
     pub(super) bytes: Bytes,
-    metadata: Bytes,
+    metadata: Option<Bytes>,
+}
+
+impl Encoded {
+    /// Creates a blob whose ID is already known. Its metadata is computed on first use.
+    pub(super) fn with_known_id(id: BlobId, bytes: Bytes) -> Self {
+        Self { id, bytes, metadata: None }
+    }
 }
 
 /// Blobs from this size on may be read by rows, and storage nodes are to have them at hand.
@@ -173,7 +180,7 @@ impl Store {
     /// A blob with the id that follows from its bytes.
     pub(super) async fn encode(&self, bytes: Bytes) -> Result<Encoded, KeepError> {
         let (id, metadata) = hashed(self.encoding, &bytes).await?;
-        Ok(Encoded { id, bytes, metadata })
+        Ok(Encoded { id, bytes, metadata: Some(metadata) })
     }
 
     /// Stores a blob, until an epoch if nobody is to delete it before. The object that holds it.
@@ -188,14 +195,16 @@ impl Store {
             self.symbols(&id, &bytes).await;
         }
         if let Some(old) = &old {
-            old.metadata.get_or_init(async || metadata).await;
+            if let Some(metadata) = metadata {
+                old.metadata.get_or_init(async || metadata).await;
+            }
         } else {
             if let Some(dir) = &self.dir {
                 write(dir, &id, &bytes).await?;
             }
             let stored_at = Instant::now();
             let visible_at = stored_at + self.visible_after;
-            let metadata = OnceCell::new_with(Some(metadata));
+            let metadata = OnceCell::new_with(metadata);
             self.blobs
                 .write()
                 .insert(id, Arc::new(Blob { bytes, stored_at, visible_at, metadata }));

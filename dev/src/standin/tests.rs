@@ -3,6 +3,7 @@ mod full_node;
 mod publisher;
 mod reading;
 mod serving;
+mod sites;
 mod storage_nodes;
 
 use bytes::Bytes;

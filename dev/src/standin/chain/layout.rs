@@ -8,32 +8,32 @@ use super::{ChainNode, STAKING_OBJECT, State, node_id};
 const UNUSED_FIELD_BYTES: [u8; 32] = [0x0f; 32];
 
 #[derive(Debug, Default)]
-struct BcsWriter(Vec<u8>);
+pub(in crate::standin) struct BcsWriter(pub(in crate::standin) Vec<u8>);
 
 impl BcsWriter {
-    fn put(&mut self, bytes: impl AsRef<[u8]>) -> &mut Self {
+    pub(in crate::standin) fn put(&mut self, bytes: impl AsRef<[u8]>) -> &mut Self {
         self.0.extend_from_slice(bytes.as_ref());
         self
     }
 
-    fn u8(&mut self, value: u8) -> &mut Self {
+    pub(in crate::standin) fn u8(&mut self, value: u8) -> &mut Self {
         self.put([value])
     }
 
-    fn u16(&mut self, value: u16) -> &mut Self {
+    pub(in crate::standin) fn u16(&mut self, value: u16) -> &mut Self {
         self.put(value.to_le_bytes())
     }
 
-    fn u32(&mut self, value: u32) -> &mut Self {
+    pub(in crate::standin) fn u32(&mut self, value: u32) -> &mut Self {
         self.put(value.to_le_bytes())
     }
 
-    fn u64(&mut self, value: u64) -> &mut Self {
+    pub(in crate::standin) fn u64(&mut self, value: u64) -> &mut Self {
         self.put(value.to_le_bytes())
     }
 
     /// Appends a length as ULEB128.
-    fn put_length(&mut self, length: usize) -> &mut Self {
+    pub(in crate::standin) fn put_length(&mut self, length: usize) -> &mut Self {
         let mut rest = length;
         while rest >= 0x80 {
             self.u8(rest.to_le_bytes()[0] | 0x80);
@@ -44,6 +44,18 @@ impl BcsWriter {
 
     fn bytes(&mut self, bytes: &[u8]) -> &mut Self {
         self.put_length(bytes.len()).put(bytes)
+    }
+
+    pub(in crate::standin) fn string(&mut self, text: &str) -> &mut Self {
+        self.bytes(text.as_bytes())
+    }
+
+    pub(in crate::standin) fn string_map(&mut self, entries: &[(String, String)]) -> &mut Self {
+        self.put_length(entries.len());
+        for (key, value) in entries {
+            self.string(key).string(value);
+        }
+        self
     }
 
     fn put_committee(&mut self, members: &[usize], n_shards: u16) -> &mut Self {
@@ -58,6 +70,11 @@ impl BcsWriter {
         }
         self
     }
+}
+
+/// Returns the type of a dynamic field object, as full nodes print it.
+pub(in crate::standin) fn field_type(key_type: &str, value_type: &str) -> String {
+    format!("0x{:064x}::dynamic_field::Field<{key_type},{value_type}>", 2)
 }
 
 /// Encodes `staking::Staking`: ID, version, package and optional new package.

@@ -1,0 +1,265 @@
+//! BCS encoding and IDs of the objects of Walrus Sites and SuiNS.
+//!
+//! This code shares nothing with the client in `wcdn_walrus`, so that one mistake cannot hide in both.
+
+use wcdn_proto::{BlobId, ObjectId};
+
+use super::{PACKAGE, SiteDefinition, SiteFile, SiteRedirect};
+use crate::standin::chain::{
+    WALRUS_PACKAGE,
+    layout::{BcsWriter, field_type},
+    ledger::{ChainObject, MoveValue, NameRecord, Owner},
+};
+
+/// Version 2 of the mainnet package, which added the `redirects` module.
+const REDIRECTS_PACKAGE: &str =
+    "0x5a0c509a659ba982f91ff1189872b8d528f8c02b5f6285a3931fc4c2869ccc9c";
+
+const SUINS_PACKAGE: &str = "0xd22b24490e0bae52676651b4f56660a5ff8022a2576e0089f79b3c88d44e08f0";
+const SUINS_REGISTRY: &str = "0xe64cd9db9f829c6cc405d9790bd71567ae07259855f4fba6f02c84f52298c106";
+
+/// The key in a SuiNS record's data whose value is the ID of the site.
+pub(in crate::standin) const SITE_ID_KEY: &str = "walrus_site_id";
+
+/// The type tag of `vector<u8>`.
+const BYTES_TAG: [u8; 2] = [0x06, 0x01];
+
+/// The first byte of the type tag of a struct.
+const STRUCT_TAG: u8 = 0x07;
+
+/// The encoding type RS2 of a `Blob` object.
+const RS2: u8 = 1;
+
+/// The key of a dynamic field, which determines the field's ID.
+#[derive(Debug)]
+pub(super) struct FieldKey {
+    parent: ObjectId,
+    name: MoveValue,
+    type_tag: Vec<u8>,
+}
+
+/// The purchase of a blob.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Purchase {
+    pub(super) blob: BlobId,
+    pub(super) size: u64,
+    pub(super) start_epoch: u32,
+    pub(super) end_epoch: u32,
+}
+
+impl FieldKey {
+    pub(super) fn resource(site: ObjectId, path: &str) -> Self {
+        let mut key = BcsWriter::default();
+        key.string(path);
+        Self::of_struct(site, (PACKAGE, "site", "ResourcePath"), key)
+    }
+
+    pub(super) fn routes(site: ObjectId) -> Self {
+        Self::of_bytes(site, "routes")
+    }
+
+    pub(super) fn redirects(site: ObjectId) -> Self {
+        Self::of_bytes(site, "redirects")
+    }
+
+    /// Returns the registry key of a name such as `docs.sui`, which lists its labels in reverse order.
+    pub(super) fn suins_name(name: &str) -> Self {
+        let mut key = BcsWriter::default();
+        key.put_length(name.split('.').count());
+        for label in name.rsplit('.') {
+            key.string(label);
+        }
+        let [registry, package] =
+            [SUINS_REGISTRY, SUINS_PACKAGE].map(|id| id.parse().expect("the constant is an ID"));
+        Self::of_struct(registry, (package, "domain", "Domain"), key)
+    }
+
+    fn of_struct(
+        parent: ObjectId,
+        (package, module, name): (ObjectId, &str, &str),
+        key: BcsWriter,
+    ) -> Self {
+        let mut tag = BcsWriter::default();
+        tag.u8(STRUCT_TAG).put(package.as_bytes()).string(module).string(name).put_length(0);
+        let name = move_value(format!("{package}::{module}::{name}"), key);
+        Self { parent, name, type_tag: tag.0 }
+    }
+
+    fn of_bytes(parent: ObjectId, text: &str) -> Self {
+        let mut key = BcsWriter::default();
+        key.string(text);
+        Self { parent, name: move_value("vector<u8>".to_owned(), key), type_tag: BYTES_TAG.into() }
+    }
+
+    pub(super) fn id(&self) -> ObjectId {
+        let key = &self.name.bcs;
+        let length = (key.len() as u64).to_le_bytes();
+        hash_id(&[&[0xf0], self.parent.as_bytes(), &length, key, &self.type_tag])
+    }
+
+    fn into_field(self, value_type: String, value: BcsWriter) -> ChainObject {
+        let (id, value) = (self.id(), move_value(value_type, value));
+        let contents = [&id.as_bytes()[..], &self.name.bcs, &value.bcs].concat();
+        let object_type = field_type(&self.name.type_name, &value.type_name);
+        let object = ChainObject::new(id, object_type, Owner::Object(self.parent), contents);
+        ChainObject { field: Some((self.name, value)), ..object }
+    }
+}
+
+/// Encodes a `site::Site` without optional metadata.
+pub(super) fn site(id: ObjectId, site: &SiteDefinition) -> ChainObject {
+    let mut out = BcsWriter::default();
+    out.put(id.as_bytes()).string(&site.name).put([0; 5]);
+    let object_type = format!("{PACKAGE}::site::Site");
+    let object = ChainObject::new(id, object_type, Owner::Address(site.owner), out.0);
+    ChainObject { display: [("name".to_owned(), site.name.clone())].into(), ..object }
+}
+
+/// Encodes the `site::Resource` field of a file. `columns` locates the file if `blob` is a quilt.
+pub(super) fn resource(
+    site: ObjectId,
+    file: &SiteFile,
+    blob: BlobId,
+    columns: Option<(u16, u16)>,
+) -> ChainObject {
+    let mut headers = file.headers.clone();
+    if let Some((start, end)) = columns {
+        let (start, end) = (start.swap_bytes(), end.swap_bytes());
+        let patch = format!("0x01{start:04x}{end:04x}");
+        headers.push(("x-wal-quilt-patch-internal-id".to_owned(), patch));
+    }
+    let mut out = BcsWriter::default();
+    out.string(&file.path).string_map(&headers).put(blob.as_bytes()).put(file.on_chain_hash());
+    out.u8(file.range.is_some().into());
+    for bound in file.range.into_iter().flat_map(<[_; 2]>::from) {
+        match bound {
+            Some(offset) => out.u8(1).u64(offset),
+            None => out.u8(0),
+        };
+    }
+    FieldKey::resource(site, &file.path).into_field(format!("{PACKAGE}::site::Resource"), out)
+}
+
+/// Encodes the `site::Routes` field.
+pub(super) fn routes(site: ObjectId, routes: &[(String, String)]) -> ChainObject {
+    let mut out = BcsWriter::default();
+    out.string_map(routes);
+    FieldKey::routes(site).into_field(format!("{PACKAGE}::site::Routes"), out)
+}
+
+/// Encodes the `redirects::Redirects` field.
+pub(super) fn redirects(site: ObjectId, redirects: &[SiteRedirect]) -> ChainObject {
+    let mut out = BcsWriter::default();
+    out.put_length(redirects.len());
+    for redirect in redirects {
+        out.string(&redirect.pattern).string(&redirect.location).u16(redirect.status);
+    }
+    FieldKey::redirects(site).into_field(format!("{REDIRECTS_PACKAGE}::redirects::Redirects"), out)
+}
+
+/// Encodes the registry's `name_record::NameRecord` field, without a target address.
+pub(super) fn name_record(name: &str, record: &NameRecord) -> ChainObject {
+    let data = Vec::from_iter(record.site.map(|site| (SITE_ID_KEY.to_owned(), site.to_string())));
+    let mut out = BcsWriter::default();
+    out.put(record.nft.as_bytes()).u64(record.expires_at_ms).u8(0).string_map(&data);
+    FieldKey::suins_name(name).into_field(format!("{SUINS_PACKAGE}::name_record::NameRecord"), out)
+}
+
+/// Encodes a certified, deletable `blob::Blob`. Its ID depends only on the site and the blob.
+pub(super) fn blob(site: ObjectId, owner: ObjectId, purchase: &Purchase) -> ChainObject {
+    let Purchase { blob, size, start_epoch, end_epoch } = *purchase;
+    let id = hash_id(&[b"blob", site.as_bytes(), blob.as_bytes()]);
+    let storage = hash_id(&[b"storage", id.as_bytes()]);
+    let mut out = BcsWriter::default();
+    out.put(id.as_bytes()).u32(start_epoch).put(blob.as_bytes()).u64(size).u8(RS2);
+    out.u8(1).u32(start_epoch);
+    // The reserved size differs from the blob's, so that a reader that confuses the two is caught.
+    out.put(storage.as_bytes()).u32(start_epoch).u32(end_epoch).u64(size * 5 + (64 << 20));
+    out.u8(true.into());
+    ChainObject::new(id, format!("{WALRUS_PACKAGE}::blob::Blob"), Owner::Address(owner), out.0)
+}
+
+/// Returns the BLAKE2b-256 digest of the concatenated parts as an ID.
+pub(super) fn hash_id(parts: &[&[u8]]) -> ObjectId {
+    let hash = blake2b_simd::Params::new().hash_length(32).hash(&parts.concat());
+    ObjectId::from_bytes(hash.as_bytes().try_into().expect("the digest has 32 bytes"))
+}
+
+fn move_value(type_name: String, value: BcsWriter) -> MoveValue {
+    MoveValue { type_name, bcs: value.0.into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::standin::sites::examples::{self, APP, PAGES};
+
+    fn hex(bytes: &[u8]) -> String {
+        bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    #[test]
+    fn field_ids_match_the_known_vectors() {
+        for (key, id) in [
+            (
+                FieldKey::resource(PAGES, "/index.html"),
+                "0x51f251be8e86cd070d3828b52d1fa189d8ec3adf222048fc552ea1afab89e6e0",
+            ),
+            (
+                FieldKey::resource(PAGES, "/about.html"),
+                "0xbb50a1c1eb7840fd2561c00d53d3a52762877d737004cd3dc8b353de02e39580",
+            ),
+            (
+                FieldKey::resource(PAGES, "/docs/index.html"),
+                "0x9ee3d3fd1860708825583ce4ae6bbc85cbfc32d1d32025e6330ddc4c02b783a2",
+            ),
+            (
+                FieldKey::resource(PAGES, "/a b/ü.txt"),
+                "0x38b22a661d0680464049dd7eb8e4d90fdbf7303a637820df9e0387909e49e21f",
+            ),
+            (
+                FieldKey::resource(PAGES, "/404.html"),
+                "0x4daf96f0573cd5ee1693d1f12dc906613f0d8abd05a0674ca3049d80525a182f",
+            ),
+            (
+                FieldKey::redirects(PAGES),
+                "0x11cfcaa25167600c9286567a393f4938de8f13aaa8e9672f5e5711fe9c96884b",
+            ),
+            (
+                FieldKey::routes(APP),
+                "0x66fe00084297ee541b042b8d652a9c3a299ca55554ac40f2aa42eceaa3d74e79",
+            ),
+            (
+                FieldKey::suins_name("docs.sui"),
+                "0xb1c30a046f12b00e3a806bd7e328db24181a6af093104859e82a16d5fc40ec70",
+            ),
+        ] {
+            assert_eq!(key.id().to_string(), id, "{key:?}");
+        }
+    }
+
+    #[test]
+    fn a_resource_matches_the_known_vector() {
+        let expected = concat!(
+            "51f251be8e86cd070d3828b52d1fa189d8ec3adf222048fc552ea1afab89e6e0",
+            "0b2f696e6465782e68746d6c0b2f696e6465782e68746d6c04",
+            "0d63616368652d636f6e74726f6c0a6d61782d6167653d3630",
+            "10636f6e74656e742d656e636f64696e67086964656e74697479",
+            "0c636f6e74656e742d7479706509746578742f68746d6c",
+            "1d782d77616c2d7175696c742d70617463682d696e7465726e616c2d69640c307830313031303030323030",
+            "1111111111111111111111111111111111111111111111111111111111111111",
+            "f9bef723008d153bc838a592fbe10d247f845176faaaa78b3a88f8f4a81491c100",
+        );
+        let home = &examples::pages().files[0];
+        let field = resource(PAGES, home, BlobId::from_bytes([0x11; 32]), Some((1, 2)));
+        assert_eq!((field.contents.len(), hex(&field.contents).as_str()), (239, expected));
+    }
+
+    #[test]
+    fn a_range_is_two_optional_offsets() {
+        let file = SiteFile::new("/a", "0123456789").with_range(Some(4), None);
+        let field = resource(APP, &file, BlobId::from_bytes([0x11; 32]), None);
+        let hash = SiteFile::new("/a", "456789").on_chain_hash();
+        assert!(hex(&field.contents).ends_with(&format!("{}0101040000000000000000", hex(&hash))));
+    }
+}

@@ -1,0 +1,51 @@
+//! SuiNS names. Every change raises the version of the name's record object.
+
+use wcdn_proto::ObjectId;
+
+use super::{
+    Sites,
+    layout::{self, FieldKey},
+};
+use crate::standin::chain::{ledger::NameRecord, now_ms};
+
+const REGISTRATION_MS: u64 = 365 * 86_400_000;
+
+impl Sites {
+    /// Registers a name such as `docs.sui` for one year from now, or repoints it. With `None`, it points to no site.
+    pub fn register_name(&self, name: &str, site: Option<ObjectId>) {
+        let record = NameRecord {
+            id: FieldKey::suins_name(name).id(),
+            nft: layout::hash_id(&[b"registration", name.as_bytes()]),
+            expires_at_ms: now_ms() + REGISTRATION_MS,
+            site,
+        };
+        self.chain.transact(|ledger| {
+            ledger.put(layout::name_record(name, &record));
+            ledger.names.insert(name.to_owned(), record);
+        });
+    }
+
+    /// Sets the expiry of a registered name, in milliseconds since the Unix epoch.
+    pub fn set_name_expiry(&self, name: &str, expires_at_ms: u64) {
+        self.chain.transact(|ledger| {
+            let Some(record) = ledger.names.get_mut(name) else { return };
+            record.expires_at_ms = expires_at_ms;
+            let object = layout::name_record(name, record);
+            ledger.put(object);
+        });
+    }
+
+    /// Moves the expiry of a registered name into the past.
+    pub fn expire_name(&self, name: &str) {
+        self.set_name_expiry(name, now_ms().saturating_sub(REGISTRATION_MS));
+    }
+
+    /// Deletes a name and its record object.
+    pub fn delete_name(&self, name: &str) {
+        self.chain.transact(|ledger| {
+            if let Some(record) = ledger.names.remove(name) {
+                ledger.delete(&record.id);
+            }
+        });
+    }
+}
