@@ -85,7 +85,8 @@ pub struct Record {
     pub method: String,
     /// Path and query, as far as is logged: a link is not.
     pub path: String,
-    /// For a request to a site's host name: its custom domain, or its label in front of the sites domain.
+    /// For a request to a site's host name: its custom domain, its label in front of the sites domain, or `@` and the
+    /// subdomain of a Walrus Site.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<String>,
     /// Such as `HTTP/1.1`.

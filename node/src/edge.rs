@@ -65,7 +65,7 @@ pub(crate) use self::{
     connection::Transport,
     cordon::Cordon,
     cors::Cors,
-    named::{SiteRulesCache, fetch_rule_file},
+    named::{HashChecker, SiteRulesCache, fetch_rule_file},
     own_content::OwnContent,
     response_headers::ResponseHeaders,
 };
@@ -105,6 +105,8 @@ pub struct Edge {
     pub(crate) sites: SiteRulesCache,
     /// Sites on their own host names.
     pub(crate) hosting: Arc<Hosting>,
+    /// SHA-256 checks for the files of Walrus Sites.
+    pub(crate) hash_checker: HashChecker,
     pub(crate) metrics: Arc<EdgeMetrics>,
     /// What is removed or withheld.
     pub(crate) log: Arc<Log>,

@@ -6,6 +6,7 @@
 //! - `refresh`: updates of that table
 //! - `tls`: certificate selection by SNI
 //! - `manifest`, `manifests`: the files and rules of a deploy, and their cache
+//! - `walrus_manifest`, `walrus_file`, `walrus_headers`: the files and rules of a Walrus Site
 //!
 //! The route from a host name to its manifests is cached in [`names`](crate::names), where events invalidate it.
 
@@ -18,6 +19,9 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod walrus_file;
+mod walrus_headers;
+mod walrus_manifest;
 
 use std::sync::{Arc, OnceLock};
 
@@ -31,6 +35,9 @@ pub(crate) use self::{
     hosts::SiteHost,
     manifest::Manifest,
     manifests::ManifestError,
+    walrus_file::{FileSource, HashCheck, WalrusFile},
+    walrus_headers::{WalrusHeaders, is_cors_header},
+    walrus_manifest::WalrusManifest,
 };
 use self::{hosts::HostTable, manifests::ManifestCache, store::Store};
 use crate::{clients::Charge, config::Config, secrets::Secrets};

@@ -4,6 +4,7 @@
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
+//! - `problems`: the reasons that host names serve no Walrus Site
 //! - `reachability`: whether a control plane is reachable
 //! - `view`: the state that one request sees
 //! - `clock`: the control plane's time
@@ -24,6 +25,7 @@ mod disk;
 mod files;
 mod lookups;
 pub mod metrics;
+mod problems;
 mod reachability;
 mod recent;
 mod response;
@@ -45,12 +47,17 @@ use tokio::sync::Notify;
 use wcdn_types::{KeyId, Name, NameKey, NameTarget, Position, site::HOSTS_LOOKUP_NAME};
 
 use self::{
-    clock::SyncedClock, files::FileNameCache, lookups::PendingLookups, metrics::NameMetrics,
-    reachability::ControlPlaneReachability, recent::RecentlyUsedCache,
+    clock::SyncedClock,
+    files::FileNameCache,
+    lookups::PendingLookups,
+    metrics::NameMetrics,
+    problems::{CachedProblem, MAX_PROBLEMS},
+    reachability::ControlPlaneReachability,
+    recent::RecentlyUsedCache,
 };
 pub(crate) use self::{
     files::{FileVersion, NameEntry},
-    lookups::{LOOKUP_TIMEOUT, LookupUnavailable},
+    lookups::{LookupUnavailable, attempt_timeout},
     response::LookupResponse,
     vault::VaultSettings,
     view::{NameCacheView, NameResolution},
@@ -68,6 +75,8 @@ pub struct NameCache {
     vaults: RecentlyUsedCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
     read_permissions: RecentlyUsedCache<NameKey, ReadPermission>,
+    /// Problems of Walrus Sites, by lookup name.
+    problems: RecentlyUsedCache<Box<str>, CachedProblem>,
     /// Entries that are valid only up to an earlier position are stale.
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,
@@ -124,6 +133,7 @@ impl NameCache {
             files: FileNameCache::new(memory - memory / VAULT_MEMORY_DIVISOR),
             vaults: RecentlyUsedCache::new(vaults),
             read_permissions: RecentlyUsedCache::new(vaults),
+            problems: RecentlyUsedCache::new(MAX_PROBLEMS),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
             reachability: ControlPlaneReachability::default(),
@@ -240,7 +250,9 @@ impl NameCache {
         let key = request.key_id.parse::<KeyId>().ok();
         let keys_of_vault =
             vault.iter().flat_map(|vault| vault_invalidation_keys(&request.vault, vault));
-        let mut keys = response.entries().map(|(key, _)| key).chain(keys_of_vault);
+        let key_of_problem = response.problem.map(|_| NameKey::of_vault(&request.vault));
+        let mut keys =
+            response.entries().map(|(key, _)| key).chain(keys_of_vault).chain(key_of_problem);
         *at >= self.fresh_from()
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
             && keys.all(|key| self.files.is_unchanged_since(&key, *at))
@@ -258,6 +270,9 @@ impl NameCache {
     /// Caches a lookup result, except where newer entries exist.
     fn cache_response(&self, response: &LookupResponse) {
         let LookupResponse { request, at, vault, .. } = response;
+        if let Some(problem) = response.problem {
+            return self.cache_problem(&request.vault, problem, *at);
+        }
         self.is_dirty.store(true, Relaxed);
         // No event announces that a version now exists, so missing versions are not cached.
         let version = NameKey::of_version(&request.file, request.version);

@@ -268,7 +268,7 @@ fn assemble(
         verifier: Verifier::start(&config.verify, encoding, &metrics.verify)?
             .with_storage_nodes(storage_nodes.clone()),
         metrics: Arc::clone(&metrics.fill),
-        tasks: work,
+        tasks: work.clone(),
         shutdown: cut.clone(),
     };
     let fills = Fills::new(config, encoding, context);
@@ -287,6 +287,11 @@ fn assemble(
         names: follow::names(config, log, metrics),
         sites: SiteRulesCache::new(&config.names),
         hosting: Arc::new(Hosting::new(config, secrets)),
+        hash_checker: edge::HashChecker::new(
+            metrics.edge.hash_mismatches.clone(),
+            work,
+            cut.clone(),
+        ),
         compressor: Compressor::start(&config.cache, &cache)?,
         cache,
         fills,

@@ -33,6 +33,8 @@ mod sites;
 mod traffic;
 #[path = "following/viewer.rs"]
 mod viewer;
+#[path = "following/walrus_sites.rs"]
+mod walrus_sites;
 
 use std::{fs, future::Future, net::SocketAddr, os::unix::fs::PermissionsExt as _, sync::Arc};
 

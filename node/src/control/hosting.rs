@@ -108,6 +108,9 @@ async fn read_manifest(
             return Err(Status::resource_exhausted("the manifest is too large"));
         }
         manifest.files.extend(page.files);
+        if let (Some(site), Some(page)) = (&mut manifest.walrus_site, page.walrus_site) {
+            site.resources.extend(page.resources);
+        }
     }
     Ok(manifest)
 }

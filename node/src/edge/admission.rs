@@ -76,6 +76,9 @@ pub(super) fn pass(
     }
     match head.method {
         Method::GET | Method::HEAD => {}
+        _ if asked.is_walrus_site() && !is_preflight(&head.method, &asked.headers) => {
+            return Err(refusal(ServeError::walrus_site_method(&head.method)));
+        }
         Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &asked.headers).into()))),
         _ => return Err(refusal(method_not_allowed(&head.method))),
     }
@@ -128,6 +131,12 @@ fn names_one_host(head: &Parts, headers: &HeaderMap) -> bool {
         (Some(named), Some(host)) if !named.eq_ignore_ascii_case(host.as_bytes()) => false,
         _ => hosts.next().is_none(),
     }
+}
+
+fn is_preflight(method: &Method, headers: &HeaderMap) -> bool {
+    method == Method::OPTIONS
+        && headers.contains_key(header::ORIGIN)
+        && headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD)
 }
 
 fn preflight(edge: &Edge, headers: &HeaderMap) -> Response<Body> {

@@ -11,7 +11,7 @@ use http::{
 
 use wcdn_daemon::origins::{Origins, asked_for};
 
-use crate::config;
+use crate::{config, hosting::is_cors_header};
 
 /// Whose pages may read responses.
 #[derive(Debug)]
@@ -68,6 +68,15 @@ impl Cors {
             headers.insert(ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));
         }
         headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);
+    }
+
+    /// Like [`Self::allow`], but keeps the CORS headers that the response already has.
+    pub(super) fn allow_by_default(&self, headers: &mut HeaderMap, of_request: &HeaderMap) {
+        let own = headers.iter().filter(|(name, _)| is_cors_header(name));
+        let own: HeaderMap = own.map(|(name, value)| (name.clone(), value.clone())).collect();
+        own.keys().for_each(|name| drop(headers.remove(name)));
+        self.allow(headers, of_request);
+        headers.extend(own);
     }
 
     /// Lets everybody's pages read a response, if they may: a head that was made beforehand says so

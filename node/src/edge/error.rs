@@ -1,5 +1,7 @@
 //! Every failure a viewer can be told, with its status, code and words; nowhere else.
 
+mod sites;
+
 use std::{fmt::Write as _, time::Duration};
 
 use bytes::Bytes;
@@ -22,6 +24,7 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServeError {
     code: Code,
+    status: StatusCode,
     message: String,
     retry_after: Option<u64>,
     /// Bytes of the body, where a range lies outside it.
@@ -134,6 +137,7 @@ impl ServeError {
         let busy = code.status() == StatusCode::SERVICE_UNAVAILABLE;
         Self {
             code,
+            status: code.status(),
             message: message.into(),
             retry_after: busy.then_some(RETRY_AFTER),
             length: None,
@@ -168,23 +172,6 @@ impl ServeError {
     /// There is no such vault, or no such file in it.
     pub fn nameless() -> Self {
         Self::new(Code::NameNotFound, "the vault or file does not exist")
-    }
-
-    /// No site is served at the request's host name.
-    pub(super) fn site_not_found() -> Self {
-        let message = "no site is deployed at this host name; check the address, or publish a site with `wcdn deploy`";
-        Self::new(Code::SiteNotFound, message)
-    }
-
-    /// A site has no file, rule or 404 page for the path.
-    pub(super) fn site_file_not_found() -> Self {
-        Self::new(Code::NameNotFound, "this site has no file at this path")
-    }
-
-    /// A site's manifest cannot be loaded.
-    pub(super) fn manifest_unavailable() -> Self {
-        let message = "the edge cannot load this site's list of files from its control plane; try again later";
-        Self::new(Code::NameUnresolved, message)
     }
 
     /// There is nobody who could tell what names lead to.

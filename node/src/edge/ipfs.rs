@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use wcdn_ipfs::{Cid, Node};
 use wcdn_types::ContentId;
 
+pub(super) use self::listing::escape_html;
 use self::{
     request::{IpfsRequest, RAW_BLOCK_MEDIA_TYPE, ResponseFormat},
     walk::{CidKind, PathResolver, check_hash_supported, not_cached_error},

@@ -37,6 +37,8 @@ pub struct EdgeMetrics {
     pub connections: Gauge,
     /// Traffic records not yet stored by a control plane.
     pub(crate) records_waiting: Gauge,
+    /// Failed SHA-256 checks of Walrus Sites' files.
+    pub(crate) hash_mismatches: Counter,
     overload: LoadShedMetrics,
     /// Detailed traffic counters, set only if control planes are configured.
     counters: OnceLock<TrafficCounters>,
@@ -75,6 +77,7 @@ impl EdgeMetrics {
             responses_cut: Counter::default(),
             connections: Gauge::default(),
             records_waiting: Gauge::default(),
+            hash_mismatches: Counter::default(),
             overload: overload.clone(),
             counters: OnceLock::new(),
         };
@@ -113,6 +116,11 @@ impl EdgeMetrics {
             "traffic_records_waiting",
             "Traffic records waiting to be sent to a control plane",
             self.records_waiting.clone(),
+        );
+        registry.register(
+            "walrus_site_hash_mismatches",
+            "Checks in which a file of a Walrus Site did not match its SHA-256 hash on Sui",
+            self.hash_mismatches.clone(),
         );
     }
 

@@ -5,6 +5,7 @@
 //! - `access`: authorization
 //! - `site`: vaults that are websites
 //! - `hosted`: sites on their own host names
+//! - `walrus`: Walrus Sites
 //! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `headers`: headers that a named response adds to the content's own
 //!
@@ -19,6 +20,7 @@ mod hosted;
 mod overrides;
 mod path;
 mod site;
+mod walrus;
 
 use std::{ops::ControlFlow, sync::Arc};
 
@@ -29,14 +31,17 @@ use http::{
 };
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 
-pub(crate) use self::site::{SiteRulesCache, fetch_rule_file};
 pub(super) use self::{
     access::AccessDenied,
     headers::{NamedHeaders, ResolvedFile},
 };
 use self::{
     access::ResponseAudience, headers::HeaderOverrides, hit::respond_from_memory,
-    path::NamedUrlPath, site::RuleFileIds,
+    path::NamedUrlPath, site::RuleFileIds, walrus::ResolvedWalrusFile,
+};
+pub(crate) use self::{
+    site::{SiteRulesCache, fetch_rule_file},
+    walrus::HashChecker,
 };
 use super::{
     Edge, api_key,
@@ -62,6 +67,8 @@ enum ResolutionStep {
     LoadManifest(String),
     /// Serve a file.
     Serve(ResolvedFile),
+    /// Serve a file of a Walrus Site, once it has passed its SHA-256 check.
+    ServeWalrusFile(ResolvedWalrusFile),
     /// Redirect the client.
     Redirect { to: HeaderValue, status: StatusCode, cache_control: HeaderValue },
 }
@@ -98,6 +105,9 @@ pub(super) fn try_respond_from_cache(
             let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
             Some(respond_from_memory(edge, request, resolved)?.map(|reply| reply.by_name_of(file)))
         }
+        Ok(ResolutionStep::ServeWalrusFile(resolved)) => {
+            resolved.respond_from_memory(edge, request).ok()
+        }
         Ok(ResolutionStep::Redirect { to, status, cache_control }) => {
             Some(Ok(redirect_response(to, status, cache_control).into()))
         }
@@ -114,6 +124,7 @@ pub(super) fn try_respond_from_cache(
 pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
     let (mut named_request, mut failure, mut fetched) =
         (NamedUrlRequest::new(edge, request)?, None, None::<Found>);
+    let mut checked = None;
     let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
     for _ in 0..MAX_RESOLUTION_STEPS {
         match named_request.next_step()? {
@@ -122,8 +133,11 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                 {
                     return Err(failure);
                 }
-                match edge.names.lookup(names_query, charge).await {
-                    Ok(response) => named_request.view.add_response(response),
+                match edge.names.lookup_until_loaded(names_query, charge).await {
+                    Ok(response) => match response.problem {
+                        Some(problem) => return Err(ServeError::walrus_site_problem(problem)),
+                        None => named_request.view.add_response(response),
+                    },
                     // While no control plane responds, stale entries may be used.
                     Err(error) if edge.names.is_control_plane_down() => failure = Some(error),
                     Err(error) => return Err(error),
@@ -141,6 +155,21 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
             ResolutionStep::Redirect { to, status, cache_control } => {
                 return Ok(redirect_response(to, status, cache_control).into());
             }
+            ResolutionStep::ServeWalrusFile(resolved) => match checked.take() {
+                Some((file, found)) if Arc::ptr_eq(&file, &resolved.file) => {
+                    return resolved.respond(edge, request, found);
+                }
+                _ => {
+                    let resolved = match resolved.respond_from_memory(edge, request) {
+                        Ok(reply) => return reply,
+                        Err(resolved) => resolved,
+                    };
+                    let found =
+                        Box::pin(walrus::fetch_checked(edge, request, &resolved.file)).await;
+                    let found = found.map_err(|error| resolved.explain(error))?;
+                    checked = Some((resolved.file, found));
+                }
+            },
             ResolutionStep::Serve(resolved) => match fetched.take() {
                 Some(found) if found.content == resolved.file.content => {
                     let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
@@ -167,6 +196,10 @@ impl<'a> NamedUrlRequest<'a> {
     fn new(edge: &'a Edge, request: &'a Asked) -> Result<Self, ServeError> {
         let path = path_and_query(request).path();
         let path = match &request.site {
+            // Walrus Sites parse the path by their own rules.
+            Some(site) if site.is_walrus_site() => {
+                NamedUrlPath { link: None, vault: site.lookup_name().into(), name: None, base: "" }
+            }
             Some(site) => NamedUrlPath::on_site_host(site.lookup_name(), path)?,
             None => NamedUrlPath::parse(path)?,
         };
@@ -183,11 +216,18 @@ impl<'a> NamedUrlRequest<'a> {
             NameResolution::Found(vault) => vault,
             NameResolution::NotFound if is_hosted => return Err(ServeError::site_not_found()),
             NameResolution::Unknown if is_hosted => {
-                return Ok(ResolutionStep::Lookup(self.base_lookup()));
+                let error = walrus::known_error(self.edge, &self.path.vault);
+                return error.map_or_else(|| Ok(ResolutionStep::Lookup(self.base_lookup())), Err);
             }
             NameResolution::NotFound => return Err(ServeError::nameless()),
             NameResolution::Unknown => return Ok(ResolutionStep::Lookup(self.initial_lookup())),
         };
+        if is_hosted
+            && (self.request.is_walrus_site()
+                || vault.route().is_some_and(|route| !route.walrus_manifest.is_empty()))
+        {
+            return walrus::route_request(self, &vault);
+        }
         let audience = match access::authorize(self, &vault)? {
             ControlFlow::Continue(audience) => audience,
             ControlFlow::Break(key) => {

@@ -121,6 +121,8 @@ pub(super) enum Held {
     StoredFile(Box<StoredFile>, Account),
     /// In a stream of exactly the requested range. The mutex only makes it `Sync`.
     Range(Mutex<PayloadSource>),
+    /// A part of other content, which is `total` bytes long. The part starts at `offset`.
+    Part { content: Box<Self>, offset: u64, total: u64 },
     /// Nowhere: only the length was asked for.
     Nothing,
 }
@@ -303,7 +305,12 @@ fn send(
 
 fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
     let length = range.end - range.start;
-    let bytes = match held {
+    Body::new(payload(edge, held, total, range), length)
+}
+
+/// Returns the bytes in `range` of a body of `total` bytes.
+pub(super) fn payload(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> PayloadSource {
+    match held {
         Held::Entry(entry) => PayloadSource::Entry(entry, range),
         Held::Reader(reader) => PayloadSource::from_byte_stream(reader.stream(range)),
         Held::Large { fills, id, account, is_proved, is_sliced } => {
@@ -312,9 +319,11 @@ fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
         Held::File(file) => file.stream_range(range),
         Held::StoredFile(file, account) => file.stream_range(range, account, edge.patience),
         Held::Range(content) => content.into_inner(),
+        Held::Part { content, offset, total } => {
+            payload(edge, *content, total, offset + range.start..offset + range.end)
+        }
         Held::Nothing => PayloadSource::Empty,
-    };
-    Body::new(bytes, length)
+    }
 }
 
 fn several(

@@ -20,7 +20,7 @@ use super::{
     response::{About, CacheResult, Facts, validators},
 };
 use crate::{
-    content::{ServedFrom, Source, owner_headers::X_QUILT_PATCH_IDENTIFIER},
+    content::{ServedFrom, Source},
     entry::{Entry, Level},
     event_log::LogFreshness,
 };
@@ -137,6 +137,7 @@ impl ResponseHeaders {
         let mut headers = self.template(hit).fields.clone();
         let about = About::Entry(Arc::clone(&hit.entry));
         individual(&mut headers, &about, hit.terms.as_ref());
+        hit.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
         if hit.varies_by_encoding {
             headers.insert(VARY, HeaderValue::from_static(ACCEPT_ENCODING));
         }
@@ -157,6 +158,7 @@ impl ResponseHeaders {
                 if let Some(policy) = terms.referrer_policy() {
                     line(to, &REFERRER_POLICY, policy.as_bytes());
                 }
+                terms.write_additional_headers(to);
                 (etag, sandbox, age) = (terms.validator(etag), terms.sandbox(), 0);
                 media = terms.media().unwrap_or(media);
             }
@@ -250,7 +252,7 @@ fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeader
 
 /// Whether whoever asks is to know it. What a file is called in its quilt is nobody's business who has another name for it.
 fn is_told(name: &HeaderName, terms: Option<&NamedHeaders>) -> bool {
-    terms.is_none() || *name != X_QUILT_PATCH_IDENTIFIER
+    terms.is_none_or(|terms| terms.sends_stored_header(name))
 }
 
 #[cfg(test)]

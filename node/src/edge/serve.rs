@@ -76,6 +76,17 @@ impl Asked {
     pub(super) fn account(&self) -> &Account {
         self.instead.as_ref().unwrap_or(&self.connection.account)
     }
+
+    /// Returns whether the request is for a Walrus Site's host name.
+    pub(super) fn is_walrus_site(&self) -> bool {
+        self.site.as_ref().is_some_and(SiteHost::is_walrus_site)
+    }
+
+    /// Returns a plain GET request from the same client, with which a lookup finds the whole body.
+    pub(super) fn for_whole_body(&self) -> Self {
+        let plain = Self::new(&self.connection, &Request::new(()).into_parts().0);
+        Self { client: self.client, instead: self.instead.clone(), ..plain }
+    }
 }
 
 /// A response, now or later.
@@ -284,7 +295,10 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     trace::answered(status, source.as_str());
     // What is the same for everybody is among what every hit says.
     if hit.is_none() || edge.cors.depends_on_origin() {
-        edge.cors.allow(response.headers_mut(), &asked.headers);
+        match asked.is_walrus_site() {
+            true => edge.cors.allow_by_default(response.headers_mut(), &asked.headers),
+            false => edge.cors.allow(response.headers_mut(), &asked.headers),
+        }
     }
     if varies_by_encoding {
         encoding::add_vary(response.headers_mut(), hit.as_mut());
@@ -292,7 +306,11 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     let is_custom_domain = asked.site.as_ref().is_some_and(SiteHost::is_custom_domain);
     let hsts = if is_custom_domain { &edge.custom_domain_hsts } else { &edge.hsts };
     if let Some(hsts) = hsts.as_ref().filter(|_| asked.connection.is_encrypted) {
-        response.headers_mut().insert(header::STRICT_TRANSPORT_SECURITY, hsts.clone());
+        // The owner of a Walrus Site may have set one for a custom domain.
+        response
+            .headers_mut()
+            .entry(header::STRICT_TRANSPORT_SECURITY)
+            .or_insert_with(|| hsts.clone());
     }
     let has_none = [StatusCode::NOT_MODIFIED, StatusCode::NO_CONTENT].contains(&status);
     let length = (!has_none).then(|| response.body().length());
@@ -314,9 +332,14 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
 }
 
 fn failure(asked: &Asked, error: &ServeError) -> Response<Body> {
-    let text = error.body(asked.family, asked.id.as_str());
+    let (id, is_walrus_site) = (asked.id.as_str(), asked.is_walrus_site());
+    let (text, media) = match is_walrus_site.then(|| error.html_page(&asked.headers, id)).flatten()
+    {
+        Some(page) => (page, "text/html; charset=utf-8"),
+        None => (error.body(asked.family, id), "application/json"),
+    };
     let mut headers = HeaderMap::with_capacity(12);
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     if let Some(seconds) = error.retry_after() {
@@ -324,7 +347,8 @@ fn failure(asked: &Asked, error: &ServeError) -> Response<Body> {
     }
     match error.code() {
         Code::MethodNotAllowed => {
-            headers.insert(header::ALLOW, HeaderValue::from_static("GET, HEAD, OPTIONS"));
+            let methods = if is_walrus_site { "GET, HEAD" } else { "GET, HEAD, OPTIONS" };
+            headers.insert(header::ALLOW, HeaderValue::from_static(methods));
         }
         Code::Unauthenticated => {
             headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
@@ -336,7 +360,7 @@ fn failure(asked: &Asked, error: &ServeError) -> Response<Body> {
         _ => {}
     }
     let mut response = Response::new(Body::bytes(text));
-    *response.status_mut() = error.code().status();
+    *response.status_mut() = error.status();
     *response.headers_mut() = headers;
     response
 }

@@ -176,6 +176,9 @@ impl Reading {
             .obtain(key, self.is_sliced.then_some(self.total), &self.account, want, self.patience)
             .await?
         {
+            Obtained::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
+                Err(Arc::new(FillError::Unverifiable { total: self.total }))
+            }
             Obtained::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
             Obtained::Filled { ready, reader, .. } => self.slice(ready, reader, within),
         }

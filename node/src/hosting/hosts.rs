@@ -1,10 +1,13 @@
 //! The table of host names that belong to sites.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use rustls::sign::CertifiedKey;
-use wcdn_types::site::lookup_name;
+use wcdn_types::{site::lookup_name, walrus_site};
 
 /// Maximum length of a DNS name in bytes, without the final dot.
 const MAX_HOST_BYTES: usize = 253;
@@ -18,6 +21,10 @@ pub(super) struct HostTable {
     pub(super) sites_domain: String,
     pub(super) custom_domains:
         HashMap<String, Option<DomainCertificate>, foldhash::fast::RandomState>,
+    /// The domain whose subdomains, at any depth, are Walrus Sites. Empty if there is none.
+    pub(super) walrus_sites_domain: String,
+    /// The custom domains that serve Walrus Sites.
+    pub(super) walrus_custom_domains: HashSet<String, foldhash::fast::RandomState>,
 }
 
 /// The certificate of a custom domain.
@@ -32,6 +39,7 @@ pub(super) struct DomainCertificate {
 pub(crate) struct SiteHost {
     lookup_name: String,
     is_custom_domain: bool,
+    is_walrus_site: bool,
 }
 
 impl SiteHost {
@@ -40,7 +48,7 @@ impl SiteHost {
         &self.lookup_name
     }
 
-    /// Returns the custom domain, or the label in front of the sites domain.
+    /// Returns the custom domain, the label in front of the sites domain, or `@` and a Walrus Site's subdomain.
     pub(crate) fn name(&self) -> &str {
         self.lookup_name.trim_start_matches('/')
     }
@@ -49,21 +57,43 @@ impl SiteHost {
     pub(crate) fn is_custom_domain(&self) -> bool {
         self.is_custom_domain
     }
+
+    /// Returns whether the host name is that of a Walrus Site.
+    pub(crate) fn is_walrus_site(&self) -> bool {
+        self.is_walrus_site
+    }
 }
 
 impl HostTable {
     /// Returns whether no host name belongs to a site.
     pub(super) fn is_empty(&self) -> bool {
-        self.sites_domain.is_empty() && self.custom_domains.is_empty()
+        self.sites_domain.is_empty()
+            && self.custom_domains.is_empty()
+            && self.walrus_sites_domain.is_empty()
     }
 
     /// Returns the site for a `Host` header. Allocates only if there is one.
     pub(super) fn find(&self, host: &[u8]) -> Option<SiteHost> {
         with_normalized(host, |host| {
             let is_custom_domain = self.custom_domains.contains_key(host);
-            let name = if is_custom_domain { host } else { self.site_label(host)? };
-            Some(SiteHost { lookup_name: lookup_name(name), is_custom_domain })
+            let (lookup_name, is_walrus_site) = if is_custom_domain {
+                (lookup_name(host), self.walrus_custom_domains.contains(host))
+            } else if let Some(label) = self.site_label(host) {
+                (lookup_name(label), false)
+            } else {
+                (walrus_site::lookup_name(self.walrus_subdomain(host)?), true)
+            };
+            Some(SiteHost { lookup_name, is_custom_domain, is_walrus_site })
         })
+    }
+
+    /// Returns the labels in front of the Walrus Sites domain in a normalized host name. They are validated only before
+    /// a lookup, because decoding base36 is too slow for cache hits.
+    pub(super) fn walrus_subdomain<'a>(&self, host: &'a str) -> Option<&'a str> {
+        if self.walrus_sites_domain.is_empty() {
+            return None;
+        }
+        host.strip_suffix(&self.walrus_sites_domain)?.strip_suffix('.')
     }
 
     /// Returns the first label of a normalized host name, if the rest is the sites domain.
@@ -108,8 +138,29 @@ mod tests {
             ("d1--blog.sites.test:", "/d1--blog", false),
             ("WWW.shop.test.:80", "/www.shop.test", true),
         ] {
-            let expected = SiteHost { lookup_name: name.to_owned(), is_custom_domain };
+            let expected =
+                SiteHost { lookup_name: name.to_owned(), is_custom_domain, is_walrus_site: false };
             assert_eq!(table("sites.test").find(host.as_bytes()), Some(expected), "{host}");
+        }
+    }
+
+    #[test]
+    fn walrus_sites_get_the_subdomains_that_no_other_site_has() {
+        let mut table = HostTable { walrus_sites_domain: "test".to_owned(), ..table("sites.test") };
+        table.custom_domains.insert("own.test".to_owned(), None);
+        table.walrus_custom_domains.insert("own.test".to_owned());
+        for (host, expected) in [
+            ("Docs.test:443", Some(("/@docs", true))),
+            ("app.docs.test.", Some(("/@app.docs", true))),
+            ("own.test", Some(("/own.test", true))),
+            ("blog.sites.test", Some(("/blog", false))),
+            ("www.shop.test", Some(("/www.shop.test", false))),
+            ("test", None),
+            ("docstest", None),
+        ] {
+            let site = table.find(host.as_bytes());
+            let found = site.as_ref().map(|site| (site.lookup_name(), site.is_walrus_site()));
+            assert_eq!(found, expected, "{host}");
         }
     }
 

@@ -5,6 +5,7 @@ use std::{collections::HashMap, sync::Arc};
 use wcdn_site::Rules;
 use wcdn_types::{ContentId, NamedFile, pb::edge::v1::GetManifestResponse};
 
+use super::WalrusManifest;
 use crate::names::FileVersion;
 
 /// Estimated bytes per file in addition to its path: the map entry, the version, its strings and its traffic counters.
@@ -19,6 +20,8 @@ pub(crate) struct Manifest {
     /// Files by path. Each `index.html` is also listed under its folder, so that a lookup never builds a string.
     files: HashMap<Box<str>, Arc<FileVersion>, foldhash::fast::RandomState>,
     rules: Rules,
+    /// The manifest of a Walrus Site. The fields above are then empty.
+    walrus_site: Option<WalrusManifest>,
     size: u64,
 }
 
@@ -43,8 +46,18 @@ impl Manifest {
             files.insert(entry.path.as_str().into(), file);
         }
         let file_bytes: usize = files.keys().map(|path| path.len() + FILE_OVERHEAD_BYTES).sum();
-        let size = (MANIFEST_OVERHEAD_BYTES + rules.size() + file_bytes) as u64;
-        Some(Self { files, rules, size })
+        let walrus_site = match &wire.walrus_site {
+            Some(site) => Some(WalrusManifest::parse(site)?),
+            None => None,
+        };
+        let walrus_bytes = walrus_site.as_ref().map_or(0, WalrusManifest::size);
+        let size = (MANIFEST_OVERHEAD_BYTES + rules.size() + file_bytes + walrus_bytes) as u64;
+        Some(Self { files, rules, walrus_site, size })
+    }
+
+    /// Returns the files and rules of a Walrus Site, if this is the manifest of one.
+    pub(crate) fn walrus_site(&self) -> Option<&WalrusManifest> {
+        self.walrus_site.as_ref()
     }
 
     /// Returns the file at a path. A path that is empty or ends with a slash selects the folder's `index.html`.

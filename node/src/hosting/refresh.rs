@@ -113,13 +113,16 @@ fn build_table(
     list: &ListHostsResponse,
     known_certificate: impl Fn(&str) -> Option<DomainCertificate>,
 ) -> HostTable {
-    let entry = |CustomHost { host, certificate_id }: &CustomHost| {
+    let entry = |CustomHost { host, certificate_id, .. }: &CustomHost| {
         let certificate = if certificate_id.is_empty() { None } else { known_certificate(host) };
         (host.clone(), certificate)
     };
+    let walrus_hosts = list.hosts.iter().filter(|custom| custom.walrus_site);
     HostTable {
         sites_domain: list.sites_domain.clone(),
         custom_domains: list.hosts.iter().map(entry).collect(),
+        walrus_sites_domain: list.walrus_sites_domain.clone(),
+        walrus_custom_domains: walrus_hosts.map(|custom| custom.host.clone()).collect(),
         ..HostTable::default()
     }
 }

@@ -71,12 +71,18 @@ impl HostingApi for FakeControlPlane {
         let custom = |it: &HostCertificate| CustomHost {
             host: it.host.clone(),
             certificate_id: it.certificate_id.clone(),
+            walrus_site: false,
         };
         let hosts: Vec<_> = self.0.lock().certificates.iter().map(custom).collect();
         let version = format!("{hosts:?}").into();
         self.respond(
             "list",
-            ListHostsResponse { version, sites_domain: "sites.test".into(), hosts },
+            ListHostsResponse {
+                version,
+                sites_domain: "sites.test".into(),
+                hosts,
+                walrus_sites_domain: "wal.test".into(),
+            },
         )
     }
 
@@ -99,7 +105,7 @@ impl HostingApi for FakeControlPlane {
 
 /// Issues a certificate for `host` that also covers the name `ID.id.test`, by which tests recognize it.
 fn issue(host: &str, id: &str) -> HostCertificate {
-    let names = [host.to_owned(), format!("{id}.id.test")];
+    let names = [host.to_owned(), format!("{id}.id.test"), format!("*.{id}.wal.test")];
     let issued = rcgen::generate_simple_self_signed(names).unwrap();
     HostCertificate {
         host: host.to_owned(),
@@ -147,9 +153,13 @@ async fn certificates_are_selected_by_sni_and_survive_a_restart() {
 
     let hosting = start(dir.path(), None);
     assert!(hosting.find_site(|| Some(b"shop.test")).unwrap().is_custom_domain());
-    for (name, id) in
-        [("Shop.test", "one"), ("a.sites.test", "wildcard"), ("a.b.sites.test", "main")]
-    {
+    for (name, id) in [
+        ("Shop.test", "one"),
+        ("a.sites.test", "wildcard"),
+        ("a.b.sites.test", "main"),
+        ("a.wildcard.wal.test", "wildcard"),
+        ("a.wal.test", "main"),
+    ] {
         assert!(selects(&hosting, name, id), "{name}");
     }
     for (server_name, host, expected) in [

@@ -11,7 +11,7 @@ use wcdn_daemon::tls::{Certificates, covers_name};
 use super::{Hosting, hosts::with_normalized};
 
 impl Hosting {
-    /// Returns the certificate for an SNI name: the custom domain's, the wildcard for the sites domain, or the default.
+    /// Returns the certificate for an SNI name: the custom domain's, the wildcard for sites, or the default.
     pub(super) fn select_certificate(
         &self,
         server_name: Option<&str>,
@@ -19,7 +19,13 @@ impl Hosting {
         let hosts = self.hosts.load();
         let of_site = |name: &str| match hosts.certificate(name) {
             Some(custom) => Some(Arc::clone(&custom.key)),
-            None => hosts.site_label(name).and(self.wildcard_certificate.as_ref())?.current(),
+            None if hosts.site_label(name).is_some() => {
+                self.wildcard_certificate.as_ref()?.current()
+            }
+            None => {
+                let wildcard = hosts.walrus_subdomain(name).and(self.wildcard_certificate.as_ref());
+                wildcard?.current().filter(|key| covers_name(key, name))
+            }
         };
         server_name
             .and_then(|name| with_normalized(name.as_bytes(), of_site))

@@ -6,9 +6,12 @@ use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use tokio::{
     sync::{mpsc, watch},
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep, sleep_until, timeout},
 };
-use wcdn_types::pb::edge::v1::{FindNamesRequest, FindNamesResponse};
+use wcdn_types::{
+    pb::edge::v1::{FindNamesRequest, FindNamesResponse, WalrusSiteProblem},
+    walrus_site::subdomain_of_lookup_name,
+};
 
 use super::{NameCache, metrics::LookupOutcome, response::LookupResponse};
 use crate::clients::Charge;
@@ -38,7 +41,16 @@ struct PendingLookup {
 }
 
 /// Timeout for a lookup.
-pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Timeout for each control plane in a lookup of a Walrus Site. It holds the call for a second while it reads Sui.
+const WALRUS_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1_500);
+
+/// Time for which a lookup is repeated while a Walrus Site is loading.
+const LOADING_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Minimum interval between those lookups.
+const LOADING_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Retry delay when a control plane has not yet seen an event that this node has. Control planes sync within
 /// milliseconds.
@@ -46,6 +58,23 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Maximum pending lookups. Further ones fail immediately.
 const MAX_PENDING_LOOKUPS: usize = 256;
+
+/// Maximum pending lookups of Walrus Sites. They are slow, and must not crowd out those of vaults.
+const MAX_PENDING_WALRUS_LOOKUPS: usize = MAX_PENDING_LOOKUPS / 2;
+
+/// Returns the time that each of `count` control planes gets to respond to a lookup.
+pub(crate) fn attempt_timeout(request: &FindNamesRequest, count: u32) -> Duration {
+    let share = lookup_timeout(request) / count;
+    if is_walrus_lookup(request) { share.max(WALRUS_ATTEMPT_TIMEOUT) } else { share }
+}
+
+fn lookup_timeout(request: &FindNamesRequest) -> Duration {
+    if is_walrus_lookup(request) { WALRUS_ATTEMPT_TIMEOUT * 2 } else { LOOKUP_TIMEOUT }
+}
+
+fn is_walrus_lookup(request: &FindNamesRequest) -> bool {
+    subdomain_of_lookup_name(&request.vault).is_some()
+}
 
 impl PendingLookups {
     pub(super) fn new() -> Self {
@@ -64,7 +93,10 @@ impl PendingLookups {
         if let Some(answer) = in_flight.get(&request) {
             return Ok(answer.clone());
         }
-        if in_flight.len() >= MAX_PENDING_LOOKUPS {
+        let walrus_count = || in_flight.keys().filter(|pending| is_walrus_lookup(pending)).count();
+        if in_flight.len() >= MAX_PENDING_LOOKUPS
+            || (is_walrus_lookup(&request) && walrus_count() >= MAX_PENDING_WALRUS_LOOKUPS)
+        {
             return Err(LookupUnavailable.into());
         }
         let slot = self.sender.try_reserve().map_err(|_| LookupUnavailable)?;
@@ -86,12 +118,30 @@ impl NameCache {
         request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<LookupResponse>, E> {
-        let mut response = self.lookups.join_or_enqueue(request, pay)?;
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
-        let result =
-            timeout(LOOKUP_TIMEOUT + RETRY_DELAY, response.wait_for(Option::is_some)).await;
+        let max_wait = lookup_timeout(&request) + RETRY_DELAY;
+        let mut response = self.lookups.join_or_enqueue(request, pay)?;
+        let result = timeout(max_wait, response.wait_for(Option::is_some)).await;
         let response = result.ok().and_then(Result::ok).and_then(|response| response.clone());
         response.ok_or_else(|| LookupUnavailable.into())
+    }
+
+    /// Like [`Self::lookup`], but repeats the lookup for a limited time while a Walrus Site is loading.
+    pub(crate) async fn lookup_until_loaded<E: From<LookupUnavailable>>(
+        &self,
+        mut request: FindNamesRequest,
+        pay: impl Fn() -> Result<Charge, E>,
+    ) -> Result<Arc<LookupResponse>, E> {
+        let deadline = Instant::now() + LOADING_TIMEOUT;
+        loop {
+            let next_attempt = Instant::now() + LOADING_INTERVAL;
+            let response = self.lookup(request, &pay).await?;
+            if response.problem != Some(WalrusSiteProblem::Loading) || Instant::now() >= deadline {
+                return Ok(response);
+            }
+            request = response.request.clone();
+            sleep_until(next_attempt).await;
+        }
     }
 
     /// Serves queued lookups with `find`, which queries a control plane. Returns only if another task is already
@@ -117,7 +167,7 @@ impl NameCache {
     {
         let PendingLookup { request, answer: reply, charge } = lookup;
         let started_at = Instant::now();
-        let found = timeout(LOOKUP_TIMEOUT, self.lookup_until_current(&request, find))
+        let found = timeout(lookup_timeout(&request), self.lookup_until_current(&request, find))
             .await
             .ok()
             .flatten()

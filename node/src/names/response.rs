@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use wcdn_types::{
     Name, NameKey, NameTarget, Position,
-    pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads},
+    pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads, WalrusSiteProblem},
+    walrus_site::subdomain_of_lookup_name,
 };
 
 use super::{FileVersion, NameEntry, ReadPermission, VaultSettings};
@@ -20,6 +21,8 @@ pub(crate) struct LookupResponse {
     names: Vec<(NameKey, Option<Arc<FileVersion>>)>,
     /// Read permission of the requested API key.
     permission: Option<KeyReads>,
+    /// The reason that a host name serves no Walrus Site. There is then no vault and no negative entry.
+    pub(crate) problem: Option<WalrusSiteProblem>,
 }
 
 impl LookupResponse {
@@ -27,8 +30,10 @@ impl LookupResponse {
     pub(super) fn new(request: FindNamesRequest, response: FindNamesResponse) -> Option<Self> {
         let at = Position::from(response.position);
         let Some(vault) = response.vault else {
-            let names = vec![(NameKey::of_vault(&request.vault), None)];
-            return Some(Self { request, at, vault: None, names, permission: None });
+            let problem = parse_problem(&request, response.walrus_site_problem);
+            let negative = problem.is_none().then(|| (NameKey::of_vault(&request.vault), None));
+            let names = negative.into_iter().collect();
+            return Some(Self { request, at, vault: None, names, permission: None, problem });
         };
         let name = |name: &_| {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
@@ -40,7 +45,7 @@ impl LookupResponse {
         };
         let names = response.names.iter().map(name).collect::<Option<_>>()?;
         let vault = Some(Arc::new(VaultSettings::new(vault)?));
-        Some(Self { request, at, vault, names, permission: response.reads })
+        Some(Self { request, at, vault, names, permission: response.reads, problem: None })
     }
 
     /// Iterates over the entry for each name.
@@ -60,5 +65,16 @@ impl LookupResponse {
         let permission = self.permission.as_ref()?;
         let expires_at_ms = if permission.until_ms == 0 { u64::MAX } else { permission.until_ms };
         Some(ReadPermission { at: self.at, until_ms: permission.reads.then_some(expires_at_ms) })
+    }
+}
+
+/// Returns the problem in a response without a vault. A control plane of another version may send none for a Walrus
+/// Site, or an unknown one, and neither result may be cached for long.
+fn parse_problem(request: &FindNamesRequest, number: i32) -> Option<WalrusSiteProblem> {
+    match WalrusSiteProblem::try_from(number) {
+        Ok(WalrusSiteProblem::Unspecified) => {
+            subdomain_of_lookup_name(&request.vault).map(|_| WalrusSiteProblem::Unavailable)
+        }
+        problem => Some(problem.unwrap_or(WalrusSiteProblem::Unavailable)),
     }
 }

@@ -9,7 +9,9 @@ use tokio::time::{Instant, advance};
 use wcdn_types::{
     BlobId, ContentId, KeyState, NamedFile,
     pb::{
-        edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads, LinkKey, NamedVault},
+        edge::v1::{
+            FindNamesRequest, FindNamesResponse, KeyReads, LinkKey, NamedVault, WalrusSiteProblem,
+        },
         event::v1 as event,
     },
 };
@@ -20,6 +22,8 @@ use crate::{
     config::Limits,
     event_log::{Lease, LogFollowMode, disk::Kept},
 };
+
+mod walrus_sites;
 
 const VAULT: &str = "vlt_1";
 
@@ -80,6 +84,7 @@ fn answer(question: &FindNamesRequest, at: Position, version: u8) -> FindNamesRe
         vault: Some(told),
         names: question.paths.iter().map(name).collect(),
         reads: Some(KeyReads { reads: true, until_ms: 0 }),
+        walrus_site_problem: 0,
     }
 }
 

@@ -245,7 +245,7 @@ async fn find_names(
 ) -> Option<FindNamesResponse> {
     let clients = reachable(&open_sessions, LEAST_PATIENCE).await;
     let count = u32::try_from(clients.len()).unwrap_or(u32::MAX).max(1);
-    let patience = (names::LOOKUP_TIMEOUT / count).max(LEAST_PATIENCE);
+    let patience = names::attempt_timeout(&question, count).max(LEAST_PATIENCE);
     for (number, mut client) in clients {
         if let Ok(Ok(answer)) = timeout(patience, client.find_names(question.clone())).await {
             open_sessions.prefer(number);

@@ -52,6 +52,11 @@ impl Origin {
         id
     }
 
+    /// Responds with `body` for `id`, as a faulty aggregator would.
+    pub fn replace(&self, id: BlobId, body: Bytes) {
+        self.store.lock().blobs.insert(id.to_string(), body);
+    }
+
     pub fn hold(&self, object: ObjectId, blob: BlobId) {
         self.store.lock().objects.insert(object.to_string(), blob);
     }
@@ -84,8 +89,12 @@ async fn answer(mut stream: TcpStream, store: Arc<Mutex<Store>>) {
         (id, body)
     };
     let Some(body) = body else {
-        let head = "HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
-        let _is_sent = stream.write_all(head.as_bytes()).await.is_ok();
+        let error = r#"{"error":{"details":[{"reason":"BLOB_NOT_FOUND"}]}}"#;
+        let response = format!(
+            "HTTP/1.1 404 Not Found\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{error}",
+            error.len()
+        );
+        let _is_sent = stream.write_all(response.as_bytes()).await.is_ok();
         return;
     };
     let (status, range) = ranged(&request, body.len());

@@ -13,7 +13,8 @@ use wcdn_types::{
             Access, ApiKeys, CustomHost, FindChallengeRequest, FindChallengeResponse,
             GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest,
             GetManifestResponse, ListHostsRequest, ListHostsResponse, ManifestFile, NamedVault,
-            SiteRoute, hosting_service_server::HostingService, session_response::Kind as Down,
+            SiteRoute, WalrusSiteProblem, hosting_service_server::HostingService,
+            session_response::Kind as Down,
         },
         event::v1::NamedFile,
     },
@@ -32,10 +33,12 @@ const BLOG: &str = "blog.sites.test";
 #[derive(Default)]
 pub struct Sites {
     /// Without a list, the control plane behaves like a version that cannot host sites.
-    hosts: Option<ListHostsResponse>,
-    manifests: HashMap<String, Vec<GetManifestResponse>>,
+    pub hosts: Option<ListHostsResponse>,
+    pub manifests: HashMap<String, Vec<GetManifestResponse>>,
     /// Routes by lookup name.
     pub routes: HashMap<String, NamedVault>,
+    /// Problems of Walrus Sites by lookup name.
+    pub problems: HashMap<String, WalrusSiteProblem>,
 }
 
 #[tonic::async_trait]
@@ -84,6 +87,7 @@ impl Scene {
             version: vec![u8::try_from(custom_domains.len()).unwrap()].into(),
             sites_domain: "sites.test".into(),
             hosts: custom_domains.iter().map(custom).collect(),
+            ..ListHostsResponse::default()
         };
         self.control_plane.said(|said| said.sites.hosts = Some(list));
     }
@@ -110,6 +114,7 @@ impl Scene {
             manifest: manifest.into(),
             fallback_manifest: fallback.into(),
             noindex: name.contains("--"),
+            ..SiteRoute::default()
         };
         let vault = NamedVault {
             id: "vlt_site".into(),
@@ -120,7 +125,7 @@ impl Scene {
         self.control_plane.said(|said| said.sites.routes.insert(name.into(), vault));
     }
 
-    async fn announce(&self, node: &Running, seq: u64, vault: &str) {
+    pub async fn announce(&self, node: &Running, seq: u64, vault: &str) {
         self.control_plane.said(|said| said.head = (1, seq));
         let name = Name { key: NameKey::of_vault(vault), leads_to: Some(NameTarget::ChangedVault) };
         node.apply(seq, Change::Names(vec![name])).await;

@@ -101,7 +101,7 @@ fn render_page(folder: &Cid, entries: &[Entry]) -> String {
 }
 
 /// Escapes text for HTML.
-fn escape_html(text: &str) -> String {
+pub(in crate::edge) fn escape_html(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

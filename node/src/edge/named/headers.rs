@@ -10,8 +10,11 @@ use http::{
 
 use super::access::ResponseAudience;
 use crate::{
-    content::{coding::Coding, etag, media_type::MediaType},
+    content::{
+        coding::Coding, etag, media_type::MediaType, owner_headers::X_QUILT_PATCH_IDENTIFIER,
+    },
     edge::response_headers::SANDBOX,
+    hosting::WalrusFile,
     names::{FileVersion, NameCache, VaultSettings},
     site::Rules,
 };
@@ -40,7 +43,7 @@ pub(super) struct HeaderOverrides {
 /// Status and headers of a response to a named URL.
 #[derive(Debug, Clone)]
 pub(in crate::edge) struct NamedHeaders {
-    file: Arc<FileVersion>,
+    file: ServedFile,
     status: StatusCode,
     cache_control: HeaderValue,
     /// Opaque `ETag` that replaces the content's own, if the vault is not public or a site sets headers.
@@ -49,6 +52,15 @@ pub(in crate::edge) struct NamedHeaders {
     allows_compression: bool,
     is_signed_url: bool,
     overrides: Option<Box<HeaderOverrides>>,
+}
+
+/// The file that a response describes.
+#[derive(Debug, Clone)]
+enum ServedFile {
+    /// A file in a vault.
+    Vault(Arc<FileVersion>),
+    /// A file of a Walrus Site, and the coding in which the edge compressed it.
+    WalrusSite(Arc<WalrusFile>, Option<Coding>),
 }
 
 /// Key derivation context for `ETag` values that do not reveal the content ID.
@@ -128,7 +140,7 @@ impl ResolvedFile {
             None => Some(SANDBOX),
         };
         NamedHeaders {
-            file,
+            file: ServedFile::Vault(file),
             status,
             cache_control,
             opaque_etag,
@@ -195,6 +207,24 @@ fn cap_cache_control(cache_control: HeaderValue, vault: &VaultSettings) -> Optio
 }
 
 impl NamedHeaders {
+    /// Builds the status and headers for a file of a Walrus Site. Its host is its own origin, so it needs no sandbox.
+    pub(super) fn for_walrus_file(
+        file: Arc<WalrusFile>,
+        status: StatusCode,
+        cache_control: HeaderValue,
+    ) -> Self {
+        Self {
+            allows_compression: file.allows_compression(),
+            file: ServedFile::WalrusSite(file, None),
+            status,
+            cache_control,
+            opaque_etag: None,
+            sandbox: None,
+            is_signed_url: false,
+            overrides: None,
+        }
+    }
+
     /// Returns the status of a full, non-range response.
     pub(in crate::edge) fn status(&self) -> StatusCode {
         self.status
@@ -210,17 +240,26 @@ impl NamedHeaders {
         &'t self,
         content_etag: &'t HeaderValue,
     ) -> &'t HeaderValue {
-        self.opaque_etag.as_deref().unwrap_or(content_etag)
+        match &self.file {
+            ServedFile::Vault(_) => self.opaque_etag.as_deref().unwrap_or(content_etag),
+            ServedFile::WalrusSite(file, coding) => file.headers.etag(*coding),
+        }
     }
 
     /// Returns the declared media type, if any.
     pub(in crate::edge) fn media(&self) -> Option<&MediaType> {
         let custom = self.overrides.as_ref().and_then(|custom| custom.media.as_ref());
-        custom.or(self.file.media.as_ref())
+        match &self.file {
+            ServedFile::Vault(file) => custom.or(file.media.as_ref()),
+            ServedFile::WalrusSite(file, _) => file.media(),
+        }
     }
 
-    /// Whether the site's `_headers` give the file a `Content-Encoding`.
+    /// Whether the site's owner gave the file a `Content-Encoding`.
     pub(in crate::edge) fn is_compressed(&self) -> bool {
+        if let ServedFile::WalrusSite(file, _) = &self.file {
+            return file.headers.is_encoded();
+        }
         self.overrides
             .as_ref()
             .is_some_and(|overrides| overrides.headers.contains_key(CONTENT_ENCODING))
@@ -231,9 +270,11 @@ impl NamedHeaders {
         self.allows_compression
     }
 
-    /// Adjusts the opaque `ETag`, if there is one, for a compressed variant.
+    /// Adjusts the `ETag`, unless it is the content's own, for a compressed variant.
     pub(in crate::edge) fn set_coding(&mut self, coding: Coding) {
-        if let Some(etag) = &mut self.opaque_etag {
+        if let ServedFile::WalrusSite(_, variant) = &mut self.file {
+            *variant = Some(coding);
+        } else if let Some(etag) = &mut self.opaque_etag {
             **etag = etag::variant_etag(etag, coding);
         }
     }
@@ -249,14 +290,38 @@ impl NamedHeaders {
         self.is_signed_url.then(|| HeaderValue::from_static("no-referrer"))
     }
 
-    /// Returns whether there are no extra header overrides.
+    /// Returns whether to send a header that is stored with the content, such as one from a quilt tag. For a Walrus Site
+    /// only the on-chain headers apply, apart from the encoding of the edge's own variant.
+    pub(in crate::edge) fn sends_stored_header(&self, name: &HeaderName) -> bool {
+        match &self.file {
+            ServedFile::Vault(_) => *name != X_QUILT_PATCH_IDENTIFIER,
+            ServedFile::WalrusSite(_, coding) => coding.is_some() && *name == CONTENT_ENCODING,
+        }
+    }
+
+    /// Returns whether no header overrides those of a prebuilt response head.
     pub(in crate::edge) fn has_no_overrides(&self) -> bool {
-        self.overrides.as_ref().is_none_or(|overrides| overrides.headers.is_empty())
+        match &self.file {
+            ServedFile::Vault(_) => {
+                self.overrides.as_ref().is_none_or(|overrides| overrides.headers.is_empty())
+            }
+            ServedFile::WalrusSite(file, _) => !file.headers.replaces_edge_headers(),
+        }
+    }
+
+    /// Writes the HTTP/1.1 lines that a Walrus Site's owner adds to a prebuilt response head.
+    pub(in crate::edge) fn write_additional_headers(&self, to: &mut Vec<u8>) {
+        if let ServedFile::WalrusSite(file, _) = &self.file {
+            to.extend_from_slice(file.headers.lines());
+        }
     }
 
     /// Applies the header overrides. A site's CSP adds to the edge's, and a site cannot change a signed URL's referrer
     /// policy.
     pub(in crate::edge) fn apply_overrides(&self, headers: &mut HeaderMap) {
+        if let ServedFile::WalrusSite(file, _) = &self.file {
+            return file.headers.apply(headers);
+        }
         let Some(overrides) = &self.overrides else { return };
         let is_overridable = |name: &HeaderName| *name != REFERRER_POLICY || !self.is_signed_url;
         for name in overrides.headers.keys().filter(|name| is_overridable(name)) {

@@ -42,7 +42,7 @@ pub(super) fn route_hosted_request(
     let request = authorized.named_request;
     let (path, query) = (request.path.name(), request.query_string());
     let route = authorized.vault.route().filter(|route| !route.manifest.is_empty());
-    let SiteRoute { manifest, fallback_manifest, noindex } =
+    let SiteRoute { manifest, fallback_manifest, noindex, .. } =
         route.ok_or_else(ServeError::site_not_found)?;
     let find = |id: &str| find_manifest(request.edge, &request.manifests, id);
     let Some(loaded) = find(manifest) else {
@@ -81,7 +81,7 @@ pub(super) fn route_hosted_request(
 }
 
 /// Returns a manifest from the cache or from this request's own loads, or `None` if it must be loaded first.
-fn find_manifest(
+pub(super) fn find_manifest(
     edge: &Edge,
     loaded: &[(String, LoadedManifest)],
     id: &str,
