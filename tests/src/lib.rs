@@ -4,6 +4,7 @@
 //! - [`operator`]: an operator, with a key to the control plane
 //! - [`uploader`]: a REST client that uploads files
 //! - [`sites`]: a gRPC client that deploys sites, and requests for a site's host
+//! - [`walrus_sites`]: a fleet that serves Walrus Sites, and a client of their API
 //! - [`origins`]: how origins do, as an operator sees it
 //! - [`forged`]: a node that says whatever a test makes it say
 //! - [`program`]: our programs as processes, to be stopped and killed
@@ -77,6 +78,7 @@ pub mod storm;
 pub mod tls;
 pub mod tools;
 pub mod uploader;
+pub mod walrus_sites;
 pub mod wan;
 pub mod wire;
 

@@ -28,6 +28,8 @@ mod sites;
 mod tusky;
 #[path = "clients/typescript.rs"]
 mod typescript;
+#[path = "clients/walrus_sites.rs"]
+mod walrus_sites;
 
 use tokio::process::Command;
 use wcdn_tests::tools::tool;

@@ -139,6 +139,8 @@ mod uploads;
 mod verification;
 #[path = "fleet/versions.rs"]
 mod versions;
+#[path = "fleet/walrus_sites.rs"]
+mod walrus_sites;
 #[path = "fleet/weather_control_plane.rs"]
 mod weather_control_plane;
 #[path = "fleet/weather_dns.rs"]

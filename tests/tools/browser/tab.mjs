@@ -12,13 +12,13 @@ const PATIENCE_MS = 30_000;
 /**
  * Does `work` with a browser, and ends it whatever comes of that. If it fails, it says what was to be seen.
  *
- * `modules` is where its driver is.
+ * `modules` is where its driver is. `flags` are additional command-line flags for Chromium.
  */
-export async function withBrowser(modules, work) {
+export async function withBrowser(modules, work, flags = []) {
   const { chromium } = createRequire(join(modules, "/"))("playwright-core");
   const browser = await chromium.launch({
     executablePath: chromiumPath(),
-    args: ["--disable-gpu", "--disable-quic", "--disable-background-networking"],
+    args: ["--disable-gpu", "--disable-quic", "--disable-background-networking", ...flags],
   });
   try {
     return await work(browser);
