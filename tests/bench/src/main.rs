@@ -126,6 +126,8 @@ enum Scenario {
     Proof,
     /// Hits by site host, compressed hits compared with nginx and Caddy, redeploys and rollbacks.
     Sites,
+    /// Hits on a Walrus Site compared with a deployed site, and a cold page compared with the reference portal.
+    WalrusSites,
     /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
     Uploads,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
@@ -180,6 +182,7 @@ impl Scenario {
             Self::Names => claims::names::measure,
             Self::S3 => claims::s3::measure,
             Self::Sites => claims::sites::measure,
+            Self::WalrusSites => claims::sites::walrus::measure,
             Self::Traffic => claims::traffic::measure,
         };
         measure(args.quick)

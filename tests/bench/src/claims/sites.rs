@@ -3,6 +3,7 @@
 mod compression;
 mod deploys;
 mod hosts;
+pub(crate) mod walrus;
 
 use anyhow::{Context as _, ensure};
 use http::Method;
@@ -18,12 +19,12 @@ use wcdn_tests::{
 use super::names::{Cost, pin};
 use crate::{
     cpu,
-    figures::{Figures, quantile},
+    figures::{Figures, Rounds},
 };
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let runtime = Builder::new_multi_thread().enable_all().build()?;
-    let hosting = Hosting::start(&runtime, is_quick)?;
+    let hosting = Hosting::start(&runtime, is_quick, |_| {})?;
     let mut figures = vec![hosts::measure(&hosting, if is_quick { 1_000 } else { 10_000 })?];
     figures.extend(compression::measure(&hosting)?);
     runtime.block_on(hosting.cluster.stop());
@@ -52,12 +53,17 @@ struct Workload<'a> {
 }
 
 impl<'a> Hosting<'a> {
-    fn start(runtime: &'a Runtime, is_quick: bool) -> anyhow::Result<Self> {
+    fn start(
+        runtime: &'a Runtime,
+        is_quick: bool,
+        change: impl FnOnce(&mut Topology),
+    ) -> anyhow::Result<Self> {
         let data = tempfile::tempdir()?;
         let mut topology = Topology { data: Some(data.path().to_owned()), ..Topology::for_tests() };
         sites::configure(&mut topology);
         // One client loads every site.
         (topology.edge.limits.misses_per_client, topology.edge.limits.misses_per_second) = (0, 0);
+        change(&mut topology);
         let cluster = runtime.block_on(Box::pin(ProcessCluster::start(&topology)))?;
         let operator = runtime.block_on(async {
             let operator =
@@ -91,6 +97,14 @@ impl<'a> Hosting<'a> {
 
     /// Returns each workload's median CPU time per 1,000 requests in milliseconds, over alternating rounds of one second.
     fn cpu_millis<const N: usize>(&self, workloads: [Workload<'_>; N]) -> anyhow::Result<[f64; N]> {
+        Ok(self.cpu_rounds(workloads)?.map(|rounds| rounds.median()))
+    }
+
+    /// Returns each workload's CPU time per 1,000 requests in milliseconds, for every round.
+    fn cpu_rounds<const N: usize>(
+        &self,
+        workloads: [Workload<'_>; N],
+    ) -> anyhow::Result<[Rounds; N]> {
         pin(self.edge_pid)?;
         let mut costs = [const { Vec::new() }; N];
         for _ in 0..self.rounds {
@@ -99,6 +113,6 @@ impl<'a> Hosting<'a> {
                 costs.push(cpu::undisturbed(|cost: &Cost| cost.foreign, measure)?.millis);
             }
         }
-        Ok(costs.map(|mut costs| quantile(&mut costs, 0.5)))
+        Ok(costs.map(Rounds))
     }
 }
