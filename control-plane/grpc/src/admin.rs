@@ -28,21 +28,21 @@ impl AdminService for GrpcHandlers {
         &self,
         request: Request<admin::PurgeRequest>,
     ) -> GrpcResult<admin::PurgeResponse> {
-        answer!(self, request, purge::ops::purge, records, nodes)
+        answer!(self, request, purge::ops::purge, records, nodes, walrus_sites)
     }
 
     async fn block(
         &self,
         request: Request<admin::BlockRequest>,
     ) -> GrpcResult<admin::BlockResponse> {
-        answer!(self, request, purge::ops::block, records, nodes)
+        answer!(self, request, purge::ops::block, records, nodes, walrus_sites)
     }
 
     async fn unblock(
         &self,
         request: Request<admin::UnblockRequest>,
     ) -> GrpcResult<admin::UnblockResponse> {
-        answer!(self, request, purge::ops::unblock, records, nodes)
+        answer!(self, request, purge::ops::unblock, records, nodes, walrus_sites)
     }
 
     async fn import_blocks(

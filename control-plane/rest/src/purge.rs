@@ -133,7 +133,16 @@ async fn purge_these(
 ) -> Result<Response, Problem> {
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::PurgeRequest { idempotency_token, ..request };
-    Ok(purged(ops::purge(&call.services.records, &call.services.nodes, caller, request).await?))
+    Ok(purged(
+        ops::purge(
+            &call.services.records,
+            &call.services.nodes,
+            &call.services.walrus_sites,
+            caller,
+            request,
+        )
+        .await?,
+    ))
 }
 
 /// A purge that was made, and where its receipt is; or how much it would remove.

@@ -20,14 +20,19 @@ use wcdn_store::{
 };
 
 pub use self::purge::{purge, selector_from_fields};
-use crate::{auth::Caller, fleet::Nodes, ops::parse, records::Records, refusal::Refusal};
+use crate::{
+    auth::Caller, fleet::Nodes, ops::parse, records::Records, refusal::Refusal,
+    walrus_sites::WalrusSites,
+};
 
 pub async fn block(
     records: &Records,
     nodes: &Nodes,
+    walrus_sites: &WalrusSites,
     caller: &Caller,
     mut request: admin::BlockRequest,
 ) -> Result<admin::BlockResponse, Refusal> {
+    urls::walrus_site::resolve_all(records, walrus_sites, caller, &mut request.ids).await?;
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::blocked(&request.ids)?;
     let reason: Arc<str> = parse::text("reason", request.reason)?.into();
@@ -40,9 +45,11 @@ pub async fn block(
 pub async fn unblock(
     records: &Records,
     nodes: &Nodes,
+    walrus_sites: &WalrusSites,
     caller: &Caller,
     mut request: admin::UnblockRequest,
 ) -> Result<admin::UnblockResponse, Refusal> {
+    urls::walrus_site::resolve_all(records, walrus_sites, caller, &mut request.ids).await?;
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::blocked(&request.ids)?;
     let token = parse::token(request.idempotency_token)?;

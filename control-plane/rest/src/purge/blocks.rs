@@ -55,8 +55,14 @@ pub(crate) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
     let NewBlock { reason } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::BlockRequest { ids: vec![id], reason, idempotency_token };
-    let response =
-        ops::block(&call.services.records, &call.services.nodes, &caller, request).await?;
+    let response = ops::block(
+        &call.services.records,
+        &call.services.nodes,
+        &call.services.walrus_sites,
+        &caller,
+        request,
+    )
+    .await?;
     Ok(accepted_change_response(response.change))
 }
 
@@ -70,8 +76,14 @@ pub(crate) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
     let id = id.read()?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnblockRequest { ids: vec![id], idempotency_token };
-    let response =
-        ops::unblock(&call.services.records, &call.services.nodes, &caller, request).await?;
+    let response = ops::unblock(
+        &call.services.records,
+        &call.services.nodes,
+        &call.services.walrus_sites,
+        &caller,
+        request,
+    )
+    .await?;
     Ok(accepted_change_response(response.change))
 }
 

@@ -25,6 +25,7 @@ use crate::{
     purge::ops,
     records::Records,
     refusal::Refusal,
+    walrus_sites::WalrusSites,
 };
 
 /// What a call through a hook asks for.
@@ -228,15 +229,21 @@ impl HookCall<'_> {
     pub async fn receive(
         self,
         nodes: &Nodes,
+        walrus_sites: &WalrusSites,
         body: &[u8],
     ) -> Result<admin::PurgeResponse, Refusal> {
         let author = self.author.clone();
         let records = self.records;
-        let done = self.pass(nodes, body).await;
+        let done = self.pass(nodes, walrus_sites, body).await;
         done.inspect_err(|refusal| note_refused(records, AuditAction::HOOK_CALL, author, refusal))
     }
 
-    async fn pass(self, nodes: &Nodes, body: &[u8]) -> Result<admin::PurgeResponse, Refusal> {
+    async fn pass(
+        self,
+        nodes: &Nodes,
+        walrus_sites: &WalrusSites,
+        body: &[u8],
+    ) -> Result<admin::PurgeResponse, Refusal> {
         let Self { records, access, hook, key, headers, address, author } = self;
         let signed = access.hook_root.secret(&hook.id).verify(headers, body, now_ms() / 1_000);
         let id = match signed {
@@ -263,7 +270,7 @@ impl HookCall<'_> {
         let idempotency_token = format!("{}.{id}", hook.id);
         let files = ops::selector_from_fields(&ids, all, [vault, owner, tag, prefix, pattern])?;
         let request = admin::PurgeRequest { ids, all, force, idempotency_token, files, dry_run };
-        let purged = ops::purge(records, nodes, &caller, request).await?;
+        let purged = ops::purge(records, nodes, walrus_sites, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.
         if let Err(error) = records.store.in_time(records.store.hook_used(&hook)).await {
             tracing::warn!(

@@ -22,6 +22,7 @@ use crate::{
     ops::parse,
     records::Records,
     refusal::Refusal,
+    walrus_sites::WalrusSites,
 };
 
 const AUDIT_ACTION: AuditAction = Operation::Purge.audit_action();
@@ -34,9 +35,11 @@ const MAX_PAGES_BEFORE_BULK_JOB: usize = 32;
 pub async fn purge(
     records: &Records,
     nodes: &Nodes,
+    walrus_sites: &WalrusSites,
     caller: &Caller,
-    request: admin::PurgeRequest,
+    mut request: admin::PurgeRequest,
 ) -> Result<admin::PurgeResponse, Refusal> {
+    urls::walrus_site::resolve_all(records, walrus_sites, caller, &mut request.ids).await?;
     let sent = request.ids.clone();
     let mut result = Box::pin(execute_purge(records, nodes, caller, request, &sent)).await;
     if let Err(Refusal::Pinned { spared }) = &mut result

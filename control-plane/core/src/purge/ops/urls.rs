@@ -1,6 +1,7 @@
 //! Resolution of named and signed URLs to the content that they serve, for every call that takes content IDs.
 
 mod site;
+pub(super) mod walrus_site;
 
 use std::{borrow::Cow, collections::HashMap, net::Ipv4Addr};
 

@@ -12,7 +12,7 @@ use super::{ResolveError, UrlParts, UrlResolver, percent_decode_utf8, split_quer
 use crate::{fleet::tracker::State, refusal::Refusal};
 
 /// Maximum number of redirects within the site that are followed.
-const MAX_REDIRECTS: usize = 5;
+pub(super) const MAX_REDIRECTS: usize = 5;
 
 /// Number of edges that are queried for a rule file, one after the other.
 const MAX_EDGE_ATTEMPTS: usize = 3;
