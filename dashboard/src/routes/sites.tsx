@@ -3,6 +3,6 @@ import { stringParamsValidator } from "@/format/search";
 import { SitesPage } from "@/pages/sites/page";
 
 export const Route = createFileRoute("/sites")({
-  validateSearch: stringParamsValidator("site"),
+  validateSearch: stringParamsValidator("site", "walrusSite"),
   component: SitesPage,
 });

@@ -89,7 +89,7 @@ export const handlers: MockHandlers = {
   getPreload: () => mockPreloadJob(["sa-east"]),
 };
 
-function mockPreloadJob(regions: readonly string[]) {
+export function mockPreloadJob(regions: readonly string[]) {
   return {
     id: "pre_3m8v2k5x7z",
     begunAt: new Date().toISOString(),

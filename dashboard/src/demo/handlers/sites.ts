@@ -1,10 +1,12 @@
 /** Mock sites: one with several deploys and a failing domain, and one that was never deployed. */
 
 import type { Deploy, Domain, Site } from "@wcdn/client";
+import { isObjectId } from "@/pages/sites/walrus/site";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
 import { recordCacheChange } from "./purges";
+import { walrusSiteHost } from "./walrus-sites";
 
 const DAY_MS = 1_440 * MINUTE_MS;
 
@@ -32,13 +34,16 @@ const mockDeploy = (site: string, id: string, state: string, days: number): Depl
   storingFiles: 0,
 });
 
+const cnameTarget = (site: string) =>
+  isObjectId(site) ? walrusSiteHost(site) : `${site}.sites.example.com`;
+
 const mockDomain = (site: string, host: string): Domain => ({
   host,
   site,
   state: "pending",
   records: [
     { type: "TXT", name: `_wcdn.${host}`, expected: "7k3w4r6t8y0z2q9v", found: [], ok: false },
-    { type: "CNAME", name: host, expected: `${site}.sites.example.com`, found: [], ok: false },
+    { type: "CNAME", name: host, expected: cnameTarget(site), found: [], ok: false },
   ],
   nextCheckAt: isoTimeAgo(-MINUTE_MS),
 });

@@ -75,6 +75,7 @@ export const words = selectTranslation({
         "hook.call": "Purge hook call",
         "hook.create": "New purge hook",
         "tusky.write": "Tusky API write",
+        "walrus_site.refresh": "Walrus Site refresh",
       } as Record<string, string>,
       /** By error code. */
       reasons: {
@@ -184,6 +185,8 @@ export const words = selectTranslation({
         "vault.rotate": createVaultEventFormatter("Encryption key rotated for"),
         "vault.seal": createVaultEventFormatter("Encryption key shared with members of"),
         "vault.update": createEventTitleFormatter("Vault", "updated"),
+        "walrus_site.refresh": (name: string) =>
+          name ? `Walrus Site ${name} refreshed` : "Walrus Sites refreshed",
         "webhook.create": createEventTitleFormatter("Webhook", "created"),
         "webhook.delete": createEventTitleFormatter("Webhook", "deleted"),
         "webhook.disable": createEventTitleFormatter("Webhook", "disabled"),

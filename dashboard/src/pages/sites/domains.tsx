@@ -11,6 +11,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Panel } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { DomainItem } from "./domain";
+import { isObjectId } from "./walrus/site";
 import { words } from "./words";
 
 const { domains: text } = words;
@@ -56,16 +57,21 @@ export function DomainsPanel({ site }: { site: string }) {
 function AddDomainDialog({ site, close }: { site: string; close: () => void }) {
   const [input, setInput] = useState("");
   const host = input.trim();
+  const isWalrusSite = isObjectId(site);
   const add = useApiMutation("addDomain", { invalidates: ["listDomains"] });
   return (
     <FormDialog
-      title={text.addTitle(site)}
+      title={isWalrusSite ? text.addToWalrusSite : text.addTitle(site)}
       submitLabel={text.add}
       close={close}
       onSubmit={() => add.mutate({ site, body: { host } }, { onSuccess: close })}
       mutation={add}
       isReady={host !== ""}
-      command={wcdnCommand("domains add", [host || "HOST"], { site })}
+      command={wcdnCommand(
+        "domains add",
+        [host || "HOST"],
+        isWalrusSite ? { "walrus-site": site } : { site },
+      )}
     >
       <Field label={text.host} hint={text.hostHint}>
         {(control) => (

@@ -21,7 +21,7 @@ async function visitWithSpy(path: string) {
   const createDeploy = vi.fn(handlers.createDeploy);
   await visitPage(path, { createDeploy });
   await waitFor(() =>
-    expect(getPageStatusText()).toBe("2 sites, 1 not deployed, 1 domain failing"),
+    expect(getPageStatusText()).toBe("2 sites, 1 not deployed, 2 Walrus Sites, 1 domain failing"),
   );
   return createDeploy;
 }

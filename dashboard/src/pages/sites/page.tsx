@@ -1,4 +1,4 @@
-/** The Sites page: deploy a folder, and manage each site's deploys and custom domains. */
+/** The Sites page: deploy a folder, and manage each site's deploys and custom domains. Also lists Walrus Sites. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { FolderUp, Globe } from "lucide-react";
@@ -19,21 +19,33 @@ import { DomainsPanel } from "./domains";
 import { type SiteFolder, toSiteFolder } from "./folder";
 import { SiteList } from "./list";
 import { sitesStatus } from "./status";
+import { WalrusSiteDetails } from "./walrus/details";
+import { WalrusSitesPanel } from "./walrus/panel";
+import { useWalrusSites } from "./walrus/query";
+import { isObjectId } from "./walrus/site";
 import { words } from "./words";
 
 /** The largest page that the API returns. */
 const PAGE_SIZE = 1_000;
 
 export function SitesPage() {
-  const { site: openName } = useSearch({ from: "/sites" });
+  const { site: openName, walrusSite = "" } = useSearch({ from: "/sites" });
   const navigate = useNavigate({ from: "/sites" });
   const canDeploy = useCanCall("createDeploy");
   const [folder, setFolder] = useState<SiteFolder>();
   const sites = useApiList("listSites", { limit: PAGE_SIZE }, { pollSeconds: 10 });
   const domains = useApiList("listDomains", { limit: PAGE_SIZE }, { pollSeconds: 30 });
   const selected = sites.items?.find(({ name }) => name === openName);
-  const status = sites.items && sitesStatus(sites.items, domains.items ?? [], sites.hasNextPage);
-  const open = (site?: string) => void navigate({ search: (search) => ({ ...search, site }) });
+  const walrusSites = useWalrusSites();
+  const isWalrusSiteOpen = !selected && walrusSites.isAllowed && isObjectId(walrusSite);
+  const status =
+    sites.items &&
+    sitesStatus(sites.items, domains.items ?? [], sites.hasNextPage, {
+      count: walrusSites.items?.length ?? 0,
+      hasMore: walrusSites.hasNextPage,
+    });
+  const open = (site?: string, walrusSite?: string) =>
+    void navigate({ search: (search) => ({ ...search, site, walrusSite }) });
   const review = (files: SelectedFile[]) => setFolder(toSiteFolder(files));
   return (
     <>
@@ -58,6 +70,13 @@ export function SitesPage() {
           <DeploysPanel site={selected.name} />
           <DomainsPanel site={selected.name} />
         </TwoColumnLayout>
+      ) : isWalrusSiteOpen ? (
+        <WalrusSiteDetails
+          key={walrusSite}
+          objectId={walrusSite.toLowerCase()}
+          sites={walrusSites}
+          close={() => open()}
+        />
       ) : (
         <Panel title={words.list} note={canDeploy && words.dropNote}>
           <QueryStateView
@@ -76,6 +95,13 @@ export function SitesPage() {
             )}
           </QueryStateView>
         </Panel>
+      )}
+      {walrusSites.isAllowed && !selected && !isWalrusSiteOpen && (
+        <WalrusSitesPanel
+          sites={walrusSites}
+          domains={domains.items ?? []}
+          open={(objectId) => open(undefined, objectId)}
+        />
       )}
       {canDeploy && (
         <FullPageDropZone

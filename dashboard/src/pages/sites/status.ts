@@ -12,14 +12,21 @@ export function sitesStatus(
   sites: readonly Site[],
   domains: readonly Domain[],
   hasMore: boolean,
+  walrusSites: { count: number; hasMore: boolean },
 ): PageStatus {
-  if (sites.length === 0) return { tone: "ok", summary: statusText.none };
+  if (sites.length + walrusSites.count + domains.length === 0) {
+    return { tone: "ok", summary: statusText.none };
+  }
   const notDeployed = sites.filter(({ liveDeploy }) => !liveDeploy).length;
   const pending = domains.filter(({ state }) => state === "pending").length;
   const failing = domains.filter(({ state }) => state === "failing");
   const summary = [
     (hasMore ? statusText.moreSites : statusText.sites)(sites.length),
     notDeployed > 0 && statusText.notDeployed(notDeployed),
+    walrusSites.count > 0 &&
+      (walrusSites.hasMore ? statusText.moreWalrusSites : statusText.walrusSites)(
+        walrusSites.count,
+      ),
     pending > 0 && statusText.pending(pending),
     failing.length > 0 && statusText.failing(failing.length),
   ]

@@ -118,6 +118,7 @@ export const words = selectTranslation({
         "Add a domain that you own to serve this site at it, with an automatic certificate.",
       open: "Add domain…",
       addTitle: (site: string) => `Add a domain to ${site}`,
+      addToWalrusSite: "Add a domain to this Walrus Site",
       host: "Domain name",
       hostHint: "For example, www.example.com. The next step shows the DNS records to create.",
       add: "Add domain",
@@ -167,6 +168,9 @@ export const words = selectTranslation({
       none: "No sites",
       sites: (count: number) => plural(count, "1 site", "# sites"),
       moreSites: (count: number) => plural(count, "More than 1 site", "More than # sites"),
+      walrusSites: (count: number) => plural(count, "1 Walrus Site", "# Walrus Sites"),
+      moreWalrusSites: (count: number) =>
+        plural(count, "more than 1 Walrus Site", "more than # Walrus Sites"),
       notDeployed: (count: number) => plural(count, "1 not deployed", "# not deployed"),
       pending: (count: number) =>
         plural(count, "1 domain waiting for DNS", "# domains waiting for DNS"),

@@ -36,7 +36,7 @@ export function PreloadAction({ explanation }: ActionProps) {
   );
 }
 
-function PreloadProgress({ job }: { job: string }) {
+export function PreloadProgress({ job }: { job: string }) {
   const [isSettled, setSettled] = useState(false);
   const { data } = useApiQuery("getPreload", { id: job }, isSettled ? {} : { pollSeconds: 1 });
   if (data?.settled && !isSettled) setSettled(true);
