@@ -9,6 +9,7 @@ const FILES: &[&str] = &[
     "wcdn/edge/v1/edge.proto",
     "wcdn/edge/v1/hosting.proto",
     "wcdn/edge/v1/self_test.proto",
+    "wcdn/edge/v1/walrus_sites.proto",
     "wcdn/admin/v1/admin.proto",
     "wcdn/admin/v1/doctor.proto",
     "wcdn/admin/v1/keys.proto",
@@ -23,6 +24,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/alerts.proto",
     "wcdn/admin/v1/sites.proto",
     "wcdn/admin/v1/domains.proto",
+    "wcdn/admin/v1/walrus_sites.proto",
 ];
 
 fn main() {

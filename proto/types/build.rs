@@ -10,6 +10,7 @@ const PROTO_FILES: &[&str] = &[
     "wcdn/edge/v1/edge.proto",
     "wcdn/edge/v1/hosting.proto",
     "wcdn/edge/v1/self_test.proto",
+    "wcdn/edge/v1/walrus_sites.proto",
 ];
 
 fn main() {

@@ -9,6 +9,7 @@
 //! - [`audit`]: who did what, as a chain
 //! - [`Name`], [`link`]: what names in vaults lead to, and who may follow them
 //! - [`site`]: the names under which edges look up sites
+//! - [`walrus_site`]: names and limits of Walrus Sites
 //! - [`VaultUrl`]: a named or signed URL, before a control plane resolves it
 //! - [`Denylist`]: lists of what is not to be served
 //! - [`removal_slot`]: where an id stands in the table of removals
@@ -48,6 +49,7 @@ mod slot;
 mod span;
 mod text;
 mod vault_url;
+pub mod walrus_site;
 pub mod written;
 
 pub use blob::{BlobId, InvalidBlobId};
