@@ -71,3 +71,20 @@ pub(super) fn is_allowed_header(name: &HeaderName) -> bool {
     let has_reserved_prefix = RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
     !is_listed && !has_reserved_prefix && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
 }
+
+/// Returns whether a Walrus Site may set this header. It has an origin of its own, so it may set more than other sites,
+/// but nothing that affects sibling host names, as cookies do.
+pub(super) fn is_allowed_on_own_host(name: &HeaderName) -> bool {
+    const ORIGIN_WIDE_HEADERS: [&str; 6] = [
+        "accept-ch",
+        "critical-ch",
+        "nel",
+        "report-to",
+        "service-worker-allowed",
+        "strict-transport-security",
+    ];
+    let text = name.as_str();
+    ORIGIN_WIDE_HEADERS.contains(&text)
+        || text.starts_with("access-control-")
+        || is_allowed_header(name) && !text.starts_with("proxy-")
+}

@@ -2,6 +2,7 @@
 //! Netlify, Cloudflare Pages and IPFS gateways do.
 //!
 //! This crate performs no I/O. The caller reads both files and reports to a [`PathResolution`] which file names exist.
+//! [`walrus`] does the same for Walrus Sites, which have their rules on chain.
 
 mod destination;
 mod header_names;
@@ -15,6 +16,7 @@ mod search;
 mod table;
 #[cfg(test)]
 mod tests;
+pub mod walrus;
 
 use std::borrow::Cow;
 
