@@ -66,7 +66,7 @@ fn reject_http_error(
     result: Result<http::Response<tonic::body::Body>, Status>,
 ) -> Result<http::Response<tonic::body::Body>, Status> {
     let response = result?;
-    let message = || format!("HTTP status {}", response.status().as_u16());
+    let message = || format!("HTTP status {}", response.status());
     match response.status() {
         StatusCode::OK => Ok(response),
         StatusCode::TOO_MANY_REQUESTS => Err(Status::resource_exhausted(message())),

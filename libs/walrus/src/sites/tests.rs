@@ -123,7 +123,10 @@ async fn only_the_message_distinguishes_an_expired_name_from_a_rate_limit() {
 async fn a_proxy_error_never_means_that_a_name_is_missing() {
     assert_eq!(lookup(error_page(429)).await, Err(SuiError::RateLimited));
     for code in [400, 403, 404, 502] {
-        let expected = SuiError::Unavailable(format!("HTTP status {code}"));
+        let expected = SuiError::Unavailable(format!(
+            "HTTP status {}",
+            http::StatusCode::from_u16(code).unwrap()
+        ));
         assert_eq!(lookup(error_page(code)).await, Err(expected));
     }
     assert!(matches!(lookup(error_page(200)).await, Err(SuiError::Unavailable(_))));
