@@ -136,7 +136,8 @@ edge:
     # `{names: [cdn.example.com], agree_to_terms: true}`. ACME works only with a single edge replica.
     acme: {}
     # -- Name of a Secret with the wildcard certificate (`tls.crt`) and key (`tls.key`) for the subdomains of
-    # `controlPlane.config.sites.domain`. Set it in every region. It can be combined with the other `edge.tls` values.
+    # `controlPlane.config.sites.domain` and `controlPlane.config.walrus_sites.domain`. Set it in every region. It can be
+    # combined with the other `edge.tls` values.
     sitesSecret: ""
 
   # -- Ingress for viewers. To use the Ingress, set `edge.config.proxy.trusted` to the network of the ingress controller's pods.
@@ -202,7 +203,7 @@ controlPlane:
   # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
   # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`. To host sites, set
-  # `{sites: {domain: example.net}}`.
+  # `{sites: {domain: example.net}}`. To serve Walrus Sites, set `{walrus_sites: {domain: wal.example.net}}`.
   config: {}
   # -- Resource requests and limits.
   resources:

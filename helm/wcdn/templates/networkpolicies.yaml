@@ -39,6 +39,7 @@ spec:
 {{- /* Pods in the network of their machine have no labels there. */}}
 {{- $isOpen := or .Values.controlPlane.external.type .Values.edge.hostNetwork }}
 {{- $urls = concat $origins (list .Values.controlPlane.postgres.url (dig "limits" "redis_url" "" $config) (dig "walrus" "full_node" "" $config)) | compact }}
+{{- range dig "walrus_sites" "full_nodes" list $config }}{{ $urls = append $urls .url }}{{ end }}
 {{- /* The certificate authority and the DNS servers for custom domains may be private too. */}}
 {{- $urls = concat $urls (list (dig "sites" "acme" "directory" "" $config)) (dig "sites" "dns_servers" list $config) | compact }}
 ---

@@ -174,7 +174,7 @@ fn sites_get_their_wildcard_certificate_and_egress_for_custom_domains() {
 
         let policy = release.find("NetworkPolicy", "wcdn-control-plane").unwrap();
         let rule = policy["spec"]["egress"].as_array().unwrap().last().unwrap();
-        for port in [9000, 1053] {
+        for port in [9000, 1053, 9100] {
             assert!(rule["ports"].as_array().unwrap().contains(&json!({"port": port})), "{rule}");
         }
     }
