@@ -3,6 +3,7 @@
 //! - `full_nodes`: the rate-limited pool of Sui full nodes
 //! - `policy`: the allow list and the block list
 //! - `read`: a consistent read of one site's fields
+//! - `read_limits`: limits on concurrent reads
 //! - `load`: resolving a name on the chain, and storing the result
 //! - `lookup`: lookups by edges, and the loads that they trigger
 //! - `plan`: which sites and names to read after a poll
@@ -19,6 +20,7 @@ mod plan;
 mod policy;
 mod poller;
 mod read;
+mod read_limits;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -40,6 +42,7 @@ use self::{
     load::Load,
     lookup::Discovery,
     policy::{AllowList, Policy},
+    read_limits::ReadLimits,
 };
 use crate::{committee::CommitteeTracker, jobs::Jobs, origins::Monitor};
 
@@ -66,6 +69,7 @@ struct Chain {
     pool: FullNodePool,
     /// The original ID of the Walrus Sites package.
     package: ObjectId,
+    limits: Arc<ReadLimits>,
 }
 
 impl WalrusSites {
@@ -80,7 +84,9 @@ impl WalrusSites {
     ) -> Result<Self, Problems> {
         let settings = &config.walrus_sites;
         let chain = match settings.package(&config.walrus).filter(|_| settings.is_enabled()) {
-            Some(package) => Some(Chain { pool: FullNodePool::new(config)?, package }),
+            Some(package) => {
+                Some(Chain { pool: FullNodePool::new(config)?, package, limits: Arc::default() })
+            }
             None => None,
         };
         let sites = Self {
@@ -163,7 +169,7 @@ impl WalrusSites {
         let load =
             Load { rereads_site: true, ..Load::new(name.clone(), allow_list, Priority::Sync) };
         let loaded = self.load(&load).await;
-        self.discovery.forget_problems();
+        self.forget_problems();
         match (self.find(name, allow_list).await?, loaded) {
             (Some(site), Ok(_) | Err(SiteError::Problem(_))) => Ok(site),
             (None, Ok(_)) => Err(SiteError::lagging_node()),
@@ -176,8 +182,8 @@ impl WalrusSites {
     /// # Errors
     /// The first chain or database error. The other sites are still refreshed.
     pub async fn refresh_all(&self) -> Result<Vec<WalrusSite>, SiteError> {
-        self.discovery.forget_problems();
-        let loads = poller::poll(self).await?.changed(now_ms());
+        self.forget_problems();
+        let loads = poller::poll(self, None).await?.changed(now_ms());
         let refresh = |load: Load| async move {
             match self.load(&load).await {
                 Ok(Saved::Changed) => self.find(&load.name, load.allow_list).await,

@@ -112,6 +112,8 @@ impl FullNodePool {
     /// Makes one call, trying each node at most once. Before each attempt, it waits a bounded time for the rate limit
     /// and for the node's backoff.
     ///
+    /// A response without a checkpoint gets the node's last known height, so that a lagging node is still recognized.
+    ///
     /// # Errors
     /// [`PoolError`] describes the last failure.
     pub async fn call<T, F: Future<Output = Result<Observed<T>, SuiError>>>(
@@ -126,12 +128,17 @@ impl FullNodePool {
                 Err(error) => return Err(last_error.unwrap_or(error)),
             };
             let (node, sent_at) = (&self.0.nodes[index], Instant::now());
+            let known_checkpoint = self.0.states.lock()[index].checkpoint;
             let result = self.send(CALL_TIMEOUT, request(node.client.clone())).await;
             self.update(index, |state| {
-                state.record_call(result.as_ref().err(), sent_at, Instant::now())
+                let reported = result.as_ref().ok().and_then(|response| response.checkpoint);
+                state.checkpoint = state.checkpoint.max(reported);
+                state.record_call(result.as_ref().err(), sent_at, Instant::now());
             });
             let error = match result {
-                Ok(response) => return Ok(response),
+                Ok(Observed { value, checkpoint }) => {
+                    return Ok(Observed { value, checkpoint: checkpoint.or(known_checkpoint) });
+                }
                 Err(SuiError::RateLimited) => PoolError::RateLimited,
                 // Every node would reject the same request.
                 Err(error @ SuiError::InvalidRequest(_)) => return Err(node.unavailable(error)),

@@ -27,6 +27,7 @@ use super::{
     full_nodes::{PoolError, Priority},
     policy::AllowList,
     read::{Fields, ReadError},
+    read_limits::{Permit, Scope},
 };
 
 /// Maximum number of pointer objects between a name and its site, as in the reference portal.
@@ -40,7 +41,8 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// Maximum total size of the current manifests.
 const MAX_STORED_MANIFEST_BYTES: u64 = 1 << 30;
 
-const MAX_NAMES_PER_SITE: u64 = 8;
+/// The limit on all names if `max_sites` is very low.
+const MIN_NAMES: u64 = 8;
 
 /// The limit on all names, as a multiple of `max_sites`. Each name adds up to three objects to every poll.
 const AVERAGE_NAMES_PER_SITE: u64 = 2;
@@ -55,6 +57,8 @@ pub(super) struct Load {
     pub(super) rereads_site: bool,
     /// The version that has stopped changing. If it is set, no other version is read.
     pub(super) settled_version: Option<u64>,
+    /// Whether the field index has had time to reach `settled_version`, so that no second read is needed.
+    pub(super) is_indexed: bool,
     /// The name's SuiNS record, as a poll has just seen it.
     pub(super) polled_record: Option<Observed<Dependency>>,
     pub(super) fence: Option<FencingToken>,
@@ -68,6 +72,9 @@ struct Attempt<'a> {
     expires_at_ms: Option<u64>,
     /// The checkpoint of the first response.
     checkpoint: Option<u64>,
+    /// Permits that are held until the result is stored.
+    site_permit: Option<Permit>,
+    large_read_permit: Option<Permit>,
 }
 
 /// Why an attempt found no site.
@@ -95,6 +102,7 @@ impl Load {
             priority,
             rereads_site: false,
             settled_version: None,
+            is_indexed: false,
             polled_record: None,
             fence: None,
         }
@@ -120,8 +128,15 @@ impl WalrusSites {
         let (store, fence) = (&self.store, load.fence);
         for _ in 0..MAX_ATTEMPTS {
             let dependencies = Dependencies::default();
-            let mut attempt =
-                Attempt { sites: self, load, dependencies, expires_at_ms: None, checkpoint: None };
+            let mut attempt = Attempt {
+                sites: self,
+                load,
+                dependencies,
+                expires_at_ms: None,
+                checkpoint: None,
+                site_permit: None,
+                large_read_permit: None,
+            };
             let problem = match Box::pin(attempt.resolve()).await {
                 Ok((id, site)) => return Ok(attempt.save(id, site).await?),
                 Err(Failure::Inconsistent) => continue,
@@ -145,7 +160,10 @@ impl WalrusSites {
                     attempt.save(id, None).await?;
                     return Err(error);
                 }
-                Err(Failure::TooLarge { .. }) => Problem::TooLarge,
+                Err(Failure::TooLarge { id, .. }) => {
+                    self.chain()?.limits.oversized.insert(id, ());
+                    Problem::TooLarge
+                }
             };
             attempt.remove_name().await?;
             return Err(SiteError::Problem(problem));
@@ -153,6 +171,16 @@ impl WalrusSites {
         Err(SiteError::unavailable(
             "the site kept changing, or the full node's responses went back in time",
         ))
+    }
+
+    pub(super) fn capacity(&self) -> Capacity<'_> {
+        let sites = u64::from(self.config.max_sites);
+        Capacity {
+            sites,
+            manifest_bytes: MAX_STORED_MANIFEST_BYTES,
+            names: (sites * AVERAGE_NAMES_PER_SITE).max(MIN_NAMES),
+            allow: &self.config.allow,
+        }
     }
 
     async fn is_stored_site(&self, id: ObjectId) -> Result<bool, StoreError> {
@@ -175,8 +203,7 @@ impl Attempt<'_> {
             if sites.policy.blocks(&WalrusSiteName::Object(id)) {
                 return Err(Failure::Name(Problem::NotAllowed));
             }
-            if !load.rereads_site && sites.is_stored_site(id).await.map_err(SiteError::from)? {
-                self.check_policy(id)?;
+            if !load.rereads_site && self.wait_for_other_reads(id).await? {
                 return Ok((id, None));
             }
             let Observed { value, checkpoint } = chain.object(load.priority, id).await?;
@@ -206,7 +233,12 @@ impl Attempt<'_> {
                 return Err(Failure::Unsettled);
             }
             self.check_policy(id)?;
-            let fields = chain.fields(load.priority, id, Observed { value: version, checkpoint });
+            let fields = chain.fields(
+                load.priority,
+                id,
+                Observed { value: version, checkpoint },
+                &mut self.large_read_permit,
+            );
             let Observed { value: fields, checkpoint } =
                 fields.await.map_err(|error| match error {
                     ReadError::Inconsistent => Failure::Inconsistent,
@@ -223,12 +255,28 @@ impl Attempt<'_> {
                 owner: object.owner,
                 version,
                 checkpoint,
-                is_settled: settled_version.is_some(),
+                is_settled: settled_version.is_some() && load.is_indexed,
                 manifest,
                 ignored_entries,
             };
             return Ok((id, Some(site)));
         }
+    }
+
+    /// Waits for loads of the same object under other names. Returns whether it is a stored site.
+    async fn wait_for_other_reads(&mut self, id: ObjectId) -> Result<bool, Failure> {
+        let limits = &self.sites.chain()?.limits;
+        // Holding the permit of a pointer while waiting would deadlock on a cycle of pointers.
+        self.site_permit = None;
+        self.site_permit = Some(limits.acquire(Scope::Site(id)).await);
+        if self.sites.is_stored_site(id).await.map_err(SiteError::from)? {
+            return self.check_policy(id).map(|()| true);
+        }
+        if limits.oversized.contains_key(&id) {
+            self.check_policy(id)?;
+            return Err(Failure::Name(Problem::TooLarge));
+        }
+        Ok(false)
     }
 
     /// Returns the object that a SuiNS name links to.
@@ -263,7 +311,7 @@ impl Attempt<'_> {
     }
 
     async fn save(self, id: ObjectId, site: Option<SiteVersion>) -> Result<Saved, StoreError> {
-        let (WalrusSites { store, config, .. }, now_ms) = (self.sites, now_ms());
+        let (store, capacity, now_ms) = (&self.sites.store, self.sites.capacity(), now_ms());
         let name = (self.load.name != WalrusSiteName::Object(id)).then(|| NameMapping {
             name: self.load.name.clone(),
             site: id,
@@ -272,14 +320,6 @@ impl Attempt<'_> {
             expires_at_ms: self.expires_at_ms,
             checked_at_ms: now_ms,
         });
-        let sites = u64::from(config.max_sites);
-        let capacity = Capacity {
-            sites,
-            manifest_bytes: MAX_STORED_MANIFEST_BYTES,
-            names: (sites * AVERAGE_NAMES_PER_SITE).max(MAX_NAMES_PER_SITE),
-            names_per_site: MAX_NAMES_PER_SITE,
-            allow: &config.allow,
-        };
         let fence = self.load.fence;
         let save = store.save_walrus_site(site.as_ref(), name.as_ref(), capacity, fence, now_ms);
         store.in_time(save).await

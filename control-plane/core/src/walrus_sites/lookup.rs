@@ -62,13 +62,14 @@ impl Default for Discovery {
     }
 }
 
-impl Discovery {
-    pub(super) fn forget_problems(&self) {
-        self.problems.invalidate_all();
-    }
-}
-
 impl WalrusSites {
+    pub(super) fn forget_problems(&self) {
+        self.discovery.problems.invalidate_all();
+        if let Some(chain) = &self.chain {
+            chain.limits.oversized.invalidate_all();
+        }
+    }
+
     /// Resolves the vault name in an edge's lookup. Returns `None` if it is not a Walrus Site's subdomain or custom domain.
     pub(crate) async fn lookup(
         &self,
@@ -209,8 +210,6 @@ fn problem_for_edges(error: &SiteError) -> Problem {
 fn problem_ttl(problem: Problem) -> Duration {
     Duration::from_secs(match problem {
         Problem::Unavailable => 1,
-        // Detecting it takes dozens of chain calls.
-        Problem::TooLarge => 10 * 60,
         _ => 30,
     })
 }

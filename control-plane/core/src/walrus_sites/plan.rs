@@ -19,6 +19,9 @@ use super::{
 /// The longest wait for a site that keeps changing, unless `settle_time` is longer.
 const MAX_SETTLE_WAIT: Duration = Duration::from_secs(20);
 
+/// How long a full node's field index may trail its objects.
+const INDEX_LAG: Duration = Duration::from_secs(2);
+
 /// Interval between lookups of an unchanged name. A subname can become invalid while its own record stays the same.
 const NAME_INTERVAL_MS: u64 = 60 * 60 * 1_000;
 
@@ -32,6 +35,8 @@ pub(super) struct Snapshot {
     pub(super) names: Vec<NameMapping>,
     /// The targets of custom domains.
     pub(super) domains: BTreeSet<ObjectId>,
+    /// The names that the operator chose, and their sites.
+    pub(super) pinned: HashSet<WalrusSiteName>,
     /// `None` for an object that was not found.
     pub(super) versions: HashMap<ObjectId, Observed<Option<u64>>>,
 }
@@ -39,6 +44,8 @@ pub(super) struct Snapshot {
 /// The reason for a load. Each has its own limit on concurrent loads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Reason {
+    /// An update or a recheck of a pinned site or name.
+    Pinned,
     /// A site or a name has changed.
     Update,
     /// A site was read without waiting for its version to settle.
@@ -79,6 +86,15 @@ enum Comparison {
 }
 
 impl Snapshot {
+    /// Marks the entries of the allow list, the targets of custom domains, and the sites that they resolve to.
+    pub(super) fn pin(&mut self, allow: &[WalrusSiteName]) {
+        let domains = self.domains.iter().copied().map(WalrusSiteName::Object);
+        self.pinned = allow.iter().cloned().chain(domains).collect();
+        let names = self.names.iter().filter(|mapping| self.pinned.contains(&mapping.name));
+        let sites: Vec<_> = names.map(|mapping| WalrusSiteName::Object(mapping.site)).collect();
+        self.pinned.extend(sites);
+    }
+
     /// Returns the IDs to poll.
     pub(super) fn watched_objects(&self) -> Vec<ObjectId> {
         let dependencies = self.names.iter().flat_map(|name| name.dependencies.iter());
@@ -94,7 +110,11 @@ impl Snapshot {
         let sites = self.sites.iter().filter(has_changed);
         let names = self.due_names(now_ms).filter(|(reason, _)| *reason == Reason::Update);
         let sites = sites.map(|site| site_load(site, Reason::Update, None));
-        sites.chain(names.map(|(_, load)| load)).collect()
+        let loads = sites.chain(names.map(|(_, load)| load));
+        let mut loads: Vec<_> =
+            loads.map(|load| Load { priority: Priority::Sync, ..load }).collect();
+        loads.sort_by_key(|load| !self.pinned.contains(&load.name));
+        loads
     }
 
     /// Returns the loads for the pinned names that are not stored.
@@ -194,10 +214,11 @@ impl Snapshot {
 }
 
 impl Reason {
-    /// Viewers can cause rechecks by requesting new sites, so only updates use the reserved budget.
+    /// Anyone can cause updates and rechecks, so only pinned sites share the budget of the poll.
     fn priority(self) -> Priority {
         match self {
-            Self::Update => Priority::Sync,
+            Self::Pinned => Priority::Sync,
+            Self::Update => Priority::Update,
             Self::Recheck => Priority::Discovery,
             Self::Revalidate | Self::Preload => Priority::Background,
         }
@@ -210,6 +231,8 @@ impl Planner {
     }
 
     /// Returns the loads that are due for the stored sites and names. A load is due until its result is stored.
+    ///
+    /// Pinned sites and names come first, and then the least recently updated sites.
     pub(super) fn plan(
         &mut self,
         snapshot: &Snapshot,
@@ -218,7 +241,10 @@ impl Planner {
     ) -> Vec<(Reason, Load)> {
         let mut previous = std::mem::take(&mut self.pending);
         let mut loads = Vec::new();
-        for site in &snapshot.sites {
+        let mut sites = Vec::from_iter(&snapshot.sites);
+        sites.sort_by_key(|site| site.updated_at_ms);
+        let index_wait = self.settle_time.max(INDEX_LAG);
+        for site in sites {
             let base = last_read_version(site);
             let mut pending = previous.remove(&site.id).filter(|pending| pending.base == base);
             let age = Duration::from_millis(now_ms.saturating_sub(site.updated_at_ms));
@@ -245,17 +271,31 @@ impl Planner {
                 Comparison::Deleted => Some((Reason::Update, None)),
                 // A full node's field index trails its objects, so the first read may have been incomplete.
                 Comparison::Same
-                    if !site.is_settled && base == site.version && age >= self.settle_time =>
+                    if !site.is_settled && base == site.version && age >= index_wait =>
                 {
                     Some((Reason::Recheck, Some(site.version)))
                 }
                 Comparison::Same | Comparison::Unknown => None,
             };
-            loads.extend(due.map(|(reason, version)| (reason, site_load(site, reason, version))));
+            if let Some((reason, version)) = due {
+                let is_indexed = reason == Reason::Recheck || self.settle_time >= INDEX_LAG;
+                loads.push((reason, Load { is_indexed, ..site_load(site, reason, version) }));
+            }
             self.pending.extend(pending.map(|pending| (site.id, pending)));
         }
         loads.extend(snapshot.due_names(now_ms));
+        for (reason, load) in &mut loads {
+            if *reason != Reason::Revalidate && snapshot.pinned.contains(&load.name) {
+                (*reason, load.priority) = (Reason::Pinned, Reason::Pinned.priority());
+            }
+        }
+        loads.sort_by_key(|(reason, _)| *reason != Reason::Pinned);
         loads
+    }
+
+    /// Returns the sites that have a newer version.
+    pub(super) fn pending_sites(&self) -> Vec<ObjectId> {
+        self.pending.keys().copied().collect()
     }
 
     /// Returns the first time after `now` at which a pending update becomes due.

@@ -12,7 +12,7 @@ use tokio::{
     task::{self, JoinSet},
     time::{Instant, sleep, sleep_until},
 };
-use wcdn_proto::{pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
+use wcdn_proto::{ObjectId, pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
 use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms, walrus_sites::model::Saved};
 use wcdn_walrus::sites::{MAX_BATCH_OBJECTS, Observed};
 
@@ -25,10 +25,18 @@ use super::{
 };
 
 /// Maximum number of concurrent loads for each reason.
-const CONCURRENCY: [(Reason, usize); 4] =
-    [(Reason::Update, 8), (Reason::Recheck, 4), (Reason::Revalidate, 1), (Reason::Preload, 2)];
+const CONCURRENCY: [(Reason, usize); 5] = [
+    (Reason::Pinned, 4),
+    (Reason::Update, 4),
+    (Reason::Recheck, 4),
+    (Reason::Revalidate, 1),
+    (Reason::Preload, 2),
+];
 
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Minimum interval between invalidations of the sites that seem idle.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// The wait after a failed database operation.
 const STORE_BACKOFF: Duration = Duration::from_secs(5);
@@ -56,7 +64,25 @@ pub(super) async fn run(sites: WalrusSites, fence: FencingToken) {
             retry(|| store.in_time(store.prune_walrus_sites(Some(fence), now_ms()))).await;
         }
     };
-    tokio::join!(Box::pin(poll_forever(&sites, fence)), prune);
+    tokio::join!(Box::pin(poll_forever(&sites, fence)), prune, check_idle_sites(&sites, fence));
+}
+
+/// Gives sites a second chance before eviction. Edges cache routes, so a popular site causes no lookups until its
+/// route is invalidated.
+async fn check_idle_sites(sites: &WalrusSites, fence: FencingToken) {
+    let store = &sites.store;
+    loop {
+        sleep(PRUNE_INTERVAL).await;
+        let invalidate =
+            store.invalidate_idle_walrus_sites(sites.capacity(), Some(fence), now_ms());
+        match store.in_time(invalidate).await {
+            Ok(0) => {}
+            Ok(_) => sleep(IDLE_CHECK_INTERVAL).await,
+            Err(error) => {
+                tracing::warn!(error = &error as &dyn Error, "cannot check for idle Walrus Sites");
+            }
+        }
+    }
 }
 
 /// Makes edges repeat their lookups. In a rolling restart, the previous process may have answered with an old
@@ -82,10 +108,19 @@ pub(super) async fn remove_all(store: Store) {
 }
 
 /// Reads the stored state, and the current version of every object that it depends on.
-pub(super) async fn poll(sites: &WalrusSites) -> Result<Snapshot, SiteError> {
+///
+/// With `only_sites`, polls just those sites and omits all names.
+pub(super) async fn poll(
+    sites: &WalrusSites,
+    only_sites: Option<Vec<ObjectId>>,
+) -> Result<Snapshot, SiteError> {
     let pool = &sites.chain()?.pool;
     let mut snapshot = stored_state(&sites.store).await?;
-    for ids in snapshot.watched_objects().chunks(MAX_BATCH_OBJECTS) {
+    snapshot.pin(&sites.config.allow);
+    if only_sites.is_some() {
+        snapshot.names.clear();
+    }
+    for ids in only_sites.unwrap_or_else(|| snapshot.watched_objects()).chunks(MAX_BATCH_OBJECTS) {
         let versions = pool.call(Priority::Sync, |node| async move { node.versions(ids).await });
         let Observed { value: versions, checkpoint } = versions.await?;
         let versions = versions.into_iter().map(|value| Observed { value, checkpoint });
@@ -97,7 +132,7 @@ pub(super) async fn poll(sites: &WalrusSites) -> Result<Snapshot, SiteError> {
 async fn stored_state(store: &Store) -> Result<Snapshot, StoreError> {
     let (sites, names) = store.in_time(store.watched_walrus_sites()).await?;
     let domains = store.in_time(store.walrus_sites_with_domains()).await?.into_iter().collect();
-    Ok(Snapshot { sites, names, domains, versions: HashMap::new() })
+    Ok(Snapshot { sites, names, domains, ..Snapshot::default() })
 }
 
 /// Invalidates all routes, because the configuration may have changed, and removes what the policy excludes.
@@ -118,16 +153,24 @@ async fn poll_forever(sites: &WalrusSites, fence: FencingToken) {
     let config = sites.config();
     let mut planner = Planner::new(config.settle_time.duration());
     let (mut loads, mut is_failing) = (Loads::new(sites.clone(), fence), false);
+    let mut next_poll = Instant::now();
     loop {
-        let next_poll = Instant::now() + config.poll_interval.duration();
+        // Between full polls, the loop wakes up only to see whether pending updates have settled.
+        let is_full_poll = Instant::now() >= next_poll;
+        if is_full_poll {
+            next_poll = Instant::now() + config.poll_interval.duration();
+        }
         // This precedes the poll, so that a load that finishes during the poll is not started again.
         loads.collect_finished();
-        let polled = poll(sites).await;
+        let polled = poll(sites, (!is_full_poll).then(|| planner.pending_sites())).await;
         let now = Instant::now();
         match &polled {
             Ok(snapshot) => {
                 let mut due = planner.plan(snapshot, now, now_ms());
-                due.extend(snapshot.preloads(&config.allow, &sites.policy));
+                if is_full_poll {
+                    due.extend(snapshot.preloads(&config.allow, &sites.policy));
+                    loads.forget_failures_except(&due);
+                }
                 loads.start(due, now);
             }
             Err(error) if !is_failing => {
@@ -149,14 +192,17 @@ impl Loads {
         Self { sites, fence, tasks, running, slots: slots.into(), failures }
     }
 
+    fn forget_failures_except(&mut self, due: &[(Reason, Load)]) {
+        let due: HashSet<_> =
+            due.iter().map(|(reason, load)| (*reason, load.name.clone())).collect();
+        self.failures.retain(|key, _| due.contains(key));
+    }
+
     /// Starts the due loads that are neither running nor backing off. Each waits for a slot, in order.
     fn start(&mut self, due: Vec<(Reason, Load)>, now: Instant) {
         let mut running: HashSet<Key> = self.running.values().cloned().collect();
-        // Failures of loads that are no longer due are forgotten.
-        let mut failures = std::mem::take(&mut self.failures);
         for (reason, load) in due {
             let key = (reason, load.name.clone());
-            self.failures.extend(failures.remove_entry(&key));
             let is_backing_off = self.failures.get(&key).is_some_and(|(_, next)| now < *next);
             if is_backing_off || !running.insert(key.clone()) {
                 continue;
@@ -212,7 +258,7 @@ fn backoff(
         }
         (Reason::Preload, Some(SiteError::Problem(_))) => 5 * 60,
         (Reason::Preload | Reason::Revalidate, _) => 60,
-        (Reason::Update | Reason::Recheck, _) => 15,
+        (Reason::Pinned | Reason::Update | Reason::Recheck, _) => 15,
     };
     let polls = 2_u32.saturating_pow(previous_failures) - 1;
     poll_interval.saturating_mul(polls).min(Duration::from_secs(max_seconds))

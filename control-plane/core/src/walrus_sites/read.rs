@@ -7,15 +7,17 @@ use prost::Message;
 use tokio::time::sleep;
 use wcdn_proto::{
     ObjectId,
-    pb::edge::v1::WalrusSiteManifest,
+    pb::edge::v1::{WalrusHeader, WalrusSiteManifest},
     walrus_site::{MAX_FILES, MAX_MANIFEST_BYTES},
 };
+use wcdn_site::walrus::MAX_HEADERS;
 use wcdn_store::walrus_sites::model::is_behind;
 use wcdn_walrus::sites::{FieldsPage, Observed, SiteObject};
 
 use super::{
     Chain,
     full_nodes::{PoolError, Priority},
+    read_limits::{Permit, Scope},
 };
 
 /// Maximum number of pages. It is twice what the largest site needs at a full node's default page size.
@@ -24,6 +26,12 @@ const MAX_PAGES: usize = 2_000;
 /// Maximum size of one resource, and of all routes and redirects together, so that each fits in a gRPC message. Sui's
 /// limit on object size keeps real sites below it.
 const MAX_PART_BYTES: usize = 1 << 20;
+
+/// Size above which a read needs a permit to fetch another page.
+const LARGE_READ_BYTES: usize = 1 << 20;
+
+/// Number of headers kept for each file. It exceeds what edges send, because they first drop the invalid ones.
+const MAX_STORED_HEADERS: usize = 2 * MAX_HEADERS;
 
 /// Upper bound on the size of a manifest's object ID and version.
 const MANIFEST_HEADER_BYTES: usize = 48;
@@ -46,6 +54,7 @@ pub(super) enum ReadError {
 pub(super) struct Fields {
     manifest: WalrusSiteManifest,
     ignored: usize,
+    /// The encoded size of the resources, plus the memory overhead of their headers.
     resource_bytes: usize,
     rule_bytes: usize,
     /// Hashes of the page tokens that were followed.
@@ -69,11 +78,14 @@ impl Chain {
     }
 
     /// Reads the fields of a site whose object was just read, and then verifies that it still has that version.
+    ///
+    /// A large read sets `permit`, which the caller keeps until the manifest is stored.
     pub(super) async fn fields(
         &self,
         priority: Priority,
         id: ObjectId,
         version: Observed<u64>,
+        permit: &mut Option<Permit>,
     ) -> Result<Observed<Fields>, ReadError> {
         let (package, mut checkpoint) = (self.package, version.checkpoint);
         let (mut fields, mut token) = (Fields::default(), None::<Bytes>);
@@ -88,6 +100,9 @@ impl Chain {
             token = fields.add(advance(&mut checkpoint, page.await?)?)?;
             if token.is_none() {
                 break;
+            }
+            if permit.is_none() && fields.resource_bytes > LARGE_READ_BYTES {
+                *permit = Some(self.limits.acquire(Scope::LargeRead(priority)).await);
             }
         }
         let object = retry_rate_limited(|| self.object(priority, id)).await?;
@@ -118,11 +133,14 @@ impl Fields {
     /// Adds a page within the limits, and returns the token of the next one.
     fn add(&mut self, page: FieldsPage) -> Result<Option<Bytes>, ReadError> {
         self.ignored = self.ignored.saturating_add(page.ignored as usize);
-        for resource in page.resources {
+        for mut resource in page.resources {
+            resource.headers.truncate(MAX_STORED_HEADERS);
+            resource.headers.shrink_to_fit();
             match field_len(&resource) {
                 bytes if bytes > MAX_PART_BYTES => self.ignored = self.ignored.saturating_add(1),
                 bytes => {
-                    self.resource_bytes += bytes;
+                    self.resource_bytes +=
+                        bytes + size_of::<WalrusHeader>() * resource.headers.len();
                     self.manifest.resources.push(resource);
                 }
             }
@@ -221,6 +239,16 @@ mod tests {
             vec![WalrusRoute { pattern: "x".repeat(MAX_PART_BYTES), ..Default::default() }];
         let added = Fields::default().add(FieldsPage { routes, ..page([], None) });
         assert!(matches!(added, Err(ReadError::TooLarge)));
+    }
+
+    #[test]
+    fn tiny_headers_are_limited_and_count_with_their_memory() {
+        let headers = vec![WalrusHeader::default(); 200];
+        let resources = vec![WalrusResource { headers, ..Default::default() }; 1_000];
+        let mut fields = Fields::default();
+        let full = |n| FieldsPage { resources: resources.clone(), ..page([], Some(n)) };
+        assert_eq!((0..9).position(|n| fields.add(full(n)).is_err()), Some(5));
+        assert_eq!(fields.manifest.resources[0].headers.len(), MAX_STORED_HEADERS);
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub struct WalrusSite {
     pub ignored_entries: u32,
     /// Why a newer version is not served. Empty if there is none.
     pub problem: String,
-    /// The stored SuiNS names that resolve to the site, in order.
+    /// The oldest few SuiNS names that resolve to the site, in alphabetical order.
     pub suins_names: Vec<String>,
 }
 
@@ -118,7 +118,6 @@ pub struct Capacity<'a> {
     /// The total size of the current manifests.
     pub manifest_bytes: u64,
     pub names: u64,
-    pub names_per_site: u64,
     /// The allow list. Its entries are pinned, as are the targets of custom domains.
     pub allow: &'a [WalrusSiteName],
 }

@@ -1,5 +1,7 @@
 //! Removal, eviction and invalidation of sites and names.
 
+use std::collections::HashMap;
+
 use wcdn_proto::{
     ObjectId,
     walrus_site::{self, WalrusSiteName},
@@ -18,6 +20,9 @@ pub(super) const REPLACED_MANIFEST_TTL_MS: u64 = 10 * 60 * 1_000;
 const MAX_REPLACED_MANIFEST_BYTES: i64 = 512 << 20;
 
 pub(super) const TOMBSTONE_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// Time without a lookup after which a site seems idle.
+pub(super) const IDLE_MS: u64 = 30 * 60 * 1_000;
 
 impl Store {
     /// Removes a site and its names, unless it was read at a later checkpoint. Returns whether it was removed.
@@ -68,6 +73,30 @@ impl Store {
         Ok(tx.commit().await?)
     }
 
+    /// Makes edges look up the sites that seem idle again, if 90% of `capacity` is used. Returns their number.
+    pub async fn invalidate_idle_walrus_sites(
+        &self,
+        capacity: Capacity<'_>,
+        fence: Option<FencingToken>,
+        now_ms: u64,
+    ) -> Result<usize, StoreError> {
+        let mut tx = self.write_walrus_sites(fence).await?;
+        let (count, bytes) = manifest_totals(&mut tx).await?;
+        let is_nearly_full = |used, limit: u64| number(used) >= limit - limit / 10;
+        if !is_nearly_full(count, capacity.sites) && !is_nearly_full(bytes, capacity.manifest_bytes)
+        {
+            return Ok(0);
+        }
+        let select = sqlx::query_scalar("SELECT id FROM walrus_sites WHERE used_at_ms <= $1");
+        let ids: Vec<String> =
+            select.bind(sql(now_ms.saturating_sub(IDLE_MS))).fetch_all(&mut *tx).await?;
+        for id in &ids {
+            enqueue_vault(&mut tx, &[id]).await?;
+        }
+        tx.commit().await?;
+        Ok(ids.len())
+    }
+
     /// Deletes the replaced manifests and the tombstones that have expired.
     pub async fn prune_walrus_sites(
         &self,
@@ -98,11 +127,7 @@ impl Store {
         capacity: Capacity<'_>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let totals = sqlx::query_as(
-            "SELECT COUNT(*), CAST(COALESCE(SUM(size), 0) AS BIGINT) FROM walrus_site_manifests \
-             WHERE replaced_at_ms = 0",
-        );
-        let (mut count, mut bytes): (i64, i64) = totals.fetch_one(&mut **tx).await?;
+        let (mut count, mut bytes) = manifest_totals(tx).await?;
         let fits = |count, bytes| {
             number(count) <= capacity.sites && number(bytes) <= capacity.manifest_bytes
         };
@@ -131,7 +156,9 @@ impl Store {
         Ok(())
     }
 
-    /// Evicts the oldest unpinned names other than `keep`, until its site's names and all names fit.
+    /// Evicts unpinned names other than `keep` until the rest fits, each time the newest of the site with the most.
+    ///
+    /// Anyone can link names to any site, and must not displace its original name that way.
     pub(super) async fn evict_walrus_site_names(
         &self,
         tx: &mut Tx,
@@ -139,31 +166,39 @@ impl Store {
         capacity: Capacity<'_>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let totals = sqlx::query_as(
-            "SELECT COUNT(*), COUNT(CASE WHEN site = $1 THEN 1 END) FROM walrus_site_names",
-        );
-        let (total, of_site): (i64, i64) =
-            totals.bind(keep.site.to_string()).fetch_one(&mut **tx).await?;
-        let mut site_excess = number(of_site).saturating_sub(capacity.names_per_site);
-        let mut other_excess =
-            number(total).saturating_sub(capacity.names).saturating_sub(site_excess);
-        if site_excess + other_excess == 0 {
+        let total = sqlx::query_scalar("SELECT COUNT(*) FROM walrus_site_names");
+        let total: i64 = total.fetch_one(&mut **tx).await?;
+        if number(total) <= capacity.names {
             return Ok(());
         }
         let pinned = self.pinned_walrus_site_names(capacity.allow).await?;
         let oldest_first = select_names(tx, |query| {
             query.push(" ORDER BY created_at_ms, name");
         });
+        // Each candidate has its position among the names of its site.
+        let (mut counts, mut candidates) = (HashMap::<ObjectId, u64>::new(), Vec::new());
         for mapping in oldest_first.await? {
-            let is_of_full_site = mapping.site == keep.site && site_excess > 0;
-            let excess = if is_of_full_site { &mut site_excess } else { &mut other_excess };
-            if *excess > 0 && mapping.name != keep.name && !pinned.contains(&mapping.name) {
-                *excess -= 1;
-                delete_name(tx, &mapping, None, now_ms).await?;
+            let position = counts.entry(mapping.site).or_default();
+            *position += 1;
+            if mapping.name != keep.name && !pinned.contains(&mapping.name) {
+                candidates.push((*position, mapping));
             }
+        }
+        candidates.sort_by_key(|(position, _)| *position);
+        for (_, (_, mapping)) in (capacity.names..number(total)).zip(candidates.iter().rev()) {
+            delete_name(tx, mapping, None, now_ms).await?;
         }
         Ok(())
     }
+}
+
+/// Returns the number and the total size of the current manifests.
+async fn manifest_totals(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
+    let totals = sqlx::query_as(
+        "SELECT COUNT(*), CAST(COALESCE(SUM(size), 0) AS BIGINT) FROM walrus_site_manifests \
+         WHERE replaced_at_ms = 0",
+    );
+    Ok(totals.fetch_one(&mut **tx).await?)
 }
 
 /// Deletes a site and its names. `checkpoint` is the one at which it was found to be gone, if it is.

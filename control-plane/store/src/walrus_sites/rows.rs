@@ -14,6 +14,9 @@ use crate::{
 
 pub(super) const CORRUPT_SITE: StoreError = StoreError::Damaged { what: "Walrus Site" };
 
+/// Number of SuiNS names that are listed with a site. Anyone can link more names to it.
+const MAX_LISTED_NAMES: usize = 8;
+
 from_row! {
     struct SiteRow {
         id: String,
@@ -69,13 +72,17 @@ pub(super) async fn select_sites(
     for rows in rows.chunks(ROWS) {
         let found = select_names(connection, |query| {
             query.push(" WHERE site IN ").list(rows.iter().map(|row| row.id.clone()));
-            query.push(" ORDER BY name");
+            query.push(" ORDER BY created_at_ms, name");
         });
         for mapping in found.await? {
             if let WalrusSiteName::SuiNs(name) = mapping.name {
                 names.entry(mapping.site).or_default().push(name);
             }
         }
+    }
+    for names in names.values_mut() {
+        names.truncate(MAX_LISTED_NAMES);
+        names.sort();
     }
     let count = |stored: i64| u32::try_from(stored).unwrap_or(u32::MAX);
     let site = |row: SiteRow| {

@@ -160,7 +160,8 @@ async fn save_name(tx: &mut Tx, new: &NameMapping, now_ms: u64) -> Result<Saved,
         "INSERT INTO walrus_site_names (name, site, dependencies, checkpoint, expires_at_ms, \
          checked_at_ms, created_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7) \
          ON CONFLICT (name) DO UPDATE SET site = $2, dependencies = $3, checkpoint = $4, \
-         expires_at_ms = $5, checked_at_ms = $6",
+         expires_at_ms = $5, checked_at_ms = $6, created_at_ms = \
+         CASE WHEN walrus_site_names.site = $2 THEN walrus_site_names.created_at_ms ELSE $7 END",
     )
     .bind(new.name.to_string())
     .bind(new.site.to_string())

@@ -3,7 +3,7 @@ use wcdn_proto::pb::edge::v1::WalrusResource;
 
 use super::{
     model::{Capacity, Dependencies, Dependency, EncodedManifest, Saved, SiteVersion},
-    remove::{REPLACED_MANIFEST_TTL_MS, TOMBSTONE_TTL_MS},
+    remove::{IDLE_MS, REPLACED_MANIFEST_TTL_MS, TOMBSTONE_TTL_MS},
     *,
 };
 use crate::testing::{Backend, StoreExt as _, on_both};
@@ -16,7 +16,8 @@ on_both!(
     a_lagging_node_neither_removes_nor_restores,
     an_object_is_either_a_site_or_a_pointer,
     the_least_recently_used_unpinned_site_is_evicted,
-    the_oldest_unpinned_name_is_evicted,
+    a_flood_of_names_evicts_only_the_newest_names_of_its_site,
+    idle_sites_are_invalidated_when_the_store_is_nearly_full,
     a_rejected_version_is_reported_until_a_newer_one_is_stored,
     an_expiry_check_applies_to_one_manifest,
     a_superseded_job_cannot_write,
@@ -25,7 +26,7 @@ on_both!(
 const NOW: u64 = 1_800_000_000_000;
 
 const ROOMY: Capacity<'static> =
-    Capacity { sites: 99, manifest_bytes: 1 << 20, names: 99, names_per_site: 99, allow: &[] };
+    Capacity { sites: 99, manifest_bytes: 1 << 20, names: 99, allow: &[] };
 
 fn id(byte: u8) -> ObjectId {
     ObjectId::from_bytes([byte; 32])
@@ -234,19 +235,38 @@ async fn the_least_recently_used_unpinned_site_is_evicted(on: Backend) {
     assert_eq!(page, [stored(&store, 2).await]);
 }
 
-async fn the_oldest_unpinned_name_is_evicted(on: Backend) {
+async fn a_flood_of_names_evicts_only_the_newest_names_of_its_site(on: Backend) {
     let (_fresh, store) = on.store().await;
     save(&store, site(1, 1, 1)).await;
     save(&store, site(2, 1, 1)).await;
-    let allow = ["pinned".parse().unwrap()];
-    let capacity = Capacity { names: 4, names_per_site: 3, allow: &allow, ..ROOMY };
-    let names = [("z", 2), ("pinned", 1), ("c", 1), ("b", 1), ("a", 1), ("y", 2)];
-    for (time, (name, site)) in (NOW..).zip(names) {
-        let mapping = mapping(name, site, 1);
+    let allow = ["n10".parse().unwrap()];
+    let capacity = Capacity { names: 13, allow: &allow, ..ROOMY };
+    let flood = (0..20).map(|n| (format!("n{n:02}"), 1));
+    let names = [("real".to_owned(), 1), ("x".to_owned(), 2)].into_iter().chain(flood);
+    for (time, (name, site)) in (NOW..).zip(names.chain([("y".to_owned(), 2)])) {
+        let mapping = mapping(&name, site, 1);
         store.save_walrus_site(None, Some(&mapping), capacity, None, time).await.unwrap();
+        assert_eq!(site_of(&store, &name).await, Some(id(site)));
     }
-    assert_eq!(stored(&store, 1).await.suins_names, ["a.sui", "b.sui", "pinned.sui"]);
-    assert_eq!(stored(&store, 2).await.suins_names, ["y.sui"]);
+    assert_eq!(store.watched_walrus_sites().await.unwrap().1.len(), 13);
+    assert_eq!((site_of(&store, "n10").await, site_of(&store, "n19").await), (Some(id(1)), None));
+    let oldest = (0..7).map(|n| format!("n{n:02}.sui")).chain(["real.sui".to_owned()]);
+    assert_eq!(stored(&store, 1).await.suins_names, Vec::from_iter(oldest));
+    assert_eq!(stored(&store, 2).await.suins_names, ["x.sui", "y.sui"]);
+}
+
+async fn idle_sites_are_invalidated_when_the_store_is_nearly_full(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    save(&store, site(1, 1, 1)).await;
+    save(&store, site(2, 1, 1)).await;
+    store.touch_walrus_site(&id(2), NOW + 1).await.unwrap();
+    take_invalidated(&store).await;
+    for (sites, expected) in [(3, 0), (2, 1)] {
+        let capacity = Capacity { sites, ..ROOMY };
+        let count = store.invalidate_idle_walrus_sites(capacity, None, NOW + IDLE_MS).await;
+        assert_eq!(count.unwrap(), expected);
+    }
+    assert_eq!(take_invalidated(&store).await, [id(1).to_string()].into());
 }
 
 async fn a_rejected_version_is_reported_until_a_newer_one_is_stored(on: Backend) {

@@ -1,8 +1,8 @@
 //! The rate limit of one full node, and its division between priorities.
 //!
-//! All calls draw on one token bucket. Lower priorities stop before it is empty: new discoveries at one half, and the
-//! calls of admitted discoveries and background work at one third. So `Sync` always finds a reserve, and while it
-//! uses that reserve, the whole refill goes to it.
+//! All calls draw on one token bucket. Lower priorities stop before it is empty: new discoveries at one half, the
+//! calls of admitted discoveries and background work at one third, and updates at one fifth. So each priority finds a
+//! reserve that the lower ones cannot use, and while it uses that reserve, they get none of the refill.
 
 use std::time::Duration;
 
@@ -10,10 +10,12 @@ use tokio::time::Instant;
 use wcdn_daemon::gcra::{Rate, Spent};
 
 /// The importance of a call.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Priority {
-    /// Polls, updates and operator calls.
+    /// Polls, updates of pinned sites, and operator calls.
     Sync,
+    /// Updates of other sites, which anyone can cause.
+    Update,
     /// Loads that viewers trigger.
     Discovery,
     /// Expiry checks.
@@ -25,7 +27,11 @@ pub(super) struct Budget {
     created_at: Instant,
     calls: Spent,
     sync_rate: Rate,
+    update_rate: Rate,
     low_priority_rate: Rate,
+    /// Update calls. Their own limit leaves a part of the rate for discoveries.
+    updates: Spent,
+    update_share: Rate,
     /// Admitted discoveries. They take their tokens later, so `calls` alone would admit any number at once.
     admissions: Spent,
     admission_rate: Rate,
@@ -43,7 +49,7 @@ impl Priority {
         Duration::from_secs(match self {
             Self::Sync => 10,
             Self::Discovery => 5,
-            Self::Background => 30,
+            Self::Update | Self::Background => 30,
         })
     }
 }
@@ -56,11 +62,16 @@ impl Budget {
         };
         // A third of the rate, with a third of the burst.
         let background = Rate::per_minute(per_second.saturating_mul(20));
+        // Two thirds of the rate.
+        let updates = Rate::per_minute(per_second.saturating_mul(40));
         Self {
             created_at: now,
             calls: Spent::default(),
             sync_rate: rate(BURST_SECS),
+            update_rate: rate(BURST_SECS * 4 / 5),
             low_priority_rate: rate(BURST_SECS * 2 / 3),
+            updates: Spent::default(),
+            update_share: updates.expect("the rate is not 0"),
             admissions: Spent::default(),
             admission_rate: rate(BURST_SECS / 3),
             background: Spent::default(),
@@ -73,6 +84,11 @@ impl Budget {
         let now = self.nanos(now);
         match priority {
             Priority::Sync => self.calls.take(self.sync_rate, now),
+            Priority::Update => {
+                self.updates.take(self.update_share, now)?;
+                let result = self.calls.take(self.update_rate, now);
+                result.inspect_err(|_| self.updates.refund(self.update_share))
+            }
             Priority::Discovery => self.calls.take(self.low_priority_rate, now),
             Priority::Background => {
                 self.background.take(self.background_rate, now)?;
@@ -146,6 +162,21 @@ mod tests {
     }
 
     #[test]
+    fn updates_rank_between_sync_and_discovery_and_leave_a_share_of_the_rate() {
+        let start = Instant::now();
+        let budget = Budget::new(2, start);
+        assert_eq!([Discovery, Update, Sync].map(|it| drain(&budget, it, start)), [20, 4, 6]);
+        let mut calls = [0; 2];
+        for tick in 1..=3_600 {
+            let taken = [Discovery, Update].map(|it| drain(&budget, it, start + TICK * tick));
+            if tick > 3_000 {
+                calls = [calls[0] + taken[0], calls[1] + taken[1]];
+            }
+        }
+        assert!(calls[0].abs_diff(40) <= 1 && calls[1].abs_diff(80) <= 1, "{calls:?}");
+    }
+
+    #[test]
     fn simultaneous_admissions_are_limited_before_any_call_is_made() {
         let now = Instant::now();
         let budget = Budget::new(2, now);
@@ -155,13 +186,13 @@ mod tests {
     proptest! {
         #[test]
         fn the_default_rate_stays_within_the_limit_of_a_public_node(
-            steps in prop::collection::vec((0..20_000_u64, 0..3_usize), 1..100),
+            steps in prop::collection::vec((0..20_000_u64, 0..4_usize), 1..100),
         ) {
             let mut now = Instant::now();
             let (budget, mut calls) = (Budget::new(2, now), Vec::new());
             for (delay_ms, priority) in steps {
                 now += Duration::from_millis(delay_ms);
-                calls.extend(vec![now; drain(&budget, [Sync, Discovery, Background][priority], now)]);
+                calls.extend(vec![now; drain(&budget, [Sync, Update, Discovery, Background][priority], now)]);
                 calls.retain(|at| now - *at <= Duration::from_secs(30));
                 prop_assert!(calls.len() <= 90);
             }

@@ -32,6 +32,8 @@ pub(super) struct NodeState {
     /// The chain that the node must follow. A private network accepts any.
     network: Option<Network>,
     last_check: Option<CheckResult>,
+    /// The height from the last health check, or a higher one from a response since then.
+    pub(super) checkpoint: Option<u64>,
     /// [`Health::Failing`] or [`Health::RateLimited`], until the node responds normally again.
     failure: Option<Health>,
     /// Consecutive failures, which set the backoff.
@@ -103,6 +105,7 @@ impl NodeState {
         Self {
             network,
             last_check: None,
+            checkpoint: None,
             failure: None,
             failures: 0,
             retry_at: now,
@@ -171,6 +174,7 @@ impl NodeState {
         match result {
             Ok(info) => {
                 let age_ms = info.timestamp_ms.map_or(0, |at_ms| now_ms.saturating_sub(at_ms));
+                self.checkpoint = Some(info.checkpoint);
                 self.last_check = Some(CheckResult {
                     chain: info.chain.chars().take(MAX_CHAIN_NAME_CHARS).collect(),
                     checkpoint: info.checkpoint,

@@ -179,3 +179,20 @@ async fn header_values_appear_neither_in_errors_nor_in_debug_output() {
     let pool = FullNodePool::new(&config).unwrap();
     assert!(!format!("{problems} {pool:?}").contains("hunter2"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_response_without_a_checkpoint_gets_the_last_known_height_of_its_node() {
+    let pool = local_pool(2);
+    let observe = async |checkpoint| {
+        let request = |_| std::future::ready(Ok(Observed { value: (), checkpoint }));
+        pool.call(Priority::Sync, request).await.unwrap().checkpoint
+    };
+    pass_check(&pool, 0, "local", 100, 0);
+    pass_check(&pool, 1, "local", 50, 0);
+    assert_eq!(observe(None).await, Some(100));
+    assert_eq!(observe(Some(110)).await, Some(110));
+    assert_eq!(observe(Some(90)).await, Some(90));
+    assert_eq!(observe(None).await, Some(110));
+    assert_eq!(call(&pool, vec![down()]).await, Ok(1));
+    assert_eq!(observe(None).await, Some(50));
+}

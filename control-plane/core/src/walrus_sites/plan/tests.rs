@@ -164,3 +164,46 @@ fn the_lists_and_domains_decide_what_is_dropped_and_preloaded() {
     assert_eq!(preloads, [(name("new"), AllowList::Apply), (object(6), AllowList::Ignore)]);
     assert_eq!(snapshot.watched_objects(), [1, 2, 3, 4, 5, 9].map(id));
 }
+
+#[test]
+fn pinned_sites_are_updated_first_and_the_others_least_recently_updated_first() {
+    let updated = |byte| WatchedSite { updated_at_ms: NOW_MS - u64::from(byte), ..site(byte) };
+    let mut snapshot = Snapshot {
+        sites: (1..=4).map(updated).collect(),
+        names: vec![mapping("docs", 1, None), mapping("blog", 3, None)],
+        domains: [id(2)].into(),
+        versions: (1..=4).flat_map(|byte| polled(byte, Some(6), 101).versions).collect(),
+        ..Snapshot::default()
+    };
+    snapshot.pin(&["docs".parse().unwrap()]);
+    let loads = Planner::new(Duration::ZERO).plan(&snapshot, Instant::now(), NOW_MS);
+    let loads: Vec<_> = loads.into_iter().map(|(why, it)| (it.name, (why, it.priority))).collect();
+    let (pinned, other) = ((Pinned, Priority::Sync), (Update, Priority::Update));
+    let expected = [(2, pinned), (1, pinned), (4, other), (3, other)];
+    assert_eq!(loads, expected.map(|(byte, class)| (WalrusSiteName::Object(id(byte)), class)));
+}
+
+#[test]
+fn with_a_short_settle_time_an_update_is_read_again_after_two_seconds() {
+    let plan = |site, version, age_ms| {
+        let snapshot = Snapshot { sites: vec![site], ..polled(1, Some(version), 101) };
+        let load =
+            Planner::new(Duration::ZERO).plan(&snapshot, Instant::now(), NOW_MS + age_ms).pop();
+        load.map(|(reason, load)| (reason, load.is_indexed))
+    };
+    assert_eq!(plan(site(1), 6, 0), Some((Update, false)));
+    let unsettled = WatchedSite { is_settled: false, ..site(1) };
+    assert_eq!(plan(unsettled, 5, 1_999), None);
+    assert_eq!(plan(unsettled, 5, 2_000), Some((Recheck, true)));
+}
+
+#[test]
+fn a_poll_of_the_pending_sites_is_enough_to_settle_them() {
+    let (mut planner, start) = (Planner::new(SETTLE_TIME), Instant::now());
+    let snapshot = Snapshot { sites: vec![site(1), site(2)], ..polled(1, Some(6), 101) };
+    assert!(planner.plan(&snapshot, start, NOW_MS).is_empty());
+    assert_eq!(planner.pending_sites(), [id(1)]);
+    let loads = planner.plan(&snapshot, start + SETTLE_TIME, NOW_MS);
+    let loads: Vec<_> = loads.iter().map(|(_, it)| (it.settled_version, it.is_indexed)).collect();
+    assert_eq!(loads, [(Some(6), true)]);
+}
