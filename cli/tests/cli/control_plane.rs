@@ -43,11 +43,10 @@ use wcdn_proto::pb::{
         vault_service_server::VaultServiceServer,
         walrus_site_service_server::WalrusSiteServiceServer,
     },
-    event::v1::Position,
 };
 
-pub(crate) use self::files::file;
 use self::state::State;
+pub(crate) use self::{files::file, service::at};
 
 mod domains;
 mod files;
@@ -162,10 +161,6 @@ impl Drop for ControlPlane {
     fn drop(&mut self) {
         self.shutdown.cancel();
     }
-}
-
-pub(crate) fn at(epoch: u64, seq: u64) -> Option<Position> {
-    Some(Position { epoch, seq })
 }
 
 pub(crate) type Streamed<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -383,7 +378,7 @@ impl AdminService for Service {
     ) -> Result<Response<GetStatusResponse>, Status> {
         self.admit(&asked)?;
         let seq = self.events.borrow().last().and_then(|event| event.position);
-        let head = Some(seq.unwrap_or(Position { epoch: 1, seq: 42 }));
+        let head = seq.or(at(1, 42));
         let version = "0.1.0".into();
         Ok(Response::new(GetStatusResponse {
             version,

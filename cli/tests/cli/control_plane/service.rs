@@ -7,11 +7,18 @@ use tokio_stream::{Stream, StreamExt as _, wrappers::ReceiverStream};
 use tokio_util::task::TaskTracker;
 use tonic::{Code, Request, Response, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
-use wcdn_proto::pb::admin::v1::{
-    Change, CordonNodeRequest, CordonNodeResponse, TailEventsRequest, TailEventsResponse,
+use wcdn_proto::pb::{
+    admin::v1::{
+        Change, CordonNodeRequest, CordonNodeResponse, TailEventsRequest, TailEventsResponse,
+    },
+    event::v1::Position,
 };
 
-use super::{COMMITTED_AT_MS, KEY, READER, Service, State, Streamed, at};
+use super::{COMMITTED_AT_MS, KEY, READER, Service, State, Streamed};
+
+pub(crate) fn at(epoch: u64, seq: u64) -> Option<Position> {
+    Some(Position { epoch, seq })
+}
 
 impl Service {
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
