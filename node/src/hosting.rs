@@ -105,9 +105,10 @@ impl Hosting {
     pub(crate) async fn load_manifest<E>(
         &self,
         id: &str,
+        is_walrus_site: bool,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Result<Arc<Manifest>, ManifestError>, E> {
-        self.manifests.load(id, self.api(), pay).await
+        self.manifests.load(id, is_walrus_site, self.api(), pay).await
     }
 
     /// Returns the response to a custom domain's ACME challenge, if a control plane reports that it is pending.

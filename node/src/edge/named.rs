@@ -149,7 +149,8 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                     Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
             ResolutionStep::LoadManifest(id) => {
-                let loaded = edge.hosting.load_manifest(&id, charge).await?;
+                let loaded =
+                    edge.hosting.load_manifest(&id, request.is_walrus_site(), charge).await?;
                 named_request.manifests.push((id, loaded));
             }
             ResolutionStep::Redirect { to, status, cache_control } => {
@@ -164,8 +165,9 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                         Ok(reply) => return reply,
                         Err(resolved) => resolved,
                     };
+                    let site = walrus::checked_site(&named_request);
                     let found =
-                        Box::pin(walrus::fetch_checked(edge, request, &resolved.file)).await;
+                        Box::pin(walrus::fetch_checked(edge, request, &site, &resolved.file)).await;
                     let found = found.map_err(|error| resolved.explain(error))?;
                     checked = Some((resolved.file, found));
                 }

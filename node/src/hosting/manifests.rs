@@ -11,7 +11,11 @@ use std::{
 
 use moka::sync::Cache;
 use parking_lot::{Mutex, RwLock};
-use tokio::task::spawn_blocking;
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore},
+    task::spawn_blocking,
+    time::timeout,
+};
 use wcdn_types::pb::edge::v1::{GetManifestRequest, GetManifestResponse};
 
 use super::{
@@ -22,6 +26,9 @@ use crate::{clients::Charge, single_flight::SingleFlight};
 
 /// Maximum number of manifests that are loaded at the same time.
 const MAX_CONCURRENT_LOADS: usize = 256;
+
+/// Maximum manifests of Walrus Sites that are read or parsed at the same time. Anyone can publish a large one.
+const MAX_WALRUS_LOADS: usize = 4;
 
 /// Maximum time that a request waits for another request's load.
 const MAX_WAIT: Duration = Duration::from_secs(30);
@@ -45,10 +52,16 @@ pub(super) struct ManifestCache {
     /// The limit for memory, and separately for the disk. The newest manifest is kept even if it exceeds the limit.
     max_bytes: u64,
     loads: SingleFlight<Box<str>>,
+    /// Separate from `loads`, so that Walrus Sites that wait for a permit cannot delay deployed sites.
+    walrus_loads: SingleFlight<Box<str>>,
+    walrus_permits: Arc<Semaphore>,
     failures: Cache<String, ManifestError>,
     store: Store,
     stored_bytes: Mutex<u64>,
 }
+
+/// The permit for a Walrus Site's load. Blocking work holds a clone, because it continues if the request is cancelled.
+type LoadPermit = Option<Arc<OwnedSemaphorePermit>>;
 
 #[derive(Debug, Default)]
 struct Entries {
@@ -72,6 +85,8 @@ impl ManifestCache {
             entries: RwLock::default(),
             max_bytes,
             loads: SingleFlight::new(MAX_CONCURRENT_LOADS),
+            walrus_loads: SingleFlight::new(MAX_CONCURRENT_LOADS),
+            walrus_permits: Arc::new(Semaphore::new(MAX_WALRUS_LOADS)),
             failures: failures.time_to_live(FAILURE_TTL).build(),
             stored_bytes: Mutex::new(store.size(Kind::Manifests)),
             store,
@@ -92,21 +107,35 @@ impl ManifestCache {
     pub(super) async fn load<E>(
         self: &Arc<Self>,
         id: &str,
+        is_walrus_site: bool,
         api: Result<&dyn HostingApi, CallError>,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Result<Arc<Manifest>, ManifestError>, E> {
-        let Some(_loading) = self.loads.acquire(id.into(), MAX_WAIT).await else {
+        let loads = if is_walrus_site { &self.walrus_loads } else { &self.loads };
+        let Some(_loading) = loads.acquire(id.into(), MAX_WAIT).await else {
             return Ok(Err(ManifestError::Failed));
         };
         if let Some(result) = self.find(id).map(Ok).or_else(|| self.failures.get(id).map(Err)) {
             return Ok(result);
         }
         let charge = pay()?;
-        if let Some(manifest) = self.run_blocking(id, Self::restore).await {
+        let mut permit = None;
+        if is_walrus_site {
+            // A restore is charged too, because a client can request more sites than fit in memory.
+            charge.spend();
+            let acquiring = Arc::clone(&self.walrus_permits).acquire_owned();
+            let Ok(Ok(acquired)) = timeout(MAX_WAIT, acquiring).await else {
+                return Ok(Err(ManifestError::Failed));
+            };
+            permit = Some(Arc::new(acquired));
+        }
+        if let Some(manifest) = self.run_blocking(id, permit.clone(), Self::restore).await {
             return Ok(Ok(manifest));
         }
-        charge.spend();
-        Ok(self.fetch(id, api).await.map_err(|error| {
+        if !is_walrus_site {
+            charge.spend();
+        }
+        Ok(self.fetch(id, permit, api).await.map_err(|error| {
             let failure = match error {
                 CallError::NotConnected => ManifestError::NotConnected,
                 CallError::Unimplemented | CallError::Failed(_) => {
@@ -122,10 +151,11 @@ impl ManifestCache {
     async fn fetch(
         self: &Arc<Self>,
         id: &str,
+        permit: LoadPermit,
         api: Result<&dyn HostingApi, CallError>,
     ) -> Result<Arc<Manifest>, CallError> {
         let wire = api?.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?;
-        let adding = self.run_blocking(id, move |cache, id| {
+        let adding = self.run_blocking(id, permit, move |cache, id| {
             let manifest = cache.insert(id, Manifest::parse(&wire)?);
             cache.save(id, &wire);
             Some(manifest)
@@ -137,10 +167,15 @@ impl ManifestCache {
     async fn run_blocking(
         self: &Arc<Self>,
         id: &str,
+        permit: LoadPermit,
         work: impl FnOnce(&Self, &str) -> Option<Arc<Manifest>> + Send + 'static,
     ) -> Option<Arc<Manifest>> {
         let (cache, id) = (Arc::clone(self), id.to_owned());
-        spawn_blocking(move || work(&cache, &id)).await.ok().flatten()
+        let work = move || {
+            let _permit = permit;
+            work(&cache, &id)
+        };
+        spawn_blocking(work).await.ok().flatten()
     }
 
     fn restore(&self, id: &str) -> Option<Arc<Manifest>> {
@@ -169,7 +204,10 @@ impl ManifestCache {
         }
         entries.bytes += manifest.size();
         if entries.bytes > self.max_bytes {
-            evicted.extend(entries.evict_to(self.low_watermark()));
+            let cached = entries.by_id.values().map(|entry| &entry.manifest);
+            let walrus_bytes: u64 = cached.chain([&manifest]).map(|it| walrus_size(it)).sum();
+            let walrus_excess = walrus_bytes.saturating_sub(self.max_bytes / 2);
+            evicted.extend(entries.evict_to(self.low_watermark(), walrus_excess));
         }
         let last_used = AtomicU64::new(entries.generation);
         entries.by_id.insert(id.into(), Entry { manifest: Arc::clone(&manifest), last_used });
@@ -185,11 +223,18 @@ impl ManifestCache {
 
 impl Entries {
     /// Removes the least recently used entries until at most `max_bytes` are counted, and returns them.
-    fn evict_to(&mut self, max_bytes: u64) -> Vec<Entry> {
+    /// Walrus Sites are removed first, until `walrus_excess` of their bytes are freed.
+    fn evict_to(&mut self, max_bytes: u64, mut walrus_excess: u64) -> Vec<Entry> {
         let mut entries: Vec<(Box<str>, Entry)> = self.by_id.drain().collect();
         entries.sort_unstable_by_key(|(_, entry)| entry.last_used.load(Relaxed));
+        let (excess, others): (Vec<_>, Vec<_>) = entries.into_iter().partition(|(_, entry)| {
+            let size = walrus_size(&entry.manifest);
+            let is_excess = size > 0 && walrus_excess > 0;
+            walrus_excess = walrus_excess.saturating_sub(size);
+            is_excess
+        });
         let mut evicted = Vec::new();
-        for (id, entry) in entries {
+        for (id, entry) in excess.into_iter().chain(others) {
             if self.bytes > max_bytes {
                 self.bytes -= entry.manifest.size();
                 evicted.push(entry);
@@ -198,5 +243,40 @@ impl Entries {
             }
         }
         evicted
+    }
+}
+
+/// Returns the size of a Walrus Site's manifest, or 0 for a deployed site.
+fn walrus_size(manifest: &Manifest) -> u64 {
+    manifest.walrus_site().map_or(0, |_| manifest.size())
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_types::pb::edge::v1::{WalrusResource, WalrusSiteManifest};
+
+    use super::*;
+
+    fn walrus_manifest() -> Manifest {
+        let (content, sha256) = (vec![1; 32].into(), vec![2; 32].into());
+        let resources =
+            vec![WalrusResource { path: "/a".into(), content, sha256, ..Default::default() }];
+        let walrus_site = Some(WalrusSiteManifest { resources, ..Default::default() });
+        Manifest::parse(&GetManifestResponse { walrus_site, ..Default::default() }).unwrap()
+    }
+
+    #[test]
+    fn walrus_sites_beyond_half_of_the_cache_are_evicted_before_an_older_deployed_site() {
+        let deployed = Manifest::for_test(&["index.html"], "");
+        let max_bytes = 8 * deployed.size().max(walrus_manifest().size());
+        let cache = ManifestCache::new(max_bytes, Store::new(None));
+        cache.insert("deployed", deployed);
+        for number in 0..200 {
+            cache.insert(&number.to_string(), walrus_manifest());
+        }
+        assert_eq!(
+            ["deployed", "0", "199"].map(|id| cache.find(id).is_some()),
+            [true, false, true]
+        );
     }
 }

@@ -142,7 +142,7 @@ async fn load(
 ) -> Result<(), ManifestError> {
     let clients = Clients::new(&Config::default().limits);
     let pay = || Ok::<_, Infallible>(clients.own_account().charge().unwrap());
-    cache.load(id, Ok(api), pay).await.unwrap().map(drop)
+    cache.load(id, false, Ok(api), pay).await.unwrap().map(drop)
 }
 
 #[tokio::test]

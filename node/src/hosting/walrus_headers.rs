@@ -12,8 +12,8 @@ use wcdn_types::pb::edge::v1::WalrusHeader;
 
 use crate::content::{coding::Coding, etag, media_type::MediaType};
 
-/// The header that every file in a quilt has.
-const PATCH_ID: &str = "x-wal-quilt-patch-internal-id";
+/// The header that every file in a quilt has. All files share this copy of its name.
+static PATCH_ID: HeaderName = HeaderName::from_static("x-wal-quilt-patch-internal-id");
 
 /// Estimated bytes for the `ETag` values of a file and its variants, and for the bookkeeping of shared buffers.
 const OVERHEAD_BYTES: usize = 400;
@@ -23,6 +23,8 @@ const OVERHEAD_BYTES: usize = 400;
 pub(crate) struct WalrusHeaders {
     /// All headers that have no field of their own, as HTTP/1.1 lines. A `HeaderMap` is many times larger.
     lines: Bytes,
+    /// The name in each line, because parsing a non-standard name allocates.
+    names: Box<[HeaderName]>,
     etag: HeaderValue,
     variant_etags: OnceLock<Box<[HeaderValue; Coding::ALL.len()]>>,
     cache_control: Option<HeaderValue>,
@@ -45,6 +47,11 @@ impl WalrusHeaders {
             |name: &HeaderName| [CONTENT_TYPE, VARY].contains(name) || is_cors_header(name);
         let parsed = Self {
             lines: to_lines(&headers).into_boxed_slice().into(),
+            names: headers
+                .iter()
+                .map(|(name, _)| if *name == PATCH_ID { &PATCH_ID } else { name })
+                .cloned()
+                .collect(),
             etag,
             variant_etags: OnceLock::new(),
             hsts,
@@ -97,7 +104,7 @@ impl WalrusHeaders {
     /// Sets the headers of [`Self::lines`].
     pub(crate) fn apply(&self, headers: &mut HeaderMap) {
         if self.replaces_edge_headers {
-            self.iter().for_each(|(name, _)| drop(headers.remove(name)));
+            self.names.iter().for_each(|name| drop(headers.remove(name)));
         }
         for (name, value) in self.iter() {
             headers.append(name, value);
@@ -107,21 +114,22 @@ impl WalrusHeaders {
     /// Returns the estimated size of all allocations in bytes.
     pub(super) fn heap_size(&self) -> usize {
         let values = self.cache_control().into_iter().chain(self.hsts());
-        OVERHEAD_BYTES + self.lines.len() + values.map(HeaderValue::len).sum::<usize>()
+        let names = self.names.iter().filter(|name| **name != PATCH_ID);
+        let name_bytes =
+            size_of_val(&*self.names) + names.map(|name| name.as_str().len()).sum::<usize>();
+        OVERHEAD_BYTES + self.lines.len() + name_bytes + values.map(HeaderValue::len).sum::<usize>()
     }
 
     fn iter(&self) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
         let mut start = 0;
-        memchr::memchr_iter(b'\n', &self.lines).filter_map(move |end| {
-            let line = &self.lines[std::mem::replace(&mut start, end + 1)..end - 1];
-            let (name, value) = line.split_at(memchr::memchr(b':', line)?);
-            let name = match name == PATCH_ID.as_bytes() {
-                true => const { HeaderName::from_static(PATCH_ID) },
-                false => HeaderName::from_bytes(name).ok()?,
-            };
-            let value = self.lines.slice_ref(value.strip_prefix(b": ")?);
-            Some((name, HeaderValue::from_maybe_shared(value).ok()?))
-        })
+        self.names.iter().zip(memchr::memchr_iter(b'\n', &self.lines)).filter_map(
+            move |(name, end)| {
+                let value_start =
+                    std::mem::replace(&mut start, end + 1) + name.as_str().len() + ": ".len();
+                let value = HeaderValue::from_maybe_shared(self.lines.slice(value_start..end - 1));
+                Some((name.clone(), value.ok()?))
+            },
+        )
     }
 }
 
@@ -179,7 +187,7 @@ mod tests {
             ("cache-control", "max-age=60"),
             ("content-encoding", "identity"),
             ("content-type", "text/html"),
-            (PATCH_ID, "0x0101000200"),
+            (PATCH_ID.as_str(), "0x0101000200"),
         ]);
         assert_eq!(headers.lines(), b"x-wal-quilt-patch-internal-id: 0x0101000200\r\n");
         assert_eq!(headers.cache_control().unwrap(), "max-age=60");

@@ -2,7 +2,7 @@
 //!
 //! No event announces that a name was registered on Sui, so these results cannot use the negative name cache.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
 use tokio::time::Instant;
 use wcdn_types::{NameKey, Position, pb::edge::v1::WalrusSiteProblem};
@@ -36,11 +36,18 @@ impl NameCache {
         is_current.then_some(problem)
     }
 
+    /// Caches a problem. Unless it is temporary, also removes the route, which would be served while lookups fail.
     pub(super) fn cache_problem(&self, name: &str, problem: WalrusSiteProblem, at: Position) {
         let ttl = match problem {
             WalrusSiteProblem::Loading => return,
             WalrusSiteProblem::Unavailable => UNAVAILABLE_TTL,
-            _ => TTL,
+            _ => {
+                if self.vaults.find(name).is_some_and(|route| route.at <= at) {
+                    self.vaults.remove(name);
+                    self.is_dirty.store(true, Relaxed);
+                }
+                TTL
+            }
         };
         let cached = CachedProblem { problem, at, expires_at: Instant::now() + ttl };
         self.problems.insert_if(name.into(), cached, |_| true);

@@ -154,16 +154,20 @@ async fn wrong_unverified_bytes_are_dropped_and_never_pass_for_the_checked_ones(
     scene.publish(vec![resource("/a.txt", blob, b"right")]);
     let node = scene.start(|config| config.verify.mode = Mode::Off);
     node.is_ready().await;
+    scene.origin.replace(blob.blob(), "wrong".into());
+    assert_error(&get(&node, "/a.txt").await, 502, "SHA-256");
+    let fetches = scene.origin.asked();
+    assert_error(&get(&node, "/a.txt").await, 502, "SHA-256");
+    assert_eq!(scene.origin.asked(), fetches, "the rejected copy is remembered");
     for seq in [11, 12] {
-        scene.origin.replace(blob.blob(), "wrong".into());
-        assert_error(&get(&node, "/a.txt").await, 502, "SHA-256");
-        // Put the wrong bytes in the cache, so that the site's request must fetch again.
-        assert_eq!(viewer::get(node.edge(), &format!("/v1/blobs/{blob}")).await.body, b"wrong");
+        node.purge(seq, blob.blob()).await;
+        // Put other wrong bytes in the cache, so that the site's request must fetch again.
+        scene.origin.replace(blob.blob(), "other".into());
+        assert_eq!(viewer::get(node.edge(), &format!("/v1/blobs/{blob}")).await.body, b"other");
         scene.origin.replace(blob.blob(), "right".into());
         assert_eq!(get(&node, "/a.txt").await.body, b"right");
-        node.purge(seq, blob.blob()).await;
     }
-    assert_eq!(node.metric(MISMATCHES).await, "6");
+    assert_eq!(node.metric(MISMATCHES).await, "4");
     node.stop().await;
 }
 
@@ -200,6 +204,11 @@ async fn on_chain_headers_replace_quilt_tags_and_the_cors_defaults() {
     }
     let custom = request(&node, "own.test", "GET /a.css", "").await;
     assert_eq!(custom.header("strict-transport-security"), "max-age=9");
+    let condition = format!("if-none-match: {}\r\n", custom.header("etag"));
+    for (host, hsts) in [("own.test", "max-age=9"), (HOST, "")] {
+        let reply = request(&node, host, "GET /a.css", &condition).await;
+        assert_eq!((reply.status, reply.header("strict-transport-security")), (304, hsts));
+    }
     let gzip = async || request(&node, HOST, "GET /a.css", "accept-encoding: gzip\r\n").await;
     eventually("a variant is ready", async || gzip().await.header("content-encoding") == "gzip")
         .await;

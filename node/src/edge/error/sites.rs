@@ -41,7 +41,7 @@ impl ServeError {
             }
             Problem::Unavailable | Problem::Unspecified => {
                 return unresolved(
-                    "this site cannot be loaded because no Sui full node is available; try again later",
+                    "this site cannot be loaded from Sui right now; try again later",
                 );
             }
             Problem::NameNotFound => "this SuiNS name is not registered; check the address",

@@ -15,6 +15,7 @@ use http::{
 use wcdn_site::walrus::{RequestPath, Resolution};
 use wcdn_types::walrus_site::{WalrusSiteName, subdomain_of_lookup_name};
 
+use self::checker::CheckedSite;
 pub(crate) use self::checker::HashChecker;
 pub(super) use self::fetch::fetch_checked;
 use super::{NamedHeaders, NamedUrlRequest, ResolutionStep, hosted::find_manifest, path_and_query};
@@ -30,7 +31,7 @@ use crate::{
         serve::Asked,
     },
     hosting::{SiteHost, WalrusFile},
-    names::VaultSettings,
+    names::{NameResolution, VaultSettings},
 };
 
 /// The file that a path on a Walrus Site resolves to.
@@ -83,6 +84,25 @@ pub(super) fn route_request(
     }
 }
 
+/// Returns the site whose limits apply to the request's SHA-256 checks.
+pub(super) fn checked_site(request: &NamedUrlRequest<'_>) -> CheckedSite {
+    let id = match request.view.find_vault(&request.path.vault) {
+        NameResolution::Found(vault) => vault.id().to_owned(),
+        // An event has just invalidated the route.
+        NameResolution::NotFound | NameResolution::Unknown => String::new(),
+    };
+    CheckedSite { id, is_custom_domain: is_custom_domain(request.request) }
+}
+
+fn is_custom_domain(request: &Asked) -> bool {
+    request.site.as_ref().is_some_and(SiteHost::is_custom_domain)
+}
+
+/// Returns the owner's `Strict-Transport-Security`, except on a shared domain, where it could apply to other sites.
+fn owner_hsts(file: &WalrusFile, request: &Asked) -> Option<HeaderValue> {
+    file.headers.hsts().filter(|_| is_custom_domain(request)).cloned()
+}
+
 impl ResolvedWalrusFile {
     /// Responds if checked content is in memory or the viewer's copy is current. Otherwise returns `self` as the error.
     pub(super) fn respond_from_memory(
@@ -99,7 +119,7 @@ impl ResolvedWalrusFile {
                     file.headers.etag(None).clone()
                 })
         {
-            return Ok(self.not_modified(edge, etag));
+            return Ok(self.not_modified(edge, request, etag));
         }
         match found {
             Lookup::Hit(entry) if fetch::is_checked_entry(file, &entry) => {
@@ -124,9 +144,7 @@ impl ResolvedWalrusFile {
             found.held = Held::Part { content, offset: window.start, total };
             found.length = window.end - window.start;
         }
-        // On a shared domain, the owner's policy could apply to other sites.
-        let is_custom_domain = || request.site.as_ref().is_some_and(SiteHost::is_custom_domain);
-        let hsts = file.headers.hsts().filter(|_| is_custom_domain()).cloned();
+        let hsts = owner_hsts(&file, request);
         found.facts.terms = Some(NamedHeaders::for_walrus_file(file, status, cache_control));
         let mut reply = respond(edge, request, found);
         if let (Some(hsts), Ok(reply)) = (hsts, &mut reply) {
@@ -144,12 +162,20 @@ impl ResolvedWalrusFile {
         }
     }
 
-    fn not_modified(self, edge: &Edge, etag: HeaderValue) -> Result<Reply, ServeError> {
+    fn not_modified(
+        self,
+        edge: &Edge,
+        request: &Asked,
+        etag: HeaderValue,
+    ) -> Result<Reply, ServeError> {
         let mut response = lookup::unchanged(true, etag);
         let headers = response.headers_mut();
         headers.insert(CACHE_CONTROL, self.cache_control);
         // A 304 updates the cached headers, so the edge's `Vary` and CORS headers must not replace the owner's.
         self.file.headers.apply(headers);
+        if let Some(hsts) = owner_hsts(&self.file, request) {
+            headers.insert(STRICT_TRANSPORT_SECURITY, hsts);
+        }
         for name in REPRESENTATION_HEADERS.into_iter().chain([CONTENT_TYPE]) {
             headers.remove(name);
         }

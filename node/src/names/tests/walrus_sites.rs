@@ -49,11 +49,20 @@ async fn an_event_ends_a_problem_even_if_the_response_arrives_later() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_problem_does_not_evict_a_route() {
-    let names = names(at(5));
-    told(&names, &request(SITE), at(5), 1);
-    cache_problem(&names, WalrusSiteProblem::Unavailable.into());
-    assert!(matches!(NameCacheView::new(&names).find_vault(SITE), NameResolution::Found(_)));
+async fn only_a_lasting_problem_removes_a_route() {
+    for (problem, is_removed) in [
+        (WalrusSiteProblem::Loading, false),
+        (WalrusSiteProblem::Unavailable, false),
+        (WalrusSiteProblem::NotAllowed, true),
+        (WalrusSiteProblem::ObjectNotFound, true),
+    ] {
+        let names = names(at(5));
+        told(&names, &request(SITE), at(5), 1);
+        names.is_dirty.store(false, SeqCst);
+        cache_problem(&names, problem.into());
+        assert_eq!(names.vaults.find(SITE).is_none(), is_removed, "{problem:?}");
+        assert_eq!(names.is_dirty.load(SeqCst), is_removed, "{problem:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -37,14 +37,23 @@ const MAX_TASKS: usize = 256;
 /// Maximum background checks of content that is not in memory. Each can take minutes.
 const MAX_STREAMS: usize = 8;
 
+/// Maximum such checks for one site.
+const MAX_STREAMS_PER_SITE: usize = 2;
+
+/// Number of such checks that only custom domains can use, because anyone can publish more sites.
+const RESERVED_STREAMS: usize = 2;
+
+/// Time for which a rejected copy of unverified content is neither hashed nor fetched again.
+const REJECTION_TTL: Duration = Duration::from_secs(5);
+
 /// Maximum threads that hash at the same time.
 const MAX_THREADS: usize = 4;
 
 /// Timeout for a background check.
 const TASK_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-/// Maximum cached results for content that is not in memory.
-const MAX_STREAM_RESULTS: u64 = 4_096;
+/// Maximum entries in each cache of results.
+const MAX_RESULTS: u64 = 4_096;
 
 /// Runs and coalesces SHA-256 checks.
 #[derive(Debug)]
@@ -52,10 +61,11 @@ pub(crate) struct HashChecker(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
-    running: Mutex<HashMap<FileSource, watch::Receiver<Option<CheckResult>>>>,
+    running: Mutex<HashMap<FileSource, RunningCheck>>,
     /// Results that outlive their requests and their manifest, so that a site update does not read large files again.
     stream_results: Cache<FileSource, HashCheck>,
-    streams: Arc<Semaphore>,
+    /// The BLAKE3 digest of the copy that was last rejected for each file.
+    rejections: Cache<FileSource, blake3::Hash>,
     threads: Semaphore,
     mismatches: Counter,
     tasks: TaskTracker,
@@ -63,6 +73,20 @@ struct Shared {
 }
 
 type CheckResult = Result<HashCheck, ServeError>;
+
+#[derive(Debug)]
+struct RunningCheck {
+    result: watch::Receiver<Option<CheckResult>>,
+    /// The ID of the site that started the check, if the content is not in memory.
+    streaming_site: Option<String>,
+}
+
+/// The site whose limits apply to a check.
+pub(in crate::edge::named) struct CheckedSite {
+    /// The object ID, which all host names of the site share.
+    pub(super) id: String,
+    pub(super) is_custom_domain: bool,
+}
 
 /// The content to check.
 pub(super) enum CheckInput {
@@ -89,8 +113,11 @@ impl HashChecker {
     ) -> Self {
         Self(Arc::new(Shared {
             running: Mutex::default(),
-            stream_results: Cache::new(MAX_STREAM_RESULTS),
-            streams: Arc::new(Semaphore::new(MAX_STREAMS)),
+            stream_results: Cache::new(MAX_RESULTS),
+            rejections: Cache::builder()
+                .max_capacity(MAX_RESULTS)
+                .time_to_live(REJECTION_TTL)
+                .build(),
             threads: Semaphore::new(MAX_THREADS),
             mismatches,
             tasks,
@@ -106,16 +133,27 @@ impl HashChecker {
         &self,
         source: FileSource,
         input: CheckInput,
+        site: &CheckedSite,
         deadline: Instant,
     ) -> CheckResult {
         if matches!(&input, CheckInput::Entry(entry) if entry.record().length <= MAX_INLINE_BYTES) {
             return self.0.run(source, input).await;
         }
         let mut result =
-            self.join_or_spawn(source, input).ok_or_else(ServeError::hash_check_pending)?;
+            self.join_or_spawn(source, input, site).ok_or_else(ServeError::hash_check_pending)?;
         let finished = timeout_at(deadline, result.wait_for(Option::is_some)).await;
         let result = finished.ok().and_then(Result::ok).and_then(|result| result.clone());
         result.unwrap_or_else(|| Err(ServeError::hash_check_pending()))
+    }
+
+    /// Remembers briefly that the copy with this BLAKE3 digest does not match the file.
+    pub(super) fn reject(&self, source: FileSource, digest: blake3::Hash) {
+        self.0.rejections.insert(source, digest);
+    }
+
+    /// Returns whether the copy with this BLAKE3 digest was recently rejected for the file.
+    pub(super) fn is_rejected(&self, source: &FileSource, digest: blake3::Hash) -> bool {
+        self.0.rejections.get(source) == Some(digest)
     }
 
     /// Returns a receiver for the result, or `None` if a limit is reached.
@@ -123,22 +161,22 @@ impl HashChecker {
         &self,
         source: FileSource,
         input: CheckInput,
+        site: &CheckedSite,
     ) -> Option<watch::Receiver<Option<CheckResult>>> {
         let is_stream = matches!(input, CheckInput::VerifiedStream(_));
         let mut running = self.0.running.lock();
-        if let Some(result) = running.get(&source) {
-            return Some(result.clone());
+        if let Some(check) = running.get(&source) {
+            return Some(check.result.clone());
         }
         if is_stream && let Some(check) = self.0.stream_results.get(&source) {
             return Some(watch::channel(Some(Ok(check))).1);
         }
-        if running.len() >= MAX_TASKS {
+        if running.len() >= MAX_TASKS || (is_stream && !site.may_start_stream(&running)) {
             return None;
         }
-        let permit =
-            is_stream.then(|| Arc::clone(&self.0.streams).try_acquire_owned()).transpose().ok()?;
+        let streaming_site = is_stream.then(|| site.id.clone());
         let (sender, receiver) = watch::channel(None);
-        running.insert(source, receiver.clone());
+        running.insert(source, RunningCheck { result: receiver.clone(), streaming_site });
         let shared = Arc::clone(&self.0);
         let task = async move {
             let result = timeout(TASK_TIMEOUT, shared.run(source, input)).await;
@@ -146,12 +184,20 @@ impl HashChecker {
             if is_stream && let Ok(check) = &result {
                 shared.stream_results.insert(source, check.clone());
             }
-            drop(permit);
             shared.running.lock().remove(&source);
             sender.send_replace(Some(result));
         };
         self.0.tasks.spawn(self.0.shutdown.clone().run_until_cancelled_owned(task));
         Some(receiver)
+    }
+}
+
+impl CheckedSite {
+    fn may_start_stream(&self, running: &HashMap<FileSource, RunningCheck>) -> bool {
+        let sites = || running.values().filter_map(|check| check.streaming_site.as_deref());
+        let reserved = if self.is_custom_domain { 0 } else { RESERVED_STREAMS };
+        sites().count() < MAX_STREAMS - reserved
+            && sites().filter(|id| *id == self.id).count() < MAX_STREAMS_PER_SITE
     }
 }
 
@@ -250,6 +296,10 @@ mod tests {
         (sender, CheckInput::VerifiedStream(Some((4, bytes))))
     }
 
+    fn site(number: usize, is_custom_domain: bool) -> CheckedSite {
+        CheckedSite { id: number.to_string(), is_custom_domain }
+    }
+
     fn soon() -> Instant {
         Instant::now() + Duration::from_secs(1)
     }
@@ -258,12 +308,14 @@ mod tests {
     async fn a_check_outlives_its_request_and_is_not_repeated() {
         let (checker, source, (sender, input)) = (checker(), source_of(b"abcd"), stream());
         sender.send("ab".into()).await.unwrap();
-        let error = checker.check(source, input, soon()).await.unwrap_err();
+        let error = checker.check(source, input, &site(0, false), soon()).await.unwrap_err();
         assert_eq!((error.status().as_u16(), error.retry_after()), (503, Some(1.into())));
         sender.send("cd".into()).await.unwrap();
         // These streams are empty, so the result can only come from the first.
         for _ in 0..2 {
-            assert!(checker.check(source, stream().1, soon()).await.unwrap().is_match);
+            assert!(
+                checker.check(source, stream().1, &site(0, false), soon()).await.unwrap().is_match
+            );
         }
     }
 
@@ -274,20 +326,27 @@ mod tests {
             let (sender, input) = stream();
             sender.send(body.into()).await.unwrap();
             drop(sender);
-            let result = checker.check(source, input, soon()).await;
+            let result = checker.check(source, input, &site(0, false), soon()).await;
             assert_eq!(result.ok().map(|check| check.is_match), expected);
         }
         assert_eq!(checker.0.mismatches.get(), 1);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn concurrent_streams_are_limited() {
-        let checker = checker();
-        let start = |number: usize| {
-            let (sender, input) = stream();
-            checker.join_or_spawn(source_of(&number.to_le_bytes()), input).map(|_| sender)
-        };
-        let senders: Vec<_> = (0..=MAX_STREAMS).filter_map(start).collect();
-        assert_eq!(senders.len(), MAX_STREAMS);
+    async fn streams_are_limited_per_site_and_some_are_reserved_for_custom_domains() {
+        let (checker, mut senders) = (checker(), Vec::new());
+        for (number, (is_custom_domain, expected)) in
+            [(false, 2), (false, 2), (false, 2), (false, 0), (true, 2), (true, 0)]
+                .into_iter()
+                .enumerate()
+        {
+            let start = |file: &usize| {
+                let (sender, input) = stream();
+                senders.push(sender);
+                let source = source_of(format!("{number}/{file}").as_bytes());
+                checker.join_or_spawn(source, input, &site(number, is_custom_domain)).is_some()
+            };
+            assert_eq!((0..MAX_STREAMS).filter(start).count(), expected, "site {number}");
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use wcdn_types::ContentId;
 
-use super::checker::CheckInput;
+use super::checker::{CheckInput, CheckedSite};
 use crate::{
     cache::Lookup,
     edge::{
@@ -38,6 +38,7 @@ pub(super) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
 pub(in crate::edge::named) async fn fetch_checked(
     edge: &Edge,
     request: &Asked,
+    site: &CheckedSite,
     file: &WalrusFile,
 ) -> Result<Found, ServeError> {
     let (source, deadline) = (file.source, request.began + edge.patience);
@@ -59,6 +60,11 @@ pub(in crate::edge::named) async fn fetch_checked(
         }
         let (input, in_memory) = match found.held {
             Held::Entry(ref entry) if is_checked_entry(file, entry) => return Ok(found),
+            Held::Entry(ref entry)
+                if edge.hash_checker.is_rejected(&source, entry.record().digest) =>
+            {
+                return Err(ServeError::hash_mismatch());
+            }
             Held::Entry(ref entry) => {
                 (CheckInput::Entry(Arc::clone(entry)), Some((entry.record().digest, found)))
             }
@@ -73,7 +79,7 @@ pub(in crate::edge::named) async fn fetch_checked(
                 (CheckInput::VerifiedStream(stream), None)
             }
         };
-        let check = edge.hash_checker.check(source, input, deadline).await?;
+        let check = edge.hash_checker.check(source, input, site, deadline).await?;
         file.record(&check);
         if check.is_match {
             // A shared check may have hashed another request's copy.
@@ -81,11 +87,15 @@ pub(in crate::edge::named) async fn fetch_checked(
             {
                 return Ok(found);
             }
+        } else if check.is_verified || is_retry || edge.log.pins.contains(&source.content.blob()) {
+            // The copy stays cached: any site can list another owner's content with a wrong hash.
+            if let Some(digest) = check.digest {
+                edge.hash_checker.reject(source, digest);
+            }
+            return Err(ServeError::hash_mismatch());
         } else {
             evict_unverified(edge, source.content);
-            if check.is_verified || std::mem::replace(&mut is_retry, true) {
-                return Err(ServeError::hash_mismatch());
-            }
+            is_retry = true;
         }
     }
     Err(ServeError::hash_check_pending())
