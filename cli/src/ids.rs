@@ -37,7 +37,7 @@ const MAX_LISTED: usize = 100;
 pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
     let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     leave_out(list.not_served.count(), "content that edges do not serve");
-    checked(&args.ids, named, is_site_url, (&list, &urls), most)
+    checked(&args.ids, named, true, (&list, &urls), most)
 }
 
 /// The same, of a command that keeps no reasons but its own.
@@ -49,7 +49,7 @@ pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, I
             "warning: this command ignores the reasons in the list; use `wcdn blocks import` to keep them",
         );
     }
-    checked(&args.ids, named, is_site_url, (&list, &urls), most)
+    checked(&args.ids, named, true, (&list, &urls), most)
 }
 
 /// The same of blobs alone, which are to be fetched. What a list names of IPFS is left out.
@@ -59,14 +59,24 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
     leave_out(list.not_served.count(), "content that edges do not serve");
     leave_out(list.cids.len() as u64, "IPFS content, which must be uploaded first");
     list.cids.clear();
-    checked(&args.ids, named_blobs, |_| false, (&list, &urls), most)
+    checked(&args.ids, named_blobs, false, (&list, &urls), most)
 }
 
-/// Returns whether `text` is a URL without an ID. The control plane resolves it if it belongs to a Walrus Site.
-pub(crate) fn is_site_url(text: &str) -> bool {
+/// Counts IDs and URLs. A URL that contains an ID counts as that ID.
+pub(crate) fn count_distinct(ids: &[String]) -> usize {
+    let key = |id: &String| RemovalTarget::named(id).map_or(id.clone(), |it| it.to_string());
+    ids.iter().map(key).collect::<HashSet<_>>().len()
+}
+
+/// Returns whether `text` is one HTTP URL. Any path can be valid, because the host may belong to a Walrus Site.
+fn is_http_url(text: &str) -> bool {
     (text.starts_with("http://") || text.starts_with("https://"))
         && !text.contains(char::is_whitespace)
-        && matches!(named(text), Err(InvalidLine::Unknown))
+}
+
+/// Removes the fragment of a URL, which may contain a key.
+fn without_fragment(url: &str) -> String {
+    url.split('#').next().unwrap_or_default().to_owned()
 }
 
 /// All that an argument names.
@@ -88,14 +98,16 @@ fn leave_out(lines: u64, why: &str) {
     }
 }
 
+/// With `keeps_urls`, URL arguments keep their host: only the control plane knows whether it belongs to a Walrus Site.
 fn checked(
     args: &[String],
     named: fn(&str) -> Result<Vec<RemovalTarget>, InvalidLine>,
-    is_resolved_remotely: fn(&str) -> bool,
+    keeps_urls: bool,
     (list, urls): (&Denylist, &[ListedUrl]),
     most: usize,
 ) -> Result<Vec<String>, InvalidIds> {
     let (mut ids, mut wrong) = (Vec::new(), Vec::new());
+    let is_resolved_remotely = |text: &str| keeps_urls && is_http_url(text);
     // Several URLs may be pasted as one argument. A single URL may have unencoded spaces.
     let texts = args.iter().flat_map(|arg| {
         let words: Vec<&str> = arg.split_whitespace().collect();
@@ -106,12 +118,23 @@ fn checked(
     });
     for text in texts {
         if let Some(url) = VaultUrl::parse(text) {
-            ids.push(url.expose().to_owned());
+            ids.push(if keeps_urls { without_fragment(text) } else { url.expose().to_owned() });
             continue;
         }
         match named(text) {
-            Ok(all) => ids.extend(all.iter().map(RemovalTarget::to_string)),
-            Err(_) if is_resolved_remotely(text) => ids.push(text.to_owned()),
+            Ok(all) => {
+                let is_list = RemovalTarget::named(text).is_err();
+                let words =
+                    text.split(|c: char| is_list && (c.is_whitespace() || ",;|\0".contains(c)));
+                ids.extend(words.filter(|word| !word.is_empty()).zip(all).map(|(word, id)| {
+                    if keeps_urls && word.contains('/') {
+                        without_fragment(word)
+                    } else {
+                        id.to_string()
+                    }
+                }));
+            }
+            Err(_) if is_resolved_remotely(text) => ids.push(without_fragment(text)),
             Err(problem) => match named_url(text) {
                 Some(url) => ids.push(url),
                 None => wrong.push(told(None, text, &problem)),
@@ -165,13 +188,13 @@ mod tests {
         let mut reader = DenylistReader::with_urls();
         reader.push(file.as_bytes()).unwrap();
         let (list, urls) = reader.end_with_urls().unwrap();
-        checked(args, named, is_site_url, (&list, &urls), most).map_err(|error| error.to_string())
+        checked(args, named, true, (&list, &urls), most).map_err(|error| error.to_string())
     }
 
     #[test]
     fn named_and_signed_urls_are_sent_to_the_control_plane() {
         let args = [format!("http://a/cdn/n/v/a?version=2\n{}", id(1)), "/cdn/n/v/a b".into()];
-        let sent = ["/cdn/n/v/a?version=2", &id(1), "/cdn/n/v/a b", "/cdn/l/1~1~f~x/v/c"];
+        let sent = ["http://a/cdn/n/v/a?version=2", &id(1), "/cdn/n/v/a b", "/cdn/l/1~1~f~x/v/c"];
         assert_eq!(of(&args, "http://a/cdn/l/1~1~f~x/v/c spam", 10).unwrap(), sent);
         let error = of(&["see /cdn/l/1~1~f~SECRET/v/c".into()], "", 10).unwrap_err();
         assert!(error.contains("/cdn/l/REDACTED/v/c"), "{error}");
@@ -179,8 +202,18 @@ mod tests {
 
     #[test]
     fn urls_of_walrus_sites_are_sent_unchanged_except_to_pin_or_preload() {
-        let urls = ["https://docs.wal.example/", "http://docs.wal.localhost:4510/js/a%20b.js?v=1"];
+        let urls = [
+            "https://docs.wal.example/",
+            "http://docs.wal.localhost:4510/js/a%20b.js?v=1",
+            "https://docs.wal.example/cdn/app.js",
+            "https://docs.wal.example/cdn/n/acme/logo.png",
+            &format!("https://docs.wal.example/v1/blobs/{}", id(1)),
+        ];
         assert_eq!(of(&[urls.join("\n")], "", 10).unwrap(), urls);
+        assert_eq!(of(&urls.map(|url| format!("{url}#key=secret")), "", 10).unwrap(), urls);
+        let sent = of(&[format!("{},{}", id(1), urls[4])], "", 10).unwrap();
+        assert_eq!(sent, [&id(1), urls[4]]);
+        assert_eq!(count_distinct(&sent), 1);
         assert!(read_blobs(&IdArgs { ids: vec![urls[0].into()], from_file: None }, 10).is_err());
     }
 
@@ -198,7 +231,8 @@ mod tests {
 
     #[test]
     fn ids_urls_and_folders_are_not_read_as_vault_and_name() {
-        assert_eq!(of(&[format!("a.example/cdn/{}", id(1))], "", 10), Ok(vec![id(1)]));
+        let url = [format!("a.example/cdn/{}", id(1))];
+        assert_eq!(of(&url, "", 10).unwrap(), url);
         let in_quilt = format!("{}/a.txt", id(1));
         for arg in [
             in_quilt.as_str(),
@@ -223,7 +257,7 @@ mod tests {
     fn an_argument_names_ids_as_people_copy_them() {
         let several = format!(" {},\"{}\"\n", id(1), id(2));
         let url = format!("https://a.example/cdn/{}?download", id(3));
-        assert_eq!(of(&[several, url], "", 10), Ok(vec![id(1), id(2), id(3)]));
+        assert_eq!(of(&[several, url.clone()], "", 10), Ok(vec![id(1), id(2), url]));
     }
 
     #[test]

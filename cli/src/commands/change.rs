@@ -87,7 +87,7 @@ impl Asked {
         wait: &WaitArgs,
     ) -> Result<CommandOutcome, Failure> {
         let (is_block, given) =
-            (matches!(self, Self::Block(_) | Self::Unblock(_)), self.ids().len());
+            (matches!(self, Self::Block(_) | Self::Unblock(_)), ids::count_distinct(self.ids()));
         let change = self.surely(client).await?;
         let is_expanded = is_block && change.ids > given as u64;
         let outcome = receipt::committed(client, output, change, wait).await?;

@@ -3,14 +3,14 @@
 use std::collections::HashSet;
 
 use serde::Serialize;
-use wcdn_proto::{ContentId, VaultUrl, pb::admin::v1::PurgeRequest};
+use wcdn_proto::{ContentId, RemovalTarget, pb::admin::v1::PurgeRequest};
 
 use super::{change::Asked, confirm::confirm, pins};
 use crate::{
     args::PurgeArgs,
     client::{Admin, Client},
     failure::Failure,
-    ids::{InvalidIds, is_site_url},
+    ids::{InvalidIds, count_distinct},
     outcome::CommandOutcome,
     output::Output,
     text::count,
@@ -75,13 +75,13 @@ impl PurgeCommand {
     ) -> Result<CommandOutcome, Failure> {
         if let Asked::Purge(request) = &self.change
             && (request.files.is_some()
-                || request.ids.iter().any(|id| VaultUrl::parse(id).is_some() || is_site_url(id)))
+                || request.ids.iter().any(|id| RemovalTarget::named(id).is_err()))
         {
             return preview_file_purge(client, output, request.clone()).await;
         }
         let ids = self.change.ids();
         let blob_ids: HashSet<_> =
-            ids.iter().filter_map(|id| id.parse::<ContentId>().ok()).map(|id| id.blob()).collect();
+            ids.iter().filter_map(|id| ContentId::named(id).ok()).map(|id| id.blob()).collect();
         let is_targeted = |id: &str| {
             self.args.all || id.parse::<ContentId>().is_ok_and(|id| blob_ids.contains(&id.blob()))
         };
@@ -90,9 +90,10 @@ impl PurgeCommand {
             Err(failure) if failure.is_forbidden() => None,
             Err(failure) => return Err(failure),
         };
+        let ids = count_distinct(ids) as u64;
         let scope = match self.args.all {
             true => "everything".to_owned(),
-            false => count(ids.len() as u64, "ID"),
+            false => count(ids, "ID"),
         };
         if let Some(pinned @ 1..) = pinned.filter(|_| !self.args.force) {
             let blobs = count(pinned as u64, "pinned blob");
@@ -104,7 +105,7 @@ impl PurgeCommand {
         }
         if output.is_json() {
             let (dry_run, all) = (true, self.args.all);
-            output.document(&PurgePreviewJson { dry_run, all, ids: ids.len() as u64, pinned })?;
+            output.document(&PurgePreviewJson { dry_run, all, ids, pinned })?;
         } else {
             let caveat = if pinned.is_none() { ", unless pinned content is included" } else { "" };
             output.remark(&format!("{scope} would be purged from every edge{caveat}"))?;

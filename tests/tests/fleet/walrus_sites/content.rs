@@ -153,10 +153,18 @@ fn decode(reply: &Reply) -> String {
 async fn files_are_purged_and_blocked_by_id_and_by_url() {
     let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
     let site = one_page("home").with_file(SiteFile::new("/a.txt", "text"));
-    chain.publish(SITE, &site.with_route("/app/*", "/a.txt")).await.unwrap();
+    chain.publish(SITE, &site.with_route("/cdn/*", "/a.txt")).await.unwrap();
     let (user, host) = (User::of(&fleet), host(SITE));
     let id = chain.content_id(SITE, "/a.txt").unwrap();
-    for target in [format!("-- {id}"), format!("http://{host}/app/page")] {
+    // On a site's host, a path that looks like a named URL or has another file's ID belongs to the site.
+    let home = chain.content_id(SITE, "/index.html").unwrap();
+    let urls = ["app.js", "n/acme/logo.png", &home.to_string()]
+        .map(|path| format!("http://{host}/cdn/{path}"));
+    let output =
+        user.run(&format!("block --reason test http://nobody.wal.localhost/cdn/{home}")).await;
+    let error = String::from_utf8(output.stderr).unwrap();
+    assert!(!output.status.success() && error.contains("is not on a Walrus Site"), "{error}");
+    for target in [format!("-- {id}")].into_iter().chain(urls) {
         let is_hit = async || get(&fleet, "/a.txt", &[]).await.header("x-cache") == "HIT";
         eventually("the file is a hit", is_hit).await;
         user.succeed(&format!("purge --wait {target}")).await;
@@ -183,7 +191,11 @@ async fn no_byte_is_sent_unless_the_whole_file_matches_its_hash() {
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
     .await;
-    // The video exceeds an eighth of the memory, so edges handle it in slices.
+    // The video exceeds an eighth of the memory, so edges verify it in slices, with hashes from storage nodes.
+    for edge in 0..3 {
+        let has_nodes = async || fleet.metric_of(edge, "wcdn_storage_nodes", "").await > 0.0;
+        eventually("the edge knows the storage nodes", has_nodes).await;
+    }
     let video = bytes(1, 3_000_000);
     let site = one_page("home")
         .with_plain_blobs()

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use http::{StatusCode, Uri};
+use http::StatusCode;
+use wcdn_config::is_host_name;
 use wcdn_proto::{
-    ContentId, RemovalTarget, VaultUrl, pb::edge::v1::WalrusSiteManifest, written::trim_pasted_text,
+    ContentId, VaultUrl, pb::edge::v1::WalrusSiteManifest, written::trim_pasted_text,
 };
 use wcdn_site::walrus::{RequestPath, Resolution, Router};
 
@@ -16,18 +17,24 @@ use crate::{
     walrus_sites::WalrusSites,
 };
 
-/// Maximum number of different hosts in one request. Each may load a manifest.
+/// Maximum number of different site hosts in one request. Each loads a manifest.
 const MAX_HOSTS: usize = 100;
 
-/// Replaces every URL of a stored Walrus Site in `ids` with a content ID. The sites belong to no tenant, so the IDs of a
-/// restricted key stay as they are.
+/// Maximum size of a host name in its Unicode form, which bounds the cost of converting it.
+const MAX_HOST_BYTES: usize = 1024;
+
+const UNKNOWN_SITE: &str =
+    "is not on a Walrus Site that this API key can access; check the host with `wcdn walrus-sites`";
+
+/// Replaces every URL of a Walrus Site in `ids` with a content ID. The host decides, because a site owns all its paths,
+/// including `/cdn/…` and `/v1/blobs/…`. The sites belong to no tenant, so a restricted key cannot use their URLs.
 pub(crate) async fn resolve_all(
     records: &Records,
     walrus_sites: &WalrusSites,
     caller: &Caller,
     ids: &mut [String],
 ) -> Result<(), Refusal> {
-    if caller.key.settings.is_bound() || !walrus_sites.config().is_enabled() {
+    if !walrus_sites.config().is_enabled() {
         return Ok(());
     }
     let mut by_host = BTreeMap::<String, Vec<_>>::new();
@@ -36,22 +43,33 @@ pub(crate) async fn resolve_all(
             by_host.entry(host).or_default().push((n, text, target));
         }
     }
-    if by_host.len() > MAX_HOSTS {
-        let problem = format!("has URLs of more than {MAX_HOSTS} sites; split the request");
-        return Err(Refusal::invalid("ids", problem));
-    }
-    let (store, mut violations) = (&records.store, Vec::new());
+    let (store, config) = (&records.store, walrus_sites.config());
+    let is_restricted = caller.key.settings.is_bound();
+    let (mut violations, mut site_hosts) = (Vec::new(), 0);
     for (host, urls) in by_host {
-        let Some(site) = walrus_sites.find_host(&host).await? else { continue };
-        let Some(mut manifest) =
-            store.in_time(store.walrus_site_manifest(&site.manifest_id)).await?
-        else {
+        let is_site_host = host.strip_suffix(&config.domain).is_some_and(|it| it.ends_with('.'))
+            || (!is_restricted
+                && is_host_name(&host)
+                && store.in_time(store.walrus_site_of_host(&host)).await?.is_some());
+        if !is_site_host {
             continue;
+        }
+        site_hosts += 1;
+        if site_hosts > MAX_HOSTS {
+            let problem = format!("has URLs of more than {MAX_HOSTS} sites; split the request");
+            return Err(Refusal::invalid("ids", problem));
+        }
+        let manifest = match walrus_sites.find_host(&host).await?.filter(|_| !is_restricted) {
+            Some(site) => store.in_time(store.walrus_site_manifest(&site.manifest_id)).await?,
+            None => None,
         };
-        manifest.glob_routing = walrus_sites.config().glob_routing;
-        let router = Router::new(&manifest);
+        let site = manifest.map(|mut manifest| {
+            manifest.glob_routing = config.glob_routing;
+            (Router::new(&manifest), manifest)
+        });
         for (n, text, target) in urls {
-            match find_content(&manifest, &router, &target) {
+            let site = site.as_ref().ok_or(UNKNOWN_SITE);
+            match site.and_then(|(router, manifest)| find_content(manifest, router, &target)) {
                 Ok(content) => *text = content.to_string(),
                 Err(problem) if violations.len() < MAX_URLS_IN_ERROR => {
                     let url: String = VaultUrl::redact(text).chars().take(200).collect();
@@ -66,19 +84,21 @@ pub(crate) async fn resolve_all(
     if violations.is_empty() { Ok(()) } else { Err(Refusal::Invalid { violations }) }
 }
 
-/// Splits an HTTP URL into its host name, and its path with the query. Returns `None` for a URL that identifies content by
-/// itself, whatever its host.
+/// Splits a URL into its host name, and its path with the query. Like the parsers that read only the path, it accepts a
+/// missing scheme and unencoded characters.
 fn parse_url(text: &str) -> Option<(String, String)> {
-    if !text.contains("://")
-        || VaultUrl::parse(text).is_some()
-        || RemovalTarget::named(text).is_ok()
-    {
+    let text = trim_pasted_text(text).split('#').next()?;
+    let rest = match text.split_once("//") {
+        Some((scheme, rest)) if !scheme.contains(['/', '.']) => rest,
+        _ => text,
+    };
+    let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+    let host = authority.rsplit('@').next()?.split(':').next()?;
+    if !host.contains('.') || host.len() > MAX_HOST_BYTES {
         return None;
     }
-    let url: Uri = trim_pasted_text(text).parse().ok()?;
-    let host = url.host().filter(|_| matches!(url.scheme_str(), Some("http" | "https")))?;
-    let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
-    Some((host.trim_end_matches('.').to_ascii_lowercase(), format!("{}{query}", url.path())))
+    let host = idna::domain_to_ascii(host).ok()?.trim_end_matches('.').to_owned();
+    Some((host, format!("/{}", target.strip_prefix('/').unwrap_or(target))))
 }
 
 /// Returns the content that a viewer gets after routes and redirects, or what is wrong with the URL. An error page does not
@@ -177,12 +197,16 @@ mod tests {
     }
 
     #[test]
-    fn urls_that_identify_content_keep_their_meaning() {
-        let by_id = format!("https://docs.example/v1/blobs/{}", BlobId::from_bytes([7; 32]));
-        for text in [&by_id, "https://docs.example/cdn/n/v/a", "ftp://docs.example/", "/index.html"]
-        {
-            assert_eq!(parse_url(text), None, "{text}");
+    fn the_host_is_found_whatever_the_path() {
+        let id = BlobId::from_bytes([7; 32]);
+        for path in [&format!("/v1/blobs/{id}"), "/cdn/n/v/ü b?next=http://a.example/"] {
+            for origin in ["https://docs.example", "HTTP://a.b@docs.example", "docs.example"] {
+                let parts = ("docs.example".to_owned(), path.to_owned());
+                assert_eq!(parse_url(&format!("{origin}{path}")), Some(parts), "{origin}");
+            }
+            assert_eq!(parse_url(path), None, "{path}");
         }
+        assert_eq!(parse_url(&id.to_string()), None);
         let parts = ("docs.example".to_owned(), "/a?b".to_owned());
         assert_eq!(parse_url(" <http://Docs.Example.:4510/a?b#c>"), Some(parts));
     }
