@@ -42,7 +42,7 @@ async fn an_empty_list_explains_the_next_step() {
 }
 
 #[tokio::test]
-async fn the_list_prefers_suins_names_and_prints_no_control_characters() {
+async fn the_list_identifies_sites_by_object_id_and_prints_no_control_characters() {
     let control_plane = ControlPlane::start().await;
     let named = WalrusSite {
         name: "\x1b[2J\u{9b}\u{202e}".into(),
@@ -57,12 +57,14 @@ async fn the_list_prefers_suins_names_and_prints_no_control_characters() {
     let shell = Shell::of(&control_plane);
     let table = shell.run("walrus-sites").await.done();
     let expected = [
-        "URL OBJECT ID VERSION FILES SIZE EXPIRES PROBLEM".to_owned(),
-        format!("http://{BASE36_ID}.wal.test:4510/ {ID} 7 3 - - -"),
+        "SITE SUINS NAMES VERSION FILES SIZE EXPIRES PROBLEM".to_owned(),
+        format!("{ID} - 7 3 - - -"),
+        site().url,
         format!(
-            "http://manual.wal.test:4510/ {ID} 7 3 3 MiB 2023-11-14 too large; a blob has expired; 2 invalid or \
-             excess items ignored"
+            "{ID} a.b.sui, manual.sui 7 3 3 MiB 2023-11-14 too large; a blob has expired; 2 invalid or excess \
+             items ignored"
         ),
+        site().url,
     ];
     assert_eq!(table.lines().map(single_spaced).collect::<Vec<_>>(), expected);
 

@@ -54,7 +54,7 @@ async function run(browser) {
   await row.waitFor();
   await screenshot(page, "list");
   const faults = await new Inspector(modules).faults(tab);
-  await row.getByRole("link", { name: "shop.sui" }).click();
+  await row.getByRole("link", { name: /^0x/ }).click();
   await page.getByText("<b>Shop</b>").first().waitFor();
   await page.getByText(customHost).first().waitFor();
   await screenshot(page, "details");

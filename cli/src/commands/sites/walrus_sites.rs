@@ -4,12 +4,9 @@ use std::{cell::RefCell, io, time::Duration};
 
 use serde::Serialize;
 use wcdn_json::walrus_sites as json;
-use wcdn_proto::{
-    pb::admin::v1::{
-        ListWalrusSitesRequest, PreloadWalrusSiteRequest, Receipt, RefreshWalrusSitesRequest,
-        RefreshWalrusSitesResponse, WalrusSite,
-    },
-    walrus_site::WalrusSiteName,
+use wcdn_proto::pb::admin::v1::{
+    ListWalrusSitesRequest, PreloadWalrusSiteRequest, Receipt, RefreshWalrusSitesRequest,
+    RefreshWalrusSitesResponse, WalrusSite,
 };
 
 use super::{PAGE_SIZE, date, fetch_pages, or_dash};
@@ -29,7 +26,7 @@ const LIST_LABEL: &str = "the list of Walrus Sites";
 const REFRESH_LABEL: &str = "the refresh";
 
 /// Minimum timeout of a call that reads from Sui. It exceeds the control plane's default timeout, whose error names the cause.
-const MIN_CALL_TIMEOUT: Duration = Duration::from_secs(35);
+pub(super) const MIN_CALL_TIMEOUT: Duration = Duration::from_secs(35);
 
 #[derive(Debug, Serialize)]
 struct SiteListJson {
@@ -157,34 +154,28 @@ fn print_refresh(
     print_table(output, &response.sites)
 }
 
+/// Prints two lines for each site, because its object ID and URL are too long for one. Anyone can point a SuiNS name at a
+/// site, so the names do not identify it.
 fn print_table(output: &Output, sites: &[WalrusSite]) -> io::Result<()> {
     let mut table =
-        Table::new(["URL", "OBJECT ID", "VERSION", "FILES", "SIZE", "EXPIRES", "PROBLEM"]);
+        Table::new(["SITE", "SUINS NAMES", "VERSION", "FILES", "SIZE", "EXPIRES", "PROBLEM"]);
     let now_ms = Moment::now().unix_ms();
     for site in sites {
         let size = if site.bytes == 0 { NOTHING.to_owned() } else { output.size(site.bytes) };
         let is_expired = (1..=now_ms).contains(&site.expires_at_ms);
         let expiry = date(site.expires_at_ms).unwrap_or_default();
         table.row([
-            preferred_url(site).unwrap_or_else(|| site.url.clone()).into(),
             (&site.object_id).into(),
+            or_dash(&site.suins_names.join(", ")).into(),
             site.version.to_string().into(),
             site.files.to_string().into(),
             size.into(),
             Cell::toned(or_dash(&expiry), if is_expired { Tone::Bad } else { Tone::Plain }),
             or_dash(&describe_problems(site, is_expired)).into(),
         ]);
+        table.row([&*site.url, "", "", "", "", "", ""].map(Cell::from));
     }
     output.uncut_table(&table)
-}
-
-/// Returns the URL of the site's SuiNS name with the fewest labels, because a wildcard certificate covers only one label.
-fn preferred_url(site: &WalrusSite) -> Option<String> {
-    let name =
-        site.suins_names.iter().min_by_key(|name| (name.matches('.').count(), name.len()))?;
-    let subdomain = name.parse::<WalrusSiteName>().ok()?.subdomain();
-    let base36_id = WalrusSiteName::Object(site.object_id.parse().ok()?).subdomain();
-    Some(site.url.replacen(&base36_id, &subdomain, 1))
 }
 
 fn describe_problems(site: &WalrusSite, is_expired: bool) -> String {

@@ -14,9 +14,7 @@ use wcdn_tests::{
     walrus_sites::{self, host, refresh},
 };
 
-use super::{
-    DOCS_HOST, assert_serves, failing_with, full_node, get_from_each_edge, object, one_page,
-};
+use super::{DOCS_HOST, assert_serves, failing_with, full_node, object, one_page};
 use crate::cli_transfers::User;
 
 const JSON: &str = "application/json";
@@ -62,8 +60,8 @@ async fn the_cli_refreshes_lists_and_preloads_a_site() {
     let rest = Uploader::of(&fleet).ask(Method::GET, "/walrus-sites", JSON, "").await.json();
     assert_eq!(rest["items"], json!([entry]));
     let (table, _) = user.succeed("walrus-sites").await;
-    let (url, date) = (format!("http://blog.wal.localhost:{port}/"), &entry["expiresAt"]);
-    for part in [&url, &id.to_string(), &date.as_str().unwrap()[..10]] {
+    let (url, date) = (format!("http://{}:{port}/", host(id)), &entry["expiresAt"]);
+    for part in [&url, &id.to_string(), "blog.sui", &date.as_str().unwrap()[..10]] {
         assert!(table.contains(part) && !table.contains('\u{1b}'), "{part}: {table}");
     }
 
@@ -76,9 +74,8 @@ async fn the_cli_refreshes_lists_and_preloads_a_site() {
     // This site has had no viewer, and is not listed yet.
     user.succeed("walrus-sites preload docs.sui --wait").await;
     fleet.fault_all(json!({"refuse": true})).await;
-    for reply in get_from_each_edge(&fleet, DOCS_HOST, "/about.html").await {
-        assert_eq!((&reply.body[..], reply.header("x-cache")), (&b"A about\n"[..], "HIT"));
-    }
+    fleet.fault_storage_nodes(json!({"refuse": true})).await;
+    assert_serves(&fleet, DOCS_HOST, "/about.html", "A about\n").await;
 
     let output = user.run("walrus-sites refresh nobody.sui").await;
     let error = String::from_utf8(output.stderr).unwrap();
@@ -88,7 +85,7 @@ async fn the_cli_refreshes_lists_and_preloads_a_site() {
 
 async fn assert_tenants_are_rejected(fleet: &Fleet) {
     let operator = Uploader::of(fleet);
-    let scopes = ["files:read", "files:write", "cache:read", "cache:purge"];
+    let scopes = ["files:read", "files:write", "cache:read", "cache:purge", "cache:preload"];
     let key = json!({"name": "tenant", "scopes": scopes, "owners": ["acme"]}).to_string();
     let created = operator.ask(Method::POST, "/keys", JSON, key).await.json();
     let key = created["key"].as_str().unwrap_or_else(|| panic!("{created}")).to_owned();
@@ -103,7 +100,7 @@ async fn assert_tenants_are_rejected(fleet: &Fleet) {
     }
     let (path, body) = (format!("/sites/{PAGES}/domains"), r#"{"host": "acme.example"}"#);
     let reply = tenant.ask(Method::POST, &path, JSON, body).await;
-    assert!([403, 404].contains(&reply.status.as_u16()), "{reply:?}");
+    assert_eq!(reply.status, StatusCode::NOT_FOUND, "{reply:?}");
 }
 
 #[tokio::test]

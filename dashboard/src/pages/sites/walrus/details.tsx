@@ -23,7 +23,7 @@ import { DomainsPanel } from "../domains";
 import { Expiry } from "../expiry";
 import { SiteUrl } from "../url";
 import type { WalrusSitesQuery } from "./query";
-import { displayName, hasExpired } from "./site";
+import { hasExpired } from "./site";
 import { words } from "./words";
 
 interface Props {
@@ -42,7 +42,7 @@ export function WalrusSiteDetails({ objectId, sites, close }: Props) {
   }, [isSearching, items, isFetching, error, fetchNextPage]);
   const details = (
     <Panel
-      title={<UntrustedText truncate="lines" text={site ? displayName(site) : objectId} />}
+      title={<UntrustedText truncate="lines" text={objectId} />}
       aside={
         <Button kind="ghost" onClick={close}>
           <ArrowLeft /> {words.allSites}

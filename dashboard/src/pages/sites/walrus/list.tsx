@@ -5,24 +5,24 @@ import type { WalrusSite } from "@wcdn/client";
 import type { ComponentProps } from "react";
 import { formatInteger } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
-import { CopyableId } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize } from "@/ui/value";
 import { Expiry } from "../expiry";
 import { SiteUrl } from "../url";
-import { displayName, hasExpired, needsAttention } from "./site";
+import { hasExpired, needsAttention } from "./site";
 import { words } from "./words";
 
 const COLUMNS: readonly Column<WalrusSite>[] = [
   {
     id: "site",
     header: words.site,
-    sortKey: displayName,
+    sortKey: ({ objectId }) => objectId,
+    // Anyone can point a SuiNS name at a site or give a site any name, so only the ID identifies it.
     cell: (site) => (
       <>
         <Link to="/sites" search={{ walrusSite: site.objectId }} className="link font-medium">
-          <UntrustedText truncate="lines" text={displayName(site)} />
+          <UntrustedText truncate="lines" text={site.objectId} />
         </Link>
         {hasExpired(site) && <Badge tone="bad">{words.expired}</Badge>}
         {site.problem && (
@@ -31,13 +31,15 @@ const COLUMNS: readonly Column<WalrusSite>[] = [
       </>
     ),
   },
-  { id: "url", header: words.url, hidePriority: 3, cell: ({ url }) => <SiteUrl url={url} /> },
   {
-    id: "id",
-    header: words.objectId,
+    id: "names",
+    header: words.suinsNames,
     hidePriority: 2,
-    cell: ({ objectId }) => <CopyableId value={objectId} />,
+    cell: ({ suinsNames }) => (
+      <UntrustedText truncate="lines" text={suinsNames.join(", ") || "–"} />
+    ),
   },
+  { id: "url", header: words.url, hidePriority: 3, cell: ({ url }) => <SiteUrl url={url} /> },
   {
     id: "version",
     header: words.version,

@@ -26,8 +26,8 @@ function withKey(overrides: object): MockHandlers {
 it("lists sites, with those that need attention first", async () => {
   await visitPage("/sites");
   const [, first, second] = within(await findTable()).getAllByRole("row");
-  expect(first?.textContent).toMatch(/^Pixel galleryExpiredthe site has more than 50,000 files/);
-  expect(second?.textContent).toMatch(/^docs\.suihttps:\/\/410x4.*0xa1a1.*6123456782144\.58.MiB/);
+  expect(first?.textContent).toMatch(/^0x(b2){32}Expiredthe site has more than 50,000 files/);
+  expect(second?.textContent).toMatch(/^0x(a1){32}docs\.suihttps:\/\/410x4.*6123456782144\.58.MiB/);
   expect(getPageStatusText()).toContain("2 Walrus Sites");
 });
 
@@ -35,8 +35,9 @@ it("shows on-chain text as text", async () => {
   const { markup, bidiOverride } = HOSTILE_STRINGS;
   const items = [mockWalrusSite(DOCS, { name: markup, problem: bidiOverride })];
   const { container } = await visitPage("/sites", { listWalrusSites: () => ({ items, domain }) });
-  await userEvent.click(within(await findTable()).getByText(markup));
-  await screen.findByRole("heading", { name: markup });
+  await userEvent.click(within(await findTable()).getByText(DOCS));
+  await screen.findByRole("heading", { name: DOCS });
+  await screen.findByText(markup);
   expect(container.querySelector("img[src=x]")).toBeNull();
   expect(container.textContent).not.toContain("\u202e");
 });
@@ -69,7 +70,8 @@ it("adds a site by name, and keeps the input after an error", async () => {
   await userEvent.type(input, "shop{Enter}");
   await screen.findByText(/the SuiNS name shop is not registered/);
   await userEvent.type(input, ".sui{Enter}");
-  await screen.findByRole("heading", { name: "shop.sui" });
+  await screen.findByRole("heading", { name: /^0xe+2$/ });
+  await screen.findByText("shop.sui");
 });
 
 it("adds a custom domain by object ID", async () => {
@@ -99,7 +101,7 @@ it("finds the open site on a later page", async () => {
       return { items, domain, next: page < 2 ? String(page + 1) : null };
     },
   });
-  await screen.findByRole("heading", { name: "Page 2" });
+  await screen.findByText("Page 2");
 });
 
 it.each([

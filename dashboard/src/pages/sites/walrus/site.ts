@@ -1,14 +1,9 @@
 /** Facts about a Walrus Site that several components show. */
 
 import type { WalrusSite } from "@wcdn/client";
-import { words } from "./words";
 
 /** Returns whether the `site` of a domain is an object ID. A site name is at most 48 characters. */
 export const isObjectId = (site: string) => /^0x[0-9a-f]{64}$/i.test(site);
-
-/** Prefers a SuiNS name, because anyone can give a site object any name. */
-export const displayName = ({ suinsNames, name }: WalrusSite) =>
-  suinsNames[0] || name || words.unnamed;
 
 export const hasExpired = ({ expiresAt }: WalrusSite) =>
   Boolean(expiresAt && Date.parse(expiresAt) <= Date.now());

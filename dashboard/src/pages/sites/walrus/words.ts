@@ -13,7 +13,6 @@ export const words = selectTranslation({
     noneDetail:
       "A site is listed after its first request. You can also add one by SuiNS name or object ID.",
     site: "Site",
-    unnamed: "Unnamed site",
     url: "URL",
     objectId: "Object ID",
     ownerName: "Name set by owner",
