@@ -112,7 +112,7 @@ figures! {
     WalrusSitesExpiring = "walrus_sites_expiring", Count [Site] "expiring Walrus Sites",
         "Walrus Sites on the allow list or with a custom domain that expire within 14 days or have expired";
     VisitedWalrusSitesExpiring = "visited_walrus_sites_expiring", Count [] "expiring Walrus Sites that viewers requested",
-        "Walrus Sites that expire within 14 days or have expired, and are neither on the allow list nor have a custom domain";
+        "Walrus Sites that expire within 14 days, have not expired yet, and are neither on the allow list nor have a custom domain";
     BudgetSpent = "budget_spent", Percent [] "daily storage budget used",
         "Percentage of storing.max_frost_per_day spent in the last 24 hours";
     CertificateDays = "certificate_days", Days [] "time until certificate expiry",

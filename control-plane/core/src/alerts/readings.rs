@@ -49,14 +49,19 @@ impl MetricReadings {
         }
     }
 
-    /// Counts expiring Walrus Sites. Anyone can get a site listed, so `pinned` sites have their own metric.
+    /// Counts expiring Walrus Sites. Anyone can get a site listed, so `pinned` sites have their own metric. Other
+    /// sites count only until they have `expired`, or an abandoned one would count forever.
     pub(crate) fn record_walrus_sites(
         &mut self,
         pinned: &BTreeSet<ObjectId>,
         expiring: &[ObjectId],
+        expired: &[ObjectId],
     ) {
-        let (own, visited): (BTreeSet<&ObjectId>, _) =
+        let (own, mut visited): (BTreeSet<&ObjectId>, _) =
             expiring.iter().partition(|id| pinned.contains(id));
+        for id in expired {
+            visited.remove(id);
+        }
         self.set_ungrouped_value(AlertMetric::WalrusSitesExpiring, own.len() as f64);
         self.set_ungrouped_value(AlertMetric::VisitedWalrusSitesExpiring, visited.len() as f64);
         for id in pinned {
@@ -228,9 +233,9 @@ mod tests {
 
     #[test]
     fn visited_walrus_sites_do_not_mask_pinned_ones() {
-        let [a, b, c, d] = [1, 2, 3, 4].map(|byte| ObjectId::from_bytes([byte; 32]));
+        let [a, b, c, d, e] = [1, 2, 3, 4, 5].map(|byte| ObjectId::from_bytes([byte; 32]));
         let mut readings = MetricReadings::default();
-        readings.record_walrus_sites(&[a, b].into(), &[b, c, d]);
+        readings.record_walrus_sites(&[a, b].into(), &[b, c, d, e], &[b, e]);
         let by_site = read(&readings, AlertMetric::WalrusSitesExpiring, GroupBy::Site);
         assert_eq!(by_site, [(&*a.to_string(), 0.0), (&*b.to_string(), 1.0)]);
         let visited = read(&readings, AlertMetric::VisitedWalrusSitesExpiring, GroupBy::Ungrouped);

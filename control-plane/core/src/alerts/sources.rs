@@ -210,13 +210,14 @@ impl MetricSources {
         readings: &mut MetricReadings,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let (mut pinned, mut expiring) = Default::default();
+        let (mut pinned, mut expiring, mut expired) = Default::default();
         if self.walrus_sites.config().is_enabled() {
             let before_ms = now_ms.saturating_add(EXPIRY_WARNING_MS);
             pinned = self.walrus_sites.pinned_sites().await?;
             expiring = self.store.in_time(self.store.expiring_walrus_sites(before_ms)).await?;
+            expired = self.store.in_time(self.store.expiring_walrus_sites(now_ms)).await?;
         }
-        readings.record_walrus_sites(&pinned, &expiring);
+        readings.record_walrus_sites(&pinned, &expiring, &expired);
         Ok(())
     }
 
