@@ -15,7 +15,7 @@ impl DomainService for GrpcHandlers {
         &self,
         request: Request<admin::AddDomainRequest>,
     ) -> GrpcResult<admin::AddDomainResponse> {
-        answer!(self, request, ops::add, records, domains, walrus_sites)
+        answer!(self, request, ops::add, records, domains, walrus_sites, limits)
     }
 
     async fn list_domains(

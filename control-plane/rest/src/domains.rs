@@ -57,10 +57,16 @@ pub(crate) async fn add(
     let caller = call.admit(Operation::AddDomain).await?;
     let site = site.read()?;
     let NewDomain { host } = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, domains, walrus_sites, .. } = &*call.services;
-    let response =
-        ops::add(records, domains, walrus_sites, &caller, admin::AddDomainRequest { site, host })
-            .await?;
+    let Services { records, domains, walrus_sites, limits, .. } = &*call.services;
+    let response = ops::add(
+        records,
+        domains,
+        walrus_sites,
+        limits,
+        &caller,
+        admin::AddDomainRequest { site, host },
+    )
+    .await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 

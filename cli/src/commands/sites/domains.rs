@@ -9,7 +9,9 @@ use wcdn_proto::pb::admin::v1::{
     RemoveDomainRequest, SetDomainCertificateRequest,
 };
 
-use super::{PAGE_SIZE, confirm_deletion, date, fetch_pages, or_dash, report_deletion};
+use super::{
+    PAGE_SIZE, confirm_deletion, date, fetch_pages, or_dash, report_deletion, walrus_sites,
+};
 use crate::{
     args::sites::{DomainsArgs, DomainsCommand},
     client::{Admin, Client},
@@ -49,6 +51,9 @@ pub(super) async fn run(
         None => return list(client, output, &site_filter).await,
         Some(C::Add(domain)) => {
             let (host, site) = domain.into_host_and_site();
+            if site.len() == OBJECT_ID_LENGTH {
+                client.raise_call_timeout(walrus_sites::MIN_CALL_TIMEOUT);
+            }
             let rpc = async |admin: &mut Admin, request| admin.domains.add_domain(request).await;
             client.call(DOMAIN_LABEL, AddDomainRequest { site, host }, rpc).await?.domain
         }

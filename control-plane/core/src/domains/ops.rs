@@ -1,6 +1,7 @@
 //! Domain operations: add, list, check, set the certificate and remove.
 
 use tokio::time::Instant;
+use wcdn_config::Limits;
 use wcdn_proto::pb::admin::v1::{self as admin, DomainState};
 use wcdn_store::{
     domains::{
@@ -19,8 +20,13 @@ use super::{
     schedule::MIN_RECHECK_MS,
 };
 use crate::{
-    auth::Caller, ops::page::PageBuilder, records::Records, refusal::Refusal, sites,
-    vaults::ops::try_notify_edges, walrus_sites::WalrusSites,
+    auth::Caller,
+    ops::page::PageBuilder,
+    records::Records,
+    refusal::Refusal,
+    sites,
+    vaults::ops::try_notify_edges,
+    walrus_sites::{WalrusSites, ops::with_timeout},
 };
 
 /// Adds a pending claim. The response does not depend on other sites' claims.
@@ -28,6 +34,7 @@ pub async fn add(
     records: &Records,
     domains: &DomainManager,
     walrus_sites: &WalrusSites,
+    limits: &Limits,
     caller: &Caller,
     request: admin::AddDomainRequest,
 ) -> Result<admin::AddDomainResponse, Refusal> {
@@ -38,7 +45,7 @@ pub async fn add(
     host::check_claimable(&host, &domains.config, &domains.walrus_sites_domain, &edge_urls)?;
     if let DomainSite::Walrus(id) = site {
         // The claim keeps the requested ID, so that it follows a pointer object to another site.
-        Box::pin(walrus_sites.resolve_for_domain(id)).await?;
+        with_timeout(limits, caller, Box::pin(walrus_sites.resolve_for_domain(id))).await?;
     }
     let (now, limit, author) = (now_ms(), domains.config.max_domains, caller.author());
     let times = (now, now + MIN_RECHECK_MS);

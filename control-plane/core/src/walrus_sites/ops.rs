@@ -128,7 +128,7 @@ async fn parse_site(sites: &WalrusSites, text: &str) -> Result<WalrusSiteName, R
 }
 
 /// Ends a read from Sui before the request times out, so that the caller learns the cause.
-async fn with_timeout<T>(
+pub(crate) async fn with_timeout<T>(
     limits: &Limits,
     caller: &Caller,
     read: impl Future<Output = Result<T, SiteError>>,
