@@ -272,8 +272,14 @@ impl Call {
         if !name.ends_with(".sui") {
             return Err(Status::invalid_argument(format!("invalid domain: {name:?}")));
         }
-        let record = self.state.ledger.names.get(&name).ok_or_else(|| Status::not_found(""))?;
-        if record.expires_at_ms < self.state.timestamp_ms {
+        let names = &self.state.ledger.names;
+        let record = names.get(&name).ok_or_else(|| Status::not_found(""))?;
+        // A leaf subname is valid while its parent is.
+        let registration = match record.expires_at_ms {
+            0 => name.split_once('.').and_then(|(_, parent)| names.get(parent)),
+            _ => Some(record),
+        };
+        if registration.is_none_or(|it| it.expires_at_ms < self.state.timestamp_ms) {
             return Err(Status::resource_exhausted("name has expired"));
         }
         let data = record.site.map(|site| (SITE_ID_KEY.to_owned(), site.to_string()));

@@ -10,7 +10,7 @@ use wcdn_walrus::sui::{
 
 use super::{
     Call,
-    objects::{ReadMask, parse_id, to_message},
+    objects::{OBJECT_FIELDS, ReadMask, parse_id, to_message, validate_mask},
 };
 use crate::standin::chain::ledger::{MoveValue, Owner};
 
@@ -24,12 +24,17 @@ const MAX_PAGE_BYTES: usize = 512 << 10;
 const DEFAULT_FIELD_MASK: &[&str] = &["parent", "field_id"];
 const DEFAULT_OBJECT_MASK: &[&str] = &["object_id", "version", "object_type"];
 
+/// The fields of `sui.rpc.v2.DynamicField`.
+const DYNAMIC_FIELD_FIELDS: &str =
+    "kind parent field_id field_object name value value_type child_id child_object";
+
 impl Call {
     pub(super) fn list_dynamic_fields(
         &self,
         request: ListDynamicFieldsRequest,
     ) -> Result<ListDynamicFieldsResponse, Status> {
         let parent = parse_id("parent", request.parent.as_deref())?;
+        validate_mask(request.read_mask.as_ref(), DYNAMIC_FIELD_FIELDS)?;
         let start = page_start(parent, request.page_token)?;
         let mask = ReadMask { requested: request.read_mask.as_ref(), default: DEFAULT_FIELD_MASK };
         let index = self.faults.field_index_at.as_ref().unwrap_or(&self.state);
@@ -60,6 +65,7 @@ impl Call {
         request: ListOwnedObjectsRequest,
     ) -> Result<ListOwnedObjectsResponse, Status> {
         let owner = parse_id("owner", request.owner.as_deref())?;
+        validate_mask(request.read_mask.as_ref(), OBJECT_FIELDS)?;
         let start = page_start(owner, request.page_token)?;
         let mask = ReadMask { requested: request.read_mask.as_ref(), default: DEFAULT_OBJECT_MASK };
         let wanted_type = request.object_type.as_ref();

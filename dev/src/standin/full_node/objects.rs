@@ -16,6 +16,10 @@ const MAX_BATCH_SIZE: usize = 1_000;
 /// Fields returned if a call has no read mask.
 const DEFAULT_READ_MASK: &[&str] = &["object_id", "version", "digest"];
 
+/// The fields of `sui.rpc.v2.Object`.
+pub(super) const OBJECT_FIELDS: &str = "bcs object_id version digest owner object_type has_public_transfer contents \
+    package previous_transaction storage_rebate json balance display";
+
 /// The fields that a call selects.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ReadMask<'a> {
@@ -40,6 +44,7 @@ impl Call {
         &self,
         request: GetObjectRequest,
     ) -> Result<GetObjectResponse, Status> {
+        validate_mask(request.read_mask.as_ref(), OBJECT_FIELDS)?;
         let object = self.read_object(&request, request.read_mask.as_ref())?;
         Ok(GetObjectResponse { object: Some(object) })
     }
@@ -52,6 +57,7 @@ impl Call {
             let reason = format!("number of batch requests exceed limit of {MAX_BATCH_SIZE}");
             return Err(Status::invalid_argument(reason));
         }
+        validate_mask(request.read_mask.as_ref(), OBJECT_FIELDS)?;
         let found = request.requests.iter().map(|item| {
             let result = match self.read_object(item, request.read_mask.as_ref()) {
                 Ok(object) => Found::Object(object),
@@ -76,6 +82,17 @@ impl Call {
             .filter(|object| request.version.is_none_or(|version| version == object.version))
             .ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
         Ok(to_message(&stored, ReadMask { requested: mask, default: DEFAULT_READ_MASK }))
+    }
+}
+
+/// Rejects a mask with a path that does not start with one of the space-separated `fields`.
+pub(super) fn validate_mask(mask: Option<&FieldMask>, fields: &str) -> Result<(), Status> {
+    let is_known = |path: &str| {
+        path == "*" || fields.split(' ').any(|field| path.split('.').next() == Some(field))
+    };
+    match mask.iter().flat_map(|mask| &mask.paths).find(|path| !is_known(path)) {
+        Some(path) => Err(Status::invalid_argument(format!("invalid read_mask path: {path}"))),
+        None => Ok(()),
     }
 }
 
@@ -110,4 +127,19 @@ fn display(object: &ChainObject) -> sui::Display {
     });
     let output = sui::Struct { fields: fields.collect() };
     sui::Display { output: Some(sui::Value { string_value: None, struct_value: Some(output) }) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mask_with_an_unknown_field_is_rejected() {
+        let validate = |path: &str| {
+            let mask = FieldMask { paths: vec!["version".into(), path.into()] };
+            validate_mask(Some(&mask), OBJECT_FIELDS).map_err(|status| status.code())
+        };
+        assert_eq!(["*", "package", "contents.value"].map(validate), [Ok(()); 3]);
+        assert_eq!(["content", ""].map(validate), [Err(tonic::Code::InvalidArgument); 2]);
+    }
 }

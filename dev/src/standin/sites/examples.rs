@@ -70,8 +70,8 @@ pub fn app() -> SiteDefinition {
 }
 
 impl Sites {
-    /// Publishes [`pages`], [`app`] and [`POINTER`], and registers `docs.sui`, `app.docs.sui` and the expired name
-    /// `expired.sui`.
+    /// Publishes [`pages`], [`app`] and [`POINTER`], and registers `docs.sui`, its leaf subname `app.docs.sui` and
+    /// the expired name `expired.sui`.
     ///
     /// # Errors
     /// Fails if a blob cannot be written to disk.

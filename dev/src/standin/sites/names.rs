@@ -12,14 +12,19 @@ const REGISTRATION_MS: u64 = 365 * 86_400_000;
 
 impl Sites {
     /// Registers a name such as `docs.sui` for one year from now, or repoints it. With `None`, it points to no site.
+    /// A subname of a registered name becomes a leaf: it has its parent's NFT and the expiry 0.
     pub fn register_name(&self, name: &str, site: Option<ObjectId>) {
-        let record = NameRecord {
-            id: FieldKey::suins_name(name).id(),
-            nft: layout::hash_id(&[b"registration", name.as_bytes()]),
-            expires_at_ms: now_ms() + REGISTRATION_MS,
-            site,
-        };
         self.chain.transact(|ledger| {
+            let parent = name.split_once('.').and_then(|(_, parent)| ledger.names.get(parent));
+            let (nft, expires_at_ms) = match parent {
+                Some(parent) => (parent.nft, 0),
+                None => (
+                    layout::hash_id(&[b"registration", name.as_bytes()]),
+                    now_ms() + REGISTRATION_MS,
+                ),
+            };
+            let record =
+                NameRecord { id: FieldKey::suins_name(name).id(), nft, expires_at_ms, site };
             ledger.put(layout::name_record(name, &record));
             ledger.names.insert(name.to_owned(), record);
         });

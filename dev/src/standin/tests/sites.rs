@@ -121,6 +121,16 @@ async fn repointing_a_name_raises_the_version_of_its_record() {
 }
 
 #[tokio::test]
+async fn a_leaf_subname_expires_with_its_parent() {
+    let (standin, client) = with_examples().await;
+    let lookup = async || client.lookup_name("app.docs.sui").await.unwrap().value;
+    let NameLookup::Found(leaf) = lookup().await else { panic!("not found") };
+    assert_eq!((leaf.site, leaf.expires_at_ms), (Some(APP), None));
+    standin.sites.expire_name("docs.sui");
+    assert_eq!(lookup().await, NameLookup::Expired);
+}
+
+#[tokio::test]
 async fn the_owner_of_a_site_owns_its_blob_objects() {
     let (standin, client) = with_examples().await;
     let package = client.object_package(&STAKING_OBJECT).await.unwrap().value.unwrap();
