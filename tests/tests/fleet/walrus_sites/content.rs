@@ -187,6 +187,8 @@ async fn files_are_purged_and_blocked_by_id_and_by_url() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_byte_is_sent_unless_the_whole_file_matches_its_hash() {
     let (fleet, chain) = walrus_sites::fleet(|topology| {
+        // With fewer shards, a blob has too few rows for edges to verify its slices.
+        topology.encoding = wcdn_walrus::Encoding::PUBLIC;
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
     })

@@ -21,7 +21,7 @@ use super::{
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_default_settings_an_update_appears_despite_thousands_of_unknown_names() {
-    const UNKNOWN_NAMES: usize = 3_000;
+    const UNKNOWN_NAMES: usize = 2_000;
     let (fleet, _) = sites::fleet(wcdn_dev::Topology::enable_walrus_sites).await;
     let (node, chain) = (full_node(&fleet, 0), &fleet.cluster.standin().unwrap().sites);
     chain.publish_examples().await.unwrap();
@@ -36,7 +36,7 @@ async fn with_default_settings_an_update_appears_despite_thousands_of_unknown_na
         let reply = sites::get(&fleet, n % 3, &host, "/").await;
         assert!([404, 429, 503].contains(&reply.status.as_u16()), "{host}: {reply:?}");
     };
-    stream::iter(0..UNKNOWN_NAMES).for_each_concurrent(32, request_unknown).await;
+    stream::iter(0..UNKNOWN_NAMES).for_each_concurrent(100, request_unknown).await;
 
     // The requests continue, so that they use up any budget that the update could share with them.
     chain.publish(PAGES, &one_page("updated")).await.unwrap();

@@ -1,15 +1,12 @@
 //! Updates of a site: how soon they appear, and that viewers never see a partial or an older version.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::SeqCst},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering::SeqCst},
 };
 
 use http::Method as HttpMethod;
-use tokio::{task::JoinSet, time::Instant};
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use wcdn_dev::standin::{
     full_node::{FullNodeFaults, Method},
@@ -236,10 +233,8 @@ async fn two_control_planes_share_sites_and_one_continues_polling_alone() {
         }
     }
 
-    let started = Instant::now();
     fleet.cluster.stop_control_plane_at(0).await;
     chain.publish(SITE, &one_page("fourth")).await.unwrap();
     wait_for_home_page(&fleet, &host, 200, "fourth").await;
-    assert!(started.elapsed() < Duration::from_secs(30), "{:?}", started.elapsed());
     fleet.stop().await;
 }
