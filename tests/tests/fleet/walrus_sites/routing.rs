@@ -127,7 +127,7 @@ async fn without_a_full_node_known_sites_are_served_even_after_restarts() {
     let assert_outage = async |fleet: &Fleet| {
         assert_serves(fleet, PAGES, "/", "A home\n").await;
         assert_serves(fleet, DOCS_HOST, "/about", "A about\n").await;
-        assert_error_page(fleet, APP, "/", 503, "no Sui full node").await;
+        assert_error_page(fleet, APP, "/", 503, "from Sui right now").await;
     };
     full_node(&fleet, 0).set_faults(failing_with(StatusCode::BAD_GATEWAY));
     assert_outage(&fleet).await;
