@@ -141,6 +141,9 @@ impl WalrusSites {
         } else if *domain == sites.domain {
             let problem = format!("is {domain:?}, the same as sites.domain; use a separate domain");
             problems.push("walrus_sites.domain", problem);
+        } else if sites.domain.ends_with(&format!(".{domain}")) {
+            let problem = format!("is {domain:?}, a parent of sites.domain; use a separate domain");
+            problems.push("walrus_sites.domain", problem);
         }
     }
 
@@ -188,6 +191,7 @@ mod tests {
         for (setting, expected) in [
             ("domain = '*.example.net'", "domain is \"*.example.net\"; use a lowercase"),
             ("domain = 'example.net'", "domain is \"example.net\", the same as sites.domain"),
+            ("domain = 'net'", "domain is \"net\", a parent of sites.domain"),
             ("poll_interval = '2d'", "poll_interval is 2d; it must be between 10ms and 1d"),
             ("settle_time = '1m'", "settle_time is 1m; it must be between"),
             ("max_sites = 0", "max_sites is 0; it must be between 1 and 100000"),

@@ -170,6 +170,7 @@ pages! {
     uploads: "docs/guides/uploads.md",
     files: "docs/guides/files.md",
     websites: "docs/guides/websites.md",
+    walrus_sites: "docs/guides/walrus-sites.md",
     private_files: "docs/guides/private-files.md",
     caching: "docs/guides/caching.md",
     api: "docs/guides/api.md",
