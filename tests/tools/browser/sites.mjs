@@ -63,6 +63,6 @@ await withBrowser(modules, async (browser) => {
   await press("Delete site…");
   await page.getByLabel("To confirm, type").fill("blog");
   await press("Delete site");
-  await page.getByText("No sites yet").waitFor();
+  await page.getByText("No deployed sites yet").waitFor();
   tell({ visits, faults: [...faults, ...tab.faults()] });
 });

@@ -62,8 +62,8 @@ pub async fn refresh(
         (String::new(), with_timeout(limits, caller, Box::pin(sites.refresh_all())).await?)
     } else {
         let name = parse_site(sites, &request.site).await?;
-        let site = with_timeout(limits, caller, Box::pin(sites.refresh(&name))).await?;
-        (name.to_string(), vec![site])
+        let site = with_timeout(limits, caller, Box::pin(sites.refresh(&name))).await;
+        (name.to_string(), vec![site.map_err(|refusal| with_site_name(refusal, &name))?])
     };
     let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
@@ -87,7 +87,8 @@ pub async fn preload(
 ) -> Result<admin::PreloadWalrusSiteResponse, Refusal> {
     require_enabled(sites)?;
     let name = parse_site(sites, &request.site).await?;
-    let site = with_timeout(limits, caller, Box::pin(sites.resolve(&name))).await?;
+    let site = with_timeout(limits, caller, Box::pin(sites.resolve(&name))).await;
+    let site = site.map_err(|refusal| with_site_name(refusal, &name))?;
     let blobs = distinct_blobs(records, &site).await?;
     let job = preloads::start_job(nodes, caller, &blobs, &request.regions)?;
     let draft = AuditDraft::new_successful(
@@ -120,7 +121,7 @@ async fn parse_site(sites: &WalrusSites, text: &str) -> Result<WalrusSiteName, R
     name.ok_or_else(|| {
         let text: String = text.chars().take(100).collect();
         let problem = format!(
-            "is {text:?}; use a SuiNS name such as docs.sui, an object ID in hexadecimal or base36, or the \
+            "is {text:?}; use a SuiNS name such as docs.sui, an object ID (0x… or base36), or the \
              site's URL under {domain} or on a verified custom domain"
         );
         Refusal::invalid("site", problem)
@@ -144,6 +145,16 @@ pub(crate) async fn with_timeout<T>(
         ),
     })?;
     Ok(result?)
+}
+
+/// Adds the requested name to the error for a missing site, so that a typo is visible.
+fn with_site_name(refusal: Refusal, name: &WalrusSiteName) -> Refusal {
+    match refusal {
+        Refusal::NoWalrusSite { problem } => {
+            Refusal::NoWalrusSite { problem: format!("{name}: {problem}") }
+        }
+        other => other,
+    }
 }
 
 /// Returns the blobs and quilts that contain a site's files. The limit on a site's files bounds their number.

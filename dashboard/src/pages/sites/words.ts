@@ -8,7 +8,7 @@ export const words = selectTranslation({
   en: {
     list: "Sites",
     sitesNoun: "sites",
-    none: "No sites yet",
+    none: "No deployed sites yet",
     noneDetail:
       "A site is served at its own host name. To create one, drop your build folder on this page. The folder must contain index.html.",
     noneReadOnly: "A site is served at its own host name. Your API key cannot create one.",

@@ -36,7 +36,7 @@ const COLUMNS: readonly Column<WalrusSite>[] = [
     header: words.suinsNames,
     hidePriority: 2,
     cell: ({ suinsNames }) => (
-      <UntrustedText truncate="lines" text={suinsNames.join(", ") || "–"} />
+      <UntrustedText className="min-w-36" truncate="lines" text={suinsNames.join(", ") || "–"} />
     ),
   },
   { id: "url", header: words.url, hidePriority: 3, cell: ({ url }) => <SiteUrl url={url} /> },

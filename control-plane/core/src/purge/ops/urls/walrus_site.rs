@@ -23,8 +23,8 @@ const MAX_HOSTS: usize = 100;
 /// Maximum size of a host name in its Unicode form, which bounds the cost of converting it.
 const MAX_HOST_BYTES: usize = 1024;
 
-const UNKNOWN_SITE: &str =
-    "is not on a Walrus Site that this API key can access; check the host with `wcdn walrus-sites`";
+const UNKNOWN_SITE: &str = "is not on a Walrus Site that this API key can access; use a key without owner or vault restrictions, and \
+     check the host with `wcdn walrus-sites`";
 
 /// Replaces every URL of a Walrus Site in `ids` with a content ID. The host decides, because a site owns all its paths,
 /// including `/cdn/…` and `/v1/blobs/…`. The sites belong to no tenant, so a restricted key cannot use their URLs.
