@@ -49,14 +49,17 @@ pub(crate) async fn again(run: &ProcessInfo, admin: &str) -> Child {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_edge_and_the_control_plane_are_killed_and_started_again_as_the_banner_says() {
     let data = tempfile::tempdir().unwrap();
-    let apart = ProcessCluster::start(&topology(data.path())).await.unwrap();
+    let mut topology = topology(data.path());
+    // Warming would fetch the purged blob again for the restarted edge, which turns the expected miss into a hit.
+    topology.control.healing.warm = false;
+    let apart = ProcessCluster::start(&topology).await.unwrap();
     let control_plane = apart.control_plane();
     let operator = Operator::new(control_plane.grpc, &control_plane.key);
     operator.sees(3).await;
     let id = store(&apart, bytes(4_000, 1)).await;
     let source = async |url: &str| {
         let reply = Client::default().get(&format!("{url}/cdn/{id}")).await;
-        assert_eq!(reply.status, StatusCode::OK);
+        assert_eq!(reply.status, StatusCode::OK, "{url}: {:?}", reply.body);
         reply.header("x-cache").to_owned()
     };
     for edge in apart.edges() {
