@@ -19,12 +19,7 @@ pub(super) fn start(
     jobs: &Jobs,
 ) -> Result<(SiteHosting, DomainManager), Problems> {
     let sites = SiteHosting::new(config.sites.clone(), Arc::clone(nodes), committees.clone());
-    let domains = DomainManager::start(
-        config,
-        store.clone(),
-        sealer.clone(),
-        Arc::clone(nodes),
-        jobs,
-    )?;
+    let domains =
+        DomainManager::start(config, store.clone(), sealer.clone(), Arc::clone(nodes), jobs)?;
     Ok((sites, domains))
 }
