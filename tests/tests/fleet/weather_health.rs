@@ -340,10 +340,10 @@ async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
                 && health.probes[0].result == "broken"
         })
         .await;
+        eventually("more than 50 fetches succeeded", || async { served.load(SeqCst) > 50 }).await;
         is_over.store(true, SeqCst);
     };
     tokio::join!(load, story);
-    assert!(served.load(SeqCst) > 50, "{served:?}");
     let changes = operator.health_of("aggregator-1").await.changes;
     let reasons: Vec<_> = changes.iter().map(|change| change.reason.as_str()).collect();
     assert!(reasons.contains(&"returned data that does not match the blob ID"), "{reasons:?}");
