@@ -145,10 +145,13 @@ impl Scene {
 
     /// Waits until this is true of an import; how it stands then.
     async fn sees(&self, id: &str, is_so: impl Fn(&Value) -> bool) -> Value {
-        let path = format!("/imports/{id}");
+        self.wait_for(&format!("/imports/{id}"), is_so).await
+    }
+
+    async fn wait_for(&self, path: &str, is_so: impl Fn(&Value) -> bool) -> Value {
         let looking = async {
             loop {
-                let import = self.get(&path).await;
+                let import = self.get(path).await;
                 if is_so(&import) {
                     return import;
                 }
@@ -157,7 +160,7 @@ impl Scene {
         };
         match timeout(PATIENCE, looking).await {
             Ok(import) => import,
-            Err(_) => panic!("it stays so: {}", self.get(&path).await),
+            Err(_) => panic!("it stays so: {}", self.get(path).await),
         }
     }
 
@@ -187,14 +190,21 @@ async fn an_account_comes_with_folders_and_versions_and_no_second_time() {
     assert_eq!(files(&first), [0, 3, 0, 0, 0], "{first}");
     let vault = scene.get("/vaults/tusky%20letters").await;
     assert_eq!((&vault["tags"], &vault["files"]), (&json!(["old"]), &json!(2)));
-    let list = scene.get("/files?vault=tusky%20letters").await;
+    // No publisher is configured. The worker reports that on each file, and then only moves the retry time.
+    let settled_files = async || {
+        let is_reported = |list: &Value| (0..2).all(|n| list["items"][n]["needsOperator"] == true);
+        let mut list = scene.wait_for("/files?vault=tusky%20letters", is_reported).await;
+        (0..2).for_each(|n| list["items"][n]["nextTryAt"] = Value::Null);
+        list
+    };
+    let list = settled_files().await;
     let named = |n: usize| (list["items"][n]["name"].clone(), list["items"][n]["versions"].clone());
     assert_eq!([named(0), named(1)], [(json!("2024/b.txt"), json!(1)), (json!("a.txt"), json!(2))]);
     assert_eq!(list["items"][1]["metadata"]["tusky-id"], "f-2", "the later one is the file");
 
     let again = scene.import(json!({"vaultPrefix": "tusky "})).await;
     assert_eq!((files(&again), scene.weather.lock().asked), ([0, 0, 3, 0, 0], 3), "{again}");
-    assert_eq!(scene.get("/files?vault=tusky%20letters").await["items"], list["items"]);
+    assert_eq!(settled_files().await["items"], list["items"]);
 }
 
 #[tokio::test]
