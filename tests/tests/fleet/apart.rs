@@ -37,13 +37,17 @@ pub(crate) async fn again(run: &ProcessInfo, admin: &str) -> Child {
     let mut command = Command::new(words.next().expect("a program"));
     command.args(words).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
     let child = command.spawn().expect("it starts");
+    wait_until_ready(admin).await;
+    child
+}
+
+async fn wait_until_ready(admin: &str) {
     let url = format!("{admin}/readyz");
-    eventually("it is ready again", || async {
+    eventually("it is ready", || async {
         let answer = Client::default().request(Method::GET, &url).response().await;
         answer.is_ok_and(|answer| answer.status() == StatusCode::OK)
     })
     .await;
-    child
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,6 +60,10 @@ async fn an_edge_and_the_control_plane_are_killed_and_started_again_as_the_banne
     let control_plane = apart.control_plane();
     let operator = Operator::new(control_plane.grpc, &control_plane.key);
     operator.sees(3).await;
+    // An edge has a session before it has applied its first snapshot, and returns 503 until then.
+    for edge in apart.edges() {
+        wait_until_ready(&edge.admin_url).await;
+    }
     let id = store(&apart, bytes(4_000, 1)).await;
     let source = async |url: &str| {
         let reply = Client::default().get(&format!("{url}/cdn/{id}")).await;
