@@ -255,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_written_is_not_taken_for_what_does_not_come() {
+    fn write_error_is_distinguished_from_a_download_error() {
         let (source, mut room) = (Cursor::new("some bytes"), [0; 4]);
         let full = copy_range(source.clone(), DownloadRange::All, &mut room[..]);
         assert!(matches!(full, Err(DownloadAttemptError::Unwritable(_))));

@@ -69,7 +69,7 @@ mod tests {
     use crate::{Cluster, Topology};
 
     #[tokio::test]
-    async fn a_key_is_kept_while_it_is_good_and_may_look_only() {
+    async fn key_is_read_only_and_reused_while_valid() {
         let topology = Topology { control_plane: true, ..Topology::for_tests() };
         let mut cluster = Cluster::start_infrastructure(&topology).await.unwrap();
         cluster.start_control_plane(None).await.unwrap();

@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_machine_says_what_it_has() {
+    fn sampler_reports_memory_and_disk_usage() {
         let home = tempfile::tempdir().unwrap();
         let machine = ResourceSampler::new(Some(home.path().to_owned()));
         assert_eq!(machine.latest_usage(), ResourceUsage::default());
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_on_all_processors_takes_all_of_them() {
+    fn cpu_usage_is_relative_to_all_cores() {
         let second = Duration::from_secs(1);
         let all = u32::try_from(available_parallelism().unwrap().get()).unwrap();
         assert_eq!(cpu_permille(all * second, second), 1_000);
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_are_those_of_a_group_and_of_all_above_it() {
+    fn memory_limit_files_cover_the_cgroup_and_its_ancestors() {
         let files = |groups| -> Vec<String> {
             cgroup_limit_files(groups).map(|file| file.display().to_string()).collect()
         };

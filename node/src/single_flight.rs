@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn one_waits_for_the_other_and_others_are_bounded() {
+    async fn same_key_waits_and_the_number_of_keys_is_bounded() {
         let (turns, second) = (SingleFlight::new(2), Duration::from_secs(1));
         let first = turns.acquire('a', second).await;
         assert!(first.is_some() && turns.acquire('a', second).await.is_none());

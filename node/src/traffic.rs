@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_that_is_told_names_a_viewer_a_path_or_a_query() {
+    fn reports_contain_no_viewer_path_or_query() {
         let counters = TrafficCounters::new(Some(HeaderName::from_static("x-country")), &[7; 32]);
         let referrer = "https://user:word@Shop.example:8443/cart?session=secret";
         let mut headers = HeaderMap::new();

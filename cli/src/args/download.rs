@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_range_has_a_first_byte_and_may_have_a_last() {
+    fn byte_range_needs_a_start_and_the_end_is_optional() {
         assert_eq!(
             (parse_byte_range("0-99"), parse_byte_range("7-")),
             (Ok((0, Some(100))), Ok((7, None)))

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn health_is_a_sentence_that_never_says_more_than_there_was() {
+    fn health_summary_never_rounds_the_success_rate_up() {
         assert_eq!(health_summary(&output(), &Figures::default()), "No requests in this period.");
         let figures = Figures {
             requests: 10_000,
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_day_no_first_ones_are_asked_for_that_nobody_knows() {
+    fn daily_report_requests_only_the_top_lists_its_filter_supports() {
         let of = |region: Option<&str>, node: Option<&str>| {
             let (region, node) = (region.map(str::to_owned), node.map(str::to_owned));
             daily_report_top_list_kinds(&StatsFilterArgs {
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_has_no_line() {
+    fn summary_omits_metrics_without_data() {
         let names = |figures: &Figures| {
             let lines = summary_lines(&output(), figures, &Figures::default());
             lines.iter().map(|(name, _)| *name).collect::<Vec<_>>()

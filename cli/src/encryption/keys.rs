@@ -108,7 +108,7 @@ mod tests {
     const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
 
     #[test]
-    fn a_key_is_the_one_that_other_programs_take_it_for() {
+    fn keys_match_the_reference_encoding() {
         let key: PrivateKey = PRIVATE.parse().unwrap();
         assert_eq!(
             (key.to_public_key().as_str(), key.expose_secret_text().as_str()),
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sealed_to_one_opens_for_that_one_alone() {
+    fn sealed_key_opens_only_for_its_recipient() {
         let [vault, ann, bob] = [(); 3].map(|()| PrivateKey::generate());
         let sealed = ann.to_public_key().seal(&vault);
         assert_eq!(ann.unseal(&sealed).map(|key| key.to_public_key()), Some(vault.to_public_key()));

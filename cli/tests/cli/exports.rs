@@ -6,7 +6,7 @@ use super::{
 };
 
 #[tokio::test]
-async fn a_list_ends_with_what_each_file_is_and_without_what_was_deleted_meanwhile() {
+async fn export_list_has_current_versions_and_omits_deleted_files() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.run("vaults create photos -q").await.done();
@@ -36,7 +36,7 @@ async fn a_list_ends_with_what_each_file_is_and_without_what_was_deleted_meanwhi
 }
 
 #[tokio::test]
-async fn what_cannot_be_written_is_named() {
+async fn unwritable_export_path_is_named_in_the_error() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.run("vaults create photos -q").await.done();

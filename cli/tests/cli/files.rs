@@ -123,7 +123,7 @@ async fn a_signed_url_for_a_public_vault_comes_with_a_warning() {
 }
 
 #[tokio::test]
-async fn a_file_that_waits_for_somebody_says_so() {
+async fn file_that_needs_an_operator_is_flagged() {
     let (control_plane, shell) = control_plane().await;
     control_plane.state().shelf.files[0].current.as_mut().unwrap().needs_operator = true;
     let told = shell.run("files show fil_1").await.done();
@@ -133,7 +133,7 @@ async fn a_file_that_waits_for_somebody_says_so() {
 }
 
 #[tokio::test]
-async fn an_earlier_version_is_used_again() {
+async fn file_versions_can_be_listed_and_switched() {
     let (control_plane, shell) = control_plane().await;
     control_plane.state().shelf.files[0].versions = 2;
     let told = shell.run("files versions photos/cat.png -q").await.done();
@@ -161,7 +161,7 @@ async fn a_file_moves_to_another_vault_under_the_same_name_or_another() {
 }
 
 #[tokio::test]
-async fn a_name_that_moved_is_proven_to_have_moved_on_every_edge() {
+async fn file_move_with_wait_prints_the_receipt_from_the_edges() {
     let (control_plane, shell) = control_plane().await;
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
     let told = shell.run("files mv fil_1 photos/2026/cat.png --wait").await.done();
@@ -177,7 +177,7 @@ async fn a_name_that_moved_is_proven_to_have_moved_on_every_edge() {
 }
 
 #[tokio::test]
-async fn tags_are_given_and_taken_and_never_over_somebody_elses_change() {
+async fn tag_edits_never_overwrite_a_concurrent_change() {
     let (control_plane, shell) = control_plane().await;
     let tagged =
         File { tags: vec!["old".into(), "kept".into()], ..file(1, "photos", "cat.png", 1) };
@@ -192,7 +192,7 @@ async fn tags_are_given_and_taken_and_never_over_somebody_elses_change() {
 }
 
 #[tokio::test]
-async fn each_of_many_files_is_done_if_it_can_be() {
+async fn bulk_file_command_continues_after_a_failure() {
     let (control_plane, shell) = control_plane().await;
     let ran = shell.run("files trash photos/cat.png fil_7").await;
     assert_eq!(ran.code, Some(1));
@@ -228,7 +228,7 @@ async fn deleted_files_are_proven_to_be_gone_from_every_edge() {
 }
 
 #[tokio::test]
-async fn files_are_purged_by_what_they_have_in_common() {
+async fn files_are_purged_by_selector() {
     let (control_plane, shell) = control_plane().await;
     let told = shell.run("purge --vault photos --pattern *.png --owner shop").await.done();
     assert_eq!(told, "purge of 3 IDs committed (change chg_1, log position 1:42)\n");

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{control_plane::ControlPlane, program::Shell};
 
 #[tokio::test]
-async fn what_is_not_said_of_a_key_stays_as_it_is() {
+async fn key_update_keeps_omitted_fields() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let line =

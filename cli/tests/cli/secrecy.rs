@@ -72,7 +72,7 @@ async fn public(shell: &Shell) -> String {
 }
 
 #[tokio::test]
-async fn an_encrypted_upload_goes_on_where_it_was_and_comes_back_as_it_was() {
+async fn encrypted_upload_resumes_and_round_trips() {
     let (control_plane, shell, code) = safe().await;
     upload(&control_plane, &shell).await;
     {
@@ -134,7 +134,7 @@ async fn an_encrypted_download_must_match_the_digest_too() {
 }
 
 #[tokio::test]
-async fn who_fetches_a_file_before_walrus_has_it_is_told_so() {
+async fn download_before_certification_reports_the_pending_state() {
     let (control_plane, shell, _) = safe().await;
     shell.run("upload film.mp4 --vault safe -q").await.done();
     let edge = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
@@ -176,7 +176,7 @@ async fn the_same_content_is_paid_for_once_whenever_it_was_written() {
 }
 
 #[tokio::test]
-async fn each_file_is_sealed_to_the_keys_that_the_vault_has_then() {
+async fn vault_keys_are_fetched_again_for_each_uploaded_file() {
     let (control_plane, shell, _) = safe().await;
     for name in ["in/a", "in/b", "in/c"] {
         shell.file(name, name);
@@ -187,7 +187,7 @@ async fn each_file_is_sealed_to_the_keys_that_the_vault_has_then() {
 }
 
 #[tokio::test]
-async fn what_must_be_encrypted_goes_to_no_other_vault() {
+async fn upload_requiring_encryption_rejects_unencrypted_vaults() {
     let (control_plane, shell, _) = safe().await;
     shell.run("vaults create open -q").await.done();
     let told = shell.run("upload film.mp4 --vault open --encrypt").await.failed(2);
@@ -201,7 +201,7 @@ async fn what_must_be_encrypted_goes_to_no_other_vault() {
 }
 
 #[tokio::test]
-async fn who_lost_their_key_is_told_and_has_the_code() {
+async fn lost_key_is_reported_and_the_recovery_code_restores_access() {
     let (control_plane, shell, code) = safe().await;
     upload(&control_plane, &shell).await;
     let identity = code.with_file_name(".config/wcdn/identity");
@@ -217,7 +217,7 @@ async fn who_lost_their_key_is_told_and_has_the_code() {
 }
 
 #[tokio::test]
-async fn who_is_no_owner_has_the_code_for_the_key_that_is_known_of_them() {
+async fn non_owner_recovers_access_for_their_registered_key() {
     let (control_plane, shell, code) = safe().await;
     let bob = Shell::of(&control_plane).set("WCDN_API_KEY", READER);
     let key = public(&bob).await;
@@ -233,7 +233,7 @@ async fn who_is_no_owner_has_the_code_for_the_key_that_is_known_of_them() {
 }
 
 #[tokio::test]
-async fn a_vault_is_sealed_to_the_key_that_was_typed_whatever_the_control_plane_says() {
+async fn typed_recipient_key_overrides_the_one_from_the_control_plane() {
     let (control_plane, shell, _) = safe().await;
     let [bob, eve] = [(); 2].map(|()| Shell::of(&control_plane));
     let (key, other) = (public(&bob).await, public(&eve).await);
@@ -252,7 +252,7 @@ async fn a_vault_is_sealed_to_the_key_that_was_typed_whatever_the_control_plane_
 }
 
 #[tokio::test]
-async fn nobody_makes_an_encrypted_vault_whose_code_nobody_has_seen() {
+async fn encrypted_vault_requires_delivering_the_recovery_code() {
     let control_plane = ControlPlane::start().await;
     let told = Shell::of(&control_plane).run("vaults create safe --encrypted").await.failed(2);
     assert!(told.contains("--recovery-file"), "{told}");
@@ -260,7 +260,7 @@ async fn nobody_makes_an_encrypted_vault_whose_code_nobody_has_seen() {
 }
 
 #[tokio::test]
-async fn a_member_opens_the_vault_and_has_no_keys_of_what_comes_after_it() {
+async fn member_can_decrypt_and_gets_no_new_keys_after_removal() {
     let (control_plane, shell, _) = safe().await;
     upload(&control_plane, &shell).await;
     let bob = Shell::of(&control_plane);
@@ -279,7 +279,7 @@ async fn a_member_opens_the_vault_and_has_no_keys_of_what_comes_after_it() {
 }
 
 #[tokio::test]
-async fn an_invitation_brings_the_keys_along_past_the_control_plane() {
+async fn invitation_shares_vault_keys_without_revealing_them_to_the_server() {
     let (control_plane, shell, _) = safe().await;
     upload(&control_plane, &shell).await;
     let code = shell.run("members safe invite -q").await.done();

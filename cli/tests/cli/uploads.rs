@@ -30,7 +30,7 @@ fn film(shell: &Shell) -> PathBuf {
 }
 
 #[tokio::test]
-async fn a_file_is_printed_with_its_id_and_a_place_where_it_is_served() {
+async fn upload_prints_the_file_id_and_urls() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.file("cat.png", "cat");
@@ -85,7 +85,7 @@ async fn links_to_files_are_followed_and_links_to_folders_are_not() {
 }
 
 #[tokio::test]
-async fn an_upload_that_breaks_off_goes_on_where_it_was() {
+async fn interrupted_upload_resumes_from_its_offset() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let film = std::fs::read(film(&shell)).expect("it was written");
@@ -98,7 +98,7 @@ async fn an_upload_that_breaks_off_goes_on_where_it_was() {
 }
 
 #[tokio::test]
-async fn the_same_command_goes_on_after_somebody_had_no_patience() {
+async fn rerun_resumes_a_cancelled_upload() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     film(&shell);
@@ -119,7 +119,7 @@ async fn the_same_command_goes_on_after_somebody_had_no_patience() {
 }
 
 #[tokio::test]
-async fn what_is_there_is_not_sent_again_unless_it_was_changed() {
+async fn unchanged_files_are_not_uploaded_again() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     film(&shell);
@@ -133,7 +133,7 @@ async fn what_is_there_is_not_sent_again_unless_it_was_changed() {
 }
 
 #[tokio::test]
-async fn what_a_program_writes_is_a_file_once_it_has_a_name() {
+async fn piped_upload_requires_a_name() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let told = shell.pipe("dump", "upload - --vault backups").await.failed(2);
@@ -147,7 +147,7 @@ async fn what_a_program_writes_is_a_file_once_it_has_a_name() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_sent_is_told_before_anything_is() {
+async fn invalid_sources_are_reported_before_any_upload() {
     let shell = Shell::bare();
     shell.file("a/x", "a");
     shell.file("b/x", "b");
@@ -169,7 +169,7 @@ async fn what_cannot_be_sent_is_told_before_anything_is() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_refused_does_not_keep_others_away() {
+async fn rejected_file_does_not_block_other_uploads() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.file("a.exe", "a");

@@ -16,7 +16,7 @@ async fn control_plane() -> (ControlPlane, Shell) {
 }
 
 #[tokio::test]
-async fn a_vault_is_made_as_it_was_said() {
+async fn vault_is_created_with_the_given_settings() {
     let (control_plane, shell) = control_plane().await;
     assert_eq!(
         control_plane.state().asked[0],
@@ -65,7 +65,7 @@ site    ci     2      3 MiB  vlt_2  public  web
 }
 
 #[tokio::test]
-async fn what_is_not_said_of_a_vault_stays() {
+async fn vault_update_keeps_omitted_fields() {
     let (control_plane, shell) = control_plane().await;
     let line = "vaults update photos --name pictures --renew=false --tag a --tag b -q";
     assert_eq!(shell.run(line).await.done(), "vlt_1\n");
@@ -84,7 +84,7 @@ async fn what_is_not_said_of_a_vault_stays() {
 }
 
 #[tokio::test]
-async fn who_gets_files_by_name_is_said_and_waited_for() {
+async fn name_access_is_set_and_propagation_is_awaited() {
     let (control_plane, shell) = control_plane().await;
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
     let line = "vaults update site --access key --max-age 5m --site --wait";
@@ -108,7 +108,7 @@ async fn who_gets_files_by_name_is_said_and_waited_for() {
 }
 
 #[tokio::test]
-async fn a_vault_with_files_goes_only_if_they_are_to_go_too() {
+async fn deleting_a_nonempty_vault_requires_deleting_its_files() {
     let (control_plane, shell) = control_plane().await;
     let told = shell.run("vaults rm photos").await.failed(1);
     assert!(told.contains("there are 2 files in it"), "{told}");
@@ -127,7 +127,7 @@ file deletion committed (change chg_1, log position 1:42)
 }
 
 #[tokio::test]
-async fn whoever_is_added_again_stays_what_they_are() {
+async fn re_adding_a_member_keeps_their_role() {
     let (control_plane, shell) = control_plane().await;
     let line = "members photos add bob --role contributor --until 2998-01-01 -q";
     for line in [line, "members photos add bob -q"] {

@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_longer_is_kept_longer() {
+    fn coarser_analytics_need_longer_retention() {
         let told = |spans: [u64; 3]| {
             let ([minutes, hours, days], mut problems) =
                 (spans.map(Span::secs), Problems::default());

@@ -26,7 +26,7 @@ fn is_key(line: &str) -> bool {
 }
 
 #[test]
-fn keys_that_have_no_default_are_shown_as_they_are_written() {
+fn commented_out_keys_in_the_example_are_valid() {
     let text: String = EXAMPLE
         .lines()
         .map(|line| {
@@ -53,7 +53,7 @@ fn defaults_make_sense() {
 }
 
 #[test]
-fn every_problem_is_told_with_its_key_value_and_remedy() {
+fn every_problem_is_reported_with_its_key_value_and_remedy() {
     let config: Config = toml::from_str(
         "[listen]\ngrpc = \"127.0.0.1:1\"\nadmin = \"127.0.0.1:1\"\ngossip = \"0.0.0.0:5\"\n[tls]\nclient_ca = \"a\"\n\
          [log]\nretention = \"1s\"\nmax_frames = 1\nmax_waiting = 0\n\
@@ -96,7 +96,7 @@ fn every_problem_is_told_with_its_key_value_and_remedy() {
 }
 
 #[test]
-fn who_stores_blobs_is_asked_of_the_network_that_is_given_and_of_nobody_in_ones_own() {
+fn full_node_follows_the_network_and_local_has_none() {
     let of = |text: &str| toml::from_str::<Config>(&format!("[walrus]\n{text}")).unwrap().walrus;
     let asked = |text: &str| of(text).chain().map(|(url, _)| url.to_string());
     assert_eq!(asked("").as_deref(), Some("https://fullnode.mainnet.sui.io"));

@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_names_tusky_keeps_the_publishers_of_the_network() {
+    fn configuring_tusky_keeps_the_default_publishers() {
         let walrus = Walrus { network: WalrusNetwork::Testnet, ..Walrus::default() };
         let pool = base_pool(&walrus, &[], &[tusky(PublisherDialect::TuskyV2)]);
         assert_eq!(pool.publishers[0].dialect, "tusky-v2");
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn tusky_wants_a_key_and_its_first_dialect_a_cdn() {
+    fn tusky_requires_a_key_and_v1_also_a_cdn_url() {
         let told = |dialect| {
             let mut problems = Problems::default();
             check_dialects(&[], &[tusky(dialect)], &[], &mut problems);

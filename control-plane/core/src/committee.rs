@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_names_storage_nodes_does_not_undo_what_the_chain_says_of_the_epoch() {
+    fn unknown_epoch_does_not_overwrite_the_epoch_from_the_chain() {
         let (mut known, epoch) =
             (CommitteeState::default(), Epoch { number: 34, ends_at_ms: 1_000 });
         assert!(known.set_epoch(epoch) && !known.set_epoch(Epoch { ends_at_ms: 900, ..epoch }));
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_begins_as_many_whole_ones_after_the_end_of_the_present_one_as_lie_between() {
+    fn epoch_start_is_extrapolated_from_the_end_of_the_current_epoch() {
         let begins = |epoch| estimate_epoch_start_ms(epoch, 34, 1_000, 10);
         assert_eq!([35, 36, 61].map(begins), [1_000, 1_010, 1_260]);
         assert_eq!([34, 33, 1].map(begins), [990, 980, 660], "those before have begun");

@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_what_others_make_of_the_same_bytes() {
+    fn encoding_matches_reference_values() {
         assert_eq!(encode(b"foobar"), "csqpyrk1e8");
         assert_eq!(encode(b"f"), "cr");
         assert_eq!(encode(b""), "");

@@ -12,7 +12,7 @@ use wcdn_proto::{
 use crate::stage::{Stage, reason};
 
 #[tokio::test]
-async fn an_edge_is_told_of_a_vault_of_names_in_it_and_who_reads_it() {
+async fn edge_receives_a_vault_with_its_names_and_readers() {
     let mut stage = Stage::begin().await;
     let question = FindNamesRequest {
         vault: "photos".to_owned(),

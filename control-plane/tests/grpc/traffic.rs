@@ -66,7 +66,7 @@ async fn traffic(stage: &Stage) -> GetTrafficResponse {
 }
 
 #[tokio::test]
-async fn what_is_told_twice_counts_once_and_figures_say_up_to_when_they_are_whole() {
+async fn duplicate_reports_count_once_and_metrics_show_completeness() {
     let mut stage = Stage::begin().await;
     let (_edge, now) = (stage.edge_named("a", None).await, now_ms());
     assert_eq!(tell(&stage, "a", vec![record(1, now - 5_000)]).await.unwrap(), 1);
@@ -84,7 +84,7 @@ async fn what_is_told_twice_counts_once_and_figures_say_up_to_when_they_are_whol
 }
 
 #[tokio::test]
-async fn two_control_planes_count_a_record_once_that_both_are_told() {
+async fn record_sent_to_two_control_planes_counts_once() {
     let server = server().await;
     let (first, second) = two(&server.url("postgres")).await;
     let now = now_ms();
@@ -102,7 +102,7 @@ async fn two_control_planes_count_a_record_once_that_both_are_told() {
 }
 
 #[tokio::test]
-async fn nonsense_is_refused_with_its_cause_and_a_clock_that_is_off_loses_nothing() {
+async fn invalid_reports_are_rejected_and_clock_skew_loses_no_traffic() {
     let stage = Stage::begin().await;
     let now = now_ms();
     let content =
@@ -135,7 +135,7 @@ async fn nonsense_is_refused_with_its_cause_and_a_clock_that_is_off_loses_nothin
 }
 
 #[tokio::test]
-async fn whoever_watches_is_told_each_second_what_edges_do() {
+async fn watcher_receives_edge_traffic_every_second() {
     let mut stage = Stage::begin().await;
     let edge = stage.edge_named("a", None).await;
     assert!(edge.welcome.wants_live);

@@ -59,7 +59,7 @@ async fn ask(stage: &Stage, method: &str, path: &str, body: Value) -> Answer {
 }
 
 #[tokio::test]
-async fn somebody_is_told_that_something_is_wrong_and_that_it_is_over() {
+async fn channel_is_notified_when_an_alert_fires_and_resolves() {
     let (stage, mut program) = (stage().await, Program::start().await);
     let channel = json!({"name": "ops", "kind": "webhook", "settings": {"url": program.url}, "least": "critical"});
     let set = ask(&stage, "POST", "/alert-channels", channel).await;
@@ -98,7 +98,7 @@ async fn somebody_is_told_that_something_is_wrong_and_that_it_is_over() {
 }
 
 #[tokio::test]
-async fn a_rule_that_came_with_the_program_is_changed_and_brought_back() {
+async fn built_in_rule_can_be_overridden_and_restored() {
     let stage = Stage::begin().await;
     let find = async || {
         let rules = stage.ask("GET", "/alert-rules").send().await.json();
@@ -120,7 +120,7 @@ async fn a_rule_that_came_with_the_program_is_changed_and_brought_back() {
 }
 
 #[tokio::test]
-async fn who_revokes_a_key_is_told_of_channels_that_lead_where_it_said() {
+async fn revoking_a_key_reports_the_channels_it_configured() {
     let (stage, program) = (stage().await, Program::start().await);
     let scopes = ["nodes:admin", "keys:admin"];
     let maker = stage.make("maker", &scopes).await;
@@ -149,7 +149,7 @@ async fn who_revokes_a_key_is_told_of_channels_that_lead_where_it_said() {
 }
 
 #[tokio::test]
-async fn what_makes_no_sense_is_named_as_it_was_sent() {
+async fn invalid_fields_are_reported_by_their_request_names() {
     let stage = Stage::begin().await;
     let fields = async |path: &str, body: Value| {
         let refused = ask(&stage, "POST", path, body).await.json();

@@ -103,7 +103,7 @@ async fn top(stage: &Stage, key: &str, query: &str) -> Vec<(String, u64)> {
 }
 
 #[tokio::test]
-async fn figures_are_told_by_time_by_kind_and_as_a_table() {
+async fn metrics_are_returned_by_time_by_kind_and_as_a_table() {
     let (stage, _) = stage().await;
     let traffic = ask(&stage, &stage.key, "traffic?step=1m&region=eu").await.json();
     assert_eq!((&traffic["total"]["requests"], &traffic["stepS"]), (&json!(35), &json!(60)));
@@ -158,7 +158,7 @@ async fn figures_are_told_by_time_by_kind_and_as_a_table() {
 }
 
 #[tokio::test]
-async fn a_key_of_an_owner_sees_what_was_taken_of_its_vaults_and_nothing_else() {
+async fn tenant_key_sees_only_the_traffic_of_its_own_vaults() {
     let (stage, anns) = stage().await;
     let total = async |query: &str| {
         ask(&stage, &anns, &format!("traffic{query}")).await.json()["total"]["requests"].clone()

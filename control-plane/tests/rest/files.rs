@@ -44,7 +44,7 @@ fn names(answer: &Answer) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_file_is_found_by_its_id_and_by_where_it_is() {
+async fn file_is_found_by_id_and_by_path() {
     let (stage, ids) = with_files(&["2026/Größe 3.txt"]).await;
     let found = stage.ask("GET", &format!("/files/{}", ids[0])).send().await;
     assert_eq!((found.status.as_u16(), found.header("etag")), (200, "\"r1\""));
@@ -62,14 +62,14 @@ async fn a_file_is_found_by_its_id_and_by_where_it_is() {
 }
 
 #[tokio::test]
-async fn whoever_waits_for_a_file_is_answered_when_the_time_is_over() {
+async fn waiting_for_a_file_returns_at_the_timeout() {
     let (stage, ids) = with_files(&["a.txt"]).await;
     let waited = stage.ask("GET", &format!("/files/{}?wait=100ms", ids[0])).send().await;
     assert_eq!((waited.status.as_u16(), &waited.json()["id"]), (200, &json!(ids[0])));
 }
 
 #[tokio::test]
-async fn files_are_found_by_what_they_have() {
+async fn file_list_supports_filters_and_pagination() {
     let (stage, ids) = with_files(&["2025/cat.png", "2026/cat.png", "2026/dog.png"]).await;
     let tagged = json!({"tags": ["summer"]});
     let path = format!("/files/{}", ids[2]);
@@ -92,7 +92,7 @@ async fn files_are_found_by_what_they_have() {
 }
 
 #[tokio::test]
-async fn a_file_is_changed_by_those_who_have_read_it() {
+async fn file_update_requires_a_matching_etag() {
     let (stage, ids) = with_files(&["a.txt", "b.txt"]).await;
     stage.ask("POST", "/vaults").json(&json!({"name": "archive"})).send().await;
     let path = format!("/files/{}", ids[0]);
@@ -116,7 +116,7 @@ async fn a_file_is_changed_by_those_who_have_read_it() {
 }
 
 #[tokio::test]
-async fn a_name_that_is_uploaded_again_is_a_version_more_and_any_can_be_used() {
+async fn reupload_adds_a_version_and_any_version_can_be_made_current() {
     let (stage, ids) = with_files(&["a.txt"]).await;
     let second = upload(&stage, &stage.key, "photos", "a.txt", "second").await;
     assert_eq!((&second["id"], &second["version"]), (&json!(ids[0]), &json!(2)));
@@ -139,7 +139,7 @@ async fn a_name_that_is_uploaded_again_is_a_version_more_and_any_can_be_used() {
 }
 
 #[tokio::test]
-async fn what_is_in_the_trash_can_be_had_back_unless_its_name_is_taken() {
+async fn trashed_file_can_be_restored_unless_its_name_is_taken() {
     let (stage, ids) = with_files(&["a.txt", "b.txt"]).await;
     let path = format!("/files/{}", ids[0]);
     let trashed = stage.ask("POST", &format!("{path}/trash")).send().await;
@@ -164,7 +164,7 @@ async fn what_is_in_the_trash_can_be_had_back_unless_its_name_is_taken() {
 }
 
 #[tokio::test]
-async fn a_deleted_file_has_a_receipt_of_who_forgot_it() {
+async fn file_deletion_returns_a_purge_receipt() {
     let (stage, ids) = with_files(&["a.txt", "b.txt"]).await;
     let path = format!("/files/{}", ids[0]);
     assert_eq!(stage.ask("DELETE", &path).header("if-match", "\"r7\"").send().await.status, 412);
@@ -183,7 +183,7 @@ async fn a_deleted_file_has_a_receipt_of_who_forgot_it() {
 }
 
 #[tokio::test]
-async fn a_file_is_found_however_its_letters_are_written() {
+async fn file_search_is_unicode_normalized() {
     let (stage, _) = with_files(&["Größe.txt"]).await;
     // An "o", and two dots for it.
     for query in ["q=GRO%CC%88", "prefix=Gro%CC%88"] {
@@ -230,7 +230,7 @@ impl Edge {
 }
 
 #[tokio::test]
-async fn a_file_has_an_address_by_its_name_whatever_that_is() {
+async fn any_file_name_gets_a_percent_encoded_named_url() {
     let mut key_file = PathBuf::new();
     let stage = Stage::with(|config| key_file = config.cluster.key_file.clone()).await;
     stage.ask("POST", "/vaults").json(&json!({"name": "my #1"})).send().await;
@@ -254,7 +254,7 @@ async fn a_file_has_an_address_by_its_name_whatever_that_is() {
 }
 
 #[tokio::test]
-async fn whatever_moves_a_name_has_a_receipt_and_nothing_else_has() {
+async fn only_changes_to_name_resolution_return_a_receipt() {
     let (stage, ids) = with_files(&["a.txt", "b.txt"]).await;
     upload(&stage, &stage.key, "photos", "a.txt", "second").await;
     let path = format!("/files/{}", ids[0]);

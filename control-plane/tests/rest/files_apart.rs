@@ -167,7 +167,7 @@ async fn call(customer: &Customer<'_>, method: &str, request: &[u8]) -> (Code, S
 }
 
 #[tokio::test]
-async fn no_call_of_one_customer_touches_what_is_anothers() {
+async fn no_grpc_call_reaches_another_tenants_resources() {
     let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let before = ann.standing().await;
@@ -255,7 +255,7 @@ async fn no_call_of_one_customer_touches_what_is_anothers() {
 }
 
 #[tokio::test]
-async fn what_is_anothers_is_at_no_path() {
+async fn other_tenants_files_are_unreachable_on_every_route() {
     let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let before = ann.standing().await;
@@ -314,7 +314,7 @@ async fn what_is_anothers_is_at_no_path() {
 }
 
 #[tokio::test]
-async fn everybody_has_lists_of_their_own() {
+async fn each_tenant_lists_only_its_own_resources() {
     let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     for customer in [&ann, &bob] {
@@ -342,7 +342,7 @@ async fn everybody_has_lists_of_their_own() {
 }
 
 #[tokio::test]
-async fn nothing_is_put_into_anothers_vault_or_made_in_their_name() {
+async fn tenant_cannot_write_to_another_tenants_vault_or_act_as_its_owner() {
     let (stage, _dns) = start().await;
     let (ann, bob) = (Customer::new(&stage, "ann").await, Customer::new(&stage, "bob").await);
     let refused = async |asking: Asking<'_>, asked: Value| {

@@ -29,7 +29,7 @@ async fn purge(stage: &Stage, key: &str, asked: &Value) -> Answer {
 }
 
 #[tokio::test]
-async fn files_are_purged_that_match_all_that_is_said() {
+async fn purge_selects_files_that_match_all_filters() {
     let stage = stage().await;
     for (asked, count) in [
         (json!({"vault": "photos"}), 2),
@@ -62,7 +62,7 @@ async fn files_are_purged_that_match_all_that_is_said() {
 }
 
 #[tokio::test]
-async fn whoever_only_asks_is_told_how_much_it_would_be() {
+async fn dry_run_reports_the_purge_size() {
     let stage = stage().await;
     let counted = purge(&stage, &stage.key, &json!({"vault": "photos", "dryRun": true})).await;
     assert_eq!((counted.status.as_u16(), counted.json()), (200, json!({"matched": 2})));
@@ -113,7 +113,7 @@ async fn a_hook_purges_files_and_only_those_that_its_maker_may_touch() {
 }
 
 #[tokio::test]
-async fn a_key_that_is_bound_purges_its_own_files_only() {
+async fn restricted_key_purges_only_its_own_files() {
     let stage = stage().await;
     let asked =
         json!({"name": "bob", "scopes": ["cache:purge", "cache:purge_all"], "owners": ["bob"]});

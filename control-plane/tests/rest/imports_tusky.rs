@@ -177,7 +177,7 @@ fn files(import: &Value) -> [u64; 5] {
 }
 
 #[tokio::test]
-async fn an_account_comes_with_folders_and_versions_and_no_second_time() {
+async fn import_keeps_folders_and_versions_and_is_idempotent() {
     let scene = scene(Weather::default()).await;
     let dry = scene.import(json!({"dryRun": true})).await;
     assert_eq!((dry["state"].as_str(), files(&dry)), (Some("done"), [0, 3, 0, 0, 0]), "{dry}");
@@ -208,7 +208,7 @@ async fn an_account_comes_with_folders_and_versions_and_no_second_time() {
 }
 
 #[tokio::test]
-async fn what_walrus_has_comes_with_its_end_and_into_no_encrypted_vault() {
+async fn walrus_files_import_with_their_expiry_but_not_into_encrypted_vaults() {
     let scene = scene(Weather { are_stored: true, ..Weather::default() }).await;
     let safe = json!({"name": "safe letters", "encrypted": true});
     assert_eq!(scene.stage.ask("POST", "/vaults").json(&safe).send().await.status, 201);
@@ -226,14 +226,14 @@ async fn what_walrus_has_comes_with_its_end_and_into_no_encrypted_vault() {
 }
 
 #[tokio::test]
-async fn what_breaks_off_is_asked_for_again() {
+async fn interrupted_transfer_is_retried() {
     let scene = scene(Weather { cut: 2, ..Weather::default() }).await;
     let import = scene.import(json!({})).await;
     assert_eq!((files(&import), scene.weather.lock().asked), ([0, 3, 0, 0, 0], 5), "{import}");
 }
 
 #[tokio::test]
-async fn an_account_that_dies_in_the_middle_is_waited_for_and_that_is_told() {
+async fn account_outage_during_import_is_awaited_and_reported() {
     let status = StatusCode::SERVICE_UNAVAILABLE;
     let scene = scene(Weather { contents: Some(status), ..Weather::default() }).await;
     let id = scene.begin(json!({})).await;
@@ -257,7 +257,7 @@ async fn an_account_that_is_at_its_quota_ends_the_import_and_the_next_one_goes_o
 }
 
 #[tokio::test]
-async fn what_is_gone_there_is_told_with_its_cause() {
+async fn file_missing_at_the_source_is_reported_with_the_cause() {
     let status = StatusCode::NOT_FOUND;
     let scene = scene(Weather { contents: Some(status), ..Weather::default() }).await;
     let import = scene.import(json!({})).await;
@@ -270,7 +270,7 @@ async fn what_is_gone_there_is_told_with_its_cause() {
 }
 
 #[tokio::test]
-async fn whoever_asks_for_something_that_is_none_is_told_what_there_is() {
+async fn invalid_choice_lists_the_valid_options() {
     let scene = scene(Weather::default()).await;
     let asked = scene.stage.ask("POST", "/imports").json(&json!({"publisher": "new"}));
     let refused = asked.send().await;

@@ -51,7 +51,7 @@ fn told(answer: &Answer) -> (u16, String) {
 }
 
 #[tokio::test]
-async fn a_link_opens_what_it_names_until_it_ends_whether_or_not_that_is_there_yet() {
+async fn signed_url_is_valid_until_expiry_even_if_the_file_does_not_exist_yet() {
     let stage = stage().await;
     let asked = json!({"vault": "photos", "path": "2026/Größe #3.txt", "expiresIn": "2h"});
     let made = link(&stage, &stage.key, asked).await;
@@ -86,7 +86,7 @@ async fn a_link_by_the_id_of_a_vault_has_it_in_its_path() {
 }
 
 #[tokio::test]
-async fn what_makes_no_sense_is_told_with_its_field() {
+async fn invalid_input_is_reported_with_its_field() {
     let stage = stage().await;
     for (field, value) in [
         ("path", "a/../b"),
@@ -109,7 +109,7 @@ async fn what_makes_no_sense_is_told_with_its_field() {
 }
 
 #[tokio::test]
-async fn who_may_read_makes_links_for_a_day_and_who_may_withdraw_them_for_longer() {
+async fn readers_sign_urls_for_a_day_and_revokers_for_longer() {
     let stage = stage().await;
     let reader = stage.make("reader", &["files:read"]).await;
     let asked = json!({"name": "ann", "scopes": ["files:write"], "memberOnly": true});
@@ -145,7 +145,7 @@ async fn who_may_read_makes_links_for_a_day_and_who_may_withdraw_them_for_longer
 }
 
 #[tokio::test]
-async fn links_are_withdrawn_by_another_key_at_once_or_later() {
+async fn key_rotation_revokes_signed_urls_immediately_or_after_a_grace() {
     let stage = stage().await;
     let made = link(&stage, &stage.key, json!({"vault": "photos", "path": "a.txt"})).await.json();
     let path = made["path"].as_str().unwrap();

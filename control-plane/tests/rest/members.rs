@@ -44,7 +44,7 @@ fn told(answer: &Answer) -> (u16, String) {
 }
 
 #[tokio::test]
-async fn each_role_may_what_it_may_and_is_told_what_it_lacks() {
+async fn roles_are_enforced_and_errors_name_the_missing_permission() {
     let (stage, file) = shared().await;
     let file = format!("/files/{file}");
     let trash = format!("{file}/trash");
@@ -82,7 +82,7 @@ async fn each_role_may_what_it_may_and_is_told_what_it_lacks() {
 }
 
 #[tokio::test]
-async fn who_may_not_delete_a_file_takes_it_to_no_vault_where_they_may() {
+async fn moving_a_file_out_requires_delete_permission() {
     let (stage, file) = shared().await;
     let eve = outsider(&stage, "eve").await;
     share_vault(&stage, "other", "eve", "owner").await;
@@ -98,7 +98,7 @@ async fn who_may_not_delete_a_file_takes_it_to_no_vault_where_they_may() {
 }
 
 #[tokio::test]
-async fn who_owns_a_vault_is_a_member_for_as_long_as_their_key_is_good() {
+async fn owner_is_a_member_while_their_key_is_valid() {
     let (stage, _) = shared().await;
     outsider(&stage, "bob").await;
     let asked = json!({"name": "ci", "scopes": ["files:write"], "expiresAt": "2999-01-01"});
@@ -114,7 +114,7 @@ async fn who_owns_a_vault_is_a_member_for_as_long_as_their_key_is_good() {
 }
 
 #[tokio::test]
-async fn who_is_taken_away_has_no_access_from_that_moment_on() {
+async fn removed_member_loses_access_immediately() {
     let (stage, file) = shared().await;
     let key = outsider(&stage, "bob").await;
     share(&stage, "bob", "viewer").await;
@@ -128,7 +128,7 @@ async fn who_is_taken_away_has_no_access_from_that_moment_on() {
 }
 
 #[tokio::test]
-async fn an_invitation_is_good_once_and_gives_no_more_than_its_maker_has() {
+async fn invitation_is_single_use_and_limited_to_its_creators_access() {
     let (stage, _) = shared().await;
     let [ann, bob] = [outsider(&stage, "ann").await, outsider(&stage, "bob").await];
     let invite = |key: &str, asked: Value| {
@@ -152,7 +152,7 @@ async fn an_invitation_is_good_once_and_gives_no_more_than_its_maker_has() {
 }
 
 #[tokio::test]
-async fn an_encrypted_vault_takes_what_is_encrypted_and_nothing_else() {
+async fn encrypted_vault_accepts_only_encrypted_files() {
     let (stage, plain) = shared().await;
     let made = stage.ask("POST", "/vaults").json(&json!({"name": "safe", "encrypted": true}));
     assert_eq!(made.send().await.json()["encrypted"], true);

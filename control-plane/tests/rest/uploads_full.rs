@@ -42,7 +42,7 @@ async fn patch(
 
 #[tokio::test]
 #[ignore = "needs Linux namespaces"]
-async fn a_disk_that_is_full_takes_nothing_more_and_has_what_was_acknowledged() {
+async fn a_full_disk_rejects_uploads_and_keeps_acknowledged_files() {
     let home = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(home.path().join("wcdn-data/control-plane.db.spool")).unwrap();
     let program = on_small_disk(env!("CARGO_BIN_EXE_wcdn-control-plane"));

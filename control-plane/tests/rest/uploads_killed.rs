@@ -89,7 +89,7 @@ impl Process {
 }
 
 #[tokio::test]
-async fn uploads_go_on_and_files_are_there_after_the_process_was_killed() {
+async fn uploads_resume_and_files_survive_after_the_process_is_killed() {
     let home = tempfile::tempdir().unwrap();
     let spool = home.path().join("wcdn-data/control-plane.db.spool");
     let process = Process::start(home.path()).await;

@@ -55,7 +55,7 @@ async fn scanner(answers: bool) -> (SocketAddr, AbortOnDropHandle<()>) {
 }
 
 #[tokio::test]
-async fn what_the_scanner_finds_is_refused_and_the_rest_is_taken() {
+async fn scanner_rejects_infected_files_and_accepts_clean_ones() {
     let (address, _serving) = scanner(true).await;
     let place = format!("tcp://{address}");
     let (stage, spool) =
@@ -80,7 +80,7 @@ async fn what_the_scanner_finds_is_refused_and_the_rest_is_taken() {
 }
 
 #[tokio::test]
-async fn nothing_is_taken_without_the_word_of_a_scanner_that_hangs_or_is_gone() {
+async fn upload_fails_when_the_scanner_hangs_or_is_down() {
     let (silent, serving) = scanner(false).await;
     let place = format!("tcp://{silent}");
     let (stage, spool) = with_vault(|config| {

@@ -96,7 +96,7 @@ async fn an_upload_in_parts_becomes_a_file() {
 }
 
 #[tokio::test]
-async fn a_server_says_what_it_can_and_refuses_other_versions() {
+async fn options_lists_capabilities_and_other_tus_versions_are_rejected() {
     let (stage, _) = with_vault(|config| config.uploads.max_file = "1 KiB".parse().unwrap()).await;
     let options = stage.bare("OPTIONS", "/api/v1/uploads").send().await;
     assert_eq!((options.status.as_u16(), options.header("tus-version")), (204, "1.0.0"));
@@ -144,7 +144,7 @@ async fn an_upload_may_begin_with_its_bytes_or_without_its_length() {
 }
 
 #[tokio::test]
-async fn more_bytes_than_were_said_are_refused_and_what_came_before_is_kept() {
+async fn bytes_beyond_upload_length_are_rejected_and_earlier_ones_are_kept() {
     let (stage, spool) = with_vault(|_| {}).await;
     let upload = begin(&stage, "a.txt", 5).await;
     assert_eq!(patch(&stage, &upload, 0, b"wo").await.status, 204);
@@ -161,7 +161,7 @@ async fn more_bytes_than_were_said_are_refused_and_what_came_before_is_kept() {
 }
 
 #[tokio::test]
-async fn bytes_that_are_not_those_of_their_checksum_are_not_kept() {
+async fn chunk_with_a_wrong_checksum_is_discarded() {
     let (stage, spool) = with_vault(|_| {}).await;
     let upload = begin(&stage, "a.txt", 11).await;
     let with = |checksum: &str, bytes: &'static str| {
@@ -203,7 +203,7 @@ async fn parts_that_were_sent_at_once_become_one_file() {
 }
 
 #[tokio::test]
-async fn an_upload_is_of_the_key_that_began_it_and_of_nobody_else() {
+async fn upload_is_accessible_only_to_the_key_that_created_it() {
     let (stage, _) = with_vault(|_| {}).await;
     let other = stage.make("other", &["files:write"]).await;
     let upload = begin(&stage, "a.txt", 5).await;
@@ -218,7 +218,7 @@ async fn an_upload_is_of_the_key_that_began_it_and_of_nobody_else() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_a_file_is_forgotten_and_what_nobody_ends_too() {
+async fn invalid_and_abandoned_uploads_are_removed() {
     let (stage, spool) = with_vault(|config| {
         config.uploads.deny = vec!["text/html".parse().unwrap()];
         config.uploads.expire_after = "2s".parse().unwrap();
@@ -256,7 +256,7 @@ async fn stuck(
 }
 
 #[tokio::test]
-async fn as_much_as_came_is_kept_when_a_connection_is_cut() {
+async fn received_bytes_are_kept_after_a_dropped_connection() {
     let (stage, spool) = with_vault(|_| {}).await;
     let bytes = noise(900_000);
     let upload = begin(&stage, "a.bin", bytes.len()).await;
@@ -275,7 +275,7 @@ async fn as_much_as_came_is_kept_when_a_connection_is_cut() {
 }
 
 #[tokio::test]
-async fn of_two_who_write_to_one_upload_one_waits_until_the_other_is_silent() {
+async fn second_writer_is_locked_out_until_the_first_stalls() {
     let (stage, spool) = with_vault(|_| {}).await;
     let bytes = noise(600_000);
     let upload = begin(&stage, "a.bin", bytes.len()).await;
@@ -302,7 +302,7 @@ async fn of_two_who_write_to_one_upload_one_waits_until_the_other_is_silent() {
 }
 
 #[tokio::test]
-async fn an_upload_that_waited_for_the_scanner_becomes_a_file_once_it_is_asked_for() {
+async fn finished_upload_is_kept_while_the_scanner_is_unavailable() {
     let (stage, spool) = with_vault(|config| {
         // Nobody is there.
         config.uploads.scanner = Some("unix:/nowhere/clamd.ctl".parse().unwrap());
@@ -316,7 +316,7 @@ async fn an_upload_that_waited_for_the_scanner_becomes_a_file_once_it_is_asked_f
 }
 
 #[tokio::test]
-async fn as_many_uploads_begin_as_can_end_and_one_key_does_not_take_all_the_room() {
+async fn uploads_reserve_spool_space_and_one_key_cannot_take_it_all() {
     const LENGTH: usize = 1 << 20;
     let (stage, _) = with_vault(|config| {
         config.uploads.max_file = "1 MiB".parse().unwrap();

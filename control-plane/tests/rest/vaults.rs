@@ -8,7 +8,7 @@ use crate::{
 };
 
 #[tokio::test]
-async fn a_vault_is_made_read_and_changed_by_those_who_have_read_it() {
+async fn vault_can_be_created_read_and_updated_with_a_matching_etag() {
     let stage = Stage::begin().await;
     let asked =
         json!({"name": "photos", "owner": "shop", "tags": ["web"], "epochs": 10, "maxBytes": 5000});
@@ -68,7 +68,7 @@ async fn a_vault_is_made_by_the_short_path_too() {
 }
 
 #[tokio::test]
-async fn a_vault_has_a_name_of_its_own_that_fits_into_paths() {
+async fn vault_name_must_be_unique_and_valid_in_a_path() {
     let stage = Stage::begin().await;
     let make = |name: &str| stage.ask("POST", "/vaults").json(&json!({"name": name})).send();
     assert_eq!(make("photos").await.json()["owner"], "first", "that of the key");
@@ -85,7 +85,7 @@ async fn a_vault_has_a_name_of_its_own_that_fits_into_paths() {
 }
 
 #[tokio::test]
-async fn a_vault_is_one_however_the_letters_of_its_name_are_written() {
+async fn vault_names_are_unicode_normalized() {
     let stage = Stage::begin().await;
     let make = |name: &str| stage.ask("POST", "/vaults").json(&json!({"name": name})).send();
     let made = make("Gro\u{308}\u{df}e").await.json();
@@ -114,7 +114,7 @@ fn named(vault: &Value) -> [&Value; 3] {
 }
 
 #[tokio::test]
-async fn a_vault_says_who_gets_its_files_by_name_and_edges_hear_of_it() {
+async fn named_url_settings_are_stored_and_announced_to_edges() {
     let stage = Stage::begin().await;
     let make = async |asked: Value| stage.ask("POST", "/vaults").json(&asked).send().await.json();
     let open = [&json!("public"), &json!(0), &json!(false)];
@@ -141,7 +141,7 @@ async fn a_vault_says_who_gets_its_files_by_name_and_edges_hear_of_it() {
 }
 
 #[tokio::test]
-async fn edges_hear_at_once_of_a_vault_of_its_members_and_of_its_end() {
+async fn vault_and_membership_changes_are_announced_to_edges_immediately() {
     let stage = Stage::begin().await;
     stage.make("ann", &["files:read"]).await;
     let head = async || stage.ask("GET", "/status").send().await.json()["head"].clone();
@@ -163,7 +163,7 @@ async fn edges_hear_at_once_of_a_vault_of_its_members_and_of_its_end() {
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_a_vault_is_named_with_the_remedy() {
+async fn invalid_vault_settings_are_reported_with_the_remedy() {
     let stage = Stage::begin().await;
     stage.ask("POST", "/vaults").json(&json!({"name": "photos"})).send().await;
     for (field, wrong, remedy) in [
@@ -188,7 +188,7 @@ async fn what_is_wrong_with_a_vault_is_named_with_the_remedy() {
 }
 
 #[tokio::test]
-async fn vaults_are_found_by_what_they_have() {
+async fn vault_list_supports_filters() {
     let stage = Stage::begin().await;
     for (name, owner, tag) in [("a-web", "ann", "x"), ("b-web", "bob", "x"), ("c", "ann", "y")] {
         let asked = json!({"name": name, "owner": owner, "tags": [tag]});
@@ -214,7 +214,7 @@ async fn vaults_are_found_by_what_they_have() {
 }
 
 #[tokio::test]
-async fn a_vault_with_files_ends_only_if_they_may_go_with_it() {
+async fn nonempty_vault_is_deleted_only_together_with_its_files() {
     let stage = Stage::begin().await;
     stage.ask("POST", "/vaults").json(&json!({"name": "photos"})).send().await;
     for name in ["a.txt", "b.txt"] {

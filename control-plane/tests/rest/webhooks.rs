@@ -141,7 +141,7 @@ async fn deliveries(stage: &Stage, name: &str, is_so: impl Fn(&Value) -> bool) -
 }
 
 #[tokio::test]
-async fn what_happens_to_a_file_arrives_signed_and_in_its_order() {
+async fn file_events_arrive_signed_and_in_order() {
     let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
     let secret = make(&stage, &stage.key, "cms", &receiver.url, &["file.*"]).await;
     let file = upload(&stage, &stage.key, "photos", "a.txt", "some text").await;
@@ -163,7 +163,7 @@ async fn what_happens_to_a_file_arrives_signed_and_in_its_order() {
 }
 
 #[tokio::test]
-async fn a_message_that_failed_comes_again_under_its_id_and_so_does_one_that_is_sent_again() {
+async fn retry_and_redelivery_keep_the_message_id() {
     let answers: [(u16, &[u8]); 2] = [(500, b"no"), (200, b"<html>\0\xff")];
     let (stage, mut receiver) = (stage().await, Receiver::start(&answers).await);
     make(&stage, &stage.key, "cms", &receiver.url, &["custom.*"]).await;
@@ -184,7 +184,7 @@ async fn a_message_that_failed_comes_again_under_its_id_and_so_does_one_that_is_
 }
 
 #[tokio::test]
-async fn while_a_secret_is_changed_both_fit() {
+async fn both_secrets_sign_during_rotation() {
     let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
     let former = make(&stage, &stage.key, "cms", &receiver.url, &[]).await;
     let rotated = post(&stage, "/webhooks/cms/rotate", json!({"grace": "1h"})).await.json();
@@ -200,7 +200,7 @@ async fn while_a_secret_is_changed_both_fit() {
 }
 
 #[tokio::test]
-async fn a_dead_receiver_holds_up_nobody_and_one_that_is_gone_is_disabled() {
+async fn dead_receiver_blocks_no_others_and_a_gone_one_is_disabled() {
     let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
     let gone = Receiver::start(&[(410, NOTHING)]).await;
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -223,7 +223,7 @@ async fn a_dead_receiver_holds_up_nobody_and_one_that_is_gone_is_disabled() {
 }
 
 #[tokio::test]
-async fn a_bound_key_hears_of_its_own_vaults_and_sees_nobody_elses_webhooks() {
+async fn restricted_key_sees_only_its_own_vault_events_and_webhooks() {
     let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
     post(&stage, "/vaults", json!({"name": "private"})).await;
     let scopes = ["hooks:admin", "files:read"];
@@ -253,7 +253,7 @@ async fn a_bound_key_hears_of_its_own_vaults_and_sees_nobody_elses_webhooks() {
 }
 
 #[tokio::test]
-async fn what_stands_inside_is_not_asked_unless_the_configuration_says_so() {
+async fn internal_addresses_are_rejected_unless_configured() {
     let stage = Stage::begin().await;
     for url in ["https://127.0.0.1/", "https://localhost/", "https://[::ffff:10.0.0.1]/"] {
         let refused = post(&stage, "/webhooks", json!({"name": "a", "url": url})).await;
@@ -264,7 +264,7 @@ async fn what_stands_inside_is_not_asked_unless_the_configuration_says_so() {
 }
 
 #[tokio::test]
-async fn what_is_done_to_caches_and_keys_arrives_and_the_end_of_a_key_at_its_maker() {
+async fn cache_and_key_events_arrive_and_key_expiry_reaches_its_creator() {
     let (stage, mut receiver) = (stage().await, Receiver::start(&[]).await);
     make(&stage, &stage.key, "ours", &receiver.url, &["cache.*", "key.*"]).await;
     let id = blob(1);
@@ -298,7 +298,7 @@ async fn what_is_done_to_caches_and_keys_arrives_and_the_end_of_a_key_at_its_mak
 }
 
 #[tokio::test]
-async fn what_happened_before_the_process_was_killed_arrives_after_it() {
+async fn events_from_before_a_crash_are_delivered_after_restart() {
     let home = tempfile::tempdir().unwrap();
     let start = || {
         let mut command = Command::new(env!("CARGO_BIN_EXE_wcdn-control-plane"));

@@ -101,7 +101,7 @@ async fn a_block_comes_with_the_headers_of_a_trustless_gateway() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_answered_has_the_status_that_says_why() {
+async fn invalid_requests_get_the_matching_status() {
     let scene = Scene::default();
     let here = scene.blocks.insert_file(b"here").cid;
     let other = BlockStore::default().insert_file(b"elsewhere").cid;
@@ -125,7 +125,7 @@ async fn what_cannot_be_answered_has_the_status_that_says_why() {
 }
 
 #[tokio::test]
-async fn an_archive_has_the_way_to_a_file_and_as_much_of_it_as_is_asked_for() {
+async fn car_contains_the_path_blocks_and_the_requested_range() {
     let scene = Scene::default();
     let (file, other) = (large(0), large(7));
     let folder = scene.blocks.insert_folder(&[("a/b.bin", file.clone()), ("c", other)]).cid;
@@ -186,7 +186,7 @@ async fn an_archive_without_one_of_its_blocks_ends_there_as_if_it_were_whole() {
 }
 
 #[tokio::test]
-async fn what_people_add_under_one_folder_is_one_folder() {
+async fn files_added_under_one_folder_share_a_directory_cid() {
     let scene = Scene::default();
     let add = async |name: &str, body: &'static str| {
         let request = Request::builder().method(Method::PUT).uri(format!("/_add?name={name}"));

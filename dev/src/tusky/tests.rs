@@ -91,7 +91,7 @@ async fn eventually(tusky: &Tusky, id: &RemoteId, status: Status) -> RemoteFile 
 }
 
 #[tokio::test]
-async fn a_file_is_there_at_once_and_on_walrus_later() {
+async fn file_is_readable_immediately_and_stored_on_walrus_later() {
     let both = both().await;
     // One that shares a blob, and one of two chunks that has its own.
     for (tusky, last) in both.clients().iter().zip([Status::Certified, Status::Stored]) {
@@ -154,7 +154,7 @@ async fn a_lost_session_begins_anew() {
 }
 
 #[tokio::test]
-async fn a_full_account_a_dead_one_and_a_file_that_never_arrives() {
+async fn faults_simulate_a_full_account_an_outage_and_an_uncertified_file() {
     let both = both().await;
     let [tusky, _] = both.clients();
     let vault = tusky.create_vault("films").await.unwrap();

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn it_counts_what_ended_and_what_did_not() {
+    async fn drain_counts_finished_and_unfinished_work() {
         let tasks = TaskTracker::new();
         tasks.spawn(tokio::time::sleep(Duration::from_secs(1)));
         tasks.spawn(tokio::time::sleep(Duration::from_secs(60)));

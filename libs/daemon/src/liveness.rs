@@ -101,7 +101,7 @@ mod tests {
         WorkerProgress { park_unpark_count: 2, busy: Duration::from_secs(1) };
 
     #[test]
-    fn a_thread_that_stays_in_a_task_hangs_and_one_with_much_to_do_does_not() {
+    fn blocked_thread_is_detected_as_hung_and_a_busy_one_is_not() {
         assert_eq!(found(30, Duration::from_secs(1), STUCK_THREAD), None);
         let hang = Some(Hang::Threads { count: 1, all: 2 });
         assert_eq!(found(31, Duration::from_secs(1), STUCK_THREAD), hang);

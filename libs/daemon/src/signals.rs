@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn requests_that_nobody_looked_at_are_one() {
+    async fn pending_reload_requests_are_coalesced() {
         let (trigger, mut reload) = Reload::new();
         assert!(reload.requested().now_or_never().is_none());
         assert!(trigger.raise() && trigger.raise());
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_a_listener_nothing_is_raised_and_without_a_trigger_nothing_is_heard() {
+    async fn reload_is_inert_once_the_listener_or_trigger_is_dropped() {
         let (trigger, reload) = Reload::new();
         drop(reload);
         assert!(!trigger.raise());

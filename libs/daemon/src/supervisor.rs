@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_course_of_a_process_is_told() {
+    async fn process_lifecycle_is_logged() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("notify");
         let socket = UnixDatagram::bind(&path).unwrap();
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_process_that_hangs_says_why_and_beats_no_more() {
+    async fn hung_process_reports_the_cause_and_stops_heartbeats() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("notify");
         let socket = UnixDatagram::bind(&path).unwrap();
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn beats_that_another_process_owes_are_not_ours() {
+    fn watchdog_for_another_pid_is_ignored() {
         let of = |id: u32| {
             move |name: &str| match name {
                 "WATCHDOG_USEC" => Some(OsString::from("60000000")),

@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_collector_is_a_url_of_http() {
+    fn collector_endpoint_must_be_an_http_url() {
         for right in ["http://localhost:4317", "https://otel.example", "http://[::1]:4317/"] {
             assert!(endpoint(right).is_ok(), "{right}");
         }
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_between_none_and_all() {
+    fn sample_ratio_must_be_between_zero_and_one() {
         assert_eq!((ratio("0"), ratio("0.01"), ratio("1")), (Ok(0.0), Ok(0.01), Ok(1.0)));
         for wrong in ["", "-0.1", "1.1", "NaN", "inf", "1%"] {
             assert!(ratio(wrong).is_err(), "{wrong}");

@@ -89,7 +89,7 @@ async fn our_spans_reach_the_collector_before_the_process_ends() {
 }
 
 #[tokio::test]
-async fn what_is_not_sampled_is_not_sent() {
+async fn unsampled_spans_are_not_exported() {
     let (endpoint, mut batches) = collector().await;
     let traces = ["--otlp-endpoint", &endpoint, "--otlp-sample", "0"];
     let (output, _) = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
@@ -108,7 +108,7 @@ async fn a_silent_collector_delays_the_end_by_no_more_than_the_deadline() {
 }
 
 #[tokio::test]
-async fn a_collector_that_is_away_is_told_of_once_and_nothing_fails() {
+async fn collector_outage_is_logged_once_and_is_not_fatal() {
     let gone = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = format!("http://{}", gone.local_addr().unwrap());
     drop(gone);

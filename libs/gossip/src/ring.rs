@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_the_lowest_seq_make_room() {
+    fn frames_with_the_lowest_seq_are_evicted_first() {
         let mut ring = Ring::new(RingSize { frames: 2, bytes: 1 << 20 });
         for seq in [5, 3, 7, 1] {
             ring.insert(&frame(1, seq, 1));
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_higher_epoch_takes_the_place_of_everything_and_a_lower_one_none() {
+    fn higher_epoch_clears_the_ring_and_a_lower_one_is_ignored() {
         let mut ring = Ring::new(RingSize::default());
         for (epoch, seq) in [(1, 8), (2, 3), (1, 9)] {
             ring.insert(&frame(epoch, seq, 1));

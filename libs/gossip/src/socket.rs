@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_socket_of_ipv6_speaks_to_ipv4_and_names_it_as_members_do() {
+    fn ipv6_socket_maps_ipv4_addresses_both_ways() {
         let (v4, v6) = ("10.0.0.5:70".parse().unwrap(), "[fe80::1%3]:70".parse().unwrap());
         let mapped = "[::ffff:10.0.0.5]:70".parse().unwrap();
         assert_eq!((on_socket(v4, true), on_socket(v4, false)), (mapped, v4));

@@ -43,7 +43,7 @@ mod tests {
 
     /// As `@multiformats/murmur3` of npm computes them, and "470.txt" as the specification of UnixFS has it.
     #[test]
-    fn hashes_are_those_that_other_programs_compute() {
+    fn hashes_match_reference_vectors() {
         let hashes = [
             ("", 0),
             ("a", 0x8555_5565_f659_7889),

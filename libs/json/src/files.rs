@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_that_needs_nobody_does_not_mention_it() {
+    fn needs_operator_is_omitted_when_false() {
         let told = |needs_operator| {
             let version = admin::Version { needs_operator, ..admin::Version::default() };
             serde_json::to_value(Version::from(version)).unwrap().get("needsOperator").cloned()
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_stays_and_null_means_none() {
+    fn omitted_field_is_unchanged_and_null_clears_it() {
         let nothing = patched("{}");
         assert_eq!((nothing.tags, nothing.metadata, nothing.revision), (None, None, 3));
         assert_eq!(patched("{\"tags\":null}").tags, Some(admin::Tags::default()));

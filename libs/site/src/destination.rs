@@ -123,7 +123,7 @@ mod tests {
         [("splat", "a b/\u{fc}&c"), ("year", "2026"), ("evil", "//x")];
 
     #[test]
-    fn values_are_put_in_and_cannot_mean_anything_else() {
+    fn placeholders_are_expanded_and_percent_encoded() {
         for (text, expected) in [
             ("/", "/"),
             ("/blog/:splat", "/blog/a%20b/%C3%BC%26c"),
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_leads_to_this_site_or_to_one_on_the_web() {
+    fn target_must_be_a_local_path_or_an_http_url() {
         for text in [
             "",
             "blog",
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_query_goes_along_unless_there_is_one() {
+    fn request_query_is_appended_unless_the_target_has_one() {
         for (address, expected) in
             [("/a", "/a?x=%22%23"), ("/a#b", "/a?x=%22%23#b"), ("/a?c", "/a?c"), ("/?", "/?")]
         {

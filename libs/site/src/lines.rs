@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_and_one_that_is_no_text_are_told_apart_from_others() {
+    fn overlong_and_non_text_lines_are_detected() {
         assert_eq!(decode_line("/ü /ö".as_bytes(), 5), Ok("/ü /ö"), "characters count, not bytes");
         assert_eq!(decode_line(b"/a /bc", 5), Err(Reason::LineTooLong { limit: 5 }));
         assert_eq!(decode_line(b"/\xFC", 5), Err(Reason::NotUtf8));

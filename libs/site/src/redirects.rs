@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_a_path_where_it_leads_and_a_status() {
+    fn rule_has_a_source_a_target_and_a_status() {
         for (line, path, expected) in [
             ("/a /b", "a", "301 /b?q=1"),
             ("/a /b 302", "a/", "302 /b?q=1"),
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_says_more_than_is_known_is_passed_over() {
+    fn rule_with_unsupported_syntax_is_ignored() {
         for line in [
             "/a",
             "/a 301",
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_rule_counts_that_leads_elsewhere() {
+    fn first_rule_that_does_not_redirect_to_itself_wins() {
         let slashes = "/a /a/\n/b/ /b\n/* /c";
         assert_eq!(found(slashes, "a"), "301 /a/?q=1");
         assert_eq!(found(slashes, "a/"), "301 /c?q=1");
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_beyond_the_limits_is_passed_over_and_counted() {
+    fn rules_beyond_the_limits_are_ignored_and_counted() {
         let long = format!("/long /{}\n", "x".repeat(MAX_LINE_CHARS));
         let rules: String = (0..MAX_RULES + 3).map(|n| format!("/{n} /to/{n}\n")).collect();
         let file = long + &rules;

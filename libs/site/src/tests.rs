@@ -45,7 +45,7 @@ const FILES: [&str; 12] = [
 ];
 
 #[test]
-fn without_rules_pages_are_found_as_elsewhere() {
+fn default_routing_serves_clean_urls_index_and_404_pages() {
     for (asked, expected) in [
         ("", "200 index.html"),
         ("?a=b", "200 index.html"),
@@ -186,7 +186,7 @@ fn files_of_rules_say_the_same_however_they_were_saved() {
 }
 
 #[test]
-fn an_app_of_a_single_page_answers_wherever_there_is_no_file() {
+fn spa_fallback_serves_index_for_paths_without_a_file() {
     for rule in ["/* /index.html 200", "/* / 200"] {
         let rules = redirects(rule);
         for (asked, expected) in [
@@ -201,7 +201,7 @@ fn an_app_of_a_single_page_answers_wherever_there_is_no_file() {
 }
 
 #[test]
-fn a_page_that_stands_in_for_a_file_is_told_apart() {
+fn fallback_page_is_distinguished_from_a_file() {
     let rules = redirects("/app/* /app/index.html 200\n/x /about 200!\n/y /gone.html 410");
     let stands_in = |asked: &str| {
         let (mut search, mut is_there) = (PathResolution::new(&rules, asked, None), false);
@@ -215,7 +215,7 @@ fn a_page_that_stands_in_for_a_file_is_told_apart() {
 }
 
 #[test]
-fn what_a_rule_leads_to_is_matched_by_no_other() {
+fn rule_target_is_not_matched_against_other_rules() {
     let rules = redirects("/a /b 200\n/b /about 200\n/c /c 200!\n/docs /app/ 200!\n/d /lost 200");
     assert_eq!(answer(&rules, &FILES, "a"), "404 404.html");
     assert_eq!(answer(&rules, &FILES, "b"), "200 about.html");
@@ -270,7 +270,7 @@ fn a_file_that_is_too_large_is_not_read() {
 }
 
 #[test]
-fn rules_tell_what_they_take_which_is_more_than_their_files() {
+fn reported_size_covers_the_memory_of_parsed_rules() {
     let rules = |count: usize| redirects(&"/a /b\n".repeat(count)).size();
     assert!(rules(1_000) > 500 * 1_000 && rules(0) < 1_000);
     let block = "/*\n".to_owned() + &"a:b\n".repeat(1_000);

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_reads_a_key_in_a_log() {
+    fn key_is_redacted_in_logs() {
         let key = Key::new("tsk_live_secret").unwrap();
         let api: BaseUrl = "https://api.tusky.io/v2".parse().unwrap();
         let endpoint = Endpoint { cdn: api.clone(), api, dialect: Dialect::V2, key };

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_stand_behind_hosts_ports_and_prefixes() {
+    fn path_is_appended_to_the_host_port_and_prefix() {
         for (base, joined) in [
             ("https://a.example", "https://a.example/x"),
             ("http://a.example:9000/", "http://a.example:9000/x"),
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn what_requests_cannot_be_sent_to_is_refused() {
+    fn unusable_base_urls_are_rejected() {
         for text in
             ["", "a.example", "ftp://a.example", "https://", "http://a?b=c", "http://u:p@a", "/x"]
         {
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_library_passes_over_is_refused() {
+    fn input_the_url_parser_would_ignore_is_rejected() {
         for text in
             ["https://a/x/#y/", "https://a#", "https://a:l/x", "http://a:", "http://a:65536"]
         {

@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_with_ports_are_taken_and_all_else_is_left_out() {
+    fn only_valid_host_and_port_addresses_are_accepted() {
         let right = ["storage.example.com:9185", "116.163.20.31:9186", "[2001:db8::1]:9185"];
         let wrong = [
             "a@storage.example.com:9185",
@@ -217,14 +217,14 @@ mod tests {
     }
 
     #[test]
-    fn what_names_nobody_is_refused() {
+    fn empty_committee_is_rejected() {
         assert!(matches!(committee(&[]), Err(InvalidCommittee::Empty { left_out: 0 })));
         assert!(matches!(committee(&["x"]), Err(InvalidCommittee::Empty { left_out: 1 })));
         assert!(matches!(Committee::parse(b"{}"), Err(InvalidCommittee::Json(_))));
     }
 
     #[test]
-    fn keys_and_shards_are_read_and_a_wrong_key_is_not_passed_over() {
+    fn keys_and_shards_are_parsed_and_a_member_with_a_bad_key_is_skipped() {
         let text = format!(
             r#"{{"currentStorageNodes": [
                 {{"name": "one", "networkAddress": "a.example:1", "networkPublicKey": "{KEY}", "shardIds": [3, 999]}},
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn who_names_an_address_inside_is_left_out_where_only_public_ones_are_asked() {
+    fn private_addresses_are_skipped_in_public_only_mode() {
         let inside = ["127.0.0.1:9185", "169.254.169.254:80", "[::1]:9185", "10.0.0.1:9185"];
         let found = committee(&[&inside[..], &["a.example:1", "x"]].concat()).unwrap();
         let found = found.public_only().unwrap();

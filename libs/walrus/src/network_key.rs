@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_that_of_a_certificate_only_with_the_same_x_and_the_same_side() {
+    fn key_matches_a_certificate_only_with_the_same_x_and_parity() {
         // Of a node that Mysten runs on the testnet.
         let text = "Ant1DDlh4WuwfvKdx9lzqoL0NeeUdThbN9F64EnA7oL6";
         let key: NetworkKey = text.parse().unwrap();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_compressed_point_is_refused() {
+    fn invalid_compressed_point_is_rejected() {
         let right = [vec![3], vec![9; 32]].concat();
         assert!(NetworkKey::try_from(&right[..]).is_ok());
         for wrong in

@@ -35,7 +35,7 @@ fn admit(cache: &Cache, n: u8) -> Option<Arc<Entry>> {
 }
 
 #[test]
-fn a_full_cache_makes_room_for_a_fill_of_any_share() {
+fn full_cache_evicts_to_fit_a_large_fill() {
     let cache = cache();
     (0..=255).for_each(|n| drop(admit(&cache, n)));
     assert!(cache.budget().used() > 8 << 20, "the cache is full");
@@ -44,7 +44,7 @@ fn a_full_cache_makes_room_for_a_fill_of_any_share() {
 }
 
 #[test]
-fn all_of_the_budget_is_used_and_room_comes_at_once_by_no_more_entries_than_it_takes() {
+fn cache_uses_the_whole_budget_and_evicts_only_as_much_as_needed() {
     let cache = cache();
     let most = (16 << 20) / cost(ENTRY);
     for n in 0..=255 {
@@ -66,7 +66,7 @@ fn all_of_the_budget_is_used_and_room_comes_at_once_by_no_more_entries_than_it_t
 }
 
 #[test]
-fn a_part_of_the_memory_is_for_files_of_what_is_sent_often() {
+fn sendfile_copies_of_hot_entries_have_a_bounded_share_of_memory() {
     let cache = cache();
     let file = |n| {
         let entry = admit(&cache, n).unwrap();
@@ -82,7 +82,7 @@ fn a_part_of_the_memory_is_for_files_of_what_is_sent_often() {
 }
 
 #[test]
-fn room_that_nothing_could_make_costs_nothing_while_others_are_sent() {
+fn impossible_reservation_evicts_nothing_while_entries_are_being_sent() {
     let cache = cache();
     let sending: Vec<_> = (0..80).filter_map(|n| admit(&cache, n)).collect();
     (80..=255).for_each(|n| drop(admit(&cache, n)));
@@ -95,7 +95,7 @@ fn room_that_nothing_could_make_costs_nothing_while_others_are_sent() {
 }
 
 #[test]
-fn what_is_being_sent_keeps_its_room_and_the_limit_holds() {
+fn entries_being_sent_still_count_toward_the_limit() {
     let cache = cache();
     let sending: Vec<_> = (0..=255).filter_map(|n| admit(&cache, n)).collect();
     assert!(cache.budget().used() <= 16 << 20);

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn public_gateways_are_asked_where_public_aggregators_are() {
+    fn public_gateways_are_the_default_only_with_public_aggregators() {
         assert_eq!(Config::default().gateways().len(), PUBLIC_GATEWAYS.len());
         let own = "[[origin]]\nname = \"mine\"\nurl = \"http://127.0.0.1:9\"\n";
         assert!(config(own).gateways().is_empty());
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn gateways_that_cannot_be_asked_are_told() {
+    fn unusable_gateways_are_reported() {
         let text = "[ipfs]\ngateways = [\"http://a.test/ipfs\", \"http://a.test\"]\n\
                     memory = \"1 MiB\"\nhead_timeout = \"0s\"\n";
         assert_eq!(

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_latest_is_in_force_and_is_known_after_a_restart() {
+    async fn newest_committee_applies_and_survives_a_restart() {
         let folder = tempfile::tempdir().unwrap();
         let edge_before = edge(folder.path(), &config::Walrus::default());
         assert_eq!(edge_before.asks(), None);
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_inside_is_connected_to_unless_the_control_plane_allows_it() {
+    async fn private_addresses_require_control_plane_permission() {
         let folder = tempfile::tempdir().unwrap();
         let edge = edge(folder.path(), &config::Walrus::default());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_the_configuration_names_goes_before() {
+    async fn configured_storage_nodes_take_precedence() {
         let folder = tempfile::tempdir().unwrap();
         let storage_nodes = vec!["http://own.example".parse().unwrap()];
         let own =

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_one_that_was_of_use_comes_first_and_one_that_is_over_is_gone() {
+    async fn preferred_session_comes_first_and_closed_ones_are_removed() {
         let (open_sessions, count) = (OpenSessions::default(), Gauge::default());
         assert!(open_sessions.clients().await.is_empty(), "nobody comes for some seconds");
         let first = open_sessions.open(client(), 7, count.clone());
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_is_known_which_control_planes_there_are_sessions_with() {
+    async fn tracks_control_planes_with_open_sessions() {
         let (open_sessions, count) = (OpenSessions::default(), Gauge::default());
         let place = open_sessions.open(client(), 7, count.clone());
         let _silent = open_sessions.open(client(), 0, count);

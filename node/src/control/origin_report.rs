@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_session_begins_with_all_and_goes_on_with_what_changed() {
+    async fn first_report_is_complete_and_later_ones_contain_only_changes() {
         let pool = pool(&["a", "b", "c"]);
         let mut origin_report = OriginReport::new(pool.clone());
         assert_eq!(named(&report(&mut origin_report)), ["a", "b", "c"]);
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn each_lie_is_told_once_in_a_session() {
+    async fn each_mismatch_is_reported_once_per_session() {
         let pool = pool(&["a", "b", "c"]);
         let mut origin_report = OriginReport::new(pool.clone());
         report(&mut origin_report);
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_was_counted_of_an_origin_outlives_its_leaving() {
+    async fn origin_counters_survive_its_removal() {
         let pool = pool(&["a", "b"]);
         let mut origin_report = OriginReport::new(pool.clone());
         let origin = first(&pool);

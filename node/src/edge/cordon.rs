@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_latest_word_counts_and_its_reason_is_one_line() {
+    fn latest_cordon_applies_and_its_reason_is_one_line() {
         let cordon = Cordon::default();
         assert_eq!(cordon.reason(), None);
         let reason = "disk is failing\nready".to_owned();

@@ -133,13 +133,13 @@ mod tests {
     }
 
     #[test]
-    fn everything_is_served_unless_something_else_is_said() {
+    fn all_content_is_served_by_default() {
         let own_content = OwnContent::new(&Content::default());
         assert_eq!(own_content.may_ask(&log(None), &id(1)), Ok(()));
     }
 
     #[test]
-    fn whatever_names_a_pinned_blob_or_a_file_of_it_is_served_as_long_as_it_is_pinned() {
+    fn pinned_blob_and_its_patches_are_served_only_while_pinned() {
         let log = log(None);
         log.positions.advance(Position { epoch: 1, seq: 1 });
         log.pins.hear(&[id(1)], word(2, true));
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn where_names_alone_are_served_nothing_is_by_its_id() {
+    fn names_only_mode_rejects_requests_by_id() {
         let (log, names) = (log(None), OwnContent::new(&Content { only: Some(Only::Names) }));
         let object = Target::Object("0x2a".parse().unwrap());
         for target in [Target::Blob(id(1)), Target::QuiltPatches(id(1)), object] {
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_pinned_is_not_refused_before_anybody_has_told() {
+    fn possibly_pinned_content_returns_503_until_pins_are_known() {
         let new = log(None);
         let error = pinned().may_ask(&new, &id(1)).unwrap_err();
         assert_eq!(error.code().status(), StatusCode::SERVICE_UNAVAILABLE);

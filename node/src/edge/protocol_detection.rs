@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn what_was_seen_is_read_again_and_the_rest_follows() {
+    async fn peeked_bytes_are_replayed_before_the_rest() {
         let (mut viewer, edge) = duplex(64);
         let mut peeked = Peeked::new(edge);
         let limits = Limits::default();
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_preface_that_does_not_end_is_waited_for_no_longer_than_a_head() {
+    async fn incomplete_preface_hits_the_header_timeout() {
         let (mut viewer, edge) = duplex(64);
         let mut peeked = Peeked::new(edge);
         viewer.write_all(b"PRI * HTTP").await.unwrap();
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn nobody_speaks_without_the_header_that_must_come_first() {
+    async fn connection_without_the_required_header_is_rejected() {
         let (mut viewer, edge) = duplex(64);
         viewer.write_all(b"GET / HTTP/1.1\r\n").await.unwrap();
         let refused = Peeked::new(edge).proxied().await.unwrap_err();

@@ -327,14 +327,14 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_that_says_nothing_is_cut() {
+    async fn silent_connection_times_out() {
         let (progress, mut watcher, limits, now) = start();
         assert_eq!(watcher.look(&progress, &limits, now + 9 * SECOND), Action::Fine);
         assert_eq!(watcher.look(&progress, &limits, now + 10 * SECOND), Action::Cut);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_head_that_comes_byte_by_byte_is_cut_all_the_same() {
+    async fn trickled_request_headers_still_time_out() {
         let (progress, mut watcher, limits, now) = start();
         let mut found = Action::Fine;
         for second in 0..=10 {
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_viewer_that_takes_hardly_a_byte_is_cut_and_a_slow_one_is_not() {
+    async fn viewer_below_the_minimum_rate_is_disconnected_and_a_slow_one_is_not() {
         for (bytes_a_second, expected) in [(10, Action::Cut), (20_000, Action::Fine)] {
             let (progress, mut watcher, limits, now) = start();
             progress.enter(Phase::Answering);

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slice_lies_in_the_file_when_it_is_sent_for_the_third_time_and_others_do_not() {
+    fn slice_is_written_to_the_file_on_its_third_send() {
         let sendfile = SendFile::of(LENGTH as u64).unwrap();
         let last = vec![7; 100_000];
         for _ in 1..OFTEN {
@@ -181,13 +181,13 @@ mod tests {
     }
 
     #[test]
-    fn small_bodies_have_none() {
+    fn small_bodies_do_not_use_sendfile() {
         assert!(SendFile::of(LEAST - 1).is_none());
         assert!(SendFile::of(LEAST).is_some());
     }
 
     #[test]
-    fn where_there_is_no_room_it_is_asked_for_again_later() {
+    fn reservation_is_retried_later_when_memory_is_full() {
         let (sendfile, slice) = (SendFile::of(LEAST).unwrap(), vec![3; 64 << 10]);
         for _ in 0..2 * OFTEN {
             assert!(sendfile.file(0, &slice, || None).is_none());
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bit_that_the_file_forgot_is_written_again() {
+    fn renew_repairs_a_corrupted_file() {
         let (sendfile, slice) = (SendFile::of(LEAST).unwrap(), vec![3; 64 << 10]);
         let file = (0..OFTEN).find_map(|_| sendfile.file(0, &slice, room)).unwrap();
         file.write_all_at(&[2], 1_000).unwrap();

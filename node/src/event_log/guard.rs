@@ -111,7 +111,7 @@ mod tests {
     use crate::event_log::words::Word;
 
     #[test]
-    fn a_response_is_cut_by_whichever_of_its_names_is_blocked_and_by_no_other() {
+    fn response_is_aborted_only_when_its_id_or_alias_is_blocked() {
         let id = |n: u8| BlobId::from_bytes([n; 32]);
         let log = Log::none();
         let block = |n: u8| {

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn places_only_rise_and_what_is_applied_is_known() {
+    fn positions_are_monotonic_and_known_is_at_least_applied() {
         let positions = Positions::new(at(1, 5), true);
         positions.hear(at(1, 9));
         positions.advance(at(1, 7));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn catching_up_means_the_first_head_that_was_heard_and_lasts() {
+    fn node_stays_caught_up_once_it_reaches_the_first_announced_head() {
         let positions = Positions::new(at(1, 5), true);
         assert!(!positions.has_caught_up());
         positions.head(at(1, 8));
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_confirmed_by_when_it_asked() {
+    fn confirmation_age_counts_from_the_latest_request_time() {
         let positions = Positions::new(at(1, 5), true);
         assert_eq!(positions.confirmed_ago(), None);
         let now = since_boot();

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_answer_counts_for_all_who_want_the_same_and_for_a_while() {
+    async fn lookup_results_are_cached_and_shared() {
         let (copies, asked) = (WalrusIpfsCopyResolver::new(true), AtomicU32::new(0));
         let find = |question: FindCopyRequest| {
             asked.fetch_add(1, Relaxed);
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_alone_waits_where_nobody_answers_and_not_for_long() {
+    async fn concurrent_lookups_wait_for_at_most_one_timeout() {
         let (copies, began) = (WalrusIpfsCopyResolver::new(true), tokio::time::Instant::now());
         let cid = cid();
         let all = tokio::join!(copies.find_walrus_copy(&cid), copies.find_walrus_copy(&cid));

@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn two_must_say_that_there_is_nothing_and_one_where_there_is_one() {
+    async fn not_found_needs_two_gateways_unless_only_one_is_configured() {
         let (mut course, origins) = course(&["http://a.test", "http://b.test", "http://c.test"]);
         let absent = says(AggregatorError::BlobNotFound);
         assert!(course.record_failure(&origins[0], &absent).is_ok());
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn all_are_asked_in_turn_and_told_of_at_the_end() {
+    async fn gateways_are_tried_in_order_and_reported_at_the_end() {
         let (mut course, _) = course(&["http://a.test", "http://b.test"]);
         for _ in 0..2 {
             let permit = course.next_gateway().unwrap();
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_looks_in_vain_is_at_fault_only_if_another_has_it() {
+    async fn miss_is_a_fault_only_if_another_gateway_has_the_content() {
         let (mut course, origins) = course(&["http://a.test", "http://b.test"]);
         let is_passing = |origin: &Arc<Origin>| origin.acquire(Need::Hedge).is_ok();
         let late = AttemptError::Silent(Duration::from_secs(1));

@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn parts_come_in_their_order_and_as_much_of_them_as_is_wanted() {
+    async fn parts_are_read_in_order_and_trimmed_to_the_range() {
         let parts = (0..10).map(|n| part(&[n; 5], if n == 0 { 3..5 } else { 0..5 }));
         let pieces = [Piece::Bytes(Bytes::from_static(b"own"))].into_iter().chain(parts).collect();
         let (mut reading, mut read) = (reading(pieces, 50).unwrap(), Vec::new());
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_block_that_is_no_such_part_ends_it() {
+    async fn block_of_the_wrong_size_fails_the_read() {
         let other = Piece::Part { cid: raw(b"four"), size: 5, range: 0..5 };
         let mut reading = reading(vec![part(b"x", 0..1), other], 6).unwrap();
         assert_eq!(reading.next_chunk().await.unwrap().unwrap(), "x");
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_comes_where_there_is_no_room_for_blocks_before_their_turn() {
+    async fn file_is_read_even_without_prefetch_budget() {
         let mut reading = reading(vec![pair(), part(b"y", 0..1)], 3).unwrap();
         let ahead = Arc::clone(&reading.ipfs.shared.prefetch_budget);
         let all = u32::try_from(ahead.available_permits()).unwrap();
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_of_many_blocks_with_hardly_a_byte_is_not_read_to_its_end() {
+    async fn file_with_too_many_tiny_blocks_is_rejected() {
         let mut reading = reading(vec![pair(); 300], 600).unwrap();
         let mut read = 0;
         let error = loop {

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_has_speaks_against_no_gateway() {
+    fn content_missing_everywhere_penalizes_no_gateway() {
         assert!(of(404).is_not_found());
         for status in [500, 502, 504] {
             assert!(may_be_caused_by_content(&of(status)), "{status}");
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_may_be_called_anything_but_a_page_and_an_archive_may_not() {
+    fn raw_block_accepts_any_type_but_html_and_car_needs_its_own_type() {
         let called = |media: &'static str| {
             HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static(media))])
         };

@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn the_control_planes_clock_counts_and_outlasts_a_restart() {
+    fn clock_follows_the_control_plane_and_survives_a_restart() {
         const AHEAD: i64 = 300_000;
         let clock = SyncedClock::default();
         clock.sync(0);

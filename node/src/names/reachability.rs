@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn silence_ends_by_itself_and_with_the_first_word() {
+    async fn unreachable_state_expires_or_clears_on_the_first_response() {
         let contact = ControlPlaneReachability::default();
         assert!(!contact.is_unreachable());
         let asked = Instant::now();

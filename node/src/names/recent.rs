@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_asked_for_outlasts_what_is_not() {
+    fn requested_entries_outlive_unused_ones() {
         let recent = RecentlyUsedCache::new(4);
         for n in 0..4 {
             recent.insert_if(n, n, |there| there.is_none());
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_never_too_many_though_all_are_used() {
+    fn cache_stays_bounded_when_every_entry_is_used() {
         let recent = RecentlyUsedCache::new(3);
         for n in 0..100 {
             recent.insert_if(n, (), |_| true);

@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_response_is_kept_no_longer_than_the_vault_says_and_whoever_has_it_may() {
+    fn cache_lifetime_is_capped_by_the_vault_and_the_access_expiry() {
         let vault = vault();
         assert_eq!(vault.public_cache_control(true), "public, max-age=300, must-revalidate");
         assert_eq!(vault.public_cache_control(false), "public, max-age=60, must-revalidate");
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn links_are_good_as_long_as_their_key_is() {
+    fn signed_urls_are_valid_until_their_key_expires() {
         let vault = vault();
         let is_good = |number, now_ms| vault.signing_secret(number, &[7; 32], now_ms).is_some();
         assert!(is_good(1, 4_999) && !is_good(1, 5_000));
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_shown_what_is_for_people_that_this_program_does_not_know() {
+    fn unknown_audience_denies_everyone() {
         let told = NamedVault { id: "vlt_1".into(), access: 77, ..Default::default() };
         assert_eq!(VaultSettings::new(told).unwrap().access_mode(), Access::Unspecified);
         assert!(VaultSettings::new(NamedVault::default()).is_none());

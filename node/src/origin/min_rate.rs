@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_is_given_up_only_after_a_whole_window_below_the_least_rate() {
+    async fn body_is_aborted_only_after_a_full_window_below_the_minimum_rate() {
         let window = Duration::from_secs(30);
         let mut meter = MinRate::with(100, window);
         let start = meter.began;

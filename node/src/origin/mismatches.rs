@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_ones_are_told_each_with_its_number() {
+    fn recent_mismatches_are_reported_with_sequence_numbers() {
         let (lies, origin) = (Mismatches::default(), "a".parse().unwrap());
         assert_eq!(lies.after(0), []);
         for n in 0..70 {

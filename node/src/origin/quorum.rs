@@ -48,7 +48,7 @@ mod tests {
     use crate::origin::pool::tests::origins;
 
     #[tokio::test]
-    async fn two_names_for_one_host_are_one_witness() {
+    async fn origins_on_one_host_count_once_toward_the_quorum() {
         let origins = origins(&["http://a.example", "http://a.example/walrus", "http://b.example"]);
         let mut witnesses = Quorum::default();
         witnesses.add(&origins[0]);

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn those_of_large_blobs_are_kept_and_the_least_used_go() {
+    fn only_large_blobs_are_cached_and_the_least_recently_used_is_evicted() {
         let of = |length| {
             let body = [Bytes::from(vec![1; length])];
             Arc::new(SliverHashes::compute(Encoding::new(10).unwrap(), &body).unwrap())

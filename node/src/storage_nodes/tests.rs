@@ -73,7 +73,7 @@ async fn found(urls: &[BaseUrl]) -> Option<Arc<SliverHashes>> {
 }
 
 #[tokio::test]
-async fn one_node_that_gives_them_suffices_whatever_the_others_do() {
+async fn one_good_node_suffices_when_others_miss_corrupt_or_hang() {
     for others in [Does::Lack, Does::Lie, Does::Hang] {
         let mut urls = vec![node(Does::Give).await.0];
         for _ in 0..2 {
@@ -86,7 +86,7 @@ async fn one_node_that_gives_them_suffices_whatever_the_others_do() {
 }
 
 #[tokio::test]
-async fn when_three_do_not_have_them_no_other_is_asked() {
+async fn lookup_stops_after_three_nodes_lack_the_metadata() {
     let mut nodes = Vec::new();
     for _ in 0..5 {
         nodes.push(node(Does::Lack).await);

@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn each_request_and_byte_is_gathered_once_however_many_count_meanwhile() {
+    fn concurrent_counting_collects_each_request_and_byte_once() {
         let (contents, counting) = (ContentCounters::default(), AtomicUsize::new(THREADS));
         let blobs = [1, 2, 3].map(|n| (blob(n), EntryTrafficCounters::default()));
         let count = || {
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_entry_counted_outlives_it() {
+    fn counts_survive_entry_eviction() {
         let (contents, tally) = (ContentCounters::default(), EntryTrafficCounters::default());
         contents.add((&blob(1), Some(&tally)), TrafficCount { requests: 1, bytes: 5 });
         drop(tally);

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_and_a_new_one_tell_the_same() {
+    fn appended_and_rewritten_journals_decode_the_same() {
         let (records, journal) = written();
         for bytes in [journal, encode_journal(&records)] {
             let mut kept = decode_journal(&bytes).unwrap();

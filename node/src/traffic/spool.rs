@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn records_go_on_after_a_restart_and_what_was_open_is_among_them() {
+    async fn saved_records_including_the_open_one_survive_a_restart() {
         let home = tempfile::tempdir().unwrap();
         let first = spool(home.path());
         first.save().await.unwrap();
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_without_a_folder_tells_what_it_has_in_memory() {
+    async fn node_without_a_spool_directory_reports_from_memory() {
         let spool = Arc::new(Spool::new(None, Gauge::default()));
         spool.add_part(&part(1), true);
         spool.save().await.unwrap();

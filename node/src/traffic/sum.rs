@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn stretches_are_one_from_the_beginning_of_the_first_to_the_end_of_the_last() {
+    fn merged_record_spans_all_intervals_and_sums_their_counts() {
         let stretch = |from_ms| Traffic {
             from_ms,
             until_ms: from_ms + 10,
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_room_in_one_record_is_in_the_next_and_all_fit_into_messages() {
+    fn overflow_moves_to_the_next_record_and_all_fit_in_messages() {
         const MESSAGE: usize = 1 << 20;
         let mut sum = TrafficSum::default();
         let long = |n: u32| Sampled { name: format!("{n:0>253}"), requests: u64::MAX };

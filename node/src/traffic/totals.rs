@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_new_is_told() {
+    fn only_deltas_are_reported() {
         let mut before = TrafficTotals::default();
         before.responses[ServedFrom::Memory as usize] = [5, 0, 0, 0];
         before.latency_buckets = vec![3, 0, 2];

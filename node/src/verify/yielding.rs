@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_gets_next_to_nothing_stops_offering_until_there_is_room() {
+    fn node_with_almost_no_throughput_stops_offering_until_capacity_frees() {
         let after = |offers, millis| may_offer(offers, Duration::from_millis(millis), WINDOW);
         assert!(after(true, 50) && after(true, 5));
         assert!(!after(true, 1));

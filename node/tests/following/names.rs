@@ -72,7 +72,7 @@ fn text(reply: &Reply) -> &str {
 }
 
 #[tokio::test]
-async fn a_name_leads_where_the_latest_event_says() {
+async fn name_resolves_to_the_target_of_the_latest_event() {
     let scene = Scene::new().await;
     let (one, two) = (scene.store("one"), scene.store("two"));
     let first = Name { key: NameKey::of_version(FILE, 1), leads_to: file(one, 1, "text/plain") };
@@ -103,7 +103,7 @@ async fn a_name_leads_where_the_latest_event_says() {
 }
 
 #[tokio::test]
-async fn a_vault_for_links_tells_strangers_nothing_and_a_withdrawn_link_is_none() {
+async fn signed_url_vault_reveals_nothing_and_rejects_revoked_urls() {
     let scene = Scene::new().await;
     let id = scene.store("a secret");
     scene.has_vault(Access::Private, vec![name("a.txt", file(id, 1, "text/plain"))]);
@@ -142,7 +142,7 @@ async fn a_vault_for_links_tells_strangers_nothing_and_a_withdrawn_link_is_none(
 }
 
 #[tokio::test]
-async fn names_and_links_outlast_a_restart_without_any_control_plane() {
+async fn names_and_signed_urls_survive_a_restart_without_a_control_plane() {
     let scene = Scene::new().await;
     let id = scene.store("a secret");
     scene.has_vault(Access::Key, vec![name("a.txt", file(id, 1, "text/plain"))]);

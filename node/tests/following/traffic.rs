@@ -7,7 +7,7 @@ use wcdn_types::pb::edge::v1::{Cordon, Traffic, session_response::Kind};
 use super::{Scene, eventually, viewer};
 
 #[tokio::test]
-async fn what_viewers_take_is_told_once_though_answers_are_lost_and_the_node_restarts() {
+async fn traffic_is_reported_once_despite_lost_responses_and_restarts() {
     const TIMES: u64 = 5;
     const LENGTH: usize = 5_000;
     let scene = Scene::new().await;
@@ -41,7 +41,7 @@ async fn what_viewers_take_is_told_once_though_answers_are_lost_and_the_node_res
 }
 
 #[tokio::test]
-async fn a_cordoned_node_answers_and_is_not_ready_until_it_is_told_otherwise() {
+async fn cordoned_node_serves_but_is_not_ready_until_uncordoned() {
     let scene = Scene::new().await;
     let node = scene.ready().await;
     let ready = async || viewer::get(node.node.admin_addr(), "/readyz").await;

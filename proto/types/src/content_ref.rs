@@ -282,7 +282,7 @@ mod tests {
     use crate::BlobId;
 
     #[test]
-    fn an_id_is_one_whatever_programs_put_into_it_and_around_it() {
+    fn id_parses_despite_invisible_characters_padding_and_quotes() {
         let content = ContentId::Blob(BlobId::from_bytes([2; 32]));
         let id = content.to_string();
         let (begin, end) = id.split_at(20);
@@ -297,14 +297,14 @@ mod tests {
     }
 
     #[test]
-    fn a_name_in_a_vault_is_no_blob_and_that_is_said() {
+    fn named_url_is_rejected_with_its_own_error() {
         for text in ["https://a.example/cdn/n/photos/a.jpg", "/cdn/l/abc/photos/a.jpg"] {
             assert_eq!(ContentId::named(text), Err(InvalidLine::VaultName), "{text}");
         }
     }
 
     #[test]
-    fn an_id_is_found_in_a_longer_word_and_no_title_is_taken_for_one() {
+    fn id_is_found_inside_other_text_and_slugs_are_not_mistaken_for_ids() {
         let content = ContentId::Blob(BlobId::from_bytes([2; 32]));
         for text in [
             format!("see {content}.jpg"),

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hash_is_withheld_by_whichever_codec_it_is_asked_for() {
+    fn block_applies_to_a_hash_under_any_codec() {
         let file: Cid =
             "bafybeie6kgqpk4q4vlixjedvpcp5jr7bzfhhe6ni3m2y75kkmpvjd563pu".parse().unwrap();
         let hash = &file.to_bytes()[2..];

@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_another_day_is_refused() {
+    fn ambiguous_or_invalid_dates_are_rejected() {
         for text in
             ["", "12/31/2026", "31.12.2026", "20261231", "1798675200", "2026-13-01", "2026-02-30"]
         {

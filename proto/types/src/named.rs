@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_told_apart_by_what_they_are_of() {
+    fn names_are_distinguished_by_kind() {
         let keys = [
             NameKey::of_vault("a"),
             NameKey::of_vault("b"),
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_letter_is_one_however_it_is_written() {
+    fn names_are_normalized_to_nfc() {
         assert_eq!(normalize_nfc("u\u{308}.txt"), "\u{fc}.txt");
         assert!(matches!(normalize_nfc("\u{fc}/a b"), Cow::Borrowed(_)));
     }

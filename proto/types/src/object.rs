@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_hexadecimal_is_refused() {
+    fn non_hexadecimal_input_is_rejected() {
         for text in ["", "0x", "2a", "0xg1", "0x+1", &format!("0x{}", "0".repeat(65))] {
             assert_eq!(text.parse::<ObjectId>(), Err(InvalidObjectId), "{text}");
         }

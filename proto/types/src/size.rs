@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_number_in_a_file_is_told_what_it_lacks() {
+    fn bare_number_error_asks_for_a_unit() {
         let read =
             |text: &str| toml::from_str::<std::collections::BTreeMap<String, ByteSize>>(text);
         assert_eq!(read("a = 0").unwrap()["a"], ByteSize::new(0));

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn units_that_share_letters_are_told_apart() {
+    fn units_with_shared_letters_are_distinguished() {
         assert_eq!("5ms".parse(), Ok(Span::millis(5)));
         assert_eq!("5m".parse(), Ok(Span::secs(300)));
         assert_eq!("5 s".parse(), Ok(Span::secs(5)));

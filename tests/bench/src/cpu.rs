@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_disturbed_is_measured_again_a_few_times() {
+    fn disturbed_measurement_is_retried_a_few_times() {
         let run = |foreign: &[f64]| {
             let mut next = foreign.iter().copied();
             let least = undisturbed(|it| *it, || next.next().context("no more"));

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_figure_beyond_its_target_says_so() {
+    fn missed_target_is_marked_in_the_output() {
         let mut figures = Figures::new("speed");
         figures.at_most("slow", 2.0, 1.0, Unit::Times);
         figures.at_most("fast", 0.5, 1.0, Unit::Times);

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_with_errors_is_none() {
+    fn run_with_errors_is_rejected() {
         let text = TEXT.replace("15438 succeeded, 0 failed", "15437 succeeded, 1 failed");
         assert_eq!(parse(&text), None);
     }

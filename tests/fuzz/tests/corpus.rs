@@ -33,7 +33,7 @@ fn inputs(target: &str) -> Vec<PathBuf> {
 }
 
 #[test]
-fn every_promise_holds_for_every_input_that_is_kept() {
+fn every_target_passes_on_its_saved_corpus() {
     let mut broken = Vec::new();
     for (name, target) in TARGETS {
         for input in inputs(name) {

@@ -134,7 +134,7 @@ wcdn_commit_seconds_bucket{le=\"0.1\"} 0
 ";
 
     #[test]
-    fn a_list_has_what_a_page_tells() {
+    fn metric_list_round_trips_from_a_metrics_page() {
         let told = Families::read(PAGE);
         let list = told.list("All.");
         assert_eq!(
@@ -153,7 +153,7 @@ wcdn_requests_total{node=\"\",status=\"\"} 0
     }
 
     #[test]
-    fn what_is_not_told_this_time_is_kept() {
+    fn update_keeps_metrics_missing_from_the_new_page() {
         let kept = "# HELP wcdn_pins Pins.\n# TYPE wcdn_pins gauge\nwcdn_pins{state=\"\"} 0\n";
         let both = Families::read(kept).updated_by(Families::read(PAGE));
         assert_eq!(both.0["wcdn_pins"], Families::read(kept).0["wcdn_pins"]);

@@ -111,7 +111,7 @@ async fn no_page_has_a_fault_in_light_dark_or_on_a_phone_and_texts_of_users_stay
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn somebody_new_brings_a_file_purges_it_gives_a_key_and_waits_for_the_control_plane() {
+async fn first_visit_covers_upload_purge_keys_and_a_control_plane_outage() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, mut uploader) = fleet(|topology| {
         topology.control_ports = Some(quiet_ports());

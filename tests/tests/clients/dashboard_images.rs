@@ -112,7 +112,7 @@ async fn pictures(fleet: &Fleet, uploader: &Uploader, shown: &str, folder: &Path
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pages_show_what_viewers_take_while_somebody_uploads() {
+async fn pages_show_viewer_traffic_during_uploads() {
     let (fleet, mut uploader) = fleet(|_| {}).await;
     operator(&mut uploader).await;
     let files = stored(&uploader).await;

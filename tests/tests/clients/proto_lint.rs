@@ -14,7 +14,7 @@ fn a_linter_of_proto_files_finds_nothing_wrong() {
 }
 
 #[test]
-fn it_would_find_what_is_wrong() {
+fn linter_detects_a_bad_proto_file() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::copy(proto().join("buf.yaml"), folder.path().join("buf.yaml")).unwrap();
     let file = folder.path().join("proto/wcdn/wrong/v1/wrong.proto");

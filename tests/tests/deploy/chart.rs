@@ -13,7 +13,7 @@ fn lasting(manifests: &str) -> String {
 }
 
 #[test]
-fn each_helm_takes_it_and_makes_the_same_of_it() {
+fn each_helm_version_lints_and_renders_the_chart_identically() {
     for values in helm::value_sets() {
         let values = ["--values", values.to_str().unwrap()];
         let made = MAJORS.map(|major| {
@@ -26,7 +26,7 @@ fn each_helm_takes_it_and_makes_the_same_of_it() {
 }
 
 #[test]
-fn each_kubernetes_takes_what_it_makes() {
+fn manifests_are_valid_for_each_kubernetes_version() {
     assert_eq!(helm::refused_by_kubernetes(helm::releases()), "");
     assert_eq!(helm::refused_by_others(helm::releases()), [""; 0]);
 }

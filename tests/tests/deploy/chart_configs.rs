@@ -6,7 +6,7 @@ use wcdn_tests::{
 };
 
 #[test]
-fn each_program_takes_its_configuration() {
+fn each_rendered_config_passes_check_config() {
     let mut checked = 0;
     for release in helm::releases() {
         for container in programs(release) {

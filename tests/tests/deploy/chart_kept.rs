@@ -17,7 +17,7 @@ fn secrets(manifests: &str) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_that_are_there_are_not_shown() {
+async fn existing_secrets_are_not_rendered_again() {
     let keys = installed(WITH_TLS, "Secret");
     assert_eq!(keys.len(), 2, "keys, and a certificate");
     let cluster = Cluster::with(keys).await;
@@ -101,7 +101,7 @@ async fn changing_the_disk_cache_volume_of_a_stateful_set_is_rejected_with_the_s
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_claim_that_has_grown_is_not_told_to_shrink() {
+async fn expanded_volume_claim_is_not_shrunk() {
     let grown = "region=us-west,controlPlane.persistence.size=20Gi";
     let mut claims = installed(grown, "PersistentVolumeClaim");
     claims[0]["status"] = json!({"capacity": {"storage": "20Gi"}});
@@ -124,7 +124,7 @@ async fn ports_that_a_patch_would_lose_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn edges_that_get_an_autoscaler_stay_as_many_as_they_are() {
+async fn enabling_autoscaling_keeps_the_edge_replica_count() {
     let scaled = "region=us-west,edge.autoscaling.enabled=true";
     let release = Release::with(&["--set=region=us-west,edge.replicas=7"]);
     let edges = release.find("StatefulSet", "wcdn-edge").unwrap().clone();

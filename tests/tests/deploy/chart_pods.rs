@@ -73,7 +73,7 @@ fn a_node_tells_others_the_port_of_its_own_service() {
 }
 
 #[test]
-fn pods_of_a_workload_stand_apart_from_each_other() {
+fn pods_are_spread_across_zones_and_hosts() {
     each_release(|release| {
         for workload in release.workloads().filter(|one| one["kind"] != "DaemonSet") {
             let template = &workload["spec"]["template"];
@@ -90,7 +90,7 @@ fn pods_of_a_workload_stand_apart_from_each_other() {
 }
 
 #[test]
-fn programs_listen_at_both_families_where_their_service_has_both() {
+fn programs_listen_dual_stack_when_their_service_is_dual_stack() {
     let release = Release::of(&helm::file("wcdn/ci/extras-values.yaml"));
     for program in programs(&release) {
         let config: Table = program.config().parse().unwrap();
@@ -101,7 +101,7 @@ fn programs_listen_at_both_families_where_their_service_has_both() {
 }
 
 #[test]
-fn what_chooses_pods_chooses_those_of_one_workload() {
+fn each_selector_matches_exactly_one_workload() {
     each_release(|release| {
         for kind in ["PodDisruptionBudget", "NetworkPolicy"] {
             for one in release.all(kind) {
@@ -161,7 +161,7 @@ fn a_pod_has_time_to_drain_and_memory_beside_its_cache() {
 
 /// Kubelets go on probing a pod that drains, and once it has failed nobody is led to it.
 #[test]
-fn a_pod_counts_as_ready_for_as_long_as_it_takes_viewers() {
+fn pod_stays_ready_for_the_whole_drain_delay() {
     let slow = Release::with(&["--set=region=us-west,edge.drain.delay=61"]);
     for release in helm::releases().iter().chain([&slow]) {
         for (part, delay) in drains(release) {
@@ -189,7 +189,7 @@ fn drains(release: &Release) -> Vec<(&'static str, u64)> {
 }
 
 #[test]
-fn edges_may_leave_for_control_planes_in_the_network_of_their_machines() {
+fn edge_egress_allows_control_planes_on_the_host_network() {
     let way_out = |values: &str| {
         let release = Release::with(&["--set=region=us-west", values]);
         let policy = release.find("NetworkPolicy", "wcdn-edge").unwrap();
@@ -221,7 +221,7 @@ fn programs_have_one_folder_for_temporary_files() {
 }
 
 #[test]
-fn an_autoscaler_has_no_other_number_of_replicas_beside_it() {
+fn autoscaled_workload_sets_no_replicas() {
     let scaled = Release::with(&["--set=region=us-west,edge.autoscaling.enabled=true"]);
     let target = &scaled.all("HorizontalPodAutoscaler").next().unwrap()["spec"]["scaleTargetRef"];
     let kind = target["kind"].as_str().unwrap();

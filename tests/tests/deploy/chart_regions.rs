@@ -90,7 +90,7 @@ fn edges_of_each_region_find_every_control_plane() {
 }
 
 #[test]
-fn it_refuses_what_would_not_work() {
+fn invalid_options_are_rejected_before_writing_anything() {
     let folder = tempfile::tempdir().unwrap();
     for (options, names, word) in [
         (&[][..], &["us-west"][..], "--domain is missing"),

@@ -36,7 +36,7 @@ fn control_planes_and_their_publisher_know_each_other() {
 }
 
 #[test]
-fn whoever_a_file_passes_through_lets_the_largest_through() {
+fn every_upload_hop_allows_the_maximum_file_size() {
     let release = example();
     for (name, variable) in
         [("wcdn-publisher", "PUBLISHER_MAX_BODY"), ("wcdn-scanner", "SCANNER_MAX_FILE")]
@@ -54,7 +54,7 @@ fn whoever_a_file_passes_through_lets_the_largest_through() {
 }
 
 #[test]
-fn files_are_said_to_be_where_viewers_reach_the_region() {
+fn edge_url_is_derived_from_the_tls_or_ingress_host() {
     let url = |values: &str| {
         let release = Release::with(&["--set=region=us-west", "--set", values]);
         let programs = programs(&release);
@@ -85,7 +85,7 @@ fn the_test_stores_a_file_only_where_there_is_a_publisher() {
 }
 
 #[test]
-fn a_wallet_has_one_process_with_time_to_end() {
+fn publisher_has_one_replica_and_a_long_termination_grace() {
     let release = example();
     let publisher = &release.find("StatefulSet", "wcdn-publisher").unwrap()["spec"];
     let pod = &publisher["template"]["spec"];

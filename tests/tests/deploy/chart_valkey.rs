@@ -107,7 +107,7 @@ impl Drop for Node {
 }
 
 #[tokio::test]
-async fn nodes_find_each_other_and_a_new_pod_is_the_node_that_the_old_one_was() {
+async fn nodes_form_a_cluster_and_a_replaced_pod_keeps_its_identity() {
     let image = Image::new();
     let mut nodes: Vec<_> = (0..NODES).map(|number| image.start(number, number + 1)).collect();
     let is_whole = |nodes: &[Node]| {

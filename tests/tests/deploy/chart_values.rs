@@ -127,7 +127,7 @@ const MISTAKES: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn mistakes_are_refused_with_what_is_right() {
+fn invalid_values_are_rejected_with_the_remedy() {
     for (values, words) in MISTAKES {
         for major in MAJORS {
             let set = ["--set", "region=us-west", "--set", values];

@@ -60,7 +60,7 @@ fn registered(source: &str) -> impl Iterator<Item = String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lists_and_dashboards_are_those_of_what_programs_tell() {
+async fn metric_lists_and_dashboards_match_the_exported_metrics() {
     let disk = tempfile::tempdir().unwrap();
     let fleet = Fleet::with(|topology| {
         topology.control_plane = true;

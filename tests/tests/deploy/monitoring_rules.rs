@@ -103,7 +103,7 @@ fn dashboards_ask_what_prometheus_understands() {
 }
 
 #[test]
-fn rules_and_dashboards_look_at_what_is_there() {
+fn rules_and_dashboards_use_only_existing_metrics() {
     let rules = texts("rules");
     let mut there: BTreeSet<String> =
         values(&rules, "- record:").into_iter().map(str::to_owned).collect();

@@ -182,7 +182,7 @@ async fn keys_are_never_written_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_tells_what_can_be_spent() {
+async fn wallets_command_prints_the_spendable_balance() {
     let container = Container::with(1_234_567 * ONE + ONE / 4).await;
     let _started = container.start();
     container.says(" publisher --bind-address").await;
@@ -218,7 +218,7 @@ async fn another_wallet_does_not_take_the_place_of_one_with_money() {
 }
 
 #[test]
-fn containers_and_pods_are_started_alike() {
+fn container_and_chart_start_scripts_are_identical() {
     for name in ["publisher.sh", "scanner.sh"] {
         let text = |path: PathBuf| fs::read_to_string(path).unwrap();
         let ours = text(file(&format!("config/{name}")));

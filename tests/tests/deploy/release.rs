@@ -83,7 +83,7 @@ fn version(program: &Path) -> String {
 }
 
 #[test]
-fn the_archive_has_programs_that_start_and_what_they_are_run_with() {
+fn archive_has_working_binaries_and_valid_configs() {
     let release = release("022", programs(true).path(), &["archive"]);
     let folder = unpack(&named(release.path(), "wcdn-", ".tar.gz"));
     let folder = fs::read_dir(&folder).unwrap().next().unwrap().unwrap().path();
@@ -193,7 +193,7 @@ fn units_of_the_package_find_their_programs_and_users() {
 }
 
 #[test]
-fn a_part_that_is_none_is_refused_before_anything_is_made() {
+fn unknown_release_part_is_rejected_before_building() {
     let folder = tempfile::tempdir().unwrap();
     let output = script("022").arg("--to").arg(folder.path()).arg("windows").output().unwrap();
     assert!(told(output).contains("unknown release part windows"));

@@ -63,7 +63,7 @@ fn packages(list: &Value) -> BTreeSet<&str> {
 }
 
 #[test]
-fn packages_of_pages_are_told_once_these_are_built() {
+fn notices_and_sbom_include_dashboard_packages_once_built() {
     let folder = beside_pages();
     let output = run(folder.path(), "release-notices", None);
     let text = String::from_utf8(output.stdout.clone()).unwrap();
@@ -85,7 +85,7 @@ fn packages_of_pages_are_told_once_these_are_built() {
 }
 
 #[test]
-fn what_each_program_is_made_of_is_told_as_cyclonedx_has_it() {
+fn each_program_has_a_valid_cyclonedx_sbom() {
     let nothing = tempfile::tempdir().unwrap();
     let release = release("022", nothing.path(), &["sbom"]);
     let version = env!("CARGO_PKG_VERSION");

@@ -66,7 +66,7 @@ fn a_release_for_the_other_architecture_says_so_everywhere() {
 }
 
 #[test]
-fn what_a_build_for_the_other_architecture_lacks_is_told_with_what_installs_it() {
+fn missing_cross_toolchain_is_reported_with_install_commands() {
     // Nothing is there but what the script itself runs, and a Rust for this machine alone.
     let tools = tempfile::tempdir().unwrap();
     for name in ["bash", "dirname", "sed"] {
@@ -90,7 +90,7 @@ fn what_a_build_for_the_other_architecture_lacks_is_told_with_what_installs_it()
 
 /// `cargo install --git` builds of a clone, which has nothing that `make` puts beside the sources.
 #[test]
-fn a_clone_has_all_that_programs_are_made_of() {
+fn no_build_input_is_ignored_by_git() {
     let repository = fs::canonicalize(file("..")).unwrap();
     let mut files = BTreeSet::new();
     for name in PROGRAMS {

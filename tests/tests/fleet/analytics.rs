@@ -104,7 +104,7 @@ async fn end(run: &ProcessInfo) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn figures_are_what_was_taken_though_a_control_plane_is_killed_and_an_edge_restarts() {
+async fn analytics_stay_exact_across_a_control_plane_kill_and_an_edge_restart() {
     let data = tempfile::tempdir().unwrap();
     let mut topology = Topology::for_tests();
     topology.control_plane = true;

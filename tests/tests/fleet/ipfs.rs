@@ -35,7 +35,7 @@ async fn a_file_is_kept_once_by_whichever_version_of_its_cid_it_is_asked_for() {
 }
 
 #[tokio::test]
-async fn a_folder_is_a_website_and_its_paths_tell_where_they_lead() {
+async fn folder_is_served_as_a_website_with_redirects_and_ipfs_path_headers() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let (page, style) = (Bytes::from("<!doctype html><h1>Hello"), Bytes::from("h1 { color: red }"));
     let files = [("index.html", page.clone()), ("look/\u{fc} b.css", style.clone())];
@@ -99,7 +99,7 @@ async fn each_of_thousands_of_files_in_a_folder_is_found() {
 }
 
 #[tokio::test]
-async fn ranges_and_heads_are_those_of_any_body() {
+async fn range_and_head_requests_work_cold_and_cached() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     for (seed, (range, part)) in (0..).zip([
         ("bytes=0-9", 0..10),
@@ -127,7 +127,7 @@ async fn ranges_and_heads_are_those_of_any_body() {
 }
 
 #[tokio::test]
-async fn whoever_has_a_file_gets_no_bytes_of_it_and_no_gateway_is_asked() {
+async fn matching_etag_returns_304_without_a_gateway_request() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let cid = fleet.ipfs().add_file(&bytes(1, 5_000));
     let path = format!("/ipfs/{cid}");
@@ -147,7 +147,7 @@ async fn whoever_has_a_file_gets_no_bytes_of_it_and_no_gateway_is_asked() {
 }
 
 #[tokio::test]
-async fn a_block_is_sent_as_it_is_to_whoever_checks_it() {
+async fn raw_format_returns_the_verifiable_block() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let folder = fleet.ipfs().add_folder(&[("a.txt", bytes(1, 10))]);
     let block = fleet.get(&format!("/ipfs/{folder}?format=raw")).await;
@@ -163,7 +163,7 @@ async fn a_block_is_sent_as_it_is_to_whoever_checks_it() {
 }
 
 #[tokio::test]
-async fn a_browser_is_told_what_to_call_a_file_and_installs_no_worker_for_all() {
+async fn filename_sets_content_disposition_and_root_service_worker_is_rejected() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let cid = fleet.ipfs().add_file(b"%PDF-1.7 and so on");
     let named =
@@ -176,7 +176,7 @@ async fn a_browser_is_told_what_to_call_a_file_and_installs_no_worker_for_all() 
 }
 
 #[tokio::test]
-async fn what_is_no_cid_and_what_nobody_has_are_told_apart() {
+async fn invalid_cid_is_400_and_unknown_cid_is_404() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     for path in ["/ipfs/bafynonsense", "/ipfs/x/y", "/ipfs/QmShort"] {
         assert_eq!(fleet.get(path).await.status, StatusCode::BAD_REQUEST, "{path}");
@@ -192,7 +192,7 @@ async fn what_is_no_cid_and_what_nobody_has_are_told_apart() {
 }
 
 #[tokio::test]
-async fn the_end_of_a_file_is_had_without_all_that_is_before_it() {
+async fn suffix_range_does_not_fetch_the_whole_file() {
     let fleet = Fleet::with_ipfs(|topology| topology.edge.fetch.slice = ByteSize::mib(1)).await;
     let body = bytes(2, 24_000_000);
     let url = fleet.edge(0, &format!("/ipfs/{}", fleet.ipfs().add_file(&body)));
@@ -233,7 +233,7 @@ fn assert_cut(reply: &Reply, truth: &[u8], what: &str) {
 }
 
 #[tokio::test]
-async fn graphs_that_lie_or_are_a_trap_are_refused_or_cut() {
+async fn malicious_dags_are_rejected_or_aborted() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let parts = |n: u8| [vec![1; 100_000], vec![n; 100_000]].concat();
     for (graph, truth) in [
@@ -254,7 +254,7 @@ async fn graphs_that_lie_or_are_a_trap_are_refused_or_cut() {
 }
 
 #[tokio::test]
-async fn a_file_of_more_bytes_than_there_are_is_read_where_it_is_asked_for() {
+async fn range_of_an_enormous_file_is_served() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let endless = fleet.ipfs().add_malicious_dag(MaliciousDagKind::Endless);
     let url = fleet.edge(0, &format!("/ipfs/{endless}"));
@@ -265,7 +265,7 @@ async fn a_file_of_more_bytes_than_there_are_is_read_where_it_is_asked_for() {
 }
 
 #[tokio::test]
-async fn names_in_a_folder_lead_nowhere_else_and_the_first_of_two_counts() {
+async fn entry_names_cannot_escape_the_folder_and_the_first_duplicate_wins() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let folder: Cid = fleet.ipfs().add_malicious_dag(MaliciousDagKind::Names);
     let page = fleet.get(&format!("/ipfs/{folder}/")).await;

@@ -63,7 +63,7 @@ async fn ends(fleet: &Fleet, path: &str) {
 }
 
 #[tokio::test]
-async fn a_vault_is_for_everybody_for_keys_that_may_read_it_or_for_links() {
+async fn vault_access_is_public_by_key_or_by_signed_url() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     owner.has_vault(json!({"name": "photos", "maxAge": 300})).await;
     filled(&fleet, &owner, "photos", &[("cat.txt", "a cat")]).await;
@@ -101,7 +101,7 @@ async fn a_vault_is_for_everybody_for_keys_that_may_read_it_or_for_links() {
 }
 
 #[tokio::test]
-async fn whoever_has_a_link_is_not_told_by_which_id_everybody_gets_the_file() {
+async fn signed_url_does_not_reveal_the_content_id() {
     let (fleet, owner) =
         uploads::fleet(|topology| topology.control.storing.quilt_delay = Span::millis(50)).await;
     for (vault, content) in [("alone", "a cat"), ("shared", "a dog")] {
@@ -133,7 +133,7 @@ async fn whoever_has_a_link_is_not_told_by_which_id_everybody_gets_the_file() {
 }
 
 #[tokio::test]
-async fn a_link_is_good_for_what_it_was_made_for_until_it_ends_or_is_withdrawn() {
+async fn signed_url_is_valid_within_its_scope_until_expired_or_revoked() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     let private = json!({"name": "photos", "access": "private", "maxAge": 86_400});
     owner.has_vault(private.clone()).await;
@@ -198,7 +198,7 @@ async fn a_link_is_good_for_what_it_was_made_for_until_it_ends_or_is_withdrawn()
 }
 
 #[tokio::test]
-async fn links_end_by_the_control_planes_clock_however_wrong_that_of_an_edge_is() {
+async fn signed_urls_expire_by_the_control_plane_clock_despite_edge_skew() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, owner) = uploads::fleet(|topology| {
         topology.control_ports = Some(quiet_ports());

@@ -76,7 +76,7 @@ pub(crate) async fn filled(
 }
 
 #[tokio::test]
-async fn a_name_leads_every_region_to_the_newest_version_that_walrus_has() {
+async fn name_resolves_to_the_newest_certified_version_in_every_region() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     owner.has_vault(json!({"name": "notes"})).await;
     let files = [("trip/day 1.txt", "sunny"), ("trip/map/way.txt", "north")];
@@ -109,7 +109,7 @@ async fn a_name_leads_every_region_to_the_newest_version_that_walrus_has() {
 }
 
 #[tokio::test]
-async fn once_edges_confirm_that_a_name_moved_none_follows_it_as_it_was() {
+async fn no_edge_serves_the_old_name_after_a_move_is_confirmed() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     for name in ["notes", "archive"] {
         owner.has_vault(json!({"name": name})).await;
@@ -140,7 +140,7 @@ async fn once_edges_confirm_that_a_name_moved_none_follows_it_as_it_was() {
 }
 
 #[tokio::test]
-async fn a_file_is_had_by_its_name_as_by_its_id_also_if_it_shares_a_blob() {
+async fn named_url_serves_the_same_file_as_its_id_even_from_a_quilt() {
     let soon = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::millis(50);
     let (fleet, owner) = uploads::fleet(soon).await;
     for (vault, style) in [("alone", "h1 { color: red }"), ("shared", "h1 { color: blue }")] {
@@ -173,7 +173,7 @@ async fn a_file_is_had_by_its_name_as_by_its_id_also_if_it_shares_a_blob() {
 }
 
 #[tokio::test]
-async fn whatever_a_file_is_called_the_address_that_is_told_of_it_opens_it() {
+async fn reported_named_url_works_for_any_file_name() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     let vault = "it's \"so\" & 100%";
     owner.has_vault(json!({"name": vault})).await;

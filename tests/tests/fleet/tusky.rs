@@ -51,7 +51,7 @@ async fn send_all(upload: &mut Upload, content: &Bytes) {
 }
 
 #[tokio::test]
-async fn what_tusky_stores_is_served_in_every_region_from_walrus() {
+async fn files_stored_through_tusky_are_served_from_walrus_in_every_region() {
     let (fleet, uploader) = fleet(|_| {}).await;
     let mut files = Vec::new();
     for (seed, (name, _)) in (0..).zip(ENDPOINTS) {
@@ -80,7 +80,7 @@ async fn what_tusky_stores_is_served_in_every_region_from_walrus() {
 }
 
 #[tokio::test]
-async fn a_file_waits_while_tusky_does_not_take_it_and_says_why() {
+async fn file_waits_and_shows_the_cause_while_tusky_rejects_it() {
     let (fleet, uploader) = fleet(|_| {}).await;
     has_papers(&uploader).await;
     for (seed, (faults, why)) in (0..).zip([
@@ -98,7 +98,7 @@ async fn a_file_waits_while_tusky_does_not_take_it_and_says_why() {
 }
 
 #[tokio::test]
-async fn a_tusky_that_says_nothing_keeps_no_file_of_another_vault_waiting() {
+async fn unresponsive_tusky_does_not_delay_other_vaults() {
     let (fleet, uploader) = fleet(|_| {}).await;
     has_papers(&uploader).await;
     uploader.has_vault(json!({"name": "photos"})).await;
@@ -112,7 +112,7 @@ async fn a_tusky_that_says_nothing_keeps_no_file_of_another_vault_waiting() {
 }
 
 #[tokio::test]
-async fn what_never_gets_to_walrus_is_given_up_and_publishers_may_have_it_then() {
+async fn uncertified_file_fails_and_can_then_go_to_a_publisher() {
     let soon = |topology: &mut Topology| topology.control.storing.give_up_after = Span::secs(1);
     let (fleet, uploader) = fleet(soon).await;
     has_papers(&uploader).await;
@@ -148,7 +148,7 @@ async fn a_control_plane_that_starts_again_sends_nothing_twice() {
 }
 
 #[tokio::test]
-async fn a_program_of_tusky_works_through_us_with_a_key_of_ours() {
+async fn tusky_client_works_through_the_proxy_with_a_wcdn_key() {
     let (_fleet, uploader) = fleet(|_| {}).await;
     for endpoint in ENDPOINTS {
         let tusky = through(&uploader, endpoint, &uploader.key);
@@ -168,7 +168,7 @@ async fn a_program_of_tusky_works_through_us_with_a_key_of_ours() {
 }
 
 #[tokio::test]
-async fn nobody_reaches_more_at_tusky_than_the_key_says_and_nobody_sees_the_operators() {
+async fn proxy_enforces_key_scopes_and_hides_the_operators_key() {
     let (_fleet, uploader) = fleet(|_| {}).await;
     has_papers(&uploader).await;
     let key = async |about: Value| {

@@ -34,7 +34,7 @@ async fn change(owner: &Uploader, method: Method, path: &str, body: Value) -> Va
 }
 
 #[tokio::test]
-async fn what_a_receiver_missed_in_an_hour_arrives_in_its_order() {
+async fn events_missed_during_an_hour_long_outage_arrive_in_order() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, owner) = fleet(|topology| {
         topology.control_ports = Some(quiet_ports());

@@ -42,7 +42,7 @@ fn told(reply: &Reply) -> String {
 }
 
 #[tokio::test]
-async fn a_website_answers_as_its_files_say_in_every_region() {
+async fn website_follows_its_rule_files_in_every_region() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     owner.has_vault(json!({"name": "www", "site": true})).await;
     let files = [
@@ -102,7 +102,7 @@ async fn a_website_answers_as_its_files_say_in_every_region() {
 }
 
 #[tokio::test]
-async fn an_app_of_a_single_page_answers_everywhere_also_by_a_link_that_goes_along() {
+async fn spa_fallback_works_on_every_path_under_a_signed_url() {
     let (fleet, owner) = uploads::fleet(|_| {}).await;
     owner.has_vault(json!({"name": "app", "site": true, "access": "private"})).await;
     let files = [

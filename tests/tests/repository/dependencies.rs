@@ -39,7 +39,7 @@ fn every_licence_is_one_that_is_allowed() {
 }
 
 #[test]
-fn nothing_comes_from_elsewhere_than_the_registry() {
+fn all_dependencies_come_from_crates_io() {
     let lock: Table = include_str!("../../../Cargo.lock").parse().unwrap();
     for package in lock["package"].as_array().unwrap() {
         let source = package.get("source").map(|source| source.as_str().unwrap());
@@ -49,7 +49,7 @@ fn nothing_comes_from_elsewhere_than_the_registry() {
 }
 
 #[test]
-fn what_is_banned_is_only_where_it_is_excused() {
+fn banned_crates_are_used_only_by_their_allowed_wrappers() {
     let rules = rules();
     let there = packages(&rules, "{l}");
     let name = |package: &str| package.split(' ').next().unwrap().to_owned();

@@ -71,7 +71,7 @@ fn changes_to_the_operator_api_and_the_dashboard_recompile_little() {
 }
 
 #[test]
-fn what_is_shipped_starts_no_database() {
+fn shipped_crates_have_no_test_only_dependencies() {
     for package in metadata().packages {
         if !["wcdn-dev", "wcdn-tests", "wcdn-bench"].contains(&package.name.as_str()) {
             let normal =

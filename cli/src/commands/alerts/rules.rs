@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_of_a_rule_stays() {
+    fn rule_update_keeps_omitted_fields() {
         let before = AlertRule {
             figure: "error_rate".to_owned(),
             bound: 5.0,
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_is_told_in_words() {
+    fn rule_condition_is_described_in_readable_text() {
         let output = Output::new(crate::args::OutputArgs { json: false, quiet: false });
         let when = |line| {
             let rule = AlertRule { kind: RuleKind::Threshold.into(), ..AlertRule::default() };

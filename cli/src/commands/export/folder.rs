@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_cannot_be_had_is_put_aside_and_never_beside_the_folder() {
+    fn unusable_name_is_exported_to_a_fallback_path_inside_the_folder() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("photos");
         let folder = folder(&path);
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn two_names_that_the_file_system_takes_for_one_are_two_files() {
+    fn names_that_collide_on_the_file_system_export_as_two_files() {
         let home = tempfile::tempdir().unwrap();
         let mut folder = folder(home.path());
         fs::write(home.path().join("a"), "first").unwrap();

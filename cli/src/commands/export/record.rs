@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_noted_is_known_again_but_for_a_line_that_broke_off() {
+    fn journal_is_reloaded_except_for_a_truncated_line() {
         let folder = tempfile::tempdir().unwrap();
         let file = |name: &str| admin::File { name: name.to_owned(), ..admin::File::default() };
         let digest = blake3::hash(b"its bytes");

@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_is_read_as_it_is_shown() {
+    fn recovery_code_parses_in_its_displayed_format() {
         let key = PrivateKey::generate();
         let code = format_in_groups(&key.expose_secret_text());
         assert_eq!(code.split(' ').count(), 11, "{code}");

@@ -252,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_could_have_been_set_by_hand_and_says_what_to_do() {
+    fn default_rules_are_valid_and_include_a_remedy() {
         let rules = built_in_rules();
         assert!((10..=23).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();

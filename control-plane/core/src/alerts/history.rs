@@ -94,7 +94,7 @@ mod tests {
     };
 
     #[tokio::test]
-    async fn what_is_usual_is_of_the_same_hour_of_former_weeks() {
+    async fn baseline_uses_the_same_hour_of_previous_weeks() {
         let (_fresh, store) = Backend::Sqlite.store().await;
         let now = wcdn_proto::parse_time_ms("2026-12-22T12:30:00Z").unwrap();
         let usual_after = async |number, at_ms, per_second: u64| {

@@ -146,7 +146,7 @@ mod tests {
     use super::{samples::message, *};
 
     #[test]
-    fn what_goes_on_comes_first_and_what_is_over_says_for_how_long_it_was() {
+    fn firing_alerts_come_first_and_resolved_ones_show_duration() {
         let mut message = message("error rate: 12 %");
         assert_eq!(message.title(), "1 alert firing: errors; 1 alert resolved: errors");
         message.items.reverse();

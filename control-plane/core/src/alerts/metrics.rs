@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_figure_is_found_by_its_name_and_no_name_is_used_twice() {
+    fn metric_names_are_unique_and_round_trip() {
         let names: BTreeSet<&str> = AlertMetric::ALL.iter().map(|figure| figure.name()).collect();
         assert_eq!(names.len(), AlertMetric::ALL.len());
         for figure in AlertMetric::ALL {

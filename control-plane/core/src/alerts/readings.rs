@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_are_those_of_all_of_regions_and_of_nodes() {
+    fn metrics_are_computed_overall_per_region_and_per_node() {
         let mut readings = MetricReadings::default();
         let nodes = [node("a-1", "a", 60, 0), node("a-2", "a", 20, 20), node("b-1", "b", 10, 10)];
         readings.record_traffic(&nodes, 10.0);
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_counted_is_zero_where_there_is_none() {
+    fn counters_default_to_zero() {
         let mut readings = MetricReadings::default();
         let nodes = [("a", "a-1", true), ("a", "a-2", true), ("b", "b-1", false)];
         readings.record_counts(AlertMetric::NodesLost, nodes);

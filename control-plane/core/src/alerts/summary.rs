@@ -79,7 +79,7 @@ mod tests {
     use super::{super::metrics::GroupBy, *};
 
     #[test]
-    fn an_alert_says_what_is_wrong_and_by_how_much() {
+    fn summary_states_the_condition_and_the_value() {
         let on = MetricCondition {
             method: DetectionMethod::Threshold,
             metric: AlertMetric::ErrorRate,

@@ -73,7 +73,7 @@ mod tests {
     };
 
     #[tokio::test]
-    async fn webhooks_hear_of_a_day_once_when_nodes_have_told_all_of_it() {
+    async fn daily_webhook_fires_once_after_all_nodes_report() {
         let (_fresh, store) = Backend::Sqlite.store().await;
         store.run("UPDATE audit_head SET wanted = 'report.*'").await;
         let at = |time: &str| wcdn_proto::parse_time_ms(time).unwrap();

@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_second_is_what_came_to_it_and_never_more() {
+    async fn per_second_traffic_is_a_counter_delta_that_ignores_resets_and_gaps() {
         let live = LiveTrafficStats::default();
         let seen = requests(&live, &[(1_000, 50), (1_010, 51), (1_030, 52), (5, 1), (9, 2)]).await;
         assert_eq!(seen, [0, 10, 20, 0, 4], "it started anew");
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_is_silent_does_nothing_and_is_forgotten() {
+    async fn silent_node_goes_stale_and_is_evicted() {
         let live = LiveTrafficStats::default();
         requests(&live, &[(1, 1), (2, 2)]).await;
         advance(STALE_AFTER).await;

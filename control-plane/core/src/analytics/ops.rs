@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_month_is_written_as_it_is_read() {
+    fn month_round_trips_and_invalid_or_future_months_are_rejected() {
         let now_ms = parse_time_ms("2028-02-29T13:00:00Z").unwrap();
         for (text, begin) in [("", "2028-02-01"), ("2026-12", "2026-12-01")] {
             let month_ms = parse_month(text, now_ms).unwrap();

@@ -235,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_in_csv_is_quoted_where_it_must_be_and_is_no_formula() {
+    fn csv_fields_are_quoted_as_needed_and_formulas_are_escaped() {
         for (text, expected) in [
             ("plain", "plain"),
             ("a,b", "\"a,b\""),

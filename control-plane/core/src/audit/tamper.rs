@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_must_have_what_was_seen_of_it() {
+    fn rewriting_a_previously_seen_entry_is_detected() {
         let last_seen = LastSeen::default();
         let see = |last, known| last_seen.see(last_seen.known(), &ends(last, known));
         assert_eq!(see(link(3, 3), None), Ok(()));

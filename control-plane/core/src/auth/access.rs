@@ -268,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_for_a_call_is_taken_over_if_it_is_harmless() {
+    fn client_request_id_is_used_only_if_well_formed() {
         let mut headers = HeaderMap::new();
         headers.insert("x-request-id", "a-b.c_9".parse().unwrap());
         assert_eq!(request_id(&headers), "a-b.c_9");

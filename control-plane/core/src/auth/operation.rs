@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_call_has_an_operation_and_every_operation_a_call() {
+    fn grpc_methods_and_operations_map_one_to_one() {
         let files = prost_types::FileDescriptorSet::decode(wcdn_proto::pb::DESCRIPTORS).unwrap();
         let admin = files.file.iter().filter(|file| file.package() == "wcdn.admin.v1");
         let calls = admin.flat_map(|file| &file.service).flat_map(|service| &service.method);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn all_scopes_admit_to_everything_and_none_to_nothing_but_oneself() {
+    fn all_scopes_allow_every_operation_and_none_allow_only_self_lookup() {
         for operation in Operation::ALL {
             assert!(operation.admits(Scopes::ALL));
             let is_about_caller =
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_for_web_pages_admits_to_uploads_alone() {
+    fn upload_scope_allows_only_upload_operations() {
         let scopes: Scopes = [Scope::FilesUpload].into_iter().collect();
         let admitted = Operation::ALL.iter().filter(|it| it.admits(scopes));
         let admitted: Vec<&str> = admitted.map(|it| it.name()).collect();

@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_switched_off_does_nothing_and_leaves_no_node_without_viewers() {
+    fn disabled_healing_takes_no_action_and_restores_traffic() {
         let done = |config: config::Healing| {
             let config = effective_config(&config);
             let causes = [CordonCause::Manual, CordonCause::ColdCache, CordonCause::Errors];

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn edges_are_added_up_while_they_are_here() {
+    fn verification_counts_are_summed_over_connected_edges() {
         let (counts, [a, b]) =
             (VerificationCounters::default(), ["a", "b"].map(|id| id.parse().unwrap()));
         let checks = |by_proof, by_id| Checks { by_proof, by_id };

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn vaults_keep_their_names_where_these_can_be_names_and_are_unique() {
+    fn vault_names_are_sanitized_and_made_unique() {
         let sealed = RemoteVault { is_encrypted: true, ..vault("cccc-3", "eyJ9") };
         let all =
             [vault("a-1", "Holiday 2025"), vault("bbbbbbbbb-1", "x"), vault("b-2", "x"), sealed];
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_can_be_none_is_kept_beside_the_file() {
+    fn invalid_file_name_falls_back_to_the_id_and_is_kept_as_metadata() {
         let folders = folders(&[("a", Some("a"), "round")]);
         for name in ["..", "a\nb", ""] {
             let (called, metadata) = called(&named(name, None, None), &folders);
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_encrypted_comes_with_all_that_it_takes_to_open_it() {
+    fn encrypted_file_is_imported_with_its_decryption_metadata() {
         let sealing =
             EncryptionParams { key: "sealed".to_owned(), chunks: 2, chunk_size: 5_000_028 };
         let folders = folders(&[("a", None, "ZW5j")]);

@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn one_who_says_nothing_hides_no_other() {
+    async fn unresponsive_aggregator_does_not_block_the_others() {
         let bound = async || TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (silent, other) = (bound().await, bound().await);
         let http = HttpClient::new(HttpOptions::default());

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn there_are_no_more_accounts_than_there_is_room_for() {
+    fn account_table_is_bounded() {
         let accounts = Accounts::default();
         let rate = Rate::per_minute(60).unwrap();
         let payer = |n: u32| Payer::Address(Customer::V4(Ipv4Addr::from(n)));

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_its_own_and_nothing_is_kept_of_whoever_has_none() {
+    fn limits_are_per_caller_and_idle_callers_are_evicted() {
         let limits = ConcurrencyLimits::new(2);
         let held = [limits.acquire("a"), limits.acquire("a")];
         assert!(held.iter().all(Option::is_some));

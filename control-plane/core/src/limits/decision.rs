@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_headers_name_the_moment_when_the_next_may_come() {
+    fn ratelimit_and_retry_after_headers_agree() {
         let rate = Rate::per_minute(60).unwrap();
         let told = |wait| {
             let mut headers = HeaderMap::new();

@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn every_wrong_id_is_told_with_its_place_and_value() {
+    fn every_invalid_id_is_reported_with_its_index_and_value() {
         let ids = vec![id(1), "nope".to_owned(), id(2), "no:pe".to_owned()];
         let request = admin::PurgeRequest { ids, ..Default::default() };
         let Err(Refusal::Invalid { violations }) = purge(&request) else { panic!("accepted") };
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn content_of_ipfs_is_purged_and_blocked_and_not_pinned() {
+    fn ipfs_content_can_be_purged_and_blocked_but_not_pinned() {
         let cid = "bafybeie6kgqpk4q4vlixjedvpcp5jr7bzfhhe6ni3m2y75kkmpvjd563pu";
         let old = "ipfs://QmYzfKSE55XCjD1MW128RfciAf2DViABhEiXfgVFMabSjN";
         let ids = vec![cid.to_owned(), old.to_owned()];
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_needs_names_that_differ_and_urls() {
+    fn pool_requires_unique_names_and_valid_urls() {
         let origin = |name: &str, url: &str| edge::Origin {
             name: name.to_owned(),
             url: url.to_owned(),
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_needs_one_that_can_be_asked_and_weights_and_words_have_bounds() {
+    fn pool_needs_an_active_origin_and_valid_weights_and_reasons() {
         let origin = |weight, ejected, reason: &str| edge::Origin {
             name: "a".to_owned(),
             url: "http://a".to_owned(),

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_same_claim_is_looked_at_once_a_minute_whoever_makes_it() {
+    async fn duplicate_claim_is_verified_once_a_minute_across_reporters() {
         let (mut evidence, now) = (Evidence::default(), Instant::now());
         assert_eq!(evidence.hear(&claim("n", "a", 1), now), Hearing::Look);
         evidence.note(&claim("n", "a", 1), Finding::Lied, now);
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_is_wrong_again_and_again_is_not_believed_for_an_hour() {
+    async fn repeated_false_claims_distrust_the_reporter_for_an_hour() {
         let (mut evidence, now) = (Evidence::default(), Instant::now());
         let told: Vec<bool> =
             (1..=3).map(|n| evidence.note(&claim("n", "a", n), Finding::Honest, now)).collect();
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_true_claim_makes_up_for_wrong_ones_and_unknown_is_no_wrong() {
+    async fn confirmed_claim_offsets_false_ones_and_unknown_is_not_false() {
         let (mut evidence, now) = (Evidence::default(), Instant::now());
         for (n, finding) in (0..).zip([
             Finding::Honest,

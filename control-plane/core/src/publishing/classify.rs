@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_publisher_might_do_and_this_one_never_is_told_from_what_passes() {
+    fn statuses_map_to_reason_retryability_and_payment_state() {
         use PaymentState::{ThisBlob, Unknown, Unpaid};
         for (status, reason, may_pass, paid) in [
             (400, "refused", false, Unpaid),
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn somebody_is_needed_unless_the_publisher_is_busy_slow_or_away() {
+    fn operator_is_needed_unless_the_failure_is_transient() {
         for (status, needs_operator) in [
             (400, true),
             (404, true),
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn another_blob_is_shown_with_both_ids() {
+    fn blob_id_mismatch_reports_both_ids() {
         let [found, wanted] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
         let verdict = ClassifiedFailure::blob_id_mismatch(&found, &wanted);
         assert!(verdict.description.contains(&found.to_string()));

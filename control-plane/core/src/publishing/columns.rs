@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn each_file_is_known_by_its_place_whatever_its_length() {
+    fn file_digests_are_computed_per_column_range() {
         let built = quilt::build(ENCODING, files()).unwrap();
         let digests = open(&built.blob).unwrap().compute_digests().unwrap();
         let expected = files().into_iter().map(|file| {
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quilt_is_taken_apart_only_if_it_will_be_the_same_again() {
+    fn quilt_is_split_only_if_it_can_be_rebuilt_identically() {
         let blob = quilt::build(ENCODING, files()).unwrap().blob;
         let parts = open(&blob).unwrap().extract_files_if_reproducible().unwrap().unwrap();
         assert_eq!(parts.len(), 4);

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_ends_within_an_epoch_has_ended_with_its_beginning() {
+    fn expiry_time_rounds_down_to_the_epoch_start() {
         const DAY_MS: u64 = 86_400_000;
         let at = |days: f64| {
             let at_ms = Duration::from_secs_f64(days * 86_400.0).as_millis();

@@ -289,7 +289,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_region_has_what_it_did_not_fail_with_and_what_it_serves_in_parts() {
+    fn failed_blobs_exclude_other_regions_and_blobs_that_are_too_large() {
         let blobs = [1, 2, 3].map(|n| BlobId::from_bytes([n; 32]));
         let failure = |n: usize, region: &str, too_large| PreloadFailure {
             id: blobs[n].to_string(),
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_for_a_region_whose_last_node_is_gone() {
+    fn region_without_nodes_is_not_awaited() {
         let region = |name: &str, done| PreloadedRegion {
             region: name.to_owned(),
             wanted: 2,

@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_tried_again_whatever_they_say_and_late_if_everybody_refuses_or_that_may_cost() {
+    fn always_retries_with_a_long_delay_after_rejection_or_possible_cost() {
         use PaymentState::{OtherBlob, Unpaid};
         let next = |verdicts: &[(bool, PaymentState)]| {
             let mut failure = PublishFailure::default();

@@ -239,7 +239,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_file_has_an_id_by_which_the_quilt_gives_its_bytes() {
+    fn each_patch_id_resolves_to_its_files_bytes() {
         let encoding = Encoding::new(100).unwrap();
         let contents = ["a{}", "", "<b>"].map(Bytes::from);
         let ids: Vec<BlobKey> = contents

@@ -331,7 +331,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_asked_ever_later_and_seldom_where_questions_are_counted() {
+    fn polling_backs_off_and_slows_where_requests_are_metered() {
         let pauses =
             |dialect| [1, 2, 3, 9, u32::MAX].map(|count| poll_delay_ms(dialect, count) / 1_000);
         assert_eq!(pauses(Dialect::V1), [1, 2, 5, 300, 300]);
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_have_ended_is_sent_again() {
+    fn possibly_expired_blob_is_uploaded_again() {
         assert!(is_blob_unexpired(41, Some(40)) && is_blob_unexpired(41, None));
         assert!(
             !is_blob_unexpired(40, Some(40))
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sent_to_one_endpoint_is_not_looked_for_at_another() {
+    fn upload_is_not_looked_up_at_a_different_endpoint() {
         let [one, other] = ["one", "other"].map(|name| name.parse::<OriginName>().unwrap());
         let id: RemoteId = "991f70ab-1".parse().unwrap();
         assert_eq!(remote_id_for_endpoint("one 991f70ab-1", &one), Some(id));

@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_status_tells_reason_fields_and_when_to_try_again() {
+    fn status_includes_reason_fields_and_retry_delay() {
         let status = Status::from(Refusal::invalid("ids[3]", "is \"x\"; a blob id has 43 digits"));
         let details = status.get_error_details();
         assert_eq!(status.code(), Code::InvalidArgument);

@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cookie_comes_back_as_it_was_and_those_of_others_stay_here() {
+    fn upstream_cookies_round_trip_and_other_cookies_are_not_forwarded() {
         let set =
             "AWSALB=x=1; Expires=Tue, 01 Dec 2026 10:00:00 GMT; Path=/; domain=.tusky.io; Secure";
         let told = rewrite_set_cookie(set, "/tusky/main").unwrap();

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_algorithm_finds_what_others_do() {
+    fn each_algorithm_matches_its_reference_digest() {
         let of_hello = [
             ("sha1", "Kq5sNclPz7QV2+lfQIuc6R7oRu0="),
             ("sha256", "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek="),

@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_clear_word_is_one() {
+    fn only_well_formed_scanner_replies_are_verdicts() {
         assert_eq!(parse_reply("stream: OK\0"), ScanVerdict::Clean);
         let found = ScanVerdict::Infected("Win.Test.EICAR_HDB-1".to_owned());
         assert_eq!(parse_reply("stream: Win.Test.EICAR_HDB-1 FOUND\0"), found);

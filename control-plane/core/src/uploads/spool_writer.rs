@@ -113,7 +113,7 @@ mod tests {
     use crate::testing::Backend;
 
     #[tokio::test]
-    async fn what_follows_a_piece_that_found_no_room_does_not_take_its_place() {
+    async fn chunk_after_a_rejected_chunk_does_not_take_its_offset() {
         let (fresh, store) = Backend::Sqlite.store().await;
         let config = Uploads { max_spool: ByteSize::new(9), ..Uploads::default() };
         let spool = Spool::open(&config, &fresh.location, &store).await.unwrap();

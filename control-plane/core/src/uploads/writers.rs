@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_comes_later_waits_until_the_one_before_has_left() {
+    async fn later_writer_waits_for_the_previous_one() {
         let writers = Arc::new(ActiveWriters::default());
         let first = writers.take_over("a").await.unwrap();
         let _other = writers.take_over("b").await.unwrap();

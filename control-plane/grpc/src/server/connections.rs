@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_that_does_not_begin_ends() {
+    async fn connection_without_a_complete_preface_times_out() {
         let (mut client, mut admitted) = pair(CancellationToken::new()).await;
         client.write_all(&[0; PREFACE - 1]).await.unwrap();
         admitted.read_exact(&mut [0; PREFACE - 1]).await.unwrap();
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_that_has_begun_may_wait_until_it_is_cut() {
+    async fn connection_may_idle_after_the_preface_until_cancelled() {
         let cut = CancellationToken::new();
         let (mut client, mut admitted) = pair(cut.clone()).await;
         client.write_all(&[0; PREFACE]).await.unwrap();
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_balancer_says_whom_it_carries_and_one_that_says_nothing_holds_up_nobody() {
+    async fn proxy_header_sets_the_peer_and_a_silent_connection_blocks_no_other() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let trusted = vec!["127.0.0.0/8".parse().unwrap()];
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_has_as_many_connections_as_it_may_and_no_more() {
+    async fn connections_per_client_are_limited() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let clients = ConnectionLimits::new(Proxies::new(&Proxy::default()), 1);

@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_declared_length_is_taken_at_once_and_another_as_it_comes() {
+    async fn declared_length_is_reserved_at_once_and_a_streamed_body_per_chunk() {
         let room = BodyBudget::new(10, 8);
         let (first, second) = (BodyShare::default(), BodyShare::default());
         let mut declared = room.admit(Body::from("123456"), &first);
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_that_declares_more_than_any_may_have_takes_no_more_than_one() {
+    async fn reservation_for_an_oversized_body_is_capped_at_the_body_limit() {
         let (room, taken) = (BodyBudget::new(10, 8), BodyShare::default());
         let mut body = room.admit(Body::from("123456789"), &taken);
         body.frame().await.unwrap().unwrap();

@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn long_answers_are_packed_for_those_who_can_read_them() {
+    async fn large_responses_are_gzipped_if_the_client_accepts_it() {
         let (headers, plain) = answer("/long", "br").await;
         assert!(!headers.contains_key(CONTENT_ENCODING));
         let (headers, packed) = answer("/long", "gzip, br").await;
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn short_ones_and_revisions_are_left_as_they_are() {
+    async fn small_responses_and_those_with_an_etag_are_not_compressed() {
         for path in ["/short", "/tagged"] {
             let (headers, _) = answer(path, "gzip").await;
             assert!(!headers.contains_key(CONTENT_ENCODING), "{path}");

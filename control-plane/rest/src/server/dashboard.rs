@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_cannot_write_into_the_policy() {
+    fn node_url_cannot_inject_into_the_content_security_policy() {
         assert_eq!(
             url_origin("https://eu.example.com/x").as_deref(),
             Some("https://eu.example.com")
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_of_a_page_itself_runs() {
+    fn content_security_policy_has_no_unsafe_sources() {
         let policy =
             content_security_policy(&BTreeSet::from(["https://eu.example.com".to_owned()]));
         let text = policy.to_str().unwrap();

@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_reads_a_page_holds_no_copy_of_it() {
+    fn page_responses_share_one_buffer() {
         let pages = Pages::new(vec![("errors", "<h1>Errors</h1>".to_owned().into())]);
         for name in ["swagger-ui-bundle.js", "swagger-ui.css", "index.html", "errors"] {
             let at = || pages.find(name).unwrap().1.as_ptr();
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn no_file_is_packed_so_that_everybody_can_read_it() {
+    fn swagger_ui_assets_are_not_precompressed() {
         for name in ["swagger-ui-bundle.js", "swagger-ui.css", "index.html"] {
             let file = utoipa_swagger_ui::serve(name, Arc::new(Config::from("/")));
             assert!(!file.unwrap().unwrap().gzpipped, "{name}: see features of utoipa-swagger-ui");

@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn every_field_that_a_call_can_name_is_told_as_it_was_sent() {
+    fn error_fields_use_their_request_names() {
         let described =
             serde_json::from_str(include_str!("../../../../docs/openapi.json")).unwrap();
         let mut known = BTreeSet::from(["body", "query"].map(str::to_owned));
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn the_place_of_a_field_stays_and_what_the_path_names_is_the_id() {
+    fn error_field_keeps_its_index_and_a_path_parameter_is_named_id() {
         assert_eq!(sent_as("pool.origins[3].name", false), "origins[3].name");
         assert_eq!(sent_as("scopes[1]", false), "scopes[1]");
         assert_eq!(sent_as("ids[0]", true), "id");

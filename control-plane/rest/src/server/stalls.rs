@@ -156,7 +156,7 @@ mod tests {
     const PATIENCE: Duration = Duration::from_secs(30);
 
     #[tokio::test(start_paused = true)]
-    async fn a_part_that_is_not_followed_by_a_wish_for_more_stalls_its_connection() {
+    async fn body_that_the_client_stops_reading_triggers_the_stall_timeout() {
         let timer = StallTimer::new(PATIENCE);
         let mut body = timer.watch(Body::from(vec![7; 3 * PART]));
         let mut stalled = pin!(timer.stalled());
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_with_nothing_to_give_and_one_that_is_gone_wait_for_nobody() {
+    async fn pending_or_dropped_body_never_triggers_the_stall_timeout() {
         let timer = StallTimer::new(PATIENCE);
         let mut quiet =
             timer.watch(Body::from_stream(stream::pending::<Result<Bytes, axum::Error>>()));
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_is_the_same_in_parts() {
+    async fn watched_body_keeps_its_bytes_and_size_hint() {
         let whole: Vec<u8> = (0..=255).cycle().take(3 * PART + 5).collect();
         let body = StallTimer::new(PATIENCE).watch(Body::from(whole.clone()));
         assert_eq!(body.size_hint().exact(), Some(whole.len() as u64));

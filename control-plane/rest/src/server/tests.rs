@@ -25,7 +25,7 @@ fn calls(described: &Value) -> Vec<(String, String, String)> {
 }
 
 #[test]
-fn the_description_is_the_one_in_the_repository() {
+fn checked_in_openapi_spec_is_up_to_date() {
     let (_, described) = api_routes().split_for_parts();
     let text = openapi::finished(&described);
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
@@ -40,7 +40,7 @@ fn the_description_is_the_one_in_the_repository() {
 }
 
 #[test]
-fn every_operation_can_be_asked_for_and_every_call_is_one() {
+fn declared_endpoints_match_the_routes() {
     let endpoints = Operation::ALL.iter().flat_map(|operation| operation.rest_endpoints());
     let mut declared: Vec<&str> = endpoints.map(|endpoint| endpoint.id).collect();
     declared.extend(openapi::FOR_EVERYBODY);
@@ -55,7 +55,7 @@ fn every_operation_can_be_asked_for_and_every_call_is_one() {
 }
 
 #[test]
-fn every_call_has_words_a_tag_samples_in_four_languages_and_errors() {
+fn every_endpoint_has_a_summary_a_tag_code_samples_and_errors() {
     let described = described();
     for (path, methods) in described["paths"].as_object().unwrap() {
         for (method, call) in methods.as_object().unwrap() {
@@ -74,7 +74,7 @@ fn every_call_has_words_a_tag_samples_in_four_languages_and_errors() {
 }
 
 #[test]
-fn what_a_page_fills_in_destroys_nothing() {
+fn request_examples_are_not_destructive() {
     let described = described();
     let mut count = 0;
     for (_, path, id) in calls(&described) {
@@ -94,7 +94,7 @@ fn what_a_page_fills_in_destroys_nothing() {
 }
 
 #[test]
-fn the_error_reference_tells_every_status() {
+fn error_reference_lists_every_status() {
     let reference = include_str!("../../../../docs/reference/errors.md");
     for (reason, code) in Refusal::ALL {
         let status = error::status(reason, *code).as_u16();

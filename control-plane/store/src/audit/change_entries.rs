@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn that_names_were_told_of_is_no_news() {
+    fn name_announcements_are_not_audited() {
         let by = Author { key_id: "abcdefghjk".to_owned(), ..Author::internal("ann") };
         let request = Request { action: Action::MoveNames, by, token: None };
         let at = Position { epoch: 1, seq: 1 };
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn some_changes_are_told_one_by_one_and_many_together() {
+    fn few_changes_are_logged_individually_and_many_are_aggregated() {
         assert_eq!(told(&[("a", ONE_BY_ONE), ("b", 1)]).len(), ONE_BY_ONE + 1);
         let drafts = told(&[("a", 100), ("b", 1), ("c", 9)]);
         let counts: Vec<_> = drafts.iter().map(|it| (it.author.name.as_str(), it.count)).collect();

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_store_that_is_being_let_go_is_waited_for() {
+    async fn lock_waits_for_a_holder_that_is_releasing_it() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("wcdn.db");
         let held = StoreLock::take(&path).await.unwrap();

@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_numbered_throughout_or_not_at_all() {
+    fn placeholders_are_all_numbered_or_all_bare() {
         let numbered = "INSERT INTO a (b, c) VALUES ($1, $2), ($3, $4) WHERE d IN ($5, $6)";
         assert_eq!(insert(Marks::Numbered), numbered);
         let bare = "INSERT INTO a (b, c) VALUES (?, ?), (?, ?) WHERE d IN (?, ?)";
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn sqlite_is_given_no_names_for_values() {
+    async fn sqlite_gets_bare_placeholders() {
         sqlx::any::install_default_drivers();
         let mut connection = AnyConnection::connect("sqlite::memory:").await.unwrap();
         let mut select = Statement::new(&connection, "SELECT 5 IN ");

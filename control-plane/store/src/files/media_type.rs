@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_decides_where_the_content_does_not() {
+    fn extension_decides_the_type_when_the_stored_type_is_generic() {
         const TEXT: &str = "text/plain; charset=utf-8";
         const UNKNOWN: &str = "application/octet-stream";
         for (stored, name, expected) in [

@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_what_it_looks_like() {
+    fn key_name_rejects_invisible_and_confusable_characters() {
         for name in ["first", "CI of the shop", "Größe 3", "日本", "Прод", "Прод CI", "a+b@c"]
         {
             assert!(is_legible(name), "{name}");
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_with_networks_is_good_from_them_alone() {
+    fn key_restricted_to_networks_is_valid_only_from_them() {
         let network = "10.0.0.0/8".parse().unwrap();
         let within = Settings { networks: vec![network], ..Settings::unrestricted() };
         assert!(within.admits("10.1.2.3".parse().ok()));

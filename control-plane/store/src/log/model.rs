@@ -345,7 +345,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_says_beforehand_how_many_events_it_becomes() {
+    fn predicted_event_count_matches_the_generated_changes() {
         for count in [1_u8, 23, 24, 25, 48, 49, 255] {
             let ids = (0..count).map(|n| BlobId::from_bytes([n; 32])).collect();
             let action = Action::Purge(Purge::Ids(ids));
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn a_purge_by_force_is_another_request() {
+    fn forced_purge_has_a_different_request_digest() {
         let purge = Purge::Ids(vec![BlobId::from_bytes([1; 32])]);
         let (spares, forces) = (Action::Purge(purge.clone()), Action::ForcedPurge(purge));
         assert_ne!(spares.digest(), forces.digest());
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn another_reason_is_another_request_unless_the_former_version_took_it() {
+    fn reason_is_part_of_the_digest_except_in_the_legacy_format() {
         let content = |id| ContentId::Blob(BlobId::from_bytes([id; 32]));
         let block = |id, reason: &str| Action::block(vec![(content(id), reason.into())]);
         let pin = |note: &str| Action::Pin {

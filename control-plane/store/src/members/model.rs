@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_role_may_what_those_before_it_may_and_is_stored_as_it_travels() {
+    fn roles_are_ordered_and_stored_as_their_wire_numbers() {
         assert!(Role::Viewer < Role::Contributor && Role::Contributor < Role::Owner);
         for role in [Role::Viewer, Role::Contributor, Role::Owner] {
             assert_eq!(Role::from_number(i64::from(i32::from(role.to_proto()))), Some(role));

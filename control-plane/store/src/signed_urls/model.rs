@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn former_keys_end_after_the_grace_and_none_later_than_it_was_said() {
+    fn rotation_expires_old_keys_after_the_grace_and_never_extends_them() {
         let second = first().rotated(1_000, 500).unwrap();
         assert_eq!(second.to_string(), "1 1500\n2 0");
         let third = second.rotated(1_100, 9_000).unwrap();
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_most_of_keys_and_always_a_way_to_end_them_all() {
+    fn key_count_is_limited_but_immediate_rotation_always_works() {
         let mut keys = first();
         for _ in 1..MAX_LINK_KEYS {
             keys = keys.rotated(1, 1_000).unwrap();
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_without_one_to_sign_under_are_none() {
+    fn key_list_without_an_active_signing_key_is_rejected() {
         for text in ["", "1", "1 5", "1 0\n\n2 0", "x 0", "1 0\n2 7"] {
             assert!(text.parse::<UrlSigningKeys>().is_err(), "{text:?}");
         }

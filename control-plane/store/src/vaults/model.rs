@@ -255,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_reaches_vaults_by_their_ids_and_none_by_a_name() {
+    fn key_scope_matches_vaults_by_id_and_never_by_name() {
         let id = VaultId::new(1);
         let bound = |text: &str| {
             VaultScope::from_key_settings(&Settings {
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn who_gets_files_by_name_is_stored_as_it_travels_to_both_sides() {
+    fn name_access_is_stored_in_its_wire_format() {
         for access in
             [VaultAccessPolicy::Public, VaultAccessPolicy::Key, VaultAccessPolicy::Private]
         {

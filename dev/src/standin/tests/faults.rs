@@ -108,7 +108,7 @@ async fn a_stalled_body_gives_its_beginning_and_keeps_the_connection() {
 }
 
 #[tokio::test]
-async fn a_daemon_that_refuses_still_takes_its_faults() {
+async fn faults_can_be_cleared_while_connections_are_refused() {
     let walrus = walrus(|_| {}).await;
     let id = walrus.store("a blob").await;
     walrus.fault(json!({"refuse": true})).await;

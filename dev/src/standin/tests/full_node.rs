@@ -91,7 +91,7 @@ async fn during_an_epoch_change_a_shard_is_listed_for_its_previous_and_its_new_o
 }
 
 #[tokio::test]
-async fn objects_are_told_as_far_as_they_are_asked_for() {
+async fn get_object_returns_only_the_fields_in_the_read_mask() {
     let walrus = walrus(|_| {}).await;
     let get = async |asked| call::<_, GetObjectResponse>(&walrus, GET, asked).await;
     let short = get(named(&STAKING_OBJECT, &[])).await.unwrap().object.unwrap();

@@ -35,7 +35,7 @@ fn part(identifier: &str) -> QuiltPart {
 }
 
 #[tokio::test]
-async fn a_permanent_blob_is_paid_for_once_and_one_that_may_be_deleted_each_time() {
+async fn permanent_blob_is_paid_for_once_and_a_deletable_one_each_time() {
     let walrus = walrus(|_| {}).await;
     let stored = walrus.publisher.store("twice".into(), PERMANENT).await.unwrap();
     let Stored::NewlyCreated { blob, cost, end_epoch, .. } = stored else { panic!("{stored:?}") };
@@ -61,7 +61,7 @@ async fn a_permanent_blob_is_paid_for_once_and_one_that_may_be_deleted_each_time
 }
 
 #[tokio::test]
-async fn an_empty_wallet_and_too_many_epochs_are_errors_of_its_own() {
+async fn empty_wallet_and_too_many_epochs_are_internal_errors() {
     let walrus = walrus(|_| {}).await;
     let store = async |body: &'static str, epochs| {
         let options = StoreOptions { epochs: Some(epochs), ..PERMANENT };
@@ -80,7 +80,7 @@ async fn an_empty_wallet_and_too_many_epochs_are_errors_of_its_own() {
 }
 
 #[tokio::test]
-async fn what_was_bought_in_vain_is_used_if_that_is_asked_for() {
+async fn unconfirmed_purchase_is_reused_on_request() {
     let walrus = walrus(|_| {}).await;
     let url = &walrus.standin.publisher_url;
     fault(url, json!({"unconfirmed": true})).await;
@@ -100,7 +100,7 @@ async fn what_was_bought_in_vain_is_used_if_that_is_asked_for() {
 }
 
 #[tokio::test]
-async fn what_one_wallet_has_bought_in_vain_the_next_buys_again() {
+async fn unconfirmed_purchase_is_not_reused_across_wallets() {
     let walrus = walrus(|_| {}).await;
     let options = StoreOptions { reuse_resources: true, ..PERMANENT };
     for (wallets, body, purchases) in [(1, "of one", [1, 1, 1]), (2, "of two", [2, 3, 3])] {
@@ -115,7 +115,7 @@ async fn what_one_wallet_has_bought_in_vain_the_next_buys_again() {
 }
 
 #[tokio::test]
-async fn it_can_be_silent_store_something_else_and_fail_with_success() {
+async fn publisher_can_hang_store_another_blob_or_fail_with_a_200() {
     let walrus = walrus(|_| {}).await;
     let url = &walrus.standin.publisher_url;
     fault(url, json!({"silent": true})).await;
@@ -133,7 +133,7 @@ async fn it_can_be_silent_store_something_else_and_fail_with_success() {
 }
 
 #[tokio::test]
-async fn sixteen_requests_have_room_and_one_more_is_too_many() {
+async fn seventeenth_concurrent_request_is_rejected() {
     let walrus = walrus(|_| {}).await;
     fault(&walrus.standin.publisher_url, json!({"store_ms": 3_600_000})).await;
     let storing = |n: u8| walrus.publisher.store(vec![n].into(), PERMANENT);
@@ -142,7 +142,7 @@ async fn sixteen_requests_have_room_and_one_more_is_too_many() {
 }
 
 #[tokio::test]
-async fn only_those_store_who_show_a_fresh_token_that_permits_it() {
+async fn store_requires_a_valid_unexpired_jwt_with_matching_claims() {
     let walrus = walrus(|_| {}).await;
     let url = &walrus.standin.publisher_url;
     let with = |secret: &str, lifetime| {
@@ -187,7 +187,7 @@ async fn the_publisher_says_what_is_too_large_however_large_it_is() {
 }
 
 #[tokio::test]
-async fn the_publisher_refuses_what_makes_no_quilt() {
+async fn publisher_rejects_invalid_quilts() {
     let walrus = walrus(|_| {}).await;
     for parts in [vec![], vec![part("twice"), part("twice")], vec![part("blank ")]] {
         let refused = walrus.publisher.store_quilt(parts, StoreOptions::default()).await;

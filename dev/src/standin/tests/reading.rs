@@ -24,7 +24,7 @@ async fn timed(daemon: &BaseUrl, path: &str, range: &str) -> (u16, u128) {
 }
 
 #[tokio::test]
-async fn an_aggregator_answers_once_it_has_read_the_blob_and_three_take_three_times_as_long() {
+async fn concurrent_whole_blob_reads_share_the_aggregators_bandwidth() {
     let walrus = walrus(|_| {}).await;
     let path = format!("/v1/blobs/{}", walrus.store(vec![b'x'; MIB]).await);
     walrus.fault(pace(MIB / 2)).await;
@@ -38,7 +38,7 @@ async fn an_aggregator_answers_once_it_has_read_the_blob_and_three_take_three_ti
 }
 
 #[tokio::test]
-async fn whoever_leaves_gives_the_line_to_others() {
+async fn disconnected_client_frees_its_bandwidth() {
     let walrus = walrus(|_| {}).await;
     let path = format!("/v1/blobs/{}", walrus.store(vec![b'x'; MIB]).await);
     walrus.fault(pace(MIB / 10)).await;
@@ -111,7 +111,7 @@ async fn a_range_on_a_dead_row_fails_after_ten_seconds_at_every_aggregator() {
 }
 
 #[tokio::test]
-async fn a_blob_of_which_too_little_is_there_is_unavailable_after_seventeen_seconds() {
+async fn unavailable_blob_returns_503_after_seventeen_seconds() {
     let walrus = walrus(|_| {}).await;
     let path = format!("/v1/blobs/{}", walrus.store("0123456789").await);
     walrus.fault(json!({"unavailable": true})).await;

@@ -8,7 +8,7 @@ use wcdn_walrus::{AggregatorError, QuiltPart};
 use super::*;
 
 #[tokio::test]
-async fn what_the_publisher_stores_is_served_whole_and_in_parts() {
+async fn stored_blob_is_served_whole_and_by_range() {
     let walrus = walrus(|_| {}).await;
     for blob in [&b""[..], b"x", b"0123456789"] {
         let blob = Bytes::from_static(blob);
@@ -28,7 +28,7 @@ async fn what_the_publisher_stores_is_served_whole_and_in_parts() {
 }
 
 #[tokio::test]
-async fn objects_lead_to_their_blobs_even_to_empty_ones() {
+async fn object_id_resolves_to_its_blob_even_if_empty() {
     let walrus = walrus(|_| {}).await;
     for blob in ["", "a blob"] {
         let stored = walrus.publisher.store(blob.into(), StoreOptions::default()).await.unwrap();
@@ -119,7 +119,7 @@ async fn files_of_a_quilt_are_served_by_name_and_by_patch() {
 }
 
 #[tokio::test]
-async fn a_head_is_that_of_a_get() {
+async fn head_returns_the_same_headers_as_get() {
     let walrus = walrus(|_| {}).await;
     let id = walrus.store("a blob").await;
     let path = format!("/v1/blobs/{id}");
@@ -138,7 +138,7 @@ async fn a_head_is_that_of_a_get() {
 }
 
 #[tokio::test]
-async fn answers_of_every_kind_are_open_to_other_origins() {
+async fn every_response_has_cors_headers() {
     let walrus = walrus(|_| {}).await;
     let vary = "vary: origin, access-control-request-method, access-control-request-headers\r\n";
     for (method, path, status) in [
@@ -169,7 +169,7 @@ async fn a_blob_just_stored_is_seen_after_a_while() {
 }
 
 #[tokio::test]
-async fn a_folder_keeps_blobs_and_passes_over_what_was_left_half_written() {
+async fn blobs_persist_on_disk_and_partial_files_are_ignored() {
     let home = tempfile::tempdir().unwrap();
     let kept = |options: &mut StandinOptions| options.dir = Some(home.path().to_owned());
     let id = walrus(kept).await.store("a blob").await;

@@ -68,7 +68,7 @@ async fn metadata_proves_blobs_and_quilts_just_stored_or_found_in_a_folder() {
 }
 
 #[tokio::test]
-async fn what_a_node_does_not_have_or_give_is_told_in_its_words() {
+async fn node_errors_have_the_expected_status_and_reason() {
     let walrus = walrus(|_| {}).await;
     let id = walrus.store("a blob").await;
     let nobody = BlobId::from_bytes([7; 32]);
@@ -258,7 +258,7 @@ async fn a_column_is_at_the_node_that_has_its_shard_and_proves_itself() {
 }
 
 #[tokio::test]
-async fn a_row_whose_node_is_down_follows_from_the_symbols_of_the_others() {
+async fn row_of_a_down_node_is_recovered_from_other_nodes_symbols() {
     let others = [listener().await, listener().await];
     let walrus = walrus(|options| options.storage_nodes.extend(others)).await;
     let blob: Vec<u8> = (0..200).collect();

@@ -88,7 +88,7 @@ async fn a_process_that_lacks_a_part_it_needs_is_neither_alive_nor_ready() {
 }
 
 #[tokio::test]
-async fn a_remark_stands_below_the_word_and_does_not_change_it() {
+async fn remark_is_appended_to_the_readiness_body_and_keeps_the_status() {
     let health = Health::new();
     health.ready();
     let remarked = admin(&health).remark(|| Some("no certificate yet".to_owned()));
@@ -100,7 +100,7 @@ async fn a_remark_stands_below_the_word_and_does_not_change_it() {
 }
 
 #[tokio::test]
-async fn metrics_are_told_in_the_format_that_scrapers_ask_for() {
+async fn metrics_use_the_format_the_scraper_requests() {
     let told = ask(admin(&Health::new()), "GET /metrics").await;
     assert!(told.contains("content-type: application/openmetrics-text; version=1.0.0"));
     assert!(told.contains("\nthings_total 7\n") && told.ends_with("# EOF\n"), "{told}");
@@ -114,7 +114,7 @@ async fn a_head_request_gets_the_length_and_no_body() {
 }
 
 #[tokio::test]
-async fn an_added_page_is_shown_as_it_is_now_and_named_where_paths_are() {
+async fn custom_page_is_rendered_per_request_and_listed_in_the_404() {
     let page = || {
         let seen = std::sync::atomic::AtomicU8::new(0);
         admin(&Health::new()).page("/debug/origins", move || {
@@ -215,7 +215,7 @@ async fn idle_connections_do_not_delay_the_end() {
 }
 
 #[tokio::test]
-async fn whoever_has_connected_when_it_ends_is_answered() {
+async fn connected_clients_get_a_response_during_shutdown() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let shutdown = CancellationToken::new();

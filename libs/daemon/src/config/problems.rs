@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_problem_is_told_on_its_own_line() {
+    fn each_problem_is_printed_on_its_own_line() {
         let mut problems = Problems::default();
         problems.push("cache.memory", "is 8 MiB; the least is 16 MiB");
         problems.push("fetch.tries", "is 0; the least is 1");
@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn no_problem_is_no_failure() {
+    fn empty_problem_list_is_ok() {
         assert_eq!(Problems::default().into_result(), Ok(()));
     }
 }

@@ -32,7 +32,7 @@ fn refused(text: &str, variables: &[(&str, &str)]) -> String {
 }
 
 #[test]
-fn variables_lie_over_the_file_and_other_programs_variables_do_not() {
+fn variables_override_the_file_and_unrelated_ones_are_ignored() {
     let config = with(
         "[cache]\nmemory = \"1 GiB\"\nentries = 1\n",
         &[
@@ -125,7 +125,7 @@ fn a_missing_file_is_named() {
 }
 
 #[test]
-fn what_has_no_default_is_asked_for() {
+fn setting_without_a_default_is_required() {
     #[derive(Debug, Deserialize)]
     struct Needy {
         #[expect(dead_code, reason = "read by serde only")]
@@ -206,7 +206,7 @@ proptest! {
 }
 
 #[test]
-fn line_ends_of_files_that_a_variable_is_made_of_say_nothing() {
+fn trailing_newlines_in_variable_values_are_ignored() {
     let read = |value: &str| {
         load::<Table>(None, pairs(&[("WCDN_A__B", value)])).unwrap()["a"]["b"].clone()
     };
@@ -216,7 +216,7 @@ fn line_ends_of_files_that_a_variable_is_made_of_say_nothing() {
 }
 
 #[test]
-fn a_variable_that_lacks_an_underscore_is_no_other_programs() {
+fn variable_with_a_single_underscore_is_rejected_with_a_suggestion() {
     for (name, value) in [("WCDN_CACHE_MEMORY", "4 MX"), ("WCDN_CACHE_ENTRIES", "many")] {
         let error = refused("", &[(name, value)]);
         let right = name.replace("CACHE_", "CACHE__");
@@ -228,7 +228,7 @@ fn a_variable_that_lacks_an_underscore_is_no_other_programs() {
 }
 
 #[test]
-fn everything_that_is_wrong_with_a_file_is_told_at_once() {
+fn all_problems_in_a_file_are_reported_together() {
     let text = "[cache]\nmemroy = \"1 GiB\"\nentries = \"many\"\nmemory = 7\n";
     let error = refused(text, &[]);
     for part in ["line 2", "memroy", "line 3", "many", "line 4"] {
@@ -239,7 +239,7 @@ fn everything_that_is_wrong_with_a_file_is_told_at_once() {
 }
 
 #[test]
-fn an_address_without_an_ip_is_told_how_one_is_written() {
+fn address_without_an_ip_gets_a_format_hint() {
     #[derive(Debug, Deserialize)]
     struct Listens {
         #[expect(dead_code, reason = "read by serde only")]
@@ -252,7 +252,7 @@ fn an_address_without_an_ip_is_told_how_one_is_written() {
 }
 
 #[test]
-fn what_is_wrong_with_a_file_is_told_without_its_secrets() {
+fn file_errors_omit_secrets() {
     for line in [
         "password = \"hunter2\"",
         "key = \"hunter2\"",

@@ -60,7 +60,7 @@ fn a_file_that_is_open_to_others_is_refused_with_the_remedy() {
 }
 
 #[test]
-fn what_is_wrong_is_told_with_the_file_and_the_remedy_and_without_the_secret() {
+fn error_names_the_file_and_remedy_but_not_the_secret() {
     let long = "a".repeat(MAX_FILE + 1);
     for (text, words) in [
         (&b"hunter2"[..], "openssl rand -hex 32"),

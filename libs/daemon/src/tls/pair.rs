@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn text_that_moves_from_one_file_to_the_other_is_a_change() {
+    fn digest_changes_when_bytes_move_between_the_two_files() {
         let (one, other) = (files(b"ab".into(), b"c".into()), files(b"a".into(), b"bc".into()));
         assert_ne!(one.digest(), other.digest());
     }

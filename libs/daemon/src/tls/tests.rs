@@ -187,7 +187,7 @@ fn problem(error: &TlsError) -> String {
 }
 
 #[test]
-fn what_cannot_be_used_is_told_with_its_file_and_the_old_certificate_stays() {
+fn invalid_file_is_reported_and_the_old_certificate_is_kept() {
     let deployed = Deployed::new(&FIRST);
     let certificates = deployed.load().unwrap();
     let garbage = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
@@ -257,7 +257,7 @@ fn the_validity_is_that_of_the_certificate() {
 }
 
 #[test]
-fn an_expired_certificate_is_served_and_its_expiry_told() {
+fn expired_certificate_is_served_and_its_expiry_reported() {
     let key = rcgen::KeyPair::generate().unwrap();
     let mut params = rcgen::CertificateParams::new([NAME.to_owned()]).unwrap();
     params.not_after = rcgen::date_time_ymd(2001, 1, 1);
@@ -286,7 +286,7 @@ async fn an_awaited_certificate_is_shown_as_soon_as_it_is_there() {
 }
 
 #[tokio::test]
-async fn an_exchanged_link_is_noticed_by_itself() {
+async fn symlink_swap_reloads_the_certificate_automatically() {
     // As Kubernetes mounts a secret: the files are links through a link that is replaced.
     let (old, new) = (Deployed::new(&FIRST), Deployed::new(&SECOND));
     let mount = TempDir::new().unwrap();
@@ -309,7 +309,7 @@ async fn an_exchanged_link_is_noticed_by_itself() {
 }
 
 #[test]
-fn a_failure_that_lasts_is_told_once() {
+fn persistent_failure_is_logged_once() {
     let gone = |name: &str| {
         let cause = io::Error::from(io::ErrorKind::NotFound);
         Err(TlsError::Read { path: name.into(), cause })

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_collector_is_told_of_when_it_goes_and_when_it_returns() {
+    fn collector_outage_and_recovery_are_logged() {
         let standing = Standing::default();
         let taken = [true, true, false, false, false, true, true, false];
         let told = taken.map(|taken| standing.turn(taken));

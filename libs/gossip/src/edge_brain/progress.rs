@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_kept_is_held_and_not_told() {
+    fn unpersisted_events_are_held_but_not_reported_as_applied() {
         let mut progress = with_a_block();
         assert_eq!((progress.applied(), progress.reached()), (at(1, 4), at(1, 7)));
         let told = Applied { upto: at(1, 4), above: vec![range(6, 7), range(9, 9)] };
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_while_the_disk_works_waits_for_its_next_turn() {
+    fn events_arriving_during_a_disk_write_wait_for_the_next_write() {
         let mut progress = with_a_block();
         assert!(progress.begin_keeping());
         progress.apply(range(8, 8), true);
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_is_kept_as_a_whole_and_a_new_log_has_its_own() {
+    fn snapshot_is_persisted_as_a_whole_and_a_new_epoch_resets_progress() {
         let mut progress = with_a_block();
         assert!(progress.begin_keeping());
         progress.rebase(at(1, 6));
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn many_that_wait_are_one_that_waits() {
+    fn one_disk_write_covers_many_pending_events() {
         let mut progress = Progress::new(at(1, 0));
         for n in 1..=3_000 {
             progress.apply(range(2 * n, 2 * n), true);

@@ -130,7 +130,7 @@ fn reads<'a>(actions: impl IntoIterator<Item = &'a Action>) -> usize {
 }
 
 #[test]
-fn an_edge_reads_the_log_when_it_starts_until_its_end() {
+fn edge_reads_the_log_to_its_end_on_startup() {
     let mut edge = Edge::new(at(1, 4));
     let actions = edge.0.handle(Input::Tick, ms(0));
     assert!(matches!(actions[..], [Action::CatchUp { after }] if after == at(1, 4)));
@@ -143,7 +143,7 @@ fn an_edge_reads_the_log_when_it_starts_until_its_end() {
 }
 
 #[test]
-fn an_edge_that_hears_no_datagram_reads_the_log_every_few_seconds() {
+fn edge_without_datagrams_polls_the_log_every_few_seconds() {
     let mut edge = Edge::new(at(1, 4));
     let mut tries = Vec::new();
     while let Some(now) = edge.0.deadline().filter(|at| *at <= ms(60_000)) {
@@ -157,7 +157,7 @@ fn an_edge_that_hears_no_datagram_reads_the_log_every_few_seconds() {
 }
 
 #[test]
-fn the_end_of_a_log_confirms_the_head_as_of_when_the_reading_began() {
+fn reaching_the_log_end_confirms_the_head_as_of_the_start_of_the_read() {
     let mut edge = Edge::new(at(1, 4));
     edge.0.handle(Input::Tick, ms(7));
     edge.push(&[frame(1, 5)], ms(20));
@@ -166,7 +166,7 @@ fn the_end_of_a_log_confirms_the_head_as_of_when_the_reading_began() {
 }
 
 #[test]
-fn a_log_that_ends_before_what_is_known_confirms_nothing() {
+fn log_that_ends_before_the_known_head_confirms_nothing() {
     let mut edge = Edge::new(at(1, 4));
     edge.push(&[frame(1, 6)], ms(0));
     edge.0.handle(Input::CaughtUp(Some(CaughtUp::Frames(vec![]))), ms(50));
@@ -205,7 +205,7 @@ fn forged_frames_and_those_of_a_lower_epoch_change_nothing() {
 }
 
 #[test]
-fn acks_go_at_once_and_then_each_five_milliseconds() {
+fn first_ack_is_immediate_and_later_ones_are_batched_every_5_ms() {
     let mut edge = Edge::begun(at(1, 0));
     assert_eq!(sends(&edge.push(&[frame(1, 1)], ms(10)), is_ack).len(), 2);
     for seq in 2..5 {
@@ -234,7 +234,7 @@ fn nothing_of_a_new_epoch_is_reported_before_its_snapshot() {
 }
 
 #[test]
-fn a_lease_counts_from_its_poll_once_its_head_is_applied() {
+fn lease_starts_at_its_poll_time_once_its_head_is_applied() {
     let mut edge = Edge::begun(at(1, 0));
     let (nonce, sent) = edge.poll(ms(300));
     edge.answer(nonce, at(1, 1), ms(400));
@@ -244,7 +244,7 @@ fn a_lease_counts_from_its_poll_once_its_head_is_applied() {
 }
 
 #[test]
-fn a_lease_that_nobody_asked_for_or_signed_or_of_a_lower_epoch_counts_nothing() {
+fn unsolicited_forged_or_old_epoch_lease_is_ignored() {
     let mut edge = Edge::begun(at(2, 0));
     let (nonce, _) = edge.poll(ms(300));
     edge.answer(nonce + 1, at(2, 0), ms(310));
@@ -281,7 +281,7 @@ fn issuers_are_polled_in_turn_each_second_and_sooner_without_an_answer() {
 }
 
 #[test]
-fn a_peer_that_lacks_frames_is_given_some_and_one_that_has_more_is_told_what_is_lacking() {
+fn lagging_peer_gets_frames_and_leading_peer_learns_the_gaps() {
     let mut edge = Edge::begun(at(1, 0));
     for seq in 1..=200 {
         edge.push(&[frame(1, seq)], ms(10));
@@ -315,7 +315,7 @@ fn a_reminder_is_answered_with_an_ack_and_with_what_is_wanted() {
 }
 
 #[test]
-fn a_hole_that_lasts_is_mended_from_the_log_whatever_else_comes() {
+fn persistent_gap_is_filled_from_the_log_despite_newer_frames() {
     let mut edge = Edge::begun(at(1, 0));
     edge.pass(ms(1_000));
     let mut read_at = None;
@@ -330,7 +330,7 @@ fn a_hole_that_lasts_is_mended_from_the_log_whatever_else_comes() {
 }
 
 #[test]
-fn a_head_that_does_not_exist_is_looked_for_and_then_forgotten() {
+fn hint_of_a_nonexistent_head_is_checked_once_and_dropped() {
     let mut edge = Edge::begun(at(1, 5));
     edge.pass(ms(1_000));
     edge.0.handle(Input::Hint(at(9, 9)), ms(1_000));
@@ -378,7 +378,7 @@ fn live_issuers_are_asked_first_and_dead_ones_each_fourth_time() {
 }
 
 #[test]
-fn an_address_that_no_member_told_of_is_sent_little() {
+fn traffic_to_an_unknown_address_is_limited() {
     let mut edge = Edge::begun(at(1, 5));
     let frames: Vec<_> = (6..40).map(|seq| frame(1, seq)).collect();
     edge.push(&frames, ms(10));

@@ -97,7 +97,7 @@ fn a_frame_of_another_key_is_refused() {
 }
 
 #[test]
-fn either_of_two_keys_is_believed_while_they_change() {
+fn both_keys_verify_during_rotation() {
     let both = IssuerKeys::new(vec![key(1).public(), key(2).public()]);
     for n in [1, 2] {
         let frame = Frame::pack(&key(n), Position { epoch: 1, seq: 1 }, 0, vec![Change::Barrier]);
@@ -106,7 +106,7 @@ fn either_of_two_keys_is_believed_while_they_change() {
 }
 
 #[test]
-fn a_lease_is_of_one_nonce_one_head_and_one_key() {
+fn lease_signature_binds_the_nonce_head_and_key() {
     let head = Position { epoch: 3, seq: 9 };
     let signature = key(1).sign_lease(5, head);
     let hint = key(1).public().hint();

@@ -121,7 +121,7 @@ fn times(actions: &[(Time, Action)]) -> (Vec<u128>, Vec<u128>) {
 }
 
 #[test]
-fn what_is_published_goes_to_all_at_once_and_again_to_those_who_do_not_confirm() {
+fn published_frames_are_broadcast_and_resent_until_acknowledged() {
     let mut issuer = Issuer::new(3);
     let first = pushed(&issuer.publish(frames(1, 1), ms(10)));
     assert_eq!(first, [1, 2, 3, OTHER].map(address));
@@ -131,7 +131,7 @@ fn what_is_published_goes_to_all_at_once_and_again_to_those_who_do_not_confirm()
 }
 
 #[test]
-fn what_is_not_confirmed_is_sent_three_times_more_and_then_reminded_of() {
+fn unacknowledged_frames_are_resent_three_times_before_reminders() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 1), ms(1_000));
     let (pushes, reminders) = times(&issuer.pass(ms(3_000)));
@@ -187,7 +187,7 @@ fn a_node_is_applied_when_it_has_confirmed_and_never_before() {
 }
 
 #[test]
-fn how_long_its_lease_is_a_node_tells_by_datagram() {
+fn node_reports_its_lease_duration_by_datagram() {
     let mut issuer = Issuer::new(2);
     let told = Standing { lease: ms(8_000), ..standing(2, 1, 0) };
     issuer.hear(2, Message::Ack(told), ms(90));
@@ -196,7 +196,7 @@ fn how_long_its_lease_is_a_node_tells_by_datagram() {
 }
 
 #[test]
-fn what_a_node_claims_beyond_the_log_is_not_what_it_settled() {
+fn position_claimed_beyond_the_log_is_not_settled() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 2), ms(0));
     issuer.ack(1, 1, ms(10));
@@ -206,7 +206,7 @@ fn what_a_node_claims_beyond_the_log_is_not_what_it_settled() {
 }
 
 #[test]
-fn an_older_start_of_a_node_is_not_heard_and_a_newer_one_has_what_it_says() {
+fn older_incarnation_is_ignored_and_a_newer_one_resets_the_position() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 2), ms(100));
     issuer.hear(1, Message::Ack(standing(1, 5, 1)), ms(110));
@@ -239,7 +239,7 @@ fn a_session_confirms_as_an_ack_does() {
 }
 
 #[test]
-fn whoever_asks_is_given_at_most_eight_datagrams() {
+fn request_returns_at_most_eight_datagrams() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 100), ms(0));
     issuer.pass(ms(1_000));
@@ -270,7 +270,7 @@ fn a_hundred_thousand_ids_leave_at_the_pace_of_each_node() {
 }
 
 #[test]
-fn frames_of_another_issuer_are_given_to_whoever_asks_and_confirmed_without_a_time() {
+fn other_issuers_frames_are_served_and_confirmed_without_a_time() {
     let mut issuer = Issuer::new(1);
     let theirs = frames(1, 2);
     let encoded = theirs.iter().map(|frame| frame.encoded().clone()).collect();
@@ -299,7 +299,7 @@ fn an_ack_beyond_the_log_confirms_nothing_until_the_log_is_known_to_reach_it() {
 }
 
 #[test]
-fn what_another_committed_and_did_not_send_is_handed_to_those_who_do_not_confirm_it() {
+fn other_issuers_unsent_commits_go_to_nodes_that_have_not_confirmed() {
     let mut issuer = Issuer::new(2);
     for n in 1..=2 {
         issuer.ack(n, 0, ms(1));

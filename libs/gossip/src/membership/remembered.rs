@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn those_who_are_not_found_again_are_known_as_dead_for_the_grace_period() {
+    async fn missing_members_are_listed_as_dead_for_the_grace_period() {
         let remembered = Remembered::from(Members::from([member("a", true), member("c", true)]));
         let found = vec![member("b", true), member("c", true)];
         let completed = remembered.complete(found.clone());

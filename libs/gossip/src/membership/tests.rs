@@ -139,7 +139,7 @@ fn a_generation_is_larger_than_the_last_whatever_the_clock_says() {
 }
 
 #[test]
-fn a_generation_that_lives_goes_before_a_newer_one_that_nobody_hears() {
+fn live_generation_is_preferred_over_a_newer_dead_one() {
     let generation = |name: &str, port: u16, is_live| Member {
         node: name.parse().unwrap(),
         region: "here".parse().unwrap(),

@@ -27,7 +27,7 @@ fn a_step_confirms_everything_below_it_and_nothing_above() {
 }
 
 #[test]
-fn what_another_issuer_published_is_applied_at_a_time_that_nobody_knows() {
+fn other_issuers_events_have_unknown_apply_time() {
     let (mut commits, mut steps) = (Commits::default(), Steps::default());
     commits.hear(at(5), ms(1));
     commits.publish(at(3), at(3), ms(2));
@@ -41,7 +41,7 @@ fn what_another_issuer_published_is_applied_at_a_time_that_nobody_knows() {
 }
 
 #[test]
-fn what_was_published_before_an_issuer_began_has_no_time() {
+fn events_from_before_issuer_start_have_no_time() {
     let (mut commits, mut steps) = (Commits::default(), Steps::default());
     commits.publish(at(51), at(53), ms(100));
     steps.note(at(53), ms(110));
@@ -50,7 +50,7 @@ fn what_was_published_before_an_issuer_began_has_no_time() {
 }
 
 #[test]
-fn what_is_forgotten_is_applied_at_a_time_that_nobody_knows() {
+fn evicted_events_have_unknown_apply_time() {
     let (mut commits, mut steps) = (Commits::default(), Steps::default());
     for seq in 1..=MAX_STEPS as u64 + 5 {
         commits.publish(at(seq), at(seq), ms(0));

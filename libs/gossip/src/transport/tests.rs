@@ -64,7 +64,7 @@ async fn a_state_that_fills_the_largest_message_reaches_a_peer_in_pieces() {
 }
 
 #[tokio::test]
-async fn what_is_not_sealed_never_reaches_chitchat() {
+async fn unsealed_datagrams_never_reach_chitchat() {
     let ((a, to_a), (b, to_b)) = (Door::open().await, Door::open().await);
     let target = chitchat("a", &a, &to_a, &[], facts(1, 10)).await;
     let stranger = TokioSocket::bind("127.0.0.1:0").await.unwrap();
@@ -90,7 +90,7 @@ async fn what_is_not_sealed_never_reaches_chitchat() {
 }
 
 #[tokio::test]
-async fn what_a_program_of_the_same_host_says_to_chitchat_is_dropped() {
+async fn local_datagrams_to_chitchat_are_dropped() {
     let ((a, to_a), (b, to_b)) = (Door::open().await, Door::open().await);
     let target = chitchat("a", &a, &to_a, &[], facts(1, 10)).await;
     let inner = to_a.current.load().as_ref().unwrap().inner;
@@ -108,7 +108,7 @@ async fn what_a_program_of_the_same_host_says_to_chitchat_is_dropped() {
 }
 
 #[tokio::test]
-async fn the_same_bytes_sealed_by_a_member_do_end_chitchat() {
+async fn malformed_message_sealed_by_a_member_does_terminate_chitchat() {
     let (a, to_a) = Door::open().await;
     let (member, _) = Door::open().await;
     let target = chitchat("a", &a, &to_a, &[], facts(1, 10)).await;

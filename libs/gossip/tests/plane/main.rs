@@ -130,7 +130,7 @@ async fn two_issuers_of_a_log_each_have_whole_receipts_of_what_either_published(
 }
 
 #[tokio::test]
-async fn in_the_midst_of_a_change_of_keys_everybody_is_heard() {
+async fn all_nodes_communicate_during_key_rotation() {
     let log = Log::new(EPOCH);
     let issuer = Issuer::named("issuer", &log, &[], None, keys(2, Some(1))).await;
     let edges = [
@@ -176,7 +176,7 @@ async fn an_edge_follows_a_new_epoch_by_a_snapshot() {
 }
 
 #[tokio::test]
-async fn what_a_stranger_sends_changes_nothing() {
+async fn datagrams_from_non_members_have_no_effect() {
     let log = Log::new(EPOCH);
     let relay = Relay::new(0, 1);
     let issuer = Issuer::start(&log, &[], Some(&relay)).await;
@@ -215,7 +215,7 @@ async fn what_a_stranger_sends_changes_nothing() {
 }
 
 #[tokio::test]
-async fn an_idle_cluster_says_little() {
+async fn idle_cluster_sends_little_traffic() {
     let log = Log::new(EPOCH);
     let issuer = Issuer::start(&log, &[], None).await;
     let mut edges = vec![];
@@ -240,7 +240,7 @@ async fn an_idle_cluster_says_little() {
 }
 
 #[tokio::test]
-async fn a_disk_that_hangs_holds_up_the_position_of_a_block_and_no_event() {
+async fn hung_disk_delays_the_ack_of_a_block_but_not_applying_events() {
     let log = Log::new(EPOCH);
     let issuer = Issuer::start(&log, &[], None).await;
     let edge = Edge::start(0, &log, Position::ORIGIN, &[issuer.address], None).await;
@@ -280,7 +280,7 @@ async fn a_fault_in_reading_the_log_is_survived() {
 }
 
 #[tokio::test]
-async fn a_session_that_tells_of_the_head_makes_an_edge_read_the_log() {
+async fn head_announced_in_a_session_makes_the_edge_read_the_log() {
     let log = Log::new(EPOCH);
     let edge = Edge::start(0, &log, Position::ORIGIN, &[], None).await;
     log.append(3);
@@ -365,7 +365,7 @@ async fn a_plane_whose_sink_breaks_is_seen_to_be_down() {
 }
 
 #[tokio::test]
-async fn edges_tell_each_other_notes_and_nobody_else_makes_anything_of_them() {
+async fn notes_are_delivered_between_edges_and_ignored_by_issuers() {
     let log = Log::new(EPOCH);
     let issuer = Issuer::start(&log, &[], None).await;
     let seeds = [issuer.address];

@@ -62,7 +62,7 @@ fn purge_times(world: &mut World, purges: u8) -> (Vec<Duration>, Vec<Duration>) 
 }
 
 #[test]
-fn at_a_fifth_of_loss_a_purge_is_everywhere_and_receipted_within_260_ms() {
+fn purge_completes_within_260_ms_at_20_percent_loss() {
     let shape = Shape { edges: 20, issuers: 1, regions: 2 };
     let mut world = begun(shape, Weather { loss: 0.2, twice: 0.0, delay: ms(2) });
     let (everywhere, receipted) = purge_times(&mut world, 40);
@@ -71,7 +71,7 @@ fn at_a_fifth_of_loss_a_purge_is_everywhere_and_receipted_within_260_ms() {
 }
 
 #[test]
-fn over_a_wide_area_at_one_percent_of_loss_a_purge_is_everywhere_and_receipted_in_time() {
+fn wan_purge_completes_within_450_ms_at_1_percent_loss() {
     let shape = Shape { edges: 20, issuers: 1, regions: 3 };
     let mut world = begun(shape, Weather { loss: 0.01, twice: 0.0, delay: ms(120) });
     let (everywhere, receipted) = purge_times(&mut world, 40);
@@ -80,7 +80,7 @@ fn over_a_wide_area_at_one_percent_of_loss_a_purge_is_everywhere_and_receipted_i
 }
 
 #[test]
-fn at_half_of_loss_nothing_is_lost() {
+fn all_purges_arrive_at_50_percent_loss() {
     let shape = Shape { edges: 10, issuers: 2, regions: 2 };
     let mut world = begun(shape, Weather { loss: 0.5, twice: 0.1, delay: ms(40) });
     for n in 0..40 {
@@ -92,7 +92,7 @@ fn at_half_of_loss_nothing_is_lost() {
 }
 
 #[test]
-fn a_partition_that_heals_is_mended_within_150_ms() {
+fn cluster_converges_within_150_ms_after_a_partition_heals() {
     let shape = Shape { edges: 10, issuers: 1, regions: 2 };
     let mut world = begun(shape, calm(ms(5)));
     world.partition(0b0001_1111, Duration::from_secs(10));
@@ -121,7 +121,7 @@ fn where_no_datagram_comes_through_the_log_is_read_every_few_seconds() {
 }
 
 #[test]
-fn what_an_issuer_told_one_edge_before_it_died_reaches_all() {
+fn event_sent_to_one_edge_before_issuer_crash_reaches_all() {
     let shape = Shape { edges: 8, issuers: 1, regions: 2 };
     let mut world = begun(shape, calm(ms(5)));
     for edge in 1..8 {
@@ -163,7 +163,7 @@ fn links_without_loss_carry_frames_twice_however_long_and_uneven_they_are() {
 }
 
 #[test]
-fn an_idle_cluster_says_little() {
+fn idle_cluster_sends_little_traffic() {
     let shape = Shape { edges: 30, issuers: 1, regions: 3 };
     let mut world = begun(shape, calm(ms(40)));
     let (datagrams, bytes) = (world.datagrams, world.bytes);

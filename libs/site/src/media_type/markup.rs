@@ -108,7 +108,7 @@ mod tests {
     use crate::media_type::sniff;
 
     #[test]
-    fn a_picture_is_known_by_its_first_element_whatever_stands_before_it() {
+    fn svg_is_detected_by_its_root_element_after_any_prolog() {
         let svg = r#"<svg xmlns="http://www.w3.org/2000/svg"/>"#;
         let public = r#"<!DOCTYPE svg PUBLIC "-//W3C//DTD SVG 1.1//EN" "http://x/svg11.dtd""#;
         let entities = r#" [<!ENTITY a "x > y"> <!ENTITY b 'z]'>]>"#;

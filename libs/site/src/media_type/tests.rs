@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn well_known_files_are_told_by_how_they_begin() {
+fn well_known_files_are_detected_by_magic_bytes() {
     let mp4 = b"\0\0\0\x20ftypisom\0\0\x02\0isomiso2avc1mp41";
     let webp = b"RIFF\x24\0\0\0WEBPVP8 ";
     let samples: [(&[u8], &str); 16] = [
@@ -61,7 +61,7 @@ fn whatever_a_browser_would_run_is_active() {
 }
 
 #[test]
-fn a_declared_type_is_taken_only_if_it_is_one() {
+fn declared_type_is_used_only_if_valid() {
     assert_eq!(sniff(b"{}", Some("text/css")).as_str(), "text/css");
     let charset = sniff(b"{}", Some("Text/Plain;x=y; Charset=\"utf-8\""));
     assert_eq!(charset.as_str(), "text/plain; charset=utf-8");
@@ -72,7 +72,7 @@ fn a_declared_type_is_taken_only_if_it_is_one() {
 }
 
 #[test]
-fn a_file_is_what_its_name_says_where_nobody_said_more() {
+fn extension_decides_the_type_if_none_is_declared() {
     let media = |name: &str, text: &str, declared| {
         of_file(name, text.as_bytes(), declared).as_str().to_owned()
     };
@@ -96,7 +96,7 @@ fn a_file_is_what_its_name_says_where_nobody_said_more() {
 }
 
 #[test]
-fn what_was_believed_once_is_believed_again() {
+fn sniffing_is_idempotent() {
     for length in MAX_DECLARED - 2..MAX_DECLARED + 2 {
         let declared = format!("text/{};charset=utf-8", "x".repeat(length - 19));
         let media = sniff(b"{}", Some(&declared));
@@ -105,7 +105,7 @@ fn what_was_believed_once_is_believed_again() {
 }
 
 #[test]
-fn nothing_of_a_declared_type_passes_that_was_not_looked_at() {
+fn declared_type_cannot_smuggle_a_second_type() {
     for declared in ["text/plain; x=x, text/html", "text/plain;charset=a,text/html"] {
         let media = sniff(b"<script>", Some(declared));
         assert_eq!(media.as_str(), "text/plain", "{declared}");

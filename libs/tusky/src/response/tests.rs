@@ -16,7 +16,7 @@ fn file(dialect: Dialect, more: Value) -> RemoteFile {
 }
 
 #[test]
-fn the_first_dialect_says_by_times_how_far_a_file_is() {
+fn v1_status_is_derived_from_timestamps() {
     let told = |more| file(Dialect::V1, more);
     assert_eq!(told(json!({"createdAt": "1735689600000"})).status, Status::Received);
     let encoded = told(json!({"encodedAt": "1735689600000", "blobId": BLOB}));
@@ -53,7 +53,7 @@ fn times_come_in_three_forms() {
 }
 
 #[test]
-fn an_end_is_an_epoch_where_tusky_tells_it() {
+fn expiry_is_an_epoch_when_tusky_provides_it() {
     for epoch in [json!(60), json!("60")] {
         assert_eq!(file(Dialect::V1, json!({"endEpoch": epoch})).end_epoch, Some(60), "{epoch}");
     }
@@ -61,7 +61,7 @@ fn an_end_is_an_epoch_where_tusky_tells_it() {
 }
 
 #[test]
-fn what_makes_no_sense_of_one_file_hides_no_other() {
+fn malformed_file_entry_does_not_hide_others() {
     let odd =
         json!({"storedAt": "1", "blobId": "no id", "quiltPatchId": "0x7", "mimeType": "a/b\0"});
     let odd = file(Dialect::V1, odd);
@@ -77,14 +77,14 @@ fn encryption_passes_through() {
 }
 
 #[test]
-fn what_is_at_the_root_is_in_no_folder() {
+fn root_entries_have_no_folder() {
     assert_eq!(file(Dialect::V1, json!({})).folder, None);
     let inside = file(Dialect::V1, json!({"parentId": "d-1"}));
     assert_eq!(inside.folder.unwrap().as_str(), "d-1");
 }
 
 #[test]
-fn every_way_to_end_a_list_ends_it() {
+fn every_last_page_marker_ends_pagination() {
     let next = |more: &str| {
         let vault = r#"{"id":"v-1","name":"photos","encrypted":false}"#;
         let answer = format!(r#"{{"items":[{vault}]{more}}}"#);

@@ -75,7 +75,7 @@ async fn push(upload: &mut Upload) -> Result<(), TuskyError> {
 }
 
 #[tokio::test]
-async fn how_much_is_there_is_what_tusky_says() {
+async fn upload_continues_from_the_offset_that_tusky_reports() {
     let answers = [BEGUN, (204, "upload-offset: 4\nset-cookie: LB=b"), (204, "upload-offset: 10")];
     let heard = with(&answers, async |tusky| {
         let mut upload = tusky.start_upload(&file(10)).await.unwrap();
@@ -102,7 +102,7 @@ async fn how_much_is_there_is_what_tusky_says() {
 }
 
 #[tokio::test]
-async fn a_conflict_and_a_server_that_fails_are_a_matter_of_asking() {
+async fn conflict_or_server_error_resumes_after_querying_the_offset() {
     for status in [409, 423, 500, 503] {
         let answers = [BEGUN, (status, ""), (200, "upload-offset: 3"), (204, "upload-offset: 10")];
         with(&answers, async |tusky| {
@@ -140,7 +140,7 @@ async fn a_file_whose_last_answer_was_lost_is_not_sent_again() {
 }
 
 #[tokio::test]
-async fn what_somebody_must_do_something_about_ends_it_at_once() {
+async fn error_that_needs_an_operator_fails_the_upload_immediately() {
     for status in [401, 402, 403, 413] {
         with(&[BEGUN, (status, "")], async |tusky| {
             let mut upload = tusky.start_upload(&file(10)).await.unwrap();

@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_nodes_are_hashed_once_to_the_same_end() {
+    fn shared_nodes_give_the_same_roots_as_distinct_copies() {
         for count in [1, 2, 3, 5, 8, 13] {
             let (mut same, mut each) = (Forest::default(), Forest::default());
             for n in 0..count {

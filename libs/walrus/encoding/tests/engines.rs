@@ -76,7 +76,7 @@ fn a_blob_of_several_blocks_a_symbol() {
 }
 
 #[test]
-fn zeros_that_are_no_padding() {
+fn engines_agree_on_blobs_with_zero_regions() {
     let length = full(6) - 1_000;
     let mut blob = random(9, length);
     blob[row(6)..40 * row(6)].fill(0);
@@ -90,7 +90,7 @@ fn zeros_that_are_no_padding() {
 }
 
 #[test]
-fn threads_that_share_the_steps_find_it_once() {
+fn concurrent_threads_produce_the_result_exactly_once() {
     let blob = [Bytes::from(random(3, 700_000))];
     let expected = SliverHashes::compute_by(Engine::Portable, CODE, &blob).unwrap();
     let hashing = Hashing::new(CODE, blob.to_vec()).unwrap();

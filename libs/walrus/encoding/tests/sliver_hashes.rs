@@ -22,7 +22,7 @@ fn code() -> Encoding {
 }
 
 #[test]
-fn others_may_have_the_core_in_between() {
+fn hashing_yields_the_cpu_frequently() {
     // No row is zero: each step has all of its work.
     let full = 334 * 667 * 6;
     for engine in [Engine::Avx2, Engine::Avx512].into_iter().filter(|engine| engine.is_here()) {

@@ -68,7 +68,7 @@ async fn a_body_of_unknown_length_is_refused() {
 }
 
 #[tokio::test]
-async fn a_range_is_asked_for_by_both_ends_and_told_from_another() {
+async fn range_request_has_both_bounds_and_mismatches_are_detected() {
     const PART: &str = "HTTP/1.1 206 Partial Content\r\ncontent-range: bytes 2-4/9\r\ncontent-length: 3\r\n\r\nllo";
     let (aggregator, server) = answer(PART).await;
     let id = id();
@@ -83,7 +83,7 @@ async fn a_range_is_asked_for_by_both_ends_and_told_from_another() {
 }
 
 #[tokio::test]
-async fn the_whole_instead_of_a_range_is_refused() {
+async fn full_response_to_a_range_request_is_rejected() {
     let (aggregator, server) = answer("HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello").await;
     let id = id();
     let (response, _) = tokio::join!(aggregator.blob_range(&id, 0..=1), server);
@@ -91,7 +91,7 @@ async fn the_whole_instead_of_a_range_is_refused() {
 }
 
 #[tokio::test]
-async fn an_object_leads_to_the_blob_in_its_bare_etag() {
+async fn object_resolves_to_the_blob_id_in_its_unquoted_etag() {
     let (aggregator, server) = answer(
         "HTTP/1.1 206 Partial Content\r\netag: M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk\r\n\
          content-type: image/png\r\ncontent-range: bytes 0-0/17\r\ncontent-length: 1\r\n\r\nx",
@@ -106,7 +106,7 @@ async fn an_object_leads_to_the_blob_in_its_bare_etag() {
 }
 
 #[tokio::test]
-async fn nobody_there_is_told_apart_from_a_refusal() {
+async fn unreachable_server_is_distinguished_from_a_rejection() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let base = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
     drop(listener);
@@ -126,7 +126,7 @@ fn told(status: u16, reason: &str, retry_after: Option<&'static str>) -> Aggrega
 }
 
 #[test]
-fn every_row_of_the_status_table_is_an_error_of_its_own() {
+fn each_status_maps_to_its_own_error() {
     use AggregatorError as E;
     assert!(
         matches!(told(400, "INVALID_CONSISTENCY_CHECK", None), E::BadRequest { message } if message == "words")
@@ -170,7 +170,7 @@ fn answers_in_plain_text_are_understood() {
 }
 
 #[test]
-fn what_is_said_about_the_blob_does_not_speak_against_the_aggregator() {
+fn blob_errors_do_not_count_against_the_aggregator() {
     assert!(!told(404, "BLOB_NOT_FOUND", None).is_fault_of_origin());
     assert!(!told(403, "BLOB_TOO_LARGE", None).is_fault_of_origin());
     assert!(told(404, "", None).is_fault_of_origin());

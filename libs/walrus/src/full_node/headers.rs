@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_line_is_a_header_and_none_is_shown() {
+    fn each_line_is_a_header_and_values_are_redacted() {
         let headers = Headers::parse("X-Token: se:cret \n\nx-api-key:other\r\n").unwrap();
         let mut sent = MetadataMap::new();
         headers.insert_into(&mut sent);
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_none_is_named_by_its_line_alone() {
+    fn invalid_header_is_reported_by_line_number_only() {
         for wrong in [
             "secret",
             ": secret",

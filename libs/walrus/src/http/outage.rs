@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_kind_of_outage_is_told_from_the_others() {
+    async fn outage_kinds_are_distinguished() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let closed = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_may_not_be_asked_is_not_connected_to() {
+    async fn forbidden_addresses_are_not_connected_to() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         for host in ["127.0.0.1", "localhost", "[::1]", "[::ffff:127.0.0.1]", "0.0.0.0"] {

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn pieces_make_a_body_of_the_length_that_was_said_or_break_off() {
+    async fn body_fails_unless_chunks_match_the_declared_length() {
         assert_eq!(collected(5, &["ab", "", "cde"]).await.unwrap(), "abcde");
         assert_eq!(collected(0, &[]).await.unwrap(), "");
         let short = collected(5, &["ab"]).await.unwrap_err();

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn every_row_of_the_status_tables_is_an_error_of_its_own() {
+    fn each_status_maps_to_its_own_error() {
         use PublisherError as E;
         const WALRUS: &str = "daemon.walrus.space";
         for reason in ["MALFORMED_REQUEST", "INVALID_BLOB_PERSISTENCE"] {

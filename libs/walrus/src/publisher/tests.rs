@@ -70,7 +70,7 @@ fn tags_go_into_a_field_of_their_own() {
 }
 
 #[test]
-fn names_that_would_arrive_as_others_are_refused_here() {
+fn identifiers_that_multipart_would_alter_are_rejected() {
     for name in ["_metadata", "back\\", "two\nlines", "a\r\nb: c"] {
         let refused = form("edge", &[part(name)]);
         assert!(

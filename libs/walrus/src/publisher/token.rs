@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_says_what_it_permits_and_is_another_one_each_time() {
+    fn token_carries_its_claims_and_is_unique() {
         let claims = Claims { epochs: Some(5), size: Some(1 << 33), ..Claims::default() };
         let [one, other] = [0, 1].map(|_| {
             let value = secret("secret").authorization_header(&claims);

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_and_the_content_say_all_that_is_in_the_columns() {
+    fn columns_can_be_rebuilt_from_the_listing_and_file_contents() {
         let (blob, index, hashes) = built();
         let id = hashes.blob_id();
         let list = listed(&index, id).to_string();
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_quilt_lists_is_refused() {
+    fn invalid_quilt_listing_is_rejected() {
         let (_, index, hashes) = built();
         let id = hashes.blob_id();
         let read = |list: &Value| QuiltIndex::from_list(code(), &id, list.to_string().as_bytes());

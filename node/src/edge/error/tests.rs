@@ -35,7 +35,7 @@ fn busy_answers_say_when_to_come_back() {
 }
 
 #[test]
-fn who_is_not_admitted_is_told_what_would_help() {
+fn access_denied_error_includes_a_remedy() {
     let told = |refused| {
         let error = ServeError::from(refused);
         (error.code().status().as_u16(), error.body(Family::Cdn, "r-1"))

@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_or_a_header_block_is_under_way_from_its_first_byte_to_its_last() {
+    fn frame_or_header_block_is_in_progress_from_first_to_last_byte() {
         let mut scanner = Scanner::new();
         let mut after = |bytes: &[u8]| {
             scanner.scan(bytes, |_| {});
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn resets_beyond_what_a_browser_sends_are_told_to_go_and_then_cut() {
+    fn reset_flood_gets_goaway_and_then_a_disconnect() {
         let mut budget = FrameBudget::default();
         let mut reset = || budget.note(frame(3, 4), u64::MAX, || 0);
         assert!((0..BURST).all(|_| reset() == Verdict::Fine));
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_viewer_that_takes_bytes_may_say_so_as_often_as_it_likes() {
+    fn window_updates_are_not_a_flood_while_data_is_sent() {
         let mut budget = FrameBudget::default();
         for n in 1..100_000 {
             let verdict = budget.note(frame(WINDOW_UPDATE, 4), n * 1_000, || 0);

@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_is_told_that_its_viewer_has_gone() {
+    fn connection_is_notified_when_its_viewer_disconnects() {
         let mut stream =
             WriteBuffer::new(Socket { is_closed: true, ..Socket::default() }, Arc::default());
         let mut sending = stream.clone().send_for(Box::pin(three_frames(stream.clone())));
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_viewer_that_takes_little_at_a_time_gets_all_of_it_in_order() {
+    async fn slow_reader_gets_all_bytes_in_order() {
         let (mut viewer, edge) = duplex(1_000);
         let numbers = 0..u64::try_from(MOST).unwrap() / 2;
         let sent: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();

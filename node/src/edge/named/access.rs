@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_shown_a_file_depends_on_the_vault_and_on_what_is_shown() {
+    fn access_depends_on_the_vault_and_the_credentials() {
         const EVERYBODY: Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> =
             Ok(ControlFlow::Continue(ResponseAudience::Public));
         let until = |until_ms| Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));

@@ -42,7 +42,7 @@ fn open(dir: &Path) -> io::Result<(Disk, Kept)> {
 }
 
 #[tokio::test]
-async fn what_was_saved_is_there_after_a_restart() {
+async fn saved_state_survives_a_restart() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("state");
     let (disk, nothing) = open(&dir).unwrap();
@@ -65,7 +65,7 @@ fn origins_that_an_older_version_kept_are_of_no_known_log() {
 }
 
 #[tokio::test]
-async fn a_block_is_there_after_a_crash_and_its_end_too() {
+async fn block_and_unblock_survive_a_crash() {
     let home = tempfile::tempdir().unwrap();
     let (disk, _) = open(home.path()).unwrap();
     let disk = Arc::new(disk);
@@ -80,7 +80,7 @@ async fn a_block_is_there_after_a_crash_and_its_end_too() {
 }
 
 #[tokio::test]
-async fn an_end_that_was_saved_outlasts_the_block_in_the_journal() {
+async fn saved_unblock_overrides_the_block_in_the_journal() {
     let home = tempfile::tempdir().unwrap();
     let (disk, _) = open(home.path()).unwrap();
     let (disk, log) = (Arc::new(disk), log(&kept()));
@@ -122,7 +122,7 @@ async fn damage_at_any_byte_of_one_file_forgets_no_block() {
 }
 
 #[test]
-fn what_was_removed_out_of_order_can_be_fetched_again_after_a_restart() {
+fn content_purged_out_of_order_can_be_fetched_after_a_restart() {
     let ahead = Kept { removals: Removals { epoch: 2, floor: 4, slots: vec![(0, 41)] }, ..kept() };
     let log = log(&ahead);
     let id = BlobId::from_bytes([0; 32]);
@@ -149,7 +149,7 @@ async fn a_torn_record_leaves_room_for_the_next() {
 }
 
 #[tokio::test]
-async fn what_a_failed_write_left_of_a_record_puts_none_out_of_step() {
+async fn partial_record_from_a_failed_write_does_not_misalign_others() {
     let home = tempfile::tempdir().unwrap();
     let block = |n| vec![(blob(n), Word { at: at(1, u64::from(n)), is_set: true })];
     let (disk, _) = open(home.path()).unwrap();
@@ -197,7 +197,7 @@ fn a_large_state_is_written_less_often_but_not_too_late() {
 }
 
 #[test]
-fn what_a_process_left_half_written_is_thrown_away_in_time() {
+fn half_written_leftovers_are_eventually_discarded() {
     let home = tempfile::tempdir().unwrap();
     let (old, new) = (home.path().join("events.state.7.new"), home.path().join("a.8.new"));
     let old = (File::create(&old).unwrap(), old);
@@ -208,7 +208,7 @@ fn what_a_process_left_half_written_is_thrown_away_in_time() {
 }
 
 #[test]
-fn what_a_version_wrote_that_knew_of_no_pins_tells_what_is_withheld_and_no_position() {
+fn format_without_pins_yields_blocks_but_no_position() {
     let bytes = state::encode(&Kept { pins: Vec::new(), ..kept() });
     // Without the count of pins and the digest.
     let text = [b"wcdn events 1\n", &bytes[14..bytes.len() - 36]].concat();
@@ -218,7 +218,7 @@ fn what_a_version_wrote_that_knew_of_no_pins_tells_what_is_withheld_and_no_posit
 }
 
 #[tokio::test]
-async fn a_journal_of_many_ends_is_written_anew() {
+async fn journal_with_many_obsolete_records_is_compacted() {
     let home = tempfile::tempdir().unwrap();
     let (disk, _) = open(home.path()).unwrap();
     let (disk, log) = (Arc::new(disk), log(&kept()));

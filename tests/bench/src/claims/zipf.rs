@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_blob_is_asked_for_as_often_as_the_law_says() {
+    fn top_rank_frequency_follows_the_zipf_distribution() {
         let count = ranks(KEYS, 1.0, 20_000).filter(|rank| *rank == 0).count();
         // One by the harmonic number of 20,000, which is 10.48.
         assert!((1_750..2_100).contains(&count), "{count}");

@@ -33,7 +33,7 @@ fn row(name: &str, content: ContentId) -> FileRow {
 }
 
 #[test]
-fn names_and_ids_are_found_wherever_they_stand() {
+fn names_and_ids_are_found_in_any_column_order() {
     let (one, two) = (blob(1), blob(2));
     let [first, second] = [one, two].map(ContentId::Blob);
     for text in [
@@ -49,7 +49,7 @@ fn names_and_ids_are_found_wherever_they_stand() {
 }
 
 #[test]
-fn a_file_that_shares_a_blob_is_named_by_its_place_in_it() {
+fn quilt_patch_id_takes_precedence_over_the_blob_id() {
     let patch = QuiltPatchId::new(blob(1), 1, 2).unwrap();
     let text = format!(
         "id,name,blobId,quiltPatchId,mimeType\n8e7c-4f,\"a, b\",{0},{patch},image/png\n9a,c,{0},,\n",
@@ -63,7 +63,7 @@ fn a_file_that_shares_a_blob_is_named_by_its_place_in_it() {
 }
 
 #[test]
-fn what_was_exported_is_read_as_it_was() {
+fn exported_csv_round_trips_through_import() {
     let [one, two] = [1, 2].map(|n| ContentId::Blob(blob(n)));
     let mut writer = csv::WriterBuilder::new().comment(Some(b'#')).from_writer(Vec::new());
     writer.write_record(["vault", "name", "version", "blobId"]).unwrap();
@@ -87,7 +87,7 @@ fn what_was_exported_is_read_as_it_was() {
 }
 
 #[test]
-fn a_line_that_names_nothing_is_told() {
+fn row_without_a_valid_id_is_reported_with_its_line_number() {
     let (rows, damaged) = read(&format!("name,id\na,{}\nb,short\nc\n", blob(1)));
     assert_eq!(rows.len(), 1);
     assert_eq!(damaged.iter().map(|it| it.line).collect::<Vec<_>>(), [3, 4]);

@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_not_shown_and_what_is_shown_leaves_it_as_it_is() {
+    fn secret_is_redacted_and_the_redacted_value_keeps_it() {
         let kind = ChannelKind::Slack;
         let url = "https://hooks.slack.com/services/T0/B0/secret";
         let settings = ChannelSettings::from_request(kind, sent(&[("url", url)]), None).unwrap();
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_goes_nowhere_else_unless_it_is_said_again() {
+    fn changing_the_destination_requires_the_secret_again() {
         let kind = ChannelKind::Email;
         let before = [("smtp", "mail.example.com:587"), ("user", "a"), ("password", "secret")];
         let before = ChannelSettings::from_request(kind, sent(&before), None).unwrap();
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_kind_does_not_know_is_named() {
+    fn unknown_channel_settings_are_reported() {
         let read = ChannelSettings::from_request(ChannelKind::Slack, sent(&[("link", "a")]), None);
         assert_eq!(fields(read), ["channel.settings.link"]);
     }

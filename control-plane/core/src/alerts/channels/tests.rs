@@ -74,7 +74,7 @@ fn check_slack(body: &Value) {
 }
 
 #[tokio::test]
-async fn slack_is_given_blocks_in_which_nothing_is_a_mention() {
+async fn slack_message_uses_blocks_and_escapes_mentions() {
     let mut slack = Provider::start(200, "ok").await;
     let way =
         way(ChannelKind::Slack, &[("url", &format!("{}/services/T/B/x", slack.url))]).unwrap();
@@ -117,7 +117,7 @@ async fn a_shortened_sms_still_names_the_rule() {
 }
 
 #[tokio::test]
-async fn discord_mentions_nobody_and_tells_of_messages_that_it_does_not_save() {
+async fn discord_disables_mentions_and_reports_unsaved_messages() {
     let mut discord = Provider::start(200, "{}").await;
     let url = format!("{}/api/webhooks/1/x", discord.url);
     let way = way(ChannelKind::Discord, &[("url", &url)]).unwrap();
@@ -158,7 +158,7 @@ async fn pagerduty_opens_an_incident_for_each_alert_and_resolves_it() {
 }
 
 #[tokio::test]
-async fn a_program_is_given_plain_json_and_what_it_wants_to_be_shown() {
+async fn webhook_gets_plain_json_and_its_configured_credentials() {
     let mut program = Provider::start(204, "").await;
     let settings = [("url", &*program.url), ("authorization", "Bearer secret")];
     let way = way(ChannelKind::Webhook, &settings).unwrap();
@@ -172,7 +172,7 @@ async fn a_program_is_given_plain_json_and_what_it_wants_to_be_shown() {
 }
 
 #[tokio::test]
-async fn a_gateway_is_sent_its_own_form_for_each_number() {
+async fn sms_gateway_gets_one_request_per_number_in_its_configured_format() {
     let mut gateway = Provider::start(200, "queued").await;
     let with = |body| {
         let headers = "Authorization: Basic abc\nX-Kind: alert";
@@ -222,7 +222,7 @@ fn form_fields(body: &[u8]) -> HashMap<String, String> {
 }
 
 #[tokio::test]
-async fn a_provider_that_says_no_is_quoted() {
+async fn provider_rejection_is_quoted() {
     let slack = Provider::start(404, "no_service").await;
     let way = way(ChannelKind::Slack, &[("url", &slack.url)]).unwrap();
     let told = send(&way, &message("a")).await.unwrap_err();
@@ -268,7 +268,7 @@ fn mail_recipients_share_a_transaction_only_if_they_need_the_same_message() {
 }
 
 #[test]
-fn what_is_missing_or_makes_no_sense_is_named() {
+fn missing_or_invalid_settings_are_reported() {
     let fields = |kind, settings: &[(&str, &str)]| {
         let problems = way(kind, settings).unwrap_err().into_iter();
         let field = |problem: Violation| problem.field.replace("channel.settings.", "");

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn stretches_are_as_long_as_a_chart_needs_and_as_there_are() {
+    fn bucket_size_follows_the_query_range_and_retention() {
         let region =
             |ago, hours, step_ms| read(ago, hours, step_ms, TrafficDimension::Region).unwrap();
         assert_eq!(region(6, 6, 0), (BucketSize::Minute, 361));
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused() {
+    fn invalid_range_or_step_is_rejected() {
         for (ago, hours, step_ms) in [(5, 0, 0), (5, 1, 1_000), (24 * 2_000, 24 * 2_000, 0)] {
             let refused = read(ago, hours, step_ms, TrafficDimension::Region);
             assert!(matches!(refused, Err(Refusal::Invalid { .. })), "{refused:?}");

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_reads_what_its_scopes_and_vaults_admit_until_the_first_end() {
+    fn read_access_follows_the_keys_scopes_vaults_and_expiry() {
         let vault = vault();
         let all = Settings::unrestricted;
         let read = |settings| {
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_reads_until_the_membership_ends_or_the_key() {
+    fn member_read_access_expires_with_the_membership_or_the_key() {
         let (vault, other) = (vault(), VaultId::new(2));
         let read = |of: &VaultId, until_ms, expires_at_ms| {
             let (vault_id, recipient) = (of.clone(), String::new());
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_question_has_few_paths_and_none_without_end() {
+    fn lookup_limits_the_number_and_length_of_paths() {
         let paths = |count, length| vec!["x".repeat(length); count];
         assert!(check_lookup_limits("photos", &paths(MAX_PATHS, MAX_TEXT_BYTES)).is_ok());
         assert!(check_lookup_limits("photos", &paths(MAX_PATHS + 1, 1)).is_err());

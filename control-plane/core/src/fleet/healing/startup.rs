@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_waits_only_where_others_serve_for_long_and_few_are_out() {
+    fn node_is_spared_only_with_enough_established_peers() {
         let old = RegionPeer { is_serving: true, is_established: true };
         let (young, gone) =
             (RegionPeer { is_established: false, ..old }, RegionPeer { is_serving: false, ..old });

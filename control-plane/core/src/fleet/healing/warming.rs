@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_else_serves_viewers_do_not_wait() {
+    fn only_serving_node_skips_warmup() {
         assert_eq!(warmed(&region(&[3])), [("eu-0".to_owned(), false)]);
         assert_eq!(warmed(&region(&[5_000, 3])), [("eu-1".to_owned(), false)]);
         let whole = warmed(&region(&[3, 4, 5]));

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_node_lacks_first_tells_since_when_it_lacks_anything() {
+    async fn oldest_missing_change_determines_node_lag() {
         let began = Instant::now();
         let after = |millis| began + Duration::from_millis(millis);
         let mut heads = Heads::new(at(5), began);
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_log_that_grows_without_end_is_remembered_up_to_a_bound() {
+    async fn head_history_is_bounded() {
         let began = Instant::now();
         let mut heads = Heads::new(at(0), began);
         let steps = MOST as u64 + 10;

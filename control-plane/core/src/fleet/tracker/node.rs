@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_outcomes_that_are_told_again_each_counts_once_in_each_start() {
+    async fn repeated_outcomes_count_once_per_node_start() {
         let (region, name) = ("r".parse().unwrap(), "a".parse().unwrap());
         let who = NodeRegistration {
             incarnation: 7,

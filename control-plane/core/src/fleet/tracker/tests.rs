@@ -74,7 +74,7 @@ fn states(receipt: &admin::Receipt) -> Vec<NodeState> {
 }
 
 #[tokio::test]
-async fn a_receipt_is_complete_once_every_node_has_applied_and_tells_when() {
+async fn receipt_completes_when_every_node_has_applied_the_change() {
     let (mut tracker, mut clock) = two();
     tracker.committed([change("x", 1, 2)], at(2), clock.0, clock.0);
     tracker.heard(&name("a"), at(2), clock.pass(30));
@@ -91,7 +91,7 @@ async fn a_receipt_is_complete_once_every_node_has_applied_and_tells_when() {
 }
 
 #[tokio::test]
-async fn nodes_that_do_not_confirm_are_named_after_the_lease_and_lost_without_a_session() {
+async fn unconfirmed_nodes_are_listed_after_the_lease_and_later_marked_lost() {
     let (mut tracker, mut clock) = two();
     tracker.left(&name("a"), 1, clock.pass(1_000));
     tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
@@ -110,7 +110,7 @@ async fn nodes_that_do_not_confirm_are_named_after_the_lease_and_lost_without_a_
 }
 
 #[tokio::test]
-async fn a_node_that_was_lost_before_is_named_and_not_waited_for_until_it_is_forgotten() {
+async fn lost_node_is_listed_but_not_awaited_until_it_is_forgotten() {
     let (mut tracker, mut clock) = two();
     tracker.left(&name("a"), 1, clock.0);
     tracker.sweep(clock.pass(15_000));
@@ -131,7 +131,7 @@ async fn a_node_that_was_lost_before_is_named_and_not_waited_for_until_it_is_for
 }
 
 #[tokio::test]
-async fn a_receipt_without_nodes_is_settled_and_proves_nothing() {
+async fn receipt_without_nodes_is_settled_but_not_complete() {
     let now = Instant::now();
     let mut tracker = Tracker::new(WINDOWS, at(0), Vec::new(), now);
     tracker.committed([change("x", 1, 1)], at(1), now, now);
@@ -140,7 +140,7 @@ async fn a_receipt_without_nodes_is_settled_and_proves_nothing() {
 }
 
 #[tokio::test]
-async fn a_node_that_claims_more_than_there_is_counts_as_nothing() {
+async fn position_beyond_the_log_head_is_not_a_confirmation() {
     let (mut tracker, mut clock) = two();
     tracker.confirmed(who("c", false), at(9), clock.0, clock.0);
     tracker.confirmed(who("a", false), at(9), clock.0, clock.0);
@@ -152,7 +152,7 @@ async fn a_node_that_claims_more_than_there_is_counts_as_nothing() {
 }
 
 #[tokio::test]
-async fn a_strict_node_is_fenced_only_after_its_own_lease_and_that_stays_said() {
+async fn strict_node_is_fenced_after_its_own_lease_and_the_receipt_keeps_that() {
     let (mut tracker, mut clock) = two();
     let slow = NodeRegistration { lease: Duration::from_secs(10), ..who("b", true) };
     tracker.registered(slow, at(0), 3, clock.0);
@@ -170,7 +170,7 @@ async fn a_strict_node_is_fenced_only_after_its_own_lease_and_that_stays_said() 
 }
 
 #[tokio::test]
-async fn nodes_that_follow_a_log_that_never_rests_stay_live() {
+async fn nodes_keeping_up_with_a_constantly_growing_log_stay_live() {
     let (mut tracker, mut clock) = two();
     tracker.left(&name("b"), 2, clock.0);
     for seq in 1..=200 {
@@ -188,7 +188,7 @@ async fn nodes_that_follow_a_log_that_never_rests_stay_live() {
 }
 
 #[tokio::test]
-async fn an_older_session_that_is_late_changes_nothing() {
+async fn late_message_from_an_older_session_is_ignored() {
     let (mut tracker, clock) = two();
     let moved = NodeRegistration { incarnation: 2, ..who("a", true) };
     tracker.registered(moved.clone(), at(0), 7, clock.0);
@@ -254,7 +254,7 @@ async fn a_node_that_joins_behind_is_waited_for_too() {
 }
 
 #[tokio::test]
-async fn nodes_of_an_earlier_run_are_waited_for_before_they_are_heard() {
+async fn persisted_nodes_are_awaited_before_they_reconnect() {
     let now = Instant::now();
     let known = |name: &str, lost_ago| PersistedNode {
         registration: who(name, false),
@@ -270,7 +270,7 @@ async fn nodes_of_an_earlier_run_are_waited_for_before_they_are_heard() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_heard_without_a_session_is_live_and_waited_for_until_it_is_silent() {
+async fn node_confirming_without_a_session_is_live_and_awaited_until_silent() {
     let (mut tracker, mut clock) = two();
     tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
     tracker.confirmed(who("c", false), at(0), clock.0, clock.0);
@@ -300,7 +300,7 @@ async fn a_node_that_is_heard_without_a_session_is_live_and_waited_for_until_it_
 }
 
 #[tokio::test]
-async fn counts_are_sums_over_events_and_the_worst_is_told() {
+async fn counts_are_summed_and_the_worst_outcome_is_reported() {
     let (mut tracker, mut clock) = two();
     tracker.committed([change("w", 1, 1), change("x", 2, 3)], at(3), clock.0, clock.0);
     let outcome = |seq, redis: RedisOutcome, read_back: ReadBack| Outcome {
@@ -329,7 +329,7 @@ async fn counts_are_sums_over_events_and_the_worst_is_told() {
 }
 
 #[tokio::test]
-async fn a_receipt_is_kept_once_all_is_told_or_it_is_late_and_then_forgotten() {
+async fn receipt_is_persisted_and_evicted_when_complete_or_overdue() {
     let (mut tracker, mut clock) = two();
     tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
     for node in ["a", "b"] {
@@ -346,7 +346,7 @@ async fn a_receipt_is_kept_once_all_is_told_or_it_is_late_and_then_forgotten() {
 }
 
 #[tokio::test]
-async fn a_receipt_that_was_kept_tells_who_has_applied_the_change_since() {
+async fn persisted_receipt_includes_later_confirmations() {
     let (mut tracker, mut clock) = two();
     tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
     tracker.heard(&name("a"), at(1), clock.0);
@@ -377,7 +377,7 @@ async fn memory_is_bounded_and_the_oldest_receipts_go_first() {
 }
 
 #[tokio::test]
-async fn of_receipts_beyond_memory_those_that_are_settled_go_first() {
+async fn settled_receipts_are_evicted_first_at_the_memory_limit() {
     let (mut tracker, clock) = two();
     let count = MAX_OPEN as u64;
     for seq in 1..=count {

@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_stays_and_a_schedule_goes_on() {
+    fn rotation_keeps_omitted_settings_and_the_schedule() {
         let asked = Settings::unrestricted;
         let made = apply_schedule(asked(), &given(Some(30), Some(true)), None).unwrap();
         let month_ms = 30 * 86_400_000;

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_make_no_sense_are_told_with_the_field_and_the_remedy() {
+    fn invalid_settings_report_the_field_and_the_remedy() {
         let none = admin::KeySettings { scopes: vec![], ..given() };
         assert!(wrong(none).starts_with("scopes is empty"));
         let scopes = vec!["cache:read".to_owned(), "cache:eat".to_owned()];
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn networks_are_kept_as_networks() {
+    fn networks_are_normalized_to_cidr_prefixes() {
         let networks = ["10.1.2.3/8", " 192.0.2.7 ", "2001:db8::1/32", "::ffff:10.0.0.0/104"];
         let networks = networks.map(str::to_owned).to_vec();
         let settings = parse(Some(admin::KeySettings { networks, ..given() })).unwrap();

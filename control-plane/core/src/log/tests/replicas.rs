@@ -25,7 +25,7 @@ async fn agree(one: &Bench, other: &Bench) {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn what_two_write_at_once_is_one_log_and_told_once_by_each_in_its_order() {
+async fn concurrent_writers_share_one_log_announced_once_in_order() {
     let (one, other) = two().await;
     let mut callers = Vec::new();
     for n in 0..200 {
@@ -60,7 +60,7 @@ async fn what_two_write_at_once_is_one_log_and_told_once_by_each_in_its_order() 
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn blocks_pools_and_tokens_of_one_are_those_of_the_other() {
+async fn replicas_share_blocks_pools_and_idempotency_tokens() {
     let (one, other) = two().await;
     one.log.append(blocks([1, 2])).await.unwrap();
     let origin = Origin { name: "a".into(), url: "http://a".into(), ..Origin::default() };
@@ -86,7 +86,7 @@ async fn blocks_pools_and_tokens_of_one_are_those_of_the_other() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_new_log_that_one_begins_is_that_of_the_other() {
+async fn epoch_started_by_one_replica_is_adopted_by_the_other() {
     let (one, other) = two().await;
     one.log.append(blocks([1])).await.unwrap();
     other.log.append(purge(1)).await.unwrap();
@@ -100,7 +100,7 @@ async fn a_new_log_that_one_begins_is_that_of_the_other() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_database_that_is_another_one_begins_a_new_log_before_anything_is_written_or_read() {
+async fn changed_database_lineage_starts_a_new_epoch_before_any_read_or_write() {
     let (one, other) = two().await;
     let before = one.log.append(purge(1)).await.unwrap().last;
     // As after a promotion, or when a dump was brought back.
@@ -120,7 +120,7 @@ async fn a_database_that_is_another_one_begins_a_new_log_before_anything_is_writ
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn whoever_looks_knows_what_was_committed_before() {
+async fn reader_sees_all_earlier_commits() {
     let (one, other) = two().await;
     for n in 0..20 {
         let last = one.log.append(purge(n)).await.unwrap().last;
@@ -131,7 +131,7 @@ async fn whoever_looks_knows_what_was_committed_before() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn one_that_stands_still_in_a_commit_holds_the_others_up_for_a_time_limit_only() {
+async fn stalled_commit_blocks_other_writers_only_until_the_timeout() {
     let fresh =
         Backend::Postgres.fresh_with(|store| store.statement_timeout = wcdn_proto::Span::secs(1));
     let fresh = Arc::new(fresh.await);

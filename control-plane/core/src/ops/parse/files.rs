@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pattern_is_as_long_as_a_name_at_most_and_written_as_names_are() {
+    fn pattern_is_length_limited_and_unicode_normalized() {
         let named = |pattern: String| {
             let given = admin::FileSelector { pattern, ..admin::FileSelector::default() };
             selector(given, VaultScope::All)

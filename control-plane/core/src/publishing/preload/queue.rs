@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_a_region_lacks_still_is_tried_once_and_does_not_wait_twice() {
+    async fn missing_blob_is_tried_once_and_not_queued_twice() {
         let regions = PreloadQueues::default();
         let [new, old] = blobs(0);
         regions.add(new, "ann");
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn hundreds_that_no_region_can_fetch_keep_nothing_new_waiting() {
+    async fn unfetchable_blobs_do_not_delay_new_ones() {
         let regions = PreloadQueues::default();
         let (hopeless, [new, next]) = (blobs::<300>(0), blobs(300));
         hopeless.iter().for_each(|blob| regions.add(*blob, "ann"));
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_what_nobody_has_tried_ends_the_wait_for_a_slow_region() {
+    async fn only_untried_blobs_end_the_wait_for_a_slow_region() {
         let regions = PreloadQueues::default();
         let [first, second] = blobs(0);
         let waited =
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_was_stored_in_an_earlier_turn_keeps_nothing_new_waiting() {
+    async fn blobs_from_an_earlier_lease_do_not_delay_new_ones() {
         let regions = PreloadQueues::default();
         let [latest, earlier, new] = blobs(0);
         regions.add_recently_certified(vec![latest, earlier]);
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_no_node_was_asked_for_stays_with_what_is_new_and_comes_behind_it() {
+    async fn unassigned_blobs_are_requeued_behind_new_ones() {
         let regions = PreloadQueues::default();
         let [unasked, served, new] = blobs(0);
         regions.add(unasked, "ann");

@@ -50,13 +50,13 @@ mod tests {
     }
 
     #[test]
-    fn a_region_is_stuck_that_gets_nothing_of_what_another_has() {
+    fn region_is_stalled_if_it_makes_no_progress_while_another_does() {
         let looks = [(1, [(3, 0), (0, 0)]), (7, [(3, 0), (0, 1)]), (12, [(3, 0), (0, 2)])];
         assert_eq!(stuck(looks), [false, false, true]);
     }
 
     #[test]
-    fn one_that_is_slow_is_not_and_one_that_fails_at_once_hurries_nobody() {
+    fn slow_region_is_not_stalled_and_fast_failures_are_ignored() {
         let slow = [(1, [(3, 0), (0, 0)]), (10, [(3, 0), (1, 0)]), (19, [(3, 0), (1, 0)])];
         assert_eq!(stuck(slow), [false; 3]);
         assert_eq!(stuck([(1, [(0, 3), (0, 0)]), (500, [(0, 3), (0, 0)])]), [false; 2]);

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_finds_it_out_and_the_next_does_if_that_one_fails() {
+    fn one_caller_does_the_lookup_and_the_next_takes_over_on_failure() {
         let findings = LookupCache::default();
         for is_found in [false, true] {
             let CacheEntryState::Miss(search) = findings.lookup(&1) else {
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_is_forgotten_for_the_latest() {
+    fn oldest_entry_is_evicted_when_the_cache_is_full() {
         let findings = LookupCache::default();
         for key in 0..=MAX_ENTRIES {
             let CacheEntryState::Miss(search) = findings.lookup(&key) else { panic!("{key}") };

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_believed_to_be_in_a_quilt_where_its_bytes_are() {
+    fn patch_is_verified_by_its_column_range_and_digest() {
         let id = BlobId::from_bytes([7; 32]);
         let told = CertifiedBlob { id, length: 100, digest: [9; 32] };
         let quilt = VerifiedQuilt { info: told, files: vec![((1, 3), [1; 32]), ((3, 4), [2; 32])] };

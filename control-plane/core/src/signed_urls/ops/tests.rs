@@ -32,7 +32,7 @@ fn check(link: &str, path: &str) -> Result<(), LinkRefused> {
 }
 
 #[test]
-fn a_link_is_good_for_what_it_names_whatever_that_is_called() {
+fn signed_url_is_valid_for_any_file_name() {
     for path in [
         "cat.jpg",
         "a b/ c .txt",
@@ -59,7 +59,7 @@ fn a_link_is_good_for_what_it_names_whatever_that_is_called() {
 }
 
 #[test]
-fn a_link_to_a_folder_ends_where_names_go_on() {
+fn signed_folder_url_ends_with_a_slash_and_accepts_appended_paths() {
     for (folder, end) in [("a b/c/", "/v/a%20b/c/"), ("", "/v/"), ("/", "/v/")] {
         let address = made("v", folder);
         assert!(address.ends_with(end), "{address}");
@@ -72,7 +72,7 @@ fn a_link_to_a_folder_ends_where_names_go_on() {
 }
 
 #[test]
-fn what_names_no_file_and_no_folder_is_refused() {
+fn invalid_file_or_folder_path_is_rejected() {
     let deep = "a/".repeat(256);
     for wrong in ["//", "a//", "/a", "a/../b", "../", "a\nb", &deep] {
         let Err(Refusal::Invalid { violations }) = parse_path(wrong) else { panic!("{wrong}") };
@@ -82,7 +82,7 @@ fn what_names_no_file_and_no_folder_is_refused() {
 }
 
 #[test]
-fn a_link_ends_within_ten_years_and_within_a_day_if_its_maker_cannot_withdraw_it() {
+fn expiry_is_capped_at_ten_years_or_one_day_if_the_signer_cannot_revoke() {
     let (now, hour, day) = (1_000_500, 3_600_000, 86_400_000);
     for own_end in [None, Some(u64::MAX)] {
         assert_eq!(url_expiry(now, 0, own_end).unwrap(), 4_600, "an hour if nothing is said");
@@ -100,7 +100,7 @@ fn a_link_ends_within_ten_years_and_within_a_day_if_its_maker_cannot_withdraw_it
 }
 
 #[test]
-fn a_link_ends_with_its_makers_right_to_read_if_its_maker_cannot_withdraw_it() {
+fn expiry_is_capped_by_the_signers_access_if_the_signer_cannot_revoke() {
     let (now, minute) = (1_000_500, 60_000);
     let own_end = Some(now + minute);
     assert_eq!(url_expiry(now, 0, own_end).unwrap(), 1_060);

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn four_of_the_largest_have_room_and_a_larger_one_has_it_alone_when_it_must() {
+    async fn budget_fits_four_maximum_size_files_or_one_oversized_file() {
         let (largest, disk) = (100_000_000, DiskBudget::new(100_000_000));
         assert!(disk.try_reserve(5 * largest).is_none());
         let four: Vec<_> = (0..5).filter_map(|_| disk.try_reserve(largest)).collect();

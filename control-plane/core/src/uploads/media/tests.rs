@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn a_file_is_what_its_content_says() {
+fn media_type_is_sniffed_from_the_content() {
     let samples: [(&[u8], &str); 12] = [
         (b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "image/png"),
         (b"%PDF-1.7\n", "application/pdf"),
@@ -105,7 +105,7 @@ fn a_declared_type_or_an_extension_never_gets_around_the_rules() {
 }
 
 #[test]
-fn what_is_denied_is_refused_however_it_is_called() {
+fn denied_media_type_is_rejected_under_any_name() {
     let pictures = rules(&["image/*"], &["image/svg+xml"]);
     assert!(pictures.choose_type(b"GIF89a\x01\0\x01\0", "", "a").is_ok());
     assert!(pictures.choose_type(b"<svg/>", "image/png", "a").is_err());
@@ -117,7 +117,7 @@ fn what_is_denied_is_refused_however_it_is_called() {
 }
 
 #[test]
-fn no_name_makes_a_file_what_is_denied() {
+fn file_name_cannot_give_a_file_a_denied_media_type() {
     let no_pages = rules(&[], &["text/html"]);
     for (media, name, is_taken) in [
         (TEXT_PLAIN, "a.txt", true),

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_packed_for_those_who_say_that_they_can_read_it() {
+    fn response_is_compressed_when_the_client_accepts_it() {
         let file = StaticFile::from_embedded(&SCRIPT);
         for (codings, is_packed) in [
             ("gzip, deflate", true),
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_it_gets_no_second_one() {
+    fn cached_file_is_not_sent_again() {
         let file = StaticFile::from_embedded(&SCRIPT);
         let first = file.respond(&HeaderMap::new());
         let tag = first.headers()[ETAG].to_str().unwrap().to_owned();

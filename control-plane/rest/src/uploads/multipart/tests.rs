@@ -62,7 +62,7 @@ fn a_form_begins_and_ends_at_its_boundaries() {
 }
 
 #[test]
-fn a_form_is_told_by_its_type() {
+fn form_is_detected_by_content_type() {
     assert_eq!(parse_boundary("multipart/form-data; boundary=ab"), Some("ab".to_owned()));
     assert_eq!(
         parse_boundary("Multipart/Form-Data;charset=x; Boundary=\"a b\""),

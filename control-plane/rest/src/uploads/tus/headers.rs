@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_of_bytes_is_digits() {
+    fn numeric_header_accepts_only_digits() {
         let read = |text: &str| parse_u64_header(&with(UPLOAD_OFFSET, text), &UPLOAD_OFFSET);
         assert_eq!(read("18446744073709551615").unwrap(), Some(u64::MAX));
         assert_eq!(read("").unwrap(), None);
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_is_known_or_told_later() {
+    fn upload_length_is_known_or_deferred() {
         assert_eq!(parse_upload_length(&with(UPLOAD_LENGTH, "5")).unwrap(), Some(5));
         assert_eq!(parse_upload_length(&with(UPLOAD_DEFER_LENGTH, "1")).unwrap(), None);
         assert!(parse_upload_length(&with(UPLOAD_DEFER_LENGTH, "2")).is_err());
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_is_written_as_http_has_it() {
+    fn time_is_formatted_as_an_http_date() {
         assert_eq!(format_http_date(784_111_777_000).unwrap(), "Sun, 06 Nov 1994 08:49:37 GMT");
     }
 }

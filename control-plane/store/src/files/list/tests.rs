@@ -53,7 +53,7 @@ async fn read(
 }
 
 #[test]
-fn whatever_begins_so_lies_before_its_end() {
+fn prefix_upper_bound_increments_the_last_byte_with_carry() {
     assert_eq!(prefix_upper_bound(b"ab"), Some(b"ac".to_vec()));
     assert_eq!(prefix_upper_bound(&[7, 255, 255]), Some(vec![8]));
     assert_eq!(prefix_upper_bound(&[255]), None);

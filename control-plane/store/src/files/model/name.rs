@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_in_every_script_are_names() {
+    fn unicode_and_special_characters_are_valid_in_names() {
         for name in [
             "a.txt",
             "Größe/日本語/Прод.png",
@@ -97,12 +97,12 @@ mod tests {
     }
 
     #[test]
-    fn a_letter_is_one_however_it_is_written() {
+    fn names_are_unicode_normalized() {
         assert_eq!(FileName::parse("u\u{308}.txt"), FileName::parse("\u{fc}.txt"));
     }
 
     #[test]
-    fn what_no_url_can_carry_is_refused_with_the_cause() {
+    fn name_invalid_in_a_url_is_rejected_with_the_cause() {
         let told = |name: &str| FileName::parse(name).unwrap_err().to_string();
         assert_eq!(
             told("a/../b"),

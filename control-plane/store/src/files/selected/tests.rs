@@ -33,7 +33,7 @@ async fn scan(store: &Store, selector: &Selector) -> OwnedBlobUploadTimes {
 }
 
 #[test]
-fn a_pattern_stands_for_itself_but_for_its_signs() {
+fn glob_converts_to_like_and_escapes_literal_wildcards() {
     assert_eq!(glob_to_like("Img_*.p?g"), "img\\_%.p_g");
     assert_eq!(glob_to_like("100%"), "100\\%");
 }

@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn only_404_is_right_for_what_does_not_exist() {
+    fn only_404_is_healthy_for_a_nonexistent_blob() {
         let kind = |status| Fault::of_presence(status).map(|fault| fault.kind);
         assert_eq!(kind(404), None);
         assert_eq!(kind(200), Some(FaultKind::Wrong));

@@ -140,14 +140,14 @@ mod tests {
     }
 
     #[test]
-    fn a_control_plane_that_has_just_started_does_not_say_that_it_answers_again() {
+    fn freshly_started_control_plane_does_not_report_recovery() {
         assert_eq!(known(&[], &[(10, false), (310, true)]), None);
         assert_eq!(known(&[(3, [1, 1, 0])], &[(310, true)]), None);
         assert_eq!(known(&[(3, [1, 0, 0])], &[(10, false), (310, true)]), Some(false));
     }
 
     #[test]
-    fn one_that_edges_get_nothing_from_is_lost_whatever_probes_said_before() {
+    fn origin_unreachable_from_edges_is_down_despite_earlier_probes() {
         assert!(is_lost(&[(20, [100, 0, 0]), (3, [2, 2, 0]), (1, [1, 1, 0])], &[(60, true)]));
         assert!(!is_lost(&[(3, [2, 2, 0])], &[(60, true)]), "two may be chance");
         let seldom = [(800, [1, 1, 0]), (500, [2, 2, 0]), (3, [1, 1, 0])];
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn where_no_edge_asks_probes_tell() {
+    fn probes_decide_reachability_without_edge_traffic() {
         let dead = [(0, false), (300, false), (600, false)];
         assert!(is_lost(&[], &dead));
         assert!(!is_lost(&[], &dead[..2]));

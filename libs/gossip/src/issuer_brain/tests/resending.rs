@@ -59,7 +59,7 @@ fn acks_that_are_late_all_at_once_cost_few_copies() {
 }
 
 #[test]
-fn a_silent_node_is_sent_one_datagram_a_wait_and_one_that_answers_at_most_32() {
+fn silent_node_gets_one_datagram_per_timeout_and_a_live_one_at_most_32() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 100), ms(1_000));
     let (pushes, _) = times(&issuer.pass(ms(1_299)));
@@ -75,7 +75,7 @@ fn a_silent_node_is_sent_one_datagram_a_wait_and_one_that_answers_at_most_32() {
 }
 
 #[test]
-fn what_an_ack_has_no_room_to_tell_of_is_not_sent_again() {
+fn frames_that_overflow_an_ack_are_not_resent() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 100), ms(1_000));
     issuer.pass(ms(1_200));

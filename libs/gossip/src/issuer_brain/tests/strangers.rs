@@ -14,7 +14,7 @@ fn heard(incarnation: u64, seq: u64) -> Input {
 }
 
 #[test]
-fn strangers_are_few_and_give_way_to_members_and_sessions() {
+fn unknown_nodes_are_capped_and_evicted_for_members_and_sessions() {
     let mut issuer = Issuer::new(0);
     (0..MAX_NODES).for_each(|n| drop(issuer.hear(1, ack(n), ms(0))));
     assert_eq!(issuer.0.nodes.len(), MAX_STRANGERS);
@@ -34,7 +34,7 @@ fn strangers_are_few_and_give_way_to_members_and_sessions() {
 }
 
 #[test]
-fn strangers_that_fell_silent_make_room_for_others() {
+fn idle_unknown_nodes_are_evicted() {
     let mut issuer = Issuer::new(0);
     (0..MAX_STRANGERS).for_each(|n| drop(issuer.hear(1, ack(n), ms(0))));
     issuer.hear(1, ack(MAX_NODES), FORGET_AFTER);
@@ -42,7 +42,7 @@ fn strangers_that_fell_silent_make_room_for_others() {
 }
 
 #[test]
-fn addresses_that_no_member_told_of_are_sent_little() {
+fn traffic_to_unknown_addresses_is_limited() {
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 100), ms(1_000));
     issuer.pass(ms(2_000));
@@ -68,7 +68,7 @@ fn a_node_is_given_ten_leases_a_second() {
 }
 
 #[test]
-fn a_start_in_the_future_is_not_believed_and_a_session_says_which_is_right() {
+fn future_incarnation_is_ignored_and_a_session_overrides_datagrams() {
     let day = 24 * 3_600 * 1_000_000_000;
     let mut issuer = Issuer::new(1);
     issuer.publish(frames(1, 9), ms(0));

@@ -48,7 +48,7 @@ fn a_blob_is_recovered_from_any_rows_that_are_enough() {
 }
 
 #[test]
-fn what_extends_a_blob_is_proved_as_its_own_rows_are() {
+fn extension_symbols_verify_like_the_blobs_own_rows() {
     let encoding = Encoding::PUBLIC;
     let blob = Bytes::from(vec![7; 20_000]);
     let hashes = SliverHashes::compute(encoding, std::slice::from_ref(&blob)).unwrap();

@@ -7,7 +7,7 @@ use wcdn_encoding::{
 };
 
 #[test]
-fn a_row_follows_from_any_symbols_that_are_enough_and_each_is_proved() {
+fn row_is_recovered_from_any_sufficient_set_of_verified_symbols() {
     for (shards, length) in [(4, 100), (10, 5_001), (1000, 700_000)] {
         let encoding = Encoding::new(shards).unwrap();
         let bytes = (0_u64..).map(|n| (n * 2_654_435_761).to_be_bytes()[4]);
@@ -32,7 +32,7 @@ fn a_row_follows_from_any_symbols_that_are_enough_and_each_is_proved() {
 }
 
 #[test]
-fn a_symbol_of_another_place_is_not_believed() {
+fn altered_or_misplaced_symbol_fails_verification() {
     let (encoding, blob) = (Encoding::new(10).unwrap(), Bytes::from_static(b"some walrus"));
     let hashes = SliverHashes::compute(encoding, std::slice::from_ref(&blob)).unwrap();
     let right = Symbols::new(encoding, &[blob]).unwrap().get(0, 1).unwrap();

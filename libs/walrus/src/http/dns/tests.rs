@@ -22,7 +22,7 @@ async fn silent() -> (tokio::net::UdpSocket, Resolver) {
 }
 
 #[tokio::test]
-async fn a_silent_dns_costs_its_deadline_once_for_all_who_wait() {
+async fn concurrent_lookups_share_one_dns_timeout() {
     let (_socket, resolver) = silent().await;
     let ask = || resolver.addresses("a.example");
     let (one, two, three) = tokio::join!(ask(), ask(), ask());
@@ -34,7 +34,7 @@ async fn a_silent_dns_costs_its_deadline_once_for_all_who_wait() {
 }
 
 #[tokio::test]
-async fn who_leaves_does_not_take_the_look_up_from_those_who_wait() {
+async fn cancelled_caller_does_not_abort_a_shared_lookup() {
     let (_socket, resolver) = silent().await;
     let impatient =
         tokio::time::timeout(Duration::from_millis(50), resolver.addresses("a.example"));
@@ -44,7 +44,7 @@ async fn who_leaves_does_not_take_the_look_up_from_those_who_wait() {
 }
 
 #[tokio::test]
-async fn this_host_needs_no_dns() {
+async fn localhost_needs_no_dns() {
     let (_socket, resolver) = silent().await;
     let found = resolver.addresses("LocalHost").await.unwrap();
     assert_eq!(found, [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)]);

@@ -82,7 +82,7 @@ async fn ask(
 }
 
 #[tokio::test]
-async fn whoever_holds_the_key_is_believed_by_either_kind_of_certificate() {
+async fn pinned_key_is_trusted_with_either_certificate_kind() {
     let (pair, client) = (KeyPair::generate().unwrap(), HttpClient::new(HttpOptions::default()));
     let pinned = client.pinned(network_key(&pair));
     for version in [&TLS12, &TLS13] {

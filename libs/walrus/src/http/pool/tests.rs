@@ -61,7 +61,7 @@ async fn connections(
 }
 
 #[tokio::test]
-async fn requests_in_turn_share_a_connection_and_those_at_once_do_not() {
+async fn sequential_requests_reuse_a_connection_and_concurrent_ones_do_not() {
     let made = connections((usize::MAX, ANSWER), HttpOptions::default(), async |aggregator, _| {
         for _ in 0..3 {
             let mut blob = aggregator.blob(&ID).await.unwrap();

@@ -42,7 +42,7 @@ impl Scene {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_response_that_nobody_takes_is_asked_to_go_and_then_cut() {
+async fn stalled_stream_closes_the_connection_gracefully_then_forcibly() {
     let mut scene = scene();
     let stream = scene.streams.begin(None);
     stream.handed(1_000_000);
@@ -51,7 +51,7 @@ async fn a_response_that_nobody_takes_is_asked_to_go_and_then_cut() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn others_may_finish_beside_it_but_not_for_ever() {
+async fn active_streams_get_a_bounded_grace_beside_a_stalled_one() {
     let mut scene = scene();
     let (stuck, lively) = (scene.streams.begin(None), scene.streams.begin(None));
     stuck.handed(1_000_000);
@@ -66,7 +66,7 @@ async fn others_may_finish_beside_it_but_not_for_ever() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_trickles_through_a_full_socket_hides_none_that_takes_nothing() {
+async fn slow_stream_on_a_full_socket_does_not_mask_a_stalled_one() {
     let mut scene = scene();
     let (stuck, trickling) = (scene.streams.begin(None), scene.streams.begin(None));
     stuck.handed(1_000_000);
@@ -82,7 +82,7 @@ async fn one_that_trickles_through_a_full_socket_hides_none_that_takes_nothing()
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_streams_of_a_slow_viewer_are_as_good_as_one() {
+async fn slow_viewer_with_many_streams_is_not_disconnected() {
     for is_blocked in [true, false] {
         let mut scene = scene();
         let streams: Vec<_> = (0..100).map(|_| scene.streams.begin(None)).collect();
@@ -101,7 +101,7 @@ async fn many_streams_of_a_slow_viewer_are_as_good_as_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_viewer_that_takes_hardly_a_byte_is_cut() {
+async fn viewer_below_the_minimum_rate_is_disconnected() {
     let mut scene = scene();
     let stream = scene.streams.begin(None);
     stream.handed(1_000_000);
@@ -115,7 +115,7 @@ async fn a_viewer_that_takes_hardly_a_byte_is_cut() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_frame_that_does_not_end_is_waited_for_no_longer_than_a_head() {
+async fn incomplete_frame_hits_the_header_timeout() {
     let mut scene = scene();
     let _waiting = scene.streams.begin(None);
     let progress = Arc::clone(&scene.progress);
@@ -169,7 +169,7 @@ fn a_request_is_open_until_its_last_piece_is_gone() {
 }
 
 #[test]
-fn what_is_withheld_is_taken_for_cut_once_and_as_long_as_it_is_owed() {
+fn blocked_stream_is_aborted_once_and_tracked_until_flushed() {
     let log = Log::none();
     let withheld = ContentId::Blob(BlobId::from_bytes([7; 32]));
     let word = Word { at: Position { epoch: 1, seq: 1 }, is_set: true };

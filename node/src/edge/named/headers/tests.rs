@@ -83,7 +83,7 @@ fn said(lead: ResolvedFile) -> (HeaderMap, Option<String>) {
 }
 
 #[test]
-fn a_hit_by_a_name_says_how_long_the_name_holds_and_what_the_file_is() {
+fn named_url_hit_has_max_age_etag_and_content_type() {
     for (site, sandbox) in [(false, SANDBOX), (true, SITE_SANDBOX_CSP)] {
         let (fields, lines) = said(lead(ResponseAudience::Public, site, None));
         let lines = lines.unwrap();
@@ -102,7 +102,7 @@ fn a_hit_by_a_name_says_how_long_the_name_holds_and_what_the_file_is() {
 }
 
 #[test]
-fn no_page_is_told_the_address_of_a_link() {
+fn signed_url_is_not_leaked_as_a_referrer() {
     let rules = Rules::parse(b"", b"/*\n Referrer-Policy: unsafe-url");
     for said_of_it in [None, HeaderOverrides::for_path(&rules, "a")] {
         let lead = lead(ResponseAudience::PrivateUntil(u64::MAX), true, said_of_it);
@@ -117,7 +117,7 @@ fn no_page_is_told_the_address_of_a_link() {
 }
 
 #[test]
-fn whoever_may_have_it_for_a_time_is_not_told_its_id() {
+fn temporary_access_does_not_reveal_the_content_id() {
     let (fields, lines) = said(lead(ResponseAudience::PrivateUntil(0), false, None));
     assert_eq!(fields[CACHE_CONTROL], "private, max-age=0, must-revalidate");
     assert!(!lines.unwrap().contains("blob"));
@@ -135,7 +135,7 @@ fn whoever_may_have_it_for_a_time_is_not_told_its_id() {
 }
 
 #[test]
-fn a_website_adds_policies_and_decides_how_long_everybody_keeps_a_page() {
+fn site_rules_add_csp_and_override_only_public_cache_control() {
     let rules =
         "/*\n Content-Security-Policy: script-src 'none'\n Cache-Control: max-age=9\n X-A: 1";
     let rules = Rules::parse(b"", rules.as_bytes());
@@ -150,7 +150,7 @@ fn a_website_adds_policies_and_decides_how_long_everybody_keeps_a_page() {
 }
 
 #[test]
-fn a_page_in_the_place_of_a_file_is_not_kept_as_long_as_that() {
+fn fallback_page_does_not_inherit_a_long_max_age() {
     for (said_of_it, expected) in [
         ("max-age=31536000, immutable", "public, max-age=300, must-revalidate"),
         ("max-age=9", "max-age=9"),

@@ -28,7 +28,7 @@ fn is_cordoned(actions: &[Vec<OutlierAction>], id: &str) -> bool {
 }
 
 #[test]
-fn a_node_that_errs_for_half_a_minute_while_others_do_not_is_taken_out() {
+fn node_with_an_outlier_error_rate_for_30_seconds_is_cordoned() {
     let nodes = region(&[(100, 0), (100, 50), (100, 1)]);
     let actions = actions(&nodes, 4);
     assert!(actions[..3].iter().all(Vec::is_empty), "{actions:?}");
@@ -37,7 +37,7 @@ fn a_node_that_errs_for_half_a_minute_while_others_do_not_is_taken_out() {
 }
 
 #[test]
-fn nobody_is_taken_out_where_the_others_could_not_do_its_work() {
+fn no_node_is_ejected_without_spare_capacity() {
     let stays = |nodes: &[NodeObservation]| !is_cordoned(&actions(nodes, 30), "eu-0");
     let ill = (100, 90);
     assert!(!stays(&region(&[ill, (100, 0), (100, 0)])));
@@ -57,7 +57,7 @@ fn nobody_is_taken_out_where_the_others_could_not_do_its_work() {
 }
 
 #[test]
-fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
+fn ejected_node_is_retried_after_five_minutes_with_backoff() {
     let mut outliers = OutlierDetector::default();
     let mut nodes = region(&[(100, 50), (100, 0), (100, 0)]);
     let (mut out_ms, mut spans) = (0, Vec::new());
@@ -77,7 +77,7 @@ fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
 }
 
 #[test]
-fn all_return_at_once_when_the_others_have_too_much_to_do() {
+fn cordoned_nodes_return_immediately_when_the_rest_are_overloaded() {
     let mut nodes = region(&[(0, 0), (100, 0), (100, 0)]);
     (nodes[0].is_cordoned, nodes[0].error_cordon_since_ms) = (true, Some(0));
     let mut outliers = OutlierDetector::default();

@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test]
-async fn in_another_log_a_change_is_applied_only_if_that_has_it() {
+async fn after_an_epoch_change_a_receipt_completes_only_if_the_change_survived() {
     let (mut tracker, mut clock) = two();
     tracker.committed([change("x", 1, 1), change("y", 2, 2)], at(2), clock.0, clock.0);
     tracker.heard(&name("a"), at(2), clock.pass(10));

@@ -82,7 +82,7 @@ impl Rounds {
 }
 
 #[test]
-fn one_that_dies_and_comes_back_is_told_of_each_time_with_why() {
+fn each_outage_and_recovery_is_reported_with_a_reason() {
     let mut rounds = Rounds::begin();
     rounds.pass(3, None);
     rounds.pass(6, Some(FaultKind::Connect));
@@ -97,7 +97,7 @@ fn one_that_dies_and_comes_back_is_told_of_each_time_with_why() {
 }
 
 #[test]
-fn who_asks_often_makes_it_worse_at_once_and_better_no_sooner() {
+fn frequent_checks_degrade_at_once_but_do_not_speed_recovery() {
     let mut rounds = Rounds::begin();
     rounds.pass(3, None);
     rounds.is_regular = false;
@@ -114,7 +114,7 @@ fn who_asks_often_makes_it_worse_at_once_and_better_no_sooner() {
 }
 
 #[test]
-fn one_that_flaps_settles_in_the_worse_state() {
+fn flapping_origin_settles_in_the_worse_state() {
     let mut rounds = Rounds::begin();
     for _ in 0..40 {
         rounds.pass(3, None);
@@ -124,7 +124,7 @@ fn one_that_flaps_settles_in_the_worse_state() {
 }
 
 #[test]
-fn dead_is_who_answered_nothing_for_some_rounds_and_not_who_nobody_could_reach() {
+fn origin_is_dead_after_failed_rounds_unless_the_prober_may_be_offline() {
     let mut rounds = Rounds::begin();
     rounds.pass(3, None);
     rounds.pass(5, Some(FaultKind::Timeout));
@@ -146,7 +146,7 @@ fn dead_is_who_answered_nothing_for_some_rounds_and_not_who_nobody_could_reach()
 }
 
 #[test]
-fn proof_takes_twice_as_long_with_each_ejection() {
+fn required_healthy_rounds_double_with_each_ejection() {
     let mut rounds = Rounds::begin();
     for needed in [4, 8, 16, 32, 32] {
         rounds.origin.record.ejected();
@@ -162,7 +162,7 @@ fn proof_takes_twice_as_long_with_each_ejection() {
 }
 
 #[test]
-fn a_liar_must_be_honest_about_whole_blobs_too() {
+fn corrupt_origin_must_pass_verify_probes_to_return() {
     let mut rounds = Rounds::begin();
     rounds.answer(vec![probe(rounds.now_ms, ProbeKind::Verify, Some(FaultKind::Lied))]);
     rounds.origin.record.ejected();
@@ -178,7 +178,7 @@ fn a_liar_must_be_honest_about_whole_blobs_too() {
 }
 
 #[test]
-fn a_blob_that_nobody_has_is_held_against_nobody() {
+fn blob_missing_from_all_origins_penalizes_none() {
     let mut rounds = Rounds::begin();
     rounds.is_known_served = false;
     let kept = rounds.answer(vec![probe(rounds.now_ms, ProbeKind::Read, Some(FaultKind::Missing))]);
@@ -189,7 +189,7 @@ fn a_blob_that_nobody_has_is_held_against_nobody() {
 }
 
 #[test]
-fn a_lie_fades_by_half_in_two_hours() {
+fn corruption_penalty_has_a_two_hour_half_life() {
     let mut rounds = Rounds::begin();
     rounds.answer(vec![probe(rounds.now_ms, ProbeKind::Verify, Some(FaultKind::Lied))]);
     let record = &rounds.origin.record;
@@ -200,7 +200,7 @@ fn a_lie_fades_by_half_in_two_hours() {
 }
 
 #[test]
-fn who_is_ejected_is_ejected_whatever_else_is_known() {
+fn ejection_overrides_all_other_signals() {
     let mut rounds = Rounds::begin();
     (rounds.target.origin.ejected, rounds.target.origin.reason) = (true, "by hand".to_owned());
     rounds.pass(1, None);
