@@ -17,10 +17,22 @@ pub(crate) fn generate(root: &str, files: &[&str]) {
         DescriptorPool::from_file_descriptor_set(files.clone()).expect("the files are valid");
     fs::write(out.join("requests.rs"), generate_request_table(&pool))
         .expect("the folder is writable");
+    fs::write(out.join("methods.rs"), generate_admin_methods(&pool))
+        .expect("the folder is writable");
     let mut config = tonic_prost_build::Config::new();
     config.enable_type_names();
     let builder = tonic_prost_build::configure().bytes(".").codec_path("crate::pb::Codec");
     builder.compile_fds_with_config(files, config).expect("the files make sense");
+}
+
+/// Generates `ADMIN_METHODS` of `src/pb.rs`.
+fn generate_admin_methods(pool: &DescriptorPool) -> String {
+    let mut rows = Vec::new();
+    for service in pool.services().filter(|service| service.package_name() == "wcdn.admin.v1") {
+        let name = service.full_name();
+        rows.extend(service.methods().map(|method| format!("({name:?}, {:?})", method.name())));
+    }
+    format!("&[{}]", rows.join(",\n"))
 }
 
 /// Generates the table `RequestTable::REQUESTS` of `types/src/codec.rs`.

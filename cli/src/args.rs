@@ -16,7 +16,6 @@ pub(crate) use self::{
     blocks::{BlocksArgs, BlocksCommand, ImportArgs},
     changes::{
         BlockArgs, EventsArgs, ExplainArgs, IdArgs, PurgeArgs, ReceiptArgs, TokenArgs, UnblockArgs,
-        WaitArgs,
     },
     doctor::DoctorArgs,
     download::DownloadArgs,
@@ -32,6 +31,7 @@ pub(crate) use self::{
     origins::{ListArgs, OneArgs, OriginsArgs, OriginsCommand},
     stats::{StatsArgs, StatsFilterArgs, TopKindArg},
     vaults::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsListArgs},
+    wait::WaitArgs,
     webhooks::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
 };
 
@@ -58,6 +58,7 @@ mod stats;
 #[cfg(test)]
 mod tests;
 mod vaults;
+mod wait;
 mod webhooks;
 
 pub(crate) use pins::{PinArgs, PinWord, PinsArgs, PreloadArgs, UnpinArgs};

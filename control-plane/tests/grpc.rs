@@ -30,6 +30,8 @@ mod preloads;
 mod receipts;
 #[path = "grpc/replicas.rs"]
 mod replicas;
+#[path = "../store/src/testing/sqlite_template.rs"]
+mod sqlite_template;
 #[path = "grpc/stage.rs"]
 mod stage;
 #[path = "grpc/tls.rs"]

@@ -44,6 +44,8 @@ mod sign_in;
 mod sites;
 #[path = "rest/sites_fixture.rs"]
 mod sites_fixture;
+#[path = "../store/src/testing/sqlite_template.rs"]
+mod sqlite_template;
 #[path = "rest/stage.rs"]
 mod stage;
 #[path = "rest/tenants.rs"]

@@ -122,6 +122,8 @@ def edge(options: Options, region: str, number: int, planes: list, issuer_key: s
             "WCDN_CONTROL__ENDPOINTS": f"[{quoted}]",
             "WCDN_GOSSIP__SEEDS": f"[{seeds}]",
             "WCDN_NODE__STATE_DIR": str(state),
+            "WCDN_CACHE__DISK__PATH": str(options.home / "cache" / name),
+            "WCDN_CACHE__DISK__SIZE": "64 MiB",
             "WCDN_CLUSTER__KEY_FILE": str(options.home / "secrets" / "cluster.key"),
             # No load balancer stands before it.
             "WCDN_LIMITS__DRAIN_DELAY": "0s",

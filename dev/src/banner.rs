@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::{
-    Cluster, ProcessCluster,
+    Cluster, Latency, ProcessCluster,
     process_cluster::ProcessInfo,
     read_only_key,
     redis::RedisServer,
@@ -136,7 +136,8 @@ impl<'a> Banner<'a> {
         let mut text: String = rows.collect();
         let Some(edge) = self.edges.first() else { return text };
         if let Some(control_plane) = self.control_planes.first() {
-            let cli = crate::process::find("wcdn").ok();
+            // Under `make run`, the CLI may still be building into this program's directory.
+            let cli = crate::process::find("wcdn").ok().or_else(|| std::env::current_exe().ok());
             let directory = cli.as_deref().and_then(Path::parent);
             let mut steps: Vec<_> = directory
                 .iter()
@@ -180,7 +181,13 @@ impl<'a> Banner<'a> {
             rows.push((edges[0].region, urls.join("  ")));
         }
         if let Some(standin) = self.infrastructure.standin() {
-            rows.push(("Publisher", format!("{} (Walrus simulator)", standin.publisher_url)));
+            let latency = self.infrastructure.topology.latency;
+            let profile = match latency == Latency::INSTANT {
+                true => String::new(),
+                false => format!(", {} latency profile", latency.name()),
+            };
+            let url = &standin.publisher_url;
+            rows.push(("Publisher", format!("{url} (Walrus simulator{profile})")));
         }
         rows.extend(
             self.infrastructure.postgres().map(|postgres| ("PostgreSQL", postgres.url("wcdn"))),

@@ -300,7 +300,7 @@ async fn start_tusky(
     let Some(standin) = standin.filter(|_| topology.tusky) else { return Ok(None) };
     let tusky = TuskySimulators::start(topology, &standin.publisher_url, shutdown.clone()).await?;
     if topology.tusky_files > 0 {
-        tusky.seed(topology.tusky_files).await?;
+        standin.with_instant_publisher(tusky.seed(topology.tusky_files)).await?;
     }
     Ok(Some(tusky))
 }
@@ -329,7 +329,7 @@ async fn start_redis(topology: &Topology, home: &Home) -> anyhow::Result<Vec<Reg
         return Ok(Vec::new());
     }
     let mut servers = Vec::new();
-    for (n, (region, _)) in (0..).zip(REGIONS) {
+    for (n, (region, _)) in (0..).zip(REGIONS).take(topology.regions) {
         let dir = home.path.join("redis").join(region);
         let address = match topology.ports {
             Ports::Documented => RedisAddress::Port(REDIS_PORT + 10 * n),

@@ -6,6 +6,7 @@
 
 mod adding;
 mod blocks;
+mod error;
 pub mod faults;
 mod hostile;
 mod node;

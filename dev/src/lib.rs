@@ -3,6 +3,7 @@
 //!
 //! - [`standin`]: a Walrus that behaves like the real one, quirks included
 //! - [`walrus`]: one for a system, or alone
+//! - [`latency`]: realistic delays for the Walrus simulator
 //! - [`tusky`]: a Tusky of each dialect, which stores into it
 //! - [`ipfs`]: gateways of IPFS
 //! - [`faulty_disk`]: a file system that hangs, is slow or fails on request
@@ -22,6 +23,7 @@ mod edge;
 pub mod faulty_disk;
 mod gossip_socket;
 pub mod ipfs;
+pub mod latency;
 pub mod network_check;
 mod old_names;
 mod origins;
@@ -36,10 +38,12 @@ pub mod standin;
 pub mod topology;
 pub mod tusky;
 pub mod walrus;
+mod watchdog;
 
 pub use cluster::Cluster;
 pub use edge::Edge;
 pub use gossip_socket::GossipSocket;
+pub use latency::Latency;
 pub use process_cluster::ProcessCluster;
 pub use topology::{Ports, Topology, WalrusNetwork};
 #[doc(hidden)]

@@ -8,7 +8,8 @@ use wcdn_daemon::{
     args::{Common, HasCommon},
 };
 use wcdn_dev::{
-    Cluster, ProcessCluster, Topology, WalrusNetwork, banner::Banner, network_check, seed, walrus,
+    Cluster, Latency, ProcessCluster, Topology, WalrusNetwork, banner::Banner, network_check, seed,
+    walrus,
 };
 use wcdn_proto::{ByteSize, Span};
 
@@ -32,6 +33,7 @@ Examples:
   wcdn-dev                                  Start with temporary data
   wcdn-dev --data ./data --verbose          Keep data across restarts and print every address
   wcdn-dev --data ./data --processes        Run edges and control planes as separate processes
+  wcdn-dev --latency mainnet                Make the Walrus simulator as slow as mainnet
   make run ARGS=\"--edges-per-region 3\"      Pass options from a source checkout";
 
 const CONFIG_HELP: &str = "TOML file with edge settings to apply to every edge, in the format of \
@@ -50,6 +52,10 @@ struct Args {
     /// Walrus network to fetch blobs from: local (the simulator), testnet or mainnet.
     #[arg(long, env = "WCDN_NETWORK", default_value = "local")]
     network: WalrusNetwork,
+    /// Delays of the Walrus simulator: instant or mainnet. With mainnet, aggregators take 2.3 s per request
+    /// and send 4 MiB/s per connection, 16% of storage nodes are down, and the publisher takes 20 s.
+    #[arg(long, value_name = "PROFILE", default_value = "instant")]
+    latency: Latency,
     /// Number of edges in each region, from 1 to 5.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     edges_per_region: u16,
@@ -117,8 +123,13 @@ fn main() -> ExitCode {
             edge.access_log.format = wcdn_node::config::LogFormat::Clf;
         }
         configure_caches(&mut edge, &args);
+        if args.latency != Latency::INSTANT && args.network != WalrusNetwork::Local {
+            let advice = "applies only to the Walrus simulator; remove it, or use --network local";
+            return Err(anyhow::anyhow!("--latency {} {advice}", args.latency.name()).into());
+        }
         let mut topology = Topology {
             network: args.network,
+            latency: args.latency,
             edges_per_region: args.edges_per_region,
             control_planes: args.control_planes,
             data: args.data,
@@ -199,7 +210,8 @@ async fn welcome(
     let seeded = match infrastructure.standin() {
         Some(standin) => {
             standin.sites.publish_examples().await?;
-            Some(seed::through_publisher(&standin.publisher_url).await?)
+            let seeding = seed::through_publisher(&standin.publisher_url);
+            Some(standin.with_instant_publisher(seeding).await?)
         }
         None => None,
     };

@@ -15,9 +15,12 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
+use crate::watchdog::Watchdog;
+
 /// A program that serves.
 #[derive(Debug)]
 pub struct Process {
+    watchdog: Option<Watchdog>,
     child: Child,
     pid: u32,
     /// What starts it again.
@@ -55,7 +58,8 @@ impl Process {
         fs::write(&pid_file, format!("{pid}\n"))
             .with_context(|| format!("cannot write {}", pid_file.display()))?;
         let command = format!("{} --config {}", path.display(), config.display());
-        let mut started = Self { child, pid, command, began: Value::Null };
+        let watchdog = Some(Watchdog::start(pid)?);
+        let mut started = Self { watchdog, child, pid, command, began: Value::Null };
         started.ready(&log, from, serves).await?;
         Ok(started)
     }
@@ -100,7 +104,9 @@ impl Process {
     /// # Errors
     /// When the system does not say.
     pub async fn ended(&mut self) -> std::io::Result<ExitStatus> {
-        self.child.wait().await
+        let status = self.child.wait().await;
+        self.watchdog.take();
+        status
     }
 
     /// Asks it to drain and stop; kills it if it does not.

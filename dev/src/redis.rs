@@ -12,12 +12,13 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::secret_file;
+use crate::{secret_file, watchdog::Watchdog};
 
 /// A running server; it ends when this is dropped.
 #[derive(Debug)]
 pub struct RedisServer {
     child: Child,
+    watchdog: Option<Watchdog>,
     address: RedisAddress,
     log: PathBuf,
 }
@@ -75,7 +76,8 @@ impl RedisServer {
         // Ctrl-C in a terminal reaches every process of its group; this one is stopped by us, last.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         let child = command.spawn().context("cannot start redis-server; is it installed?")?;
-        let mut server = Self { child, address, log };
+        let mut server = Self { child, watchdog: None, address, log };
+        server.watchdog = Some(Watchdog::start(server.pid())?);
         server.ready().await?;
         Ok(server)
     }
@@ -118,6 +120,7 @@ impl RedisServer {
 
 impl Drop for RedisServer {
     fn drop(&mut self) {
+        self.watchdog.take();
         // It keeps nothing, so nothing is lost by ending it at once; one that was stopped with
         // SIGSTOP ends too.
         if let Err(error) = self.child.kill().and_then(|()| self.child.wait()) {

@@ -56,6 +56,7 @@ use self::{
     socket::{Cut, Socket},
     store::Store,
 };
+use crate::latency::Latency;
 
 /// What a stand-in consists of.
 #[derive(Debug)]
@@ -113,6 +114,8 @@ pub struct Standin {
     pub chain: Arc<Chain>,
     /// Publishes Walrus Sites on the chain.
     pub sites: Sites,
+    store: Arc<Store>,
+    latency: Arc<Mutex<Latency>>,
     storage_node_rtt: RoundTrip,
     symbol_workers: Arc<Semaphore>,
     tasks: TaskTracker,
@@ -126,6 +129,7 @@ struct Daemon {
     store: Arc<Store>,
     chain: Arc<Chain>,
     symbol_workers: Arc<Semaphore>,
+    latency: Arc<Mutex<Latency>>,
     faults: Mutex<Faults>,
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
@@ -180,6 +184,7 @@ impl Standin {
         }
         let n_shards = options.encoding.n_shards();
         let chain = Arc::new(Chain::new(on_chain, n_shards, options.epoch_duration));
+        let latency = Arc::new(Mutex::new(Latency::INSTANT));
         let storage_node_rtt = RoundTrip::default();
         let symbol_workers = Arc::new(Semaphore::new(SYMBOL_WORKERS as usize));
         let serve = |listener: TcpListener, kind: Kind, identity| -> io::Result<BaseUrl> {
@@ -188,6 +193,7 @@ impl Standin {
                 store: Arc::clone(&store),
                 chain: Arc::clone(&chain),
                 symbol_workers: Arc::clone(&symbol_workers),
+                latency: Arc::clone(&latency),
                 faults: Mutex::default(),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
@@ -224,8 +230,10 @@ impl Standin {
             full_node_url: full_node.url().clone(),
             full_nodes: vec![Arc::clone(&full_node)],
             full_node,
-            sites: Sites::new(Arc::clone(&chain), store),
+            sites: Sites::new(Arc::clone(&chain), Arc::clone(&store)),
             chain,
+            store,
+            latency,
             storage_node_rtt,
             symbol_workers,
             tasks,
@@ -241,6 +249,37 @@ impl Standin {
         let node = FullNode::start(Arc::clone(&self.chain), listener, &self.tasks, &self.shutdown)?;
         self.full_nodes.push(node);
         Ok(())
+    }
+
+    /// Sets the latency profile, and replaces the faults of the full nodes with its settings. The number of storage nodes
+    /// does not change, so the percentage that is down is rounded down to whole nodes.
+    pub fn set_latency(&self, latency: Latency) {
+        *self.latency.lock() = latency;
+        let replica_lags = vec![Duration::ZERO, latency.replica_lag / 2, latency.replica_lag];
+        let faults = full_node::FullNodeFaults {
+            delay: latency.full_node,
+            replica_lags,
+            ..Default::default()
+        };
+        self.full_nodes.iter().for_each(|node| node.set_faults(faults.clone()));
+    }
+
+    /// Runs `seeding` while the publisher has no delay from the latency profile. Calls must not overlap.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: the delay is not restored.
+    pub async fn with_instant_publisher<T>(&self, seeding: impl Future<Output = T>) -> T {
+        let delay = std::mem::take(&mut self.latency.lock().publisher);
+        let seeded = seeding.await;
+        self.latency.lock().publisher = delay;
+        seeded
+    }
+
+    /// Computes the metadata of blobs from an earlier run in the background, so that their first read does not wait for it.
+    pub(crate) fn precompute_metadata(&self) {
+        let store = Arc::clone(&self.store);
+        let computing = async move { store.precompute_metadata().await };
+        self.tasks.spawn(self.shutdown.clone().run_until_cancelled_owned(computing));
     }
 
     /// Sets the round-trip time to all storage nodes. A new connection takes two round trips, for TCP and TLS, and
@@ -291,6 +330,8 @@ async fn accept(
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
+        // Nagle's algorithm would hold back the end of a rate-limited body. A closed socket fails on first use.
+        let _is_closed = stream.set_nodelay(true).is_err();
         let (router, identity, stop) = (router.clone(), identity.clone(), shutdown.clone());
         let rtt = rtt.clone();
         tasks.spawn(async move {

@@ -1,18 +1,28 @@
 //! How many of what runs, and on which ports.
 
-use std::{net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
+use std::{
+    net::SocketAddr,
+    path::PathBuf,
+    str::FromStr,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
+};
 
 use wcdn_node::config::OriginSpec;
-use wcdn_proto::Region;
+use wcdn_proto::{Liveness, Region, Span};
 use wcdn_walrus::{Encoding, Network};
 
-use crate::standin::sites;
+use crate::{latency::Latency, standin::sites};
+
+static IS_BENCHMARK: AtomicBool = AtomicBool::new(false);
 
 /// What a [`Cluster`](crate::Cluster) consists of.
 #[derive(Debug, Clone)]
 pub struct Topology {
     /// Which Walrus the edges fill from.
     pub network: WalrusNetwork,
+    /// Number of regions that have edges, from the start of [`REGIONS`].
+    pub regions: usize,
     /// Edges in each region, 1 to 5.
     pub edges_per_region: u16,
     /// Which ports are taken.
@@ -20,10 +30,16 @@ pub struct Topology {
     /// Where everything is kept that is to be there the next time; a temporary folder, and memory for
     /// the blobs of the stand-in Walrus, if not given.
     pub data: Option<PathBuf>,
+    /// A migrated SQLite database that a new control plane copies, instead of running the migrations.
+    pub store_template: Option<PathBuf>,
     /// Whether each region has a `redis-server`, if one is installed.
     pub redis: bool,
     /// Shards of the stand-in Walrus; fewer make ids cheap, for tests.
     pub encoding: Encoding,
+    /// The latency profile of the Walrus simulator.
+    pub latency: Latency,
+    /// Number of simulated aggregators, from 1 to [`AGGREGATORS`].
+    pub aggregators: u16,
     /// How long the stand-in answers 404 for a blob just stored, as real aggregators may.
     pub visible_after: Duration,
     /// How long an epoch of the stand-in lasts.
@@ -116,7 +132,7 @@ pub const GATEWAYS: u16 = 3;
 /// Aggregators of the stand-in.
 pub const AGGREGATORS: u16 = 3;
 
-/// Storage nodes of the stand-in.
+/// Number of simulated storage nodes with a documented port. A latency profile may add more, on free ports.
 pub const STORAGE_NODES: u16 = 3;
 
 /// The control plane's port for REST; that for gRPC and datagrams is one above, and those of further ones
@@ -143,11 +159,15 @@ impl Default for Topology {
     fn default() -> Self {
         Self {
             network: WalrusNetwork::Local,
+            regions: REGIONS.len(),
             edges_per_region: 1,
             ports: Ports::Documented,
             data: None,
+            store_template: None,
             redis: true,
             encoding: Encoding::PUBLIC,
+            latency: Latency::INSTANT,
+            aggregators: AGGREGATORS,
             visible_after: Duration::ZERO,
             epoch_duration: Duration::from_secs(86_400),
             max_body: crate::standin::MAX_BODY,
@@ -184,7 +204,41 @@ impl Topology {
             Self { ports, tusky, ipfs, redis, control_plane, peers, encoding, ..Self::default() };
         // They ask as fast as they can.
         topology.control.limits.key_per_minute = 0;
+        if !IS_BENCHMARK.load(Relaxed) {
+            // Background fetches would change hit and request counts. Tests of these features enable them.
+            (topology.control.healing.warm, topology.control.storing.preload) = (false, false);
+            topology.relax_timeouts();
+        }
         topology
+    }
+
+    /// Makes [`Self::for_tests`] keep the production timeouts, warming and preloading for the rest of this process. Benchmarks call
+    /// this, because they start their systems with the helpers of tests.
+    pub fn use_production_defaults() {
+        IS_BENCHMARK.store(true, Relaxed);
+    }
+
+    /// Lengthens the timeouts that only detect a dead peer, so that a busy host does not trigger them. A test shortens the one
+    /// that it tests.
+    fn relax_timeouts(&mut self) {
+        let (edge, control) = (&mut self.edge, &mut self.control);
+        (edge.liveness, control.liveness) = (Liveness::Relaxed, Liveness::Relaxed);
+        (edge.cluster.lease, control.receipts.lease) = (Span::secs(30), Span::secs(30));
+        control.receipts.lost_after = Span::secs(90);
+        control.store.acquire_timeout = Span::secs(30);
+        control.store.statement_timeout = Span::secs(30);
+        control.health.timeout = Span::secs(20);
+        edge.cache.disk.timeout = Span::secs(20);
+        edge.fetch.connect_timeout = Span::secs(8);
+        edge.peer.connect_timeout = Span::secs(5);
+        edge.redis.timeout = Span::secs(2);
+    }
+
+    /// Restores the production pings and leases, for a test of how a dead node is detected.
+    pub fn use_production_liveness(&mut self) {
+        (self.edge.liveness, self.control.liveness) = (Liveness::Production, Liveness::Production);
+        self.control.receipts = wcdn_control_plane::Config::default().receipts;
+        self.edge.cluster.lease = wcdn_node::Config::default().cluster.lease;
     }
 
     /// Serves Walrus Sites under [`sites::DOMAIN`]. This also enables the control plane, which reads them from Sui.
@@ -195,7 +249,7 @@ impl Topology {
 
     /// Every edge: its region, its number in it from 1, and its port.
     pub fn edges(&self) -> impl Iterator<Item = (Region, u16, u16)> + '_ {
-        REGIONS.into_iter().flat_map(move |(region, base)| {
+        REGIONS.into_iter().take(self.regions).flat_map(move |(region, base)| {
             let region: Region = region.parse().expect("regions are names");
             (0..self.edges_per_region).map(move |n| (region.clone(), n + 1, base + 2 * n))
         })

@@ -9,6 +9,7 @@ mod account;
 mod auth;
 mod content;
 mod error;
+mod fault_settings;
 pub mod faults;
 mod lifecycle;
 mod listing;

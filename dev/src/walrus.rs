@@ -7,6 +7,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    latency::Latency,
     standin::{self, Standin, StandinOptions},
     topology::{AGGREGATORS, PUBLISHER_PORT, Ports, STORAGE_NODES, Topology},
 };
@@ -30,11 +31,14 @@ pub async fn start(
     };
     let publisher = bind(PUBLISHER_PORT).await?;
     let (mut aggregators, mut storage_nodes) = (Vec::new(), Vec::new());
-    for n in 1..=AGGREGATORS {
+    for n in 1..=topology.aggregators.min(AGGREGATORS) {
         aggregators.push(bind(PUBLISHER_PORT + n).await?);
     }
     for n in 1..=STORAGE_NODES {
         storage_nodes.push(bind(PUBLISHER_PORT + AGGREGATORS + n).await?);
+    }
+    for _ in STORAGE_NODES..topology.latency.min_storage_nodes() {
+        storage_nodes.push(bind(0).await?);
     }
     let full_node = bind(PUBLISHER_PORT + AGGREGATORS + STORAGE_NODES + 1).await?;
     let options = StandinOptions {
@@ -56,6 +60,10 @@ pub async fn start(
     }
     if topology.full_node_requests_per_second.is_some() {
         standin.full_nodes.iter().for_each(|node| node.set_rate_limit(None));
+    }
+    if topology.latency != Latency::INSTANT {
+        standin.set_latency(topology.latency);
+        standin.precompute_metadata();
     }
     Ok(standin)
 }

@@ -5,7 +5,7 @@ mod table;
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU32, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed},
     },
     time::Duration,
 };
@@ -23,6 +23,7 @@ struct Client {
     requests: Spent,
     misses: Spent,
     fills: AtomicU32,
+    read_ahead_bytes: AtomicU64,
 }
 
 /// Who pays for what a request makes the edge do. Clones share the account.
@@ -67,6 +68,10 @@ struct Filling(Arc<Client>);
 /// One HTTP/2 request of a client in flight.
 #[derive(Debug)]
 pub(crate) struct InFlight(Arc<Client>);
+
+/// Bytes that have been read ahead for a client.
+#[derive(Debug)]
+pub(crate) struct ReadAheadShare(Arc<Client>, u64);
 
 impl Account {
     /// Whether it is known by an API key.
@@ -122,6 +127,23 @@ impl Account {
         leaves_half && self.may_charge()
     }
 
+    /// Returns whether both this client and the edge have half of their miss budgets left, so that a speculative fetch
+    /// does not cause a request to be rejected.
+    pub(crate) fn may_charge_ahead(&self) -> bool {
+        let now = self.clients.nanos(Instant::now());
+        let rates = self.clients.rates();
+        self.client.fills.load(Relaxed) < rates.fills / 2
+            && rates.misses.is_none_or(|rate| self.client.misses.has_room(rate.half(), now))
+            && self.may_charge_behind()
+    }
+
+    /// Counts `bytes` of read-ahead, unless the client's total would exceed `limit`.
+    pub(crate) fn read_ahead(&self, bytes: u64, limit: u64) -> Option<ReadAheadShare> {
+        let add = |held: u64| Some(held + bytes).filter(|total| *total <= limit);
+        self.client.read_ahead_bytes.fetch_update(Relaxed, Relaxed, add).ok()?;
+        Some(ReadAheadShare(Arc::clone(&self.client), bytes))
+    }
+
     /// Pays for a fill.
     ///
     /// # Errors
@@ -174,6 +196,12 @@ impl Drop for Connected {
 impl Drop for Filling {
     fn drop(&mut self) {
         self.0.fills.fetch_sub(1, Relaxed);
+    }
+}
+
+impl Drop for ReadAheadShare {
+    fn drop(&mut self) {
+        self.0.read_ahead_bytes.fetch_sub(self.1, Relaxed);
     }
 }
 

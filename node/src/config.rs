@@ -21,7 +21,7 @@ mod walrus;
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::{config::Problems, proxy::Proxy};
-use wcdn_types::{ByteSize, Span};
+use wcdn_types::{ByteSize, Liveness, Span};
 
 pub(crate) use self::tls::MAX_CERTIFICATE_NAMES;
 pub use self::{
@@ -96,6 +96,10 @@ pub struct Config {
     pub limits: Limits,
     /// The log of requests.
     pub access_log: AccessLog,
+    /// Set only by tests.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub liveness: Liveness,
 }
 
 impl Config {

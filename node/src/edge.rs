@@ -31,6 +31,7 @@ pub mod path;
 mod protocol;
 mod protocol_detection;
 pub mod range;
+mod read_ahead;
 mod request_id;
 mod respond;
 pub mod response;

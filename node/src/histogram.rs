@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn observations_stand_in_the_bucket_they_belong_to() {
+    fn observations_are_counted_in_the_right_bucket() {
         let histogram = Histogram::default();
         for seconds in [0.000_025, 0.000_3, 0.000_4, 99.0] {
             histogram.observe(seconds);
@@ -181,7 +181,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn classes_are_told_in_the_buckets_of_a_histogram(
+        fn classes_are_exported_as_histogram_buckets(
             near in prop::collection::vec((0..BOUNDS.len(), -2_000_i64..2_000), 0..50),
             anywhere in prop::collection::vec(0_u64..60_000_000_000, 0..50),
         ) {

@@ -11,6 +11,7 @@
 //! The route from a host name to its manifests is cached in [`names`](crate::names), where events invalidate it.
 
 mod api;
+mod asset_quilts;
 mod hosts;
 mod manifest;
 mod manifests;
@@ -28,7 +29,7 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
 use wcdn_daemon::tls::Certificates;
-use wcdn_types::pb::edge::v1::FindChallengeRequest;
+use wcdn_types::pb::edge::v1::{FindChallengeRequest, WalrusSiteFreshness};
 
 pub(crate) use self::{
     api::{CallError, CallFuture, HostingApi},
@@ -121,6 +122,23 @@ impl Hosting {
                 None
             }
         }
+    }
+
+    /// Asks a control plane whether a Walrus Site has a newer version. Concurrent callers share one call.
+    pub(crate) async fn check_walrus_site(&self, manifest: &WalrusManifest) -> WalrusSiteFreshness {
+        let call = || async {
+            let response = async { self.api()?.check_walrus_site(manifest.check_request()).await };
+            match response.await {
+                Ok(response) => response.freshness(),
+                // Older control planes find updates only by polling, so the version in use counts as current.
+                Err(CallError::Unimplemented) => WalrusSiteFreshness::Current,
+                Err(error) => {
+                    tracing::debug!(%error, "cannot check the version of a Walrus Site");
+                    WalrusSiteFreshness::Unspecified
+                }
+            }
+        };
+        *manifest.running_check().get_or_init(call).await
     }
 
     fn api(&self) -> Result<&dyn HostingApi, CallError> {

@@ -44,7 +44,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use tokio::sync::Notify;
-use wcdn_types::{KeyId, Name, NameKey, NameTarget, Position, site::HOSTS_LOOKUP_NAME};
+use wcdn_types::{KeyId, Liveness, Name, NameKey, NameTarget, Position, site::HOSTS_LOOKUP_NAME};
 
 use self::{
     clock::SyncedClock,
@@ -80,6 +80,8 @@ pub struct NameCache {
     /// Entries that are valid only up to an earlier position are stale.
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,
+    /// Scales the timeout of a lookup.
+    pub(crate) liveness: Liveness,
     reachability: ControlPlaneReachability,
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
@@ -136,6 +138,7 @@ impl NameCache {
             problems: RecentlyUsedCache::new(MAX_PROBLEMS),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
+            liveness: Liveness::default(),
             reachability: ControlPlaneReachability::default(),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),

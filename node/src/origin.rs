@@ -17,6 +17,7 @@ pub mod pool;
 pub mod quantile;
 pub mod quorum;
 pub mod rate_limit;
+pub(crate) mod speed;
 pub mod traffic;
 
 use std::{
@@ -45,6 +46,7 @@ use self::{
     mismatches::Mismatches,
     outlier_detection::{Availability, Health, Verdict},
     rate_limit::RateLimit,
+    speed::{Speed, SpeedMeter},
     traffic::Traffic,
 };
 use crate::{
@@ -89,7 +91,12 @@ struct Record {
     health: Health,
     latency: Latency,
     pace: RateLimit,
+    speed: SpeedMeter,
+    demoted_until: Option<Instant>,
 }
+
+/// Time for which parallel downloads avoid an origin whose range requests were late.
+const RANGE_DEMOTION: Duration = Duration::from_secs(60);
 
 /// The right to have one request under way; returned when it is dropped, which is when the body
 /// has ended.
@@ -156,6 +163,8 @@ impl Origin {
                 health: Health::default(),
                 latency: Latency::default(),
                 pace: RateLimit::new(fetch.origin_rate, Instant::now()),
+                speed: SpeedMeter::default(),
+                demoted_until: None,
             }),
             in_flight: AtomicUsize::new(0),
             parts: AtomicUsize::new(0),
@@ -193,9 +202,28 @@ impl Origin {
         &self.authority
     }
 
-    /// Returns the expected time to a response head, or `None` before the first request.
-    pub(crate) fn expected_latency(&self) -> Option<Duration> {
-        self.record.lock().latency.expected(Instant::now())
+    /// Returns the number of requests in flight.
+    pub(crate) fn load(&self) -> usize {
+        self.in_flight.load(Relaxed)
+    }
+
+    /// Returns whether the origin is not ejected, backing off or demoted.
+    pub(crate) fn is_healthy_for_ranges(&self) -> bool {
+        let (record, now) = (self.record.lock(), Instant::now());
+        record.health.availability(now) == Availability::Passing
+            && record.demoted_until.is_none_or(|end| end <= now)
+            && !self.is_banned.load(Relaxed)
+    }
+
+    /// Makes parallel downloads prefer other origins for a while. This does not count as a failure, because storage
+    /// nodes that are down make ranges slow at every origin.
+    pub(crate) fn demote_for_ranges(&self) {
+        self.record.lock().demoted_until = Some(Instant::now() + RANGE_DEMOTION);
+    }
+
+    /// Returns whether a quarter of the capacity for range requests would remain for readers who are waiting.
+    pub(crate) fn has_capacity_for_read_ahead(&self) -> bool {
+        self.parts.load(Relaxed) * 4 < self.limit.div_ceil(2) * 3
     }
 
     /// Whether its word alone is believed.
@@ -344,6 +372,13 @@ impl Origin {
         let label = OriginOutcome { origin: self.name().to_string(), outcome: outcome.as_str() };
         self.shared.metrics.requests.get_or_create(&label).inc();
     }
+}
+
+/// Returns the speed of each origin. One that has not responded yet is assumed to be like the fastest, so that it is tried.
+pub(crate) fn speeds(origins: &[Arc<Origin>]) -> impl Iterator<Item = Speed> + use<> {
+    let measured: Vec<_> = origins.iter().map(|it| it.record.lock().speed.speed()).collect();
+    let fastest = measured.iter().flatten().min_by_key(|speed| speed.latency).copied();
+    measured.into_iter().map(move |speed| speed.or(fastest).unwrap_or(Speed::ASSUMED))
 }
 
 impl Permit {

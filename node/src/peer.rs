@@ -87,7 +87,7 @@ impl Peers {
         let connect_timeout = config.peer.connect_timeout.duration();
         let context = Context {
             me: config.node.id.clone(),
-            dialer: Dialer { tls, connect_timeout, tasks, shutdown },
+            dialer: Dialer { tls, connect_timeout, liveness: config.liveness, tasks, shutdown },
             max_requests: config.peer.max_requests,
             fetch: config.fetch.clone(),
             hedging: Mutex::new(Hedging::new(config.fetch.hedge)),

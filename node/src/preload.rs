@@ -17,7 +17,7 @@ use prometheus_client::{
 use tokio::time::sleep;
 use wcdn_disk::WriteError;
 use wcdn_types::{
-    BlobId, ByteSize,
+    Backoff, BlobId, ByteSize, Jitter,
     pb::edge::v1::{Preload, PreloadFailureReason as Reason, Preloaded},
 };
 
@@ -30,7 +30,6 @@ use crate::{
         },
     },
     entry::{Key, Part},
-    pins::retry::jittered,
 };
 
 /// What is preloaded in a session. Dropped with it: the control plane gives the rest to others.
@@ -74,7 +73,8 @@ const MAX_WAITING: usize = 1024;
 
 /// How often a blob is tried, and how long after the first failure: it may just be late at origins.
 const TRIES: u32 = 3;
-const PAUSE: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff =
+    Backoff::new(Duration::from_secs(2), Duration::from_secs(4)).with_jitter(Jitter::Half);
 
 impl Preloads {
     /// Nothing yet.
@@ -160,7 +160,7 @@ async fn fetch(prefetcher: Prefetcher, task: Task) -> Step {
                 );
             }
             Err(error) if tries < TRIES && may_pass(&error) => {
-                sleep(jittered(PAUSE * tries)).await;
+                sleep(BACKOFF.delay(tries - 1)).await;
             }
             Err(error) => break (0, Reason::FetchFailed, error.to_string()),
         }
@@ -208,7 +208,7 @@ async fn fetch_slice(prefetcher: &Prefetcher, task: Task, total: u64, index: usi
         if tries >= TRIES || !is_temporary {
             return task.finish(0, Reason::FetchFailed, error.to_string());
         }
-        sleep(jittered(PAUSE * tries)).await;
+        sleep(BACKOFF.delay(tries - 1)).await;
     }
     Step::Continue(Task { next_slice: Some((total, index + 1)), ..task })
 }

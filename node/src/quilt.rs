@@ -6,6 +6,7 @@ mod file_entry;
 mod from_disk;
 mod large_file;
 mod part_source;
+mod prefetch;
 mod stored_quilt;
 
 use std::{sync::Arc, time::Duration};
@@ -31,7 +32,10 @@ use crate::{
         length,
     },
     clients::Account,
-    entry::{self, Entry, Key, Part, quilt_index::IndexWithoutReservation},
+    entry::{
+        self, Entry, Key, Part,
+        quilt_index::{IndexWithoutReservation, QuiltLayout},
+    },
     event_log::metrics::Tier,
     single_flight::SingleFlight,
 };
@@ -85,7 +89,7 @@ enum Strategy {
     /// Out of the whole quilt.
     Whole,
     /// By their columns.
-    Columns(Arc<CachedQuiltIndex>),
+    Columns(QuiltLayout),
 }
 
 /// How often a request begins anew because its quilt was purged while it was cut.
@@ -197,8 +201,8 @@ impl Quilts {
         }
         match self.strategy(id.quilt(), account, patience).await? {
             Strategy::Whole => self.cut_out(id, account, patience).await.map(File::Entry),
-            Strategy::Columns(indexed) => {
-                self.fetch_file_by_columns(&indexed, id, account, patience).await
+            Strategy::Columns(layout) => {
+                self.fetch_file_by_columns(&layout, id, account, patience).await
             }
         }
     }
@@ -213,7 +217,7 @@ impl Quilts {
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
         }
-        let permit = self.single_flight.acquire(whole(id), patience).await;
+        let permit = self.single_flight.acquire(Key { id, part: Part::Probe }, patience).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
@@ -221,25 +225,42 @@ impl Quilts {
         if self.can_load_whole(id).await {
             return Ok(Strategy::Whole);
         }
-        let Some(matrix) = self.column_layout(id, account, patience).await? else {
-            return Ok(Strategy::Whole);
-        };
-        let fits = matrix.length <= self.fills().whole();
-        match self.load_index(matrix, account).await {
-            Ok(indexed) => Ok(Strategy::Columns(indexed)),
+        let layout = self.column_layout(id, account, patience).await?;
+        Ok(layout.map_or(Strategy::Whole, Strategy::Columns))
+    }
+
+    /// Returns the index of a quilt that is read by column, or `None` if the whole quilt should be fetched instead.
+    async fn index(
+        &self,
+        layout: &QuiltLayout,
+        account: &Account,
+        patience: Duration,
+    ) -> Result<Option<Arc<CachedQuiltIndex>>, QuiltServeError> {
+        let kept = || self.kept(&layout.id).filter(|indexed| indexed.layout.is_some());
+        if let Some(indexed) = kept() {
+            return Ok(Some(indexed));
+        }
+        let permit = self.single_flight.acquire(whole(layout.id), patience).await;
+        let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
+        if let Some(indexed) = kept() {
+            return Ok(Some(indexed));
+        }
+        match self.load_index(layout.clone(), account).await {
             // The whole tells it better, or somebody else has it.
-            Err(_) if fits => Ok(Strategy::Whole),
-            Err(error) => Err(error),
+            Err(_) if layout.length <= self.fills().whole() => Ok(None),
+            result => result.map(Some),
         }
     }
 
     fn known_strategy(&self, id: &BlobId) -> Option<Strategy> {
         // What origins refused a moment ago, the region may have.
-        if !matches!(self.cache().lookup(&whole(*id)), Lookup::Miss) {
+        if !matches!(self.cache().lookup(&whole(*id)), Lookup::Miss)
+            || self.fills().is_nearly_filled(id)
+        {
             return Some(Strategy::Whole);
         }
-        if let Some(indexed) = self.kept(id).filter(|indexed| indexed.layout.is_some()) {
-            return Some(Strategy::Columns(indexed));
+        if let Some(layout) = self.kept(id).and_then(|indexed| indexed.layout.clone()) {
+            return Some(Strategy::Columns(layout));
         }
         let is_small =
             length::cached(self.cache(), *id).is_some_and(|(length, _)| length <= self.small());
@@ -318,7 +339,9 @@ impl Quilts {
         if let Some(indexed) = Box::pin(self.stored_index(id, patience)).await {
             return Ok(indexed);
         }
-        if let Strategy::Columns(indexed) = self.strategy(id, account, patience).await? {
+        if let Strategy::Columns(layout) = self.strategy(id, account, patience).await?
+            && let Some(indexed) = self.index(&layout, account, patience).await?
+        {
             return Ok(indexed);
         }
         let quilt = self.quilt(id, account, patience).await?;

@@ -12,11 +12,12 @@ mod nodes;
 mod recovery;
 mod slivers;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use parking_lot::Mutex;
 use tokio::{
-    sync::{Semaphore, watch},
+    sync::{Notify, watch},
     time::{Instant, sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -35,7 +36,8 @@ use crate::storage_nodes::metrics::ProofMetrics;
 pub struct StorageNodes {
     nodes: Arc<Nodes>,
     hash_cache: Arc<HashCache>,
-    request_permits: Arc<Semaphore>,
+    /// Hash requests in flight, which concurrent callers share.
+    requests: Arc<Mutex<HashMap<BlobId, HashRequest>>>,
     encoding: Encoding,
     metrics: Arc<ProofMetrics>,
     tasks: TaskTracker,
@@ -48,6 +50,15 @@ pub struct PendingHashes {
     receiver: watch::Receiver<HashesResult>,
     /// When a healthy node should have responded, by the measured latency.
     overdue_at: Instant,
+    urgency: Arc<Notify>,
+}
+
+/// A request for a blob's hashes that is in flight.
+#[derive(Debug, Clone)]
+struct HashRequest {
+    sender: watch::Sender<HashesResult>,
+    overdue_at: Instant,
+    urgency: Arc<Notify>,
 }
 
 /// Result of a hash request: `None` while pending, `Some(None)` if no node has the hashes.
@@ -55,6 +66,9 @@ type HashesResult = Option<Option<Arc<SliverHashes>>>;
 
 /// Number of storage nodes to try per blob. If three lack it, it is too new or no longer stored.
 const MAX_NODES_TRIED_PER_BLOB: usize = 3;
+
+/// Number of storage nodes to try for hashes, including those that are down.
+const MAX_NODES_CONTACTED: usize = 6;
 
 /// Maximum concurrent hash requests.
 const MAX_CONCURRENT_HASH_REQUESTS: usize = 512;
@@ -67,13 +81,10 @@ impl StorageNodes {
         metrics: &Arc<ProofMetrics>,
         (tasks, shutdown): (TaskTracker, CancellationToken),
     ) -> Self {
-        let (nodes, request_permits) =
-            (Arc::new(Nodes::new(nodes)), Arc::new(Semaphore::new(MAX_CONCURRENT_HASH_REQUESTS)));
-        let hash_cache = Arc::default();
         Self {
-            nodes,
-            hash_cache,
-            request_permits,
+            nodes: Arc::new(Nodes::new(nodes)),
+            hash_cache: Arc::default(),
+            requests: Arc::default(),
             encoding,
             metrics: Arc::clone(metrics),
             tasks,
@@ -86,35 +97,63 @@ impl StorageNodes {
         Arc::clone(&self.nodes)
     }
 
-    /// Starts fetching a blob's hashes. Returns `None` if there are no nodes or too many requests are in flight. The
-    /// request is cancelled when all its handles are dropped.
+    /// Returns whether any storage node is expected to respond.
+    pub(crate) fn is_reachable(&self) -> bool {
+        self.nodes.has_healthy_node()
+    }
+
+    /// Starts fetching a blob's hashes, or joins a request in flight. Returns `None` if there are no nodes or too many
+    /// requests are in flight. The request is cancelled when all its handles are dropped.
     pub fn request_hashes(&self, id: BlobId) -> Option<PendingHashes> {
         if let Some(hashes) = self.hash_cache.get(&id) {
             return Some(PendingHashes {
                 receiver: watch::channel(Some(Some(hashes))).1,
                 overdue_at: Instant::now(),
+                urgency: Arc::default(),
             });
         }
         if self.nodes.is_empty() {
             return None;
         }
-        let permit = Arc::clone(&self.request_permits).try_acquire_owned().ok()?;
-        let (sender, receiver) = watch::channel(None);
+        let mut requests = self.requests.lock();
+        if let Some(request) = requests.get(&id) {
+            return Some(request.subscribe());
+        }
+        if requests.len() >= MAX_CONCURRENT_HASH_REQUESTS {
+            return None;
+        }
+        let request = HashRequest {
+            sender: watch::Sender::new(None),
+            overdue_at: Instant::now() + self.nodes.average_latency().overdue_after(0),
+            urgency: Arc::default(),
+        };
+        let pending = request.subscribe();
+        requests.insert(id, request.clone());
+        drop(requests);
         let (this, shutdown) = (self.clone(), self.shutdown.clone());
         self.tasks.spawn(shutdown.run_until_cancelled_owned(async move {
-            let _permit = permit;
             let found = tokio::select! {
-                found = this.fetch_hashes(&id) => found.map(Arc::new),
-                () = sender.closed() => return,
+                found = this.fetch_hashes(&id, &request.urgency) => found.map(Arc::new),
+                () = this.cancel_when_unused(&id, &request) => return,
             };
             found.iter().for_each(|hashes| this.hash_cache.add(id, hashes));
             this.metrics.record_hash_request(if found.is_some() { "given" } else { "missing" });
-            let _no_receivers = sender.send(Some(found)).is_err();
+            this.requests.lock().remove(&id);
+            request.sender.send_replace(Some(found));
         }));
-        Some(PendingHashes {
-            receiver,
-            overdue_at: Instant::now() + self.nodes.average_latency().overdue_after(0),
-        })
+        Some(pending)
+    }
+
+    /// Removes a request once it has no handles.
+    async fn cancel_when_unused(&self, id: &BlobId, request: &HashRequest) {
+        loop {
+            request.sender.closed().await;
+            let mut requests = self.requests.lock();
+            if request.sender.is_closed() {
+                requests.remove(id);
+                return;
+            }
+        }
     }
 
     #[doc(hidden)]
@@ -124,20 +163,27 @@ impl StorageNodes {
     }
 
     /// Tries nodes in turn, starting the next as soon as one fails or is slow. The first success wins.
-    async fn fetch_hashes(&self, id: &BlobId) -> Option<SliverHashes> {
-        let mut untried = self.nodes.pick_healthiest(MAX_NODES_TRIED_PER_BLOB).into_iter();
-        let mut in_flight = FuturesUnordered::new();
-        in_flight.push(self.fetch_hashes_from(untried.next()?, id));
+    async fn fetch_hashes(&self, id: &BlobId, urgency: &Notify) -> Option<SliverHashes> {
+        let mut untried = self.nodes.pick_healthiest(MAX_NODES_CONTACTED).into_iter();
+        let fetch = |node: Arc<Node>| async move {
+            (self.fetch_hashes_from(Arc::clone(&node), id).await, node)
+        };
+        let (mut in_flight, mut lacking) = (FuturesUnordered::new(), 0);
+        in_flight.push(fetch(untried.next()?));
         loop {
-            let next = tokio::select! {
+            tokio::select! {
                 biased;
-                found = in_flight.next() => match found? {
-                    Some(hashes) => return Some(hashes),
-                    None => untried.next(),
+                result = in_flight.next() => match result? {
+                    (Some(hashes), _) => return Some(hashes),
+                    (None, node) => lacking += usize::from(!node.is_in_backoff()),
                 },
-                () = sleep(self.nodes.average_latency().hedge_delay()), if untried.len() > 0 => untried.next(),
-            };
-            in_flight.extend(next.map(|node| self.fetch_hashes_from(node, id)));
+                () = urgency.notified(), if in_flight.len() == 1 => {}
+                () = sleep(self.nodes.average_latency().hedge_delay()), if untried.len() > 0 => {}
+            }
+            if lacking >= MAX_NODES_TRIED_PER_BLOB {
+                return None;
+            }
+            in_flight.extend(untried.next().map(fetch));
         }
     }
 
@@ -187,7 +233,19 @@ impl StorageNodes {
     }
 }
 
+impl HashRequest {
+    fn subscribe(&self) -> PendingHashes {
+        let (receiver, urgency) = (self.sender.subscribe(), Arc::clone(&self.urgency));
+        PendingHashes { receiver, overdue_at: self.overdue_at, urgency }
+    }
+}
+
 impl PendingHashes {
+    /// Queries a second storage node at once, because a viewer's origin request cannot start without the hashes.
+    pub(crate) fn hedge_now(&self) {
+        self.urgency.notify_one();
+    }
+
     /// Returns the hashes if they have arrived.
     pub fn now(&self) -> Option<Arc<SliverHashes>> {
         self.receiver.borrow().clone().flatten()

@@ -2,7 +2,9 @@
 
 #![allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic, clippy::restriction)]
 
-use wcdn_types::codec::{CountingCodec, Field, RequestTable};
+#[doc(hidden)]
+pub use wcdn_types::codec::buffer_settings;
+use wcdn_types::codec::{self, CountingCodec, Field, RequestTable};
 pub use wcdn_types::pb::{EDGE_TOKEN_CONTEXT, edge, event, gossip};
 
 /// What operators can do.
@@ -16,12 +18,25 @@ pub mod admin {
 /// Every `.proto` file, encoded as a `google.protobuf.FileDescriptorSet`, for reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
 
+/// The fully qualified service and the name of every method of `wcdn.admin.v1`.
+#[doc(hidden)]
+pub const ADMIN_METHODS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/methods.rs"));
+
 /// The requests of the packages in this crate.
-pub(crate) enum Requests {}
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum Requests {}
 
 impl RequestTable for Requests {
     const REQUESTS: &[(&str, &str, &[Field])] = include!(concat!(env!("OUT_DIR"), "/requests.rs"));
 }
 
 /// The codec that the generated code uses.
-type Codec<T, U> = CountingCodec<Requests, T, U>;
+#[doc(hidden)]
+pub type Codec<T, U> = CountingCodec<Requests, T, U>;
+
+/// Decodes a request with the same limits as [`Codec`].
+#[doc(hidden)]
+pub fn decode<M: prost::Name + Default>(bytes: prost::bytes::Bytes) -> Result<M, tonic::Status> {
+    codec::decode(bytes, Requests::fields_of::<M>())
+}

@@ -114,8 +114,10 @@ def lists() -> None:
     page = wcdn.list_files(vault="notes", limit=4).page()
     rest = wcdn.list_files(vault="notes", limit=4, cursor=page["next"])
     assert [it["name"] for it in page["items"]] + [it["name"] for it in rest] == names
-    begin = next(wcdn.list_events(limit=2))["position"]
-    assert len(list(wcdn.list_events(after=begin, limit=2))) + 1 == len(list(wcdn.list_events()))
+    first, *others = [it["position"] for it in wcdn.list_events()]
+    paged = [it["position"] for it in wcdn.list_events(after=first, limit=2)]
+    # The log grows between the two listings, as the notes are certified.
+    assert others and paged[: len(others)] == others, (paged, others)
 
 
 def purges() -> None:

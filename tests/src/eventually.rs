@@ -12,9 +12,11 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// # Panics
 /// Names `what` when it has not become true in time.
 pub async fn eventually<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> F) {
-    let end = Instant::now() + DEADLINE;
+    let started = Instant::now();
     while !holds().await {
-        assert!(Instant::now() < end, "not within {DEADLINE:?}: {what}");
-        sleep(Duration::from_millis(10)).await;
+        assert!(started.elapsed() < DEADLINE, "not within {DEADLINE:?}: {what}");
+        // Polling takes CPU time from the system under test, so a long wait polls less often.
+        let pause = started.elapsed() / 5;
+        sleep(pause.clamp(Duration::from_millis(10), Duration::from_millis(100))).await;
     }
 }

@@ -1,5 +1,10 @@
 //! A whole system under test.
 
+mod runtime;
+mod settle;
+#[path = "../../control-plane/store/src/testing/sqlite_template.rs"]
+mod sqlite_template;
+
 use std::{net::SocketAddr, ops::Range};
 
 use bytes::Bytes;
@@ -18,6 +23,7 @@ use wcdn_walrus::{
     quilt::{self, NewPatch, QuiltIndex},
 };
 
+use self::runtime::ClusterRuntime;
 use crate::{
     client::{Client, Reply},
     operator::Operator,
@@ -35,6 +41,8 @@ pub struct Fleet {
     held: Option<Held>,
     /// A publisher stores eight at once, lets eight wait, and refuses more.
     storing: Semaphore,
+    expects_committee: bool,
+    runtime: ClusterRuntime,
     _home: TempDir,
 }
 
@@ -82,6 +90,18 @@ impl Fleet {
         Box::pin(Self::among(Vec::new(), change)).await
     }
 
+    /// Starts a system with a single edge, for a test that uses no other.
+    ///
+    /// # Panics
+    /// If it does not start.
+    pub async fn single(change: impl FnOnce(&mut Topology)) -> Self {
+        Self::with(|topology| {
+            topology.regions = 1;
+            change(topology);
+        })
+        .await
+    }
+
     /// The same, with the control plane and the edges at these places in the gossip.
     ///
     /// # Panics
@@ -90,17 +110,29 @@ impl Fleet {
         let home = tempfile::tempdir().expect("a temporary folder");
         let mut topology = Topology::for_tests();
         change(&mut topology);
-        let starting = Box::pin(Cluster::start_among(&topology, places));
+        if topology.control_plane && topology.data.is_none() {
+            topology.store_template = Some(sqlite_template::sqlite_template().await);
+        }
+        let runtime = ClusterRuntime::new();
+        let starting = runtime.run(Cluster::start_among(&topology, places));
         let cluster = starting.await.expect("the system starts");
         let (client, encoding) = (Client::default(), topology.encoding);
-        let storing = Semaphore::new(16);
-        let fleet = Self { client, cluster, encoding, held: None, storing, _home: home };
-        for edge in fleet.cluster.edges() {
-            let url = format!("{}/readyz", edge.admin_url);
-            crate::eventually("the edge is ready", || async {
-                fleet.client.get(&url).await.status == StatusCode::OK
-            })
-            .await;
+        let (storing, walrus) = (Semaphore::new(16), &topology.control.walrus);
+        let expects_committee = walrus.proofs && walrus.staking_object.is_none();
+        let fleet = Self {
+            client,
+            cluster,
+            encoding,
+            held: None,
+            storing,
+            expects_committee,
+            runtime,
+            _home: home,
+        };
+        // A test that reroutes the edges' sessions decides when they connect.
+        match topology.control_ways.is_empty() && topology.edge.control.endpoints.is_empty() {
+            true => Box::pin(fleet.settle()).await,
+            false => fleet.wait_until_ready().await,
         }
         fleet
     }
@@ -333,7 +365,11 @@ impl Fleet {
     /// # Panics
     /// When it does not come up.
     pub async fn start_control_plane(&mut self) {
-        let Held { tcp, udp } = self.held.take().expect("it was stopped");
+        // `Cluster::stop_control_plane` holds no ports.
+        let Some(Held { tcp, udp }) = self.held.take() else {
+            let starting = self.runtime.run(self.cluster.start_control_plane(None));
+            return starting.await.expect("the control plane starts");
+        };
         // It gets this very socket: had it to bind another, a process that is just being started anywhere might still have
         // the port. What came meanwhile came to nobody.
         let socket = udp.into_std().expect("a socket");
@@ -341,7 +377,8 @@ impl Fleet {
         let advertise = socket.local_addr().expect("an address");
         let socket = UdpSocket::from_std(socket).expect("a socket");
         let place = GossipPlace { socket, advertise };
-        self.cluster.start_control_plane(Some(place)).await.expect("the control plane starts");
+        let starting = self.runtime.run(self.cluster.start_control_plane(Some(place)));
+        starting.await.expect("the control plane starts");
         drop(tcp);
     }
 

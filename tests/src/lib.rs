@@ -38,6 +38,7 @@
 //! - [`monitoring`]: what operators watch a network with, made of what programs tell
 //! - [`ipfs`]: the IPFS gateways behind the edges of a fleet
 //! - [`wan`]: a network that takes time, loses and cuts
+//! - [`timed`]: time limits and full sizes, for `make bench`
 //! - [`eventually`]: the only waiting there is
 
 pub mod acme;
@@ -75,6 +76,7 @@ pub mod sites;
 pub mod slack;
 pub mod slowhttptest;
 pub mod storm;
+pub mod timed;
 pub mod tls;
 pub mod tools;
 pub mod uploader;

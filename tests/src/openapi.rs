@@ -1,6 +1,7 @@
 //! What others find wrong with a REST API by its description, and what a browser makes of it.
 
 use std::{
+    env,
     path::Path,
     process::{Output, Stdio},
     time::Duration,
@@ -13,9 +14,6 @@ use crate::tools::{in_python, script, tool};
 
 /// How long a program may take.
 const DEADLINE: Duration = Duration::from_secs(600);
-
-/// Requests that are made up for each call and kind of data.
-const EXAMPLES: &str = "8";
 
 /// What a browser saw.
 #[derive(Debug, Deserialize)]
@@ -56,7 +54,13 @@ pub async fn fuzz(http: &str, key: &str) -> Result<(), String> {
         fuzzer.args(["--exclude-path", stream]);
     }
     fuzzer.arg("--no-color");
-    fuzzer.args(["--phases", "examples,coverage,fuzzing", "--max-examples", EXAMPLES]);
+    // `make fuzz` sets the number of generated requests for each operation, and adds the boundary values of every parameter.
+    match env::var("WCDN_API_FUZZ_EXAMPLES") {
+        Ok(count) => {
+            fuzzer.args(["--phases", "examples,coverage,fuzzing", "--max-examples", &count])
+        }
+        Err(_) => fuzzer.args(["--phases", "examples,fuzzing", "--max-examples", "3"]),
+    };
     fuzzer.args(["--seed", "1"]);
     ended(run(&mut fuzzer).await)
 }

@@ -64,13 +64,23 @@ impl Operator {
         Self { admin: AdminServiceClient::new(channel.clone()), keys, channel, anybody }
     }
 
-    /// Waits until so many nodes are live.
+    /// Waits until exactly `count` nodes are live and have applied the event log. For the edges of a fleet, use `Fleet::settle`.
     pub async fn sees(&self, count: usize) {
         crate::eventually("the nodes are live", || async {
-            let nodes = self.nodes().await;
-            nodes.iter().filter(|node| node.state == "live" && node.has_session).count() == count
+            self.current_nodes().await.len() == count
         })
         .await;
+    }
+
+    /// Returns the names of the nodes that are live, have a session, and have applied the whole event log.
+    pub(crate) async fn current_nodes(&self) -> Vec<String> {
+        let head = self.head().await;
+        let has_applied = |at: Position| (at.epoch, at.seq) >= (head.epoch, head.seq);
+        let mut nodes = self.nodes().await;
+        nodes.retain(|it| {
+            it.state == "live" && it.has_session && it.applied.is_some_and(has_applied)
+        });
+        nodes.into_iter().map(|node| node.node).collect()
     }
 
     /// Every node that is known.

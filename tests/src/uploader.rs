@@ -118,7 +118,6 @@ pub async fn fleet(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
         change(topology);
     })
     .await;
-    fleet.operator().sees(3).await;
     let uploader = Uploader::of(&fleet);
     (fleet, uploader)
 }

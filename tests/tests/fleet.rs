@@ -27,6 +27,8 @@ mod cached_aggregators;
 mod cli_sites;
 #[path = "fleet/cli_transfers.rs"]
 mod cli_transfers;
+#[path = "fleet/cold_reads.rs"]
+mod cold_reads;
 #[path = "fleet/columns.rs"]
 mod columns;
 #[path = "fleet/committee.rs"]

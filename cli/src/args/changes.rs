@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
-use wcdn_proto::{Position, Span};
+use wcdn_proto::Position;
 
-use super::SelectorArgs;
+use super::{SelectorArgs, WaitArgs};
 use crate::text;
 
 /// Content IDs, given as arguments or in a file.
@@ -19,17 +19,6 @@ pub(crate) struct IdArgs {
     /// that `wcdn blocks import` accepts
     #[arg(long, alias = "file", value_name = "FILE")]
     pub(crate) from_file: Option<PathBuf>,
-}
-
-/// Options for waiting until edges have applied a change.
-#[derive(Debug, ClapArgs)]
-pub(crate) struct WaitArgs {
-    /// Wait until every edge has applied the change or is considered unreachable, then print each edge's result
-    #[arg(long)]
-    pub(crate) wait: bool,
-    /// Maximum time to wait with --wait
-    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(30))]
-    pub(crate) timeout: Span,
 }
 
 /// The idempotency token option.

@@ -27,8 +27,12 @@ use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
 pub(super) use self::scan::LocalFile;
 use self::{
-    inspect::UploadOrderAndWarnings, pool::UploadPool, prune::RemoteOnlyFile, scan::FileSelection,
-    source::EncryptionKeys, waiting::UploadWaiter,
+    inspect::UploadOrderAndWarnings,
+    pool::UploadPool,
+    prune::RemoteOnlyFile,
+    scan::FileSelection,
+    source::{EncryptionKeys, UploadSettings},
+    waiting::UploadWaiter,
 };
 use super::{
     confirm::confirm,
@@ -112,9 +116,11 @@ impl PreparedUpload {
         }
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
-            args: &self.args,
-            keys: keys.as_ref(),
-            needs_tokens: !can_read && !self.inspection.pages.is_empty(),
+            settings: UploadSettings {
+                args: &self.args,
+                keys: keys.as_ref(),
+                needs_tokens: !can_read && !self.inspection.pages.is_empty(),
+            },
             progress: &progress,
             total: (files.len(), files.values().map(LocalFile::size).sum()),
         };
@@ -187,7 +193,7 @@ impl PreparedUpload {
         let (progress, mut timeout) = (pool.progress, self.args.timeout.duration());
         pool.upload_files(client, assets, results).await?;
         // No browser loads the files of an encrypted vault.
-        if !pages.is_empty() && !assets.is_empty() && pool.keys.is_none() {
+        if !pages.is_empty() && !assets.is_empty() && pool.settings.keys.is_none() {
             let started = Instant::now();
             let may_send = self.wait_until_site_assets_served(client, pool, results).await?;
             timeout = timeout.saturating_sub(started.elapsed());
@@ -196,7 +202,8 @@ impl PreparedUpload {
             }
         }
         if results.held_pages.is_empty() {
-            UploadPool { needs_tokens: false, ..pool }.upload_files(client, pages, results).await?;
+            let settings = UploadSettings { needs_tokens: false, ..pool.settings };
+            UploadPool { settings, ..pool }.upload_files(client, pages, results).await?;
         }
         results.all_attempted = true;
         if !self.args.wait {
@@ -235,7 +242,7 @@ impl PreparedUpload {
             return Ok(false);
         }
         let wait = UploadWaiter {
-            tokens: pool.needs_tokens.then_some(&results.tokens),
+            tokens: pool.settings.needs_tokens.then_some(&results.tokens),
             progress: pool.progress,
             timeout: self.args.timeout.duration(),
             stall_timeout: if self.args.wait { Duration::MAX } else { SITE_ASSET_STALL_TIMEOUT },
@@ -249,7 +256,8 @@ impl PreparedUpload {
             Ok(finished_in_time) => finished_in_time,
         };
         // An upload token does not report a failed state: the file only leaves the wait without being stored.
-        let has_failed = results.files.iter().any(is_failed) || is_settled && pool.needs_tokens;
+        let has_failed =
+            results.files.iter().any(is_failed) || is_settled && pool.settings.needs_tokens;
         match results.files.iter().filter(|file| !is_stored(file)).count() {
             0 => {}
             _ if is_site && (self.args.wait || has_failed) => return Ok(false),

@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_those_that_the_age_program_opens() {
+    fn encrypted_files_match_vectors_verified_with_age() {
         let keys: Keys = KEYS.map(|key| key.parse().unwrap());
         for (length, hash) in OPENED {
             let sealed = sealed(&keys, &plain(length), 0);
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn other_contents_and_other_vaults_have_other_seeds() {
+    fn seed_depends_on_the_recipients_name_and_content() {
         let (one, other) = (public(&keys()), public(&keys()));
         let seed = |to: &Recipients, name, content: &[u8]| {
             EncryptionSeed::from_content(&[1; 32], to, name, &blake3::hash(content)).public_id()
@@ -344,7 +344,9 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(32))]
 
         #[test]
-        fn a_file_can_be_read_from_any_of_its_bytes_on(length in 0..3 * CHUNK_LEN, at: prop::sample::Index) {
+        fn encryption_can_resume_at_any_offset(
+            length in 0..3 * CHUNK_LEN, at: prop::sample::Index,
+        ) {
             let (keys, plain) = (keys(), plain(length));
             let whole = sealed(&keys, &plain, 0);
             let at = at.index(whole.len());

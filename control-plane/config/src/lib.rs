@@ -17,7 +17,7 @@ mod walrus_sites;
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::{config::Problems, proxy::Proxy};
-use wcdn_proto::{Span, pb::edge::v1::OriginPool};
+use wcdn_proto::{Liveness, Span, pb::edge::v1::OriginPool};
 
 pub use self::{
     alerts::Alerts,
@@ -95,6 +95,10 @@ pub struct Config {
     pub healing: Healing,
     /// What operators and edges may take.
     pub limits: Limits,
+    /// Set only by tests.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub liveness: Liveness,
 }
 
 impl Config {

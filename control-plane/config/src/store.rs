@@ -243,7 +243,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_shows_everything_but_its_password() {
+    fn displayed_url_omits_the_password() {
         let text = "postgres://wcdn:se%40cret@db.example:5433/wcdn?sslmode=verify-full";
         let url: StoreUrl = text.parse().unwrap();
         let shown = "postgres://wcdn@db.example:5433/wcdn?sslmode=verify-full";
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_without_the_text() {
+    fn parse_error_omits_the_input_text() {
         for (text, expected) in [
             ("sqlite://a", InvalidStoreUrl::Scheme),
             ("postgres://a@b", InvalidStoreUrl::Lacks("database")),
@@ -279,7 +279,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_refused_or_printed_as_it_was_read(
+        fn any_accepted_url_round_trips(
             text in "postgres(ql)?://[a-z%@:/?=&.0-9]{0,40}|\\PC{0,30}",
         ) {
             if let Ok(url) = text.parse::<StoreUrl>() {

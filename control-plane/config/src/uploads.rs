@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kind_has_all_of_its_types_and_a_type_has_itself() {
+    fn media_type_pattern_matches_a_category_or_an_exact_type() {
         let has = |range: &str, media: &str| range.parse::<MediaRange>().unwrap().matches(media);
         assert!(has("image/*", "image/png") && has("Image/PNG", "image/png"));
         assert!(has("text/html", "text/html; charset=utf-8"));
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scanner_has_a_place() {
+    fn scanner_address_is_tcp_or_unix() {
         let place = |text: &str| text.parse::<Scanner>();
         assert_eq!(place("tcp://clamd:3310"), Ok(Scanner::Tcp("clamd:3310".into())));
         assert_eq!(place("tcp://[::1]:3310"), Ok(Scanner::Tcp("[::1]:3310".into())));
@@ -222,7 +222,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_is_read_is_printed_as_it_was_read(
+        fn parse_and_display_round_trip(
             text in "(tcp://|unix:/)?[a-z:/.*0-9]{0,20}",
         ) {
             if let Ok(scanner) = text.parse::<Scanner>() {

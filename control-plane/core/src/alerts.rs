@@ -173,7 +173,7 @@ impl Alerting {
         };
         let problem = result.as_ref().err().map_or("", String::as_str);
         let store = &self.0.records.store;
-        store.in_time(store.set_channel_health(&channel.name, failing_since_ms, problem)).await?;
+        store.set_channel_health(&channel.name, failing_since_ms, problem).await?;
         Ok(result)
     }
 

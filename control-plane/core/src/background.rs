@@ -132,10 +132,7 @@ impl BackgroundTasks {
     async fn save_key_usage(&self) {
         let key_usage = self.access.keyring.uses.take();
         if !key_usage.is_empty() {
-            self.log_failure(
-                "uses",
-                self.records.store.in_time(self.records.store.note_uses(&key_usage)).await,
-            );
+            self.log_failure("uses", self.records.store.note_uses(&key_usage).await);
         }
     }
 
@@ -151,7 +148,7 @@ impl BackgroundTasks {
     async fn find_changes_lost_at_new_epoch(&self, uncertain_ids: &[String]) {
         let epoch = self.nodes.tracker.lock().epoch();
         for ids in uncertain_ids.chunks(RECEIPT_BATCH_SIZE) {
-            match self.records.store.in_time(self.records.store.those_there(ids)).await {
+            match self.records.store.those_there(ids).await {
                 Ok(existing) => {
                     self.nodes.tracker.lock().found(ids, &existing, epoch, Instant::now())
                 }
@@ -165,9 +162,7 @@ impl BackgroundTasks {
             return;
         }
         let store = &self.records.store;
-        let result = store
-            .in_time(store.remember(&unsaved.registered, &unsaved.lost, &unsaved.departed))
-            .await;
+        let result = store.remember(&unsaved.registered, &unsaved.lost, &unsaved.departed).await;
         if result.is_err() {
             self.nodes.tracker.lock().put_back(unsaved);
         }
@@ -175,7 +170,7 @@ impl BackgroundTasks {
     }
 
     async fn save_receipts(&self, receipts: &[Receipt]) {
-        let result = self.records.store.in_time(self.records.store.keep_receipts(receipts)).await;
+        let result = self.records.store.keep_receipts(receipts).await;
         // Receipts that were not saved stay in memory and are retried.
         if result.is_ok() {
             self.nodes.tracker.lock().kept(receipts);
@@ -299,7 +294,7 @@ async fn prune_old_changes(
     now_ms: u64,
     fence: FencingToken,
 ) -> Result<(), StoreError> {
-    while store.in_time(store.prune_changes(before_ms, now_ms, fence)).await? {}
+    while store.prune_changes(before_ms, now_ms, fence).await? {}
     Ok(())
 }
 
@@ -312,9 +307,9 @@ mod tests {
     use super::*;
     use crate::testing::{Backend, on_both};
 
-    on_both!(whoever_has_lost_the_turn_forgets_nothing_and_says_so);
+    on_both!(pruning_with_a_lost_lease_fails_as_superseded);
 
-    async fn whoever_has_lost_the_turn_forgets_nothing_and_says_so(on: Backend) {
+    async fn pruning_with_a_lost_lease_fails_as_superseded(on: Backend) {
         let (_fresh, store) = on.store().await;
         let take = async || store.take_job("prune", "test", Duration::ZERO).await.unwrap().unwrap();
         let (lost, fence) = (take().await, take().await);

@@ -96,7 +96,7 @@ impl DomainManager {
             self.schedule().apply(current);
         });
         let store = &self.store;
-        store.in_time(store.update_domain(&domain.vault, &domain.host, updater, change)).await
+        store.update_domain(&domain.vault, &domain.host, updater, change).await
     }
 
     /// Checks a claim's DNS records, and verifies the claim if its TXT record exists.

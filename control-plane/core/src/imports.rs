@@ -22,7 +22,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use wcdn_config::Config;
-use wcdn_proto::pb::admin::v1::ImportState;
+use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
 use wcdn_store::{Store, StoreError, imports::model::Import, jobs::FencingToken};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
@@ -89,8 +89,8 @@ const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Timeout for Tusky to start a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Initial and maximum backoff after a transient error. The delay doubles each time.
-const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+/// Backoff after a transient error. The maximum also caps `Retry-After`.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), MAX_BACKOFF);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 /// How long Tusky may keep failing before the import fails. A new import resumes where it stopped.
@@ -190,12 +190,12 @@ impl ImportWorker {
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
-        let (started, mut backoff) = (Instant::now(), INITIAL_BACKOFF);
+        let (started, mut retries) = (Instant::now(), 0);
         loop {
             let error = match with_timeout(RESPONSE_TIMEOUT, send_request()).await {
                 Err(error) if error.may_succeed_later() => error,
                 result => {
-                    if backoff > INITIAL_BACKOFF {
+                    if retries > 0 {
                         self.record_state(import, state, "").await?;
                     }
                     return match result {
@@ -210,8 +210,9 @@ impl ImportWorker {
                 return Err(ImportStopReason::Account(error));
             }
             self.record_state(import, state, &error_chain(&error)).await?;
-            sleep(error.retry_after().unwrap_or(backoff).min(MAX_BACKOFF)).await;
-            backoff = (backoff * 2).min(MAX_BACKOFF);
+            let delay = error.retry_after().filter(|delay| !delay.is_zero());
+            sleep(delay.unwrap_or(BACKOFF.delay(retries)).min(MAX_BACKOFF)).await;
+            retries += 1;
         }
     }
 

@@ -89,8 +89,7 @@ impl Jobs {
         let Timing { lease, renew, margin } = self.timing;
         loop {
             let asked = Instant::now();
-            let taking = self.store.take_job(job, &self.holder, lease);
-            match self.store.in_time(taking).await {
+            match self.store.take_job(job, &self.holder, lease).await {
                 Ok(Some(fence)) => return (fence, asked + lease - margin),
                 Ok(None) => {}
                 Err(error) => report(job, &error),
@@ -115,7 +114,7 @@ impl Jobs {
 
     /// Lets another one have it at once.
     async fn leave(&self, fence: FencingToken) {
-        if let Err(error) = self.store.in_time(self.store.leave_job(fence)).await {
+        if let Err(error) = self.store.leave_job(fence).await {
             report(fence.job(), &error);
         }
     }

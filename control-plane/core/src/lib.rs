@@ -33,7 +33,7 @@
 //! - `files`, `members`, `purge`, `signed_urls`, `vaults`: features that consist of operations only
 //! - `ops`: helpers for operations
 //! - `s3`: credentials, buckets, objects and multipart uploads
-//! - `services`: the state that handlers share
+//! - `services`: the state that handlers share, and the function that runs each operation
 
 #![allow(
     missing_docs,

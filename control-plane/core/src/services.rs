@@ -1,4 +1,8 @@
-//! Shared state for request handlers. Start-up builds it, and the API layers pass each call the parts that it needs.
+//! Shared state for request handlers. Start-up builds it, and `table.rs` passes each operation the parts that it needs.
+
+#[macro_use]
+pub mod dispatch;
+pub mod table;
 
 use std::sync::Arc;
 

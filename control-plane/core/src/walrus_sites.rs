@@ -8,10 +8,12 @@
 //! - `lookup`: lookups by edges, and the loads that they trigger
 //! - `plan`: which sites and names to read after a poll
 //! - `poller`: the singleton job that polls for changes
+//! - `freshness`: version checks for edges that find a blob missing
 //! - `expiry`: the size and expiry of each site's blobs
 
 mod error;
 mod expiry;
+mod freshness;
 pub mod full_nodes;
 mod load;
 mod lookup;
@@ -38,6 +40,7 @@ pub use self::error::SiteError;
 pub(crate) use self::expiry::EXPIRY_WARNING_MS;
 pub(crate) use self::lookup::manifest_pages;
 use self::{
+    freshness::FreshnessChecks,
     full_nodes::{FullNodePool, Priority},
     load::Load,
     lookup::Discovery,
@@ -60,6 +63,7 @@ pub struct WalrusSites {
     chain: Option<Chain>,
     store: Store,
     discovery: Arc<Discovery>,
+    checks: Arc<FreshnessChecks>,
     jobs: Jobs,
 }
 
@@ -96,6 +100,7 @@ impl WalrusSites {
             chain,
             store: store.clone(),
             discovery: Arc::default(),
+            checks: Arc::default(),
             jobs: jobs.clone(),
         };
         let Some(pool) = sites.pool().cloned() else {
@@ -105,6 +110,7 @@ impl WalrusSites {
         pool.register(registry);
         let checked_pool = pool.clone();
         jobs.spawn(async move { checked_pool.run_health_checks().await });
+        jobs.spawn(freshness::run(sites.clone()));
         if store.is_shared() {
             jobs.spawn(poller::invalidate_all(store.clone()));
         }
@@ -166,8 +172,7 @@ impl WalrusSites {
     /// version if the new one is too large or the full node is behind.
     pub async fn refresh(&self, name: &WalrusSiteName) -> Result<WalrusSite, SiteError> {
         let allow_list = self.allow_list_for_operator(name).await?;
-        let load =
-            Load { rereads_site: true, ..Load::new(name.clone(), allow_list, Priority::Sync) };
+        let load = Load { rereads_site: true, ..Load::for_operator(name.clone(), allow_list) };
         let loaded = self.load(&load).await;
         self.forget_problems();
         match (self.find(name, allow_list).await?, loaded) {
@@ -183,7 +188,11 @@ impl WalrusSites {
     /// The first chain or database error. The other sites are still refreshed.
     pub async fn refresh_all(&self) -> Result<Vec<WalrusSite>, SiteError> {
         self.forget_problems();
-        let loads = poller::poll(self, None).await?.changed(now_ms());
+        if self.store.in_time(self.store.list_walrus_sites("", 1)).await?.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.chain()?.pool.catch_up(Priority::Sync).await?;
+        let loads = poller::poll(self, Priority::Sync, None).await?.changed(now_ms());
         let refresh = |load: Load| async move {
             match self.load(&load).await {
                 Ok(Saved::Changed) => self.find(&load.name, load.allow_list).await,
@@ -252,7 +261,7 @@ impl WalrusSites {
         if let Some(site) = self.find(name, allow_list).await? {
             return Ok(site);
         }
-        self.load(&Load::new(name.clone(), allow_list, Priority::Sync)).await?;
+        self.load(&Load::for_operator(name.clone(), allow_list)).await?;
         self.find(name, allow_list).await?.ok_or_else(SiteError::lagging_node)
     }
 

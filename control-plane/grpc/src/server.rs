@@ -12,23 +12,14 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use tonic::{codec::CompressionEncoding::Gzip, service::Routes, transport::Server};
+use tonic::{codec::CompressionEncoding::Gzip, transport::Server};
 use tonic_health::server::HealthReporter;
 use tower::layer::layer_fn;
 use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
+use wcdn_proto::Liveness;
 use wcdn_proto::pb::{
     DESCRIPTORS,
-    admin::v1::{
-        admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
-        analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
-        doctor_service_server::DoctorServiceServer, domain_service_server::DomainServiceServer,
-        file_service_server::FileServiceServer, hook_service_server::HookServiceServer,
-        import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
-        link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
-        site_service_server::SiteServiceServer, vault_service_server::VaultServiceServer,
-        walrus_site_service_server::WalrusSiteServiceServer,
-        webhook_service_server::WebhookServiceServer,
-    },
+    admin::v1::admin_service_server::AdminServiceServer,
     edge::v1::{
         edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
     },
@@ -58,6 +49,7 @@ pub struct Port {
     pub listener: TcpListener,
     pub tls: Option<ServerTls>,
     pub clients: ConnectionLimits,
+    pub liveness: Liveness,
 }
 
 /// Serves until `refuse`, then finishes what runs, unless its connection is cut before.
@@ -82,11 +74,10 @@ pub async fn serve(
             CallTimeoutMiddleware::new(patience, Gate::new(Arc::clone(&gated), service))
         }))
         .http2_keepalive_interval(Some(KEEP_ALIVE))
-        .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
+        .http2_keepalive_timeout(Some(port.liveness.scale(KEEP_ALIVE_TIMEOUT)))
         .http2_max_header_list_size(MAX_HEAD)
         .max_concurrent_streams(limits.max_streams);
     let router = server
-        .add_routes(operator_routes(&services))
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
         .add_service(hosting.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip))
@@ -94,7 +85,7 @@ pub async fn serve(
         .add_service(v1alpha.accept_compressed(Gzip));
     services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
     let refused = refuse.cancelled_owned();
-    let Port { listener, tls, clients } = port;
+    let Port { listener, tls, clients, .. } = port;
     let most = limits.max_connections;
     let incoming =
         Incoming { listener, clients, most, cut: services.lifecycle.close_connections.clone() };
@@ -108,49 +99,6 @@ pub async fn serve(
             router.serve_with_incoming_shutdown(incoming, refused).await
         }
     }
-}
-
-/// Returns the `wcdn.admin.v1` services, without authentication: callers must put a [`Gate`] in front of them.
-fn operator_routes(services: &Arc<Services>) -> Routes {
-    let most = usize::try_from(services.limits.max_message.bytes()).unwrap_or(usize::MAX);
-    // What some clients pack unless they are told not to; a message has its bound unpacked. Nothing is packed for those who
-    // do not ask for it.
-    let admin = AdminServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let admin = admin.accept_compressed(Gzip).send_compressed(Gzip);
-    let keys = KeyServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let links = LinkServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let alerts = AlertServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let audit = AuditServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let analytics = AnalyticsServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let doctor = DoctorServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let hooks = HookServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let webhooks = WebhookServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let imports = ImportServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let vaults = VaultServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let members = MemberServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let files = FileServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let files = files.accept_compressed(Gzip).send_compressed(Gzip);
-    let sites = SiteServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let sites = sites.accept_compressed(Gzip).send_compressed(Gzip);
-    let walrus_sites = WalrusSiteServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    let domains = DomainServiceServer::new(GrpcHandlers(Arc::clone(services)));
-    Routes::default()
-        .add_service(sites.max_decoding_message_size(most))
-        .add_service(walrus_sites.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(domains.accept_compressed(Gzip))
-        .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
-        .add_service(keys.accept_compressed(Gzip))
-        .add_service(links.accept_compressed(Gzip))
-        .add_service(alerts.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(audit.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(analytics.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(doctor.accept_compressed(Gzip))
-        .add_service(hooks.accept_compressed(Gzip))
-        .add_service(webhooks.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(imports.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(vaults.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(members.accept_compressed(Gzip).send_compressed(Gzip))
-        .add_service(files.max_decoding_message_size(most).max_encoding_message_size(most))
 }
 
 fn reflection<'a>() -> tonic_reflection::server::Builder<'a> {

@@ -2,7 +2,7 @@
 
 use axum::{Json, body::Body};
 use http::StatusCode;
-use wcdn_core::{alerts::ops, auth::Operation, fleet, services::Services};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     alerts::{
@@ -34,7 +34,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
     let (caller, query) = call.admit_asking::<AlertsQuery>(Operation::ListAlerts).await?;
     let AlertsQuery { cursor: page_token, limit, ended } = query;
     let request = admin::ListAlertsRequest { ended, page_size: limit.0, page_token };
-    let list = ops::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.alerts, list.next_page_token)))
 }
 
@@ -46,7 +46,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
 pub(crate) async fn list_rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
     let caller = call.admit(Operation::ListRules).await?;
     let request = admin::ListRulesRequest {};
-    Ok(Json(ops::list_rules(&call.services.alerting, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Create or replace an alert rule
@@ -57,7 +57,7 @@ pub(crate) async fn list_rules(call: ApiCall) -> Result<Json<AlertRules>, Proble
 pub(crate) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule>, Problem> {
     let caller = call.admit(Operation::SetRule).await?;
     let input: AlertRule = read::json(&call.head, body, read::BODY).await?;
-    let response = ops::set_rule(&call.services.records, &caller, input.into_request()?).await?;
+    let response = call.services.run(&caller, input.into_request()?).await?;
     Ok(Json(response.rule.unwrap_or_default().into()))
 }
 
@@ -70,7 +70,7 @@ pub(crate) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule
 pub(crate) async fn delete_rule(call: ApiCall, rule: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteRule).await?;
     let request = admin::DeleteRuleRequest { name: rule.read()? };
-    ops::delete_rule(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -79,9 +79,8 @@ pub(crate) async fn delete_rule(call: ApiCall, rule: Id) -> Result<StatusCode, P
     responses((status = 200, body = Page<AlertChannel>)))]
 pub(crate) async fn list_channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, Problem> {
     let caller = call.admit(Operation::ListChannels).await?;
-    let Services { records, alerting, .. } = &*call.services;
     let request = admin::ListChannelsRequest {};
-    let list = ops::list_channels(records, alerting, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.channels, String::new())))
 }
 
@@ -93,8 +92,7 @@ pub(crate) async fn list_channels(call: ApiCall) -> Result<Json<Page<AlertChanne
 pub(crate) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertChannel>, Problem> {
     let caller = call.admit(Operation::SetChannel).await?;
     let input: AlertChannel = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, alerting, .. } = &*call.services;
-    let response = ops::set_channel(records, alerting, &caller, input.into()).await?;
+    let response = call.services.run(&caller, admin::SetChannelRequest::from(input)).await?;
     Ok(Json(response.channel.unwrap_or_default().into()))
 }
 
@@ -105,7 +103,7 @@ pub(crate) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertC
 pub(crate) async fn delete_channel(call: ApiCall, channel: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteChannel).await?;
     let request = admin::DeleteChannelRequest { name: channel.read()? };
-    ops::delete_channel(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -121,8 +119,7 @@ pub(crate) async fn test_channel(
 ) -> Result<Json<ChannelTestResponse>, Problem> {
     let caller = call.admit(Operation::TestChannel).await?;
     let request = admin::TestChannelRequest { name: channel.read()? };
-    let Services { records, alerting, .. } = &*call.services;
-    Ok(Json(ops::test_channel(records, alerting, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// List silences
@@ -131,7 +128,7 @@ pub(crate) async fn test_channel(
 pub(crate) async fn list_silences(call: ApiCall) -> Result<Json<Page<Silence>>, Problem> {
     let caller = call.admit(Operation::ListSilences).await?;
     let request = admin::ListSilencesRequest {};
-    let list = ops::list_silences(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.silences, String::new())))
 }
 
@@ -143,8 +140,7 @@ pub(crate) async fn list_silences(call: ApiCall) -> Result<Json<Page<Silence>>, 
 pub(crate) async fn create_silence(call: ApiCall, body: Body) -> Result<Json<Silence>, Problem> {
     let caller = call.admit(Operation::CreateSilence).await?;
     let input: NewSilence = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, alerting, .. } = &*call.services;
-    let response = ops::create_silence(records, alerting, &caller, input.into_request()?).await?;
+    let response = call.services.run(&caller, input.into_request()?).await?;
     Ok(Json(response.silence.unwrap_or_default().into()))
 }
 
@@ -155,7 +151,7 @@ pub(crate) async fn create_silence(call: ApiCall, body: Body) -> Result<Json<Sil
 pub(crate) async fn delete_silence(call: ApiCall, silence: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteSilence).await?;
     let request = admin::DeleteSilenceRequest { id: silence.read()? };
-    ops::delete_silence(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -192,7 +188,6 @@ async fn change_cordon(
     let node = node.read()?;
     let CordonReason { reason } = read::json_or_nothing(&call.head, body).await?;
     let request = admin::CordonNodeRequest { node, cordoned, reason };
-    let Services { records, nodes: node_state, cordons, live_traffic: live, .. } = &*call.services;
-    let response = fleet::ops::cordon(records, node_state, cordons, live, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.node.unwrap_or_default().into()))
 }

@@ -11,7 +11,6 @@ use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use serde::{Deserialize, Serialize};
 use utoipa::IntoParams;
 use wcdn_core::{
-    analytics::ops,
     auth::{Caller, Operation},
     ops::streams::ResponseReceiver,
     refusal::Refusal,
@@ -205,8 +204,7 @@ pub(crate) async fn top(call: ApiCall) -> Result<Response, Problem> {
         by_bytes,
         limit: query.limit.0,
     };
-    let Services { records, nodes, retention, .. } = &*call.services;
-    let list = ops::tops(records, nodes, retention, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     let page: Page<TopEntry> = Page::new(list.top, String::new());
     Ok(json_or_csv(is_csv, "top", page, |page| TopEntry::to_csv(&page.items)))
 }
@@ -222,8 +220,7 @@ pub(crate) async fn usage(call: ApiCall) -> Result<Response, Problem> {
     let (caller, query) = call.admit_asking::<UsageQuery>(Operation::GetUsage).await?;
     let UsageQuery { month, owner, format } = query;
     let (is_csv, request) = (is_csv(&format)?, admin::GetUsageRequest { month, owner });
-    let Services { records, nodes, .. } = &*call.services;
-    let usage = MonthlyUsage::from(ops::query_usage(records, nodes, &caller, request).await?);
+    let usage = MonthlyUsage::from(call.services.run(&caller, request).await?);
     let name = format!("usage-{}", usage.month);
     Ok(json_or_csv(is_csv, &name, usage, MonthlyUsage::to_csv))
 }
@@ -262,8 +259,7 @@ async fn top_items_for_day(
         limit: DAILY_REPORT_TOP_ITEMS,
         ..admin::ListTopRequest::default()
     };
-    let Services { records, nodes, retention, .. } = services;
-    let list = ops::tops(records, nodes, retention, caller, request).await?;
+    let list = services.run(caller, request).await?;
     Ok(list.top.into_iter().map(TopEntry::from).collect())
 }
 
@@ -275,8 +271,7 @@ async fn top_items_for_day(
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(crate) async fn live(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::WatchTraffic).await?;
-    let Services { live_traffic: live, streams, .. } = &*call.services;
-    let updates = ops::stream_live_traffic(live, streams, &caller, admin::WatchTrafficRequest {})?;
+    let updates = call.services.run(&caller, admin::WatchTrafficRequest {}).await?;
     Ok(streamed(live_traffic_events(updates)))
 }
 
@@ -297,8 +292,7 @@ async fn query_traffic(
     caller: &Caller,
     request: admin::GetTrafficRequest,
 ) -> Result<Traffic, Problem> {
-    let Services { records, nodes, retention, .. } = services;
-    Ok(ops::traffic(records, nodes, retention, caller, request).await?.into())
+    Ok(services.run(caller, request).await?.into())
 }
 
 /// Returns the default response format.

@@ -9,7 +9,7 @@ use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use serde::Deserialize;
 use tokio_stream::StreamExt as _;
 use utoipa::IntoParams;
-use wcdn_core::{audit::ops, auth::Operation, refusal::Refusal};
+use wcdn_core::{auth::Operation, refusal::Refusal};
 use wcdn_json::{Page, audit::AuditEntry, keys::moment};
 use wcdn_proto::pb::admin::v1::{self as admin, AuditFormat};
 
@@ -103,7 +103,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<AuditEntry>>, Proble
     let (page_size, page_token) = (query.limit.0, query.cursor.clone());
     let filter = Some(query.filter()?);
     let request = admin::ListAuditRequest { filter, page_size, page_token };
-    let list = ops::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.entries, list.next_page_token)))
 }
 
@@ -123,8 +123,7 @@ pub(crate) async fn export(call: ApiCall) -> Result<Response, Problem> {
     };
     let filter = Some(query.filter()?);
     let request = admin::ExportAuditRequest { filter, format: format.into() };
-    let lines =
-        ops::export(&call.services.records, &call.services.streams, &caller, request).await?;
+    let lines = call.services.run(&caller, request).await?;
     // One that breaks off is no whole chain, and shows as such.
     let lines = lines.map(|part| part.map(|part| part.lines).map_err(|refusal| refusal.message()));
     let disposition = format!("attachment; filename=\"{name}\"");

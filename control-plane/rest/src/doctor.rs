@@ -1,7 +1,7 @@
 //! The REST handler of `wcdn doctor`.
 
 use axum::{Json, body::Body};
-use wcdn_core::{auth::Operation, doctor::ops, services::Services};
+use wcdn_core::auth::Operation;
 use wcdn_json::doctor::{DiagnoseRequest, Diagnosis};
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -17,9 +17,7 @@ use crate::server::{error::Problem, read, request::ApiCall};
 pub(crate) async fn diagnose(call: ApiCall, body: Body) -> Result<Json<Diagnosis>, Problem> {
     let caller = call.admit(Operation::Diagnose).await?;
     let DiagnoseRequest { blob_id } = read::json_or_nothing(&call.head, body).await?;
-    let Services { doctor, records, nodes, health, committees, .. } = &*call.services;
     let request = admin::DiagnoseRequest { blob_id };
-    let response =
-        ops::diagnose(doctor, records, nodes, health, committees, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.checks.into()))
 }

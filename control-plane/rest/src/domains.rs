@@ -1,7 +1,7 @@
 //! REST handlers for the custom domains of sites.
 
 use axum::{Json, body::Body};
-use wcdn_core::{auth::Operation, domains::ops, services::Services};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     domains::{Domain, NewCertificate, NewDomain},
@@ -33,8 +33,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Domain>>, Problem> {
         page_size: query.limit.0,
         page_token: query.cursor,
     };
-    let Services { records, domains, .. } = &*call.services;
-    let list = ops::list(records, domains, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.domains, list.next_page_token)))
 }
 
@@ -57,16 +56,7 @@ pub(crate) async fn add(
     let caller = call.admit(Operation::AddDomain).await?;
     let site = site.read()?;
     let NewDomain { host } = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, domains, walrus_sites, limits, .. } = &*call.services;
-    let response = ops::add(
-        records,
-        domains,
-        walrus_sites,
-        limits,
-        &caller,
-        admin::AddDomainRequest { site, host },
-    )
-    .await?;
+    let response = call.services.run(&caller, admin::AddDomainRequest { site, host }).await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -82,9 +72,7 @@ pub(crate) async fn check(
 ) -> Result<Json<Domain>, Problem> {
     let caller = call.admit(Operation::CheckDomain).await?;
     let (site, host) = path.read()?;
-    let Services { records, domains, .. } = &*call.services;
-    let response =
-        ops::check(records, domains, &caller, admin::CheckDomainRequest { site, host }).await?;
+    let response = call.services.run(&caller, admin::CheckDomainRequest { site, host }).await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -103,9 +91,7 @@ pub(crate) async fn set_certificate(
     let caller = call.admit(Operation::SetDomainCertificate).await?;
     let (site, host) = path.read()?;
     let params: NewCertificate = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, domains, .. } = &*call.services;
-    let response =
-        ops::set_certificate(records, domains, &caller, params.into_request(site, host)?).await?;
+    let response = call.services.run(&caller, params.into_request(site, host)?).await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -122,8 +108,7 @@ pub(crate) async fn delete_certificate(
     let caller = call.admit(Operation::SetDomainCertificate).await?;
     let (site, host) = path.read()?;
     let request = admin::SetDomainCertificateRequest { site, host, ..Default::default() };
-    let Services { records, domains, .. } = &*call.services;
-    let response = ops::set_certificate(records, domains, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.domain.unwrap_or_default().into()))
 }
 
@@ -139,8 +124,6 @@ pub(crate) async fn remove(
 ) -> Result<Json<Removal>, Problem> {
     let caller = call.admit(Operation::RemoveDomain).await?;
     let (site, host) = path.read()?;
-    let Services { records, domains, .. } = &*call.services;
-    let response =
-        ops::remove(records, domains, &caller, admin::RemoveDomainRequest { site, host }).await?;
+    let response = call.services.run(&caller, admin::RemoveDomainRequest { site, host }).await?;
     Ok(Json(response.change.into()))
 }

@@ -105,7 +105,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     };
     let Services { records, file_view: view, .. } = &*call.services;
     Ok(Json(match query.delimiter.as_str() {
-        "" => FilePage::new(ops::list(records, view, &caller, request).await?, None),
+        "" => FilePage::new(call.services.run(&caller, request).await?, None),
         "/" => {
             let (list, folders) = ops::list_folder(records, view, &caller, request).await?;
             FilePage::new(list, Some(folders))
@@ -145,13 +145,7 @@ async fn wait_until_served(
     let deadline = Instant::now() + wait;
     let request = admin::WatchFileRequest { file: file.id.clone() };
     let services = &call.services;
-    let watch = ops::watch_file_status(
-        &services.records,
-        &services.file_view,
-        &services.streams,
-        caller,
-        request,
-    );
+    let watch = call.services.run(caller, request);
     let mut responses = watch.await?;
     while let Ok(Some(next)) = timeout_at(deadline, responses.next()).await {
         file = next?.file.unwrap_or(file);
@@ -223,8 +217,7 @@ async fn apply_patch(
     let request = patch.into_request(
         &load_file_and_check_revision(call, caller, file.to_owned(), if_match).await?,
     );
-    let Services { records, intake, file_view: view, .. } = &*call.services;
-    Ok(ops::update(records, intake, view, caller, request).await?)
+    Ok(call.services.run(caller, request).await?)
 }
 
 /// Delete a file permanently
@@ -241,7 +234,7 @@ pub(crate) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
     let if_match = etags::if_match_is_sent(&call.head.headers)?;
     let file = load_file_and_check_revision(&call, &caller, file, &if_match).await?.id;
     let request = admin::DeleteFilesRequest { files: vec![file.clone()] };
-    let response = ops::delete(&call.services.records, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     // A concurrent request may have deleted the file.
     let change = response.change.ok_or(Refusal::NoFile { file })?;
     Ok(purged(admin::PurgeResponse { change: Some(change), matched: 0 }))
@@ -257,8 +250,7 @@ pub(crate) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
     let (caller, Cursor { cursor, limit }) = call.admit_asking(Operation::ListVersions).await?;
     let file = file.read()?;
     let request = admin::ListVersionsRequest { file, page_size: limit.0, page_token: cursor };
-    let listing =
-        ops::list_file_versions(&call.services.records, &call.services.file_view, &caller, request);
+    let listing = call.services.run(&caller, request);
     let list = listing.await?;
     Ok(Json(Page::new(list.versions, list.next_page_token)))
 }
@@ -275,12 +267,7 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     let file = file.read()?;
     let VersionChoice { version } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::UseVersionRequest { file, number: version };
-    let update = ops::set_current_version(
-        &call.services.records,
-        &call.services.file_view,
-        &caller,
-        request,
-    );
+    let update = call.services.run(&caller, request);
     let admin::UseVersionResponse { file, change } = update.await?;
     Ok(changed_file_response(file.unwrap_or_default(), change))
 }
@@ -297,7 +284,7 @@ pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
         load_file_and_check_revision(&call, &caller, file.read()?, &RevisionPrecondition::Any)
             .await?;
     let request = admin::TrashFilesRequest { files: vec![file.id.clone()] };
-    let response = ops::trash(&call.services.records, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
 }
 
@@ -311,7 +298,7 @@ pub(crate) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem
         load_file_and_check_revision(&call, &caller, file.read()?, &RevisionPrecondition::Any)
             .await?;
     let request = admin::RestoreFilesRequest { files: vec![file.id.clone()] };
-    let response = ops::restore(&call.services.records, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
 }
 
@@ -324,7 +311,7 @@ pub(crate) async fn trash_many(call: ApiCall, body: Body) -> Result<Json<FileRes
     let caller = call.admit(Operation::TrashFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::TrashFilesRequest { files };
-    Ok(Json(ops::trash(&call.services.records, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Restore multiple files from the trash
@@ -336,7 +323,7 @@ pub(crate) async fn restore_many(call: ApiCall, body: Body) -> Result<Json<FileR
     let caller = call.admit(Operation::RestoreFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::RestoreFilesRequest { files };
-    Ok(Json(ops::restore(&call.services.records, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Delete multiple files permanently
@@ -350,7 +337,7 @@ pub(crate) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, P
     let caller = call.admit(Operation::DeleteFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::DeleteFilesRequest { files };
-    let deleted = ops::delete(&call.services.records, &caller, request).await?;
+    let deleted = call.services.run(&caller, request).await?;
     let location = deleted.change.as_ref().map(|change| format!("{HOME}/purges/{}", change.id));
     let response = Json(DeletedFiles::from(deleted));
     Ok(match location {
@@ -367,7 +354,7 @@ async fn load_file_and_check_revision(
     if_match: &RevisionPrecondition,
 ) -> Result<admin::File, Problem> {
     let request = admin::GetFileRequest { file };
-    let lookup = ops::get(&call.services.records, &call.services.file_view, caller, request);
+    let lookup = call.services.run(caller, request);
     let file = lookup.await?.file.unwrap_or_default();
     let revision = file.revision;
     match if_match.allows_revision(revision) {

@@ -8,7 +8,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::StatusCode;
-use wcdn_core::{auth::Operation, fleet::ops, purge};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     fleet::{Health, Nodes, Status},
     purge::Changed,
@@ -28,17 +28,7 @@ use crate::server::{
     responses((status = 200, body = Nodes)))]
 pub(crate) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
     let caller = call.admit(Operation::ListNodes).await?;
-    Ok(Json(
-        ops::list(
-            &call.services.records,
-            &call.services.nodes,
-            &call.services.cordons,
-            &call.services.live_traffic,
-            &caller,
-            admin::ListNodesRequest {},
-        )?
-        .into(),
-    ))
+    Ok(Json(call.services.run(&caller, admin::ListNodesRequest {}).await?.into()))
 }
 
 /// Remove a node
@@ -51,7 +41,7 @@ pub(crate) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
 pub(crate) async fn forget_node(call: ApiCall, node: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::ForgetNode).await?;
     let request = admin::ForgetNodeRequest { node: node.read()? };
-    ops::forget(&call.services.records, &call.services.nodes, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -60,17 +50,7 @@ pub(crate) async fn forget_node(call: ApiCall, node: Id) -> Result<StatusCode, P
     responses((status = 200, body = Status)))]
 pub(crate) async fn status(call: ApiCall) -> Result<Json<Status>, Problem> {
     let caller = call.admit(Operation::GetStatus).await?;
-    Ok(Json(
-        ops::status(
-            &call.services.records,
-            &call.services.nodes,
-            &call.services.committees,
-            &caller,
-            admin::GetStatusRequest {},
-        )
-        .await?
-        .into(),
-    ))
+    Ok(Json(call.services.run(&caller, admin::GetStatusRequest {}).await?.into()))
 }
 
 /// Test event delivery to all nodes
@@ -81,8 +61,7 @@ pub(crate) async fn status(call: ApiCall) -> Result<Json<Status>, Problem> {
     responses((status = 202, body = Changed, headers(("location" = String)))))]
 pub(crate) async fn barrier(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Barrier).await?;
-    let done =
-        purge::ops::barrier(&call.services.records, &caller, admin::BarrierRequest {}).await?;
+    let done = call.services.run(&caller, admin::BarrierRequest {}).await?;
     Ok(accepted_change_response(done.change))
 }
 

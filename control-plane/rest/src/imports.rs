@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use wcdn_core::{auth::Operation, imports::ops, refusal::Refusal};
+use wcdn_core::{auth::Operation, refusal::Refusal};
 use wcdn_json::{
     Page,
     imports::{Import, ImportFile, ImportFilesRequest, ImportFilesResults, NewImport},
@@ -35,7 +35,7 @@ list_query! {
     responses((status = 200, body = Page<Import>)))]
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
     let caller = call.admit(Operation::ListImports).await?;
-    let list = ops::list(&call.services.records, &caller, admin::ListImportsRequest {}).await?;
+    let list = call.services.run(&caller, admin::ListImportsRequest {}).await?;
     Ok(Json(Page::new(list.imports, String::new())))
 }
 
@@ -50,8 +50,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
 pub(crate) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::BeginImport).await?;
     let asked: NewImport = read::json(&call.head, body, read::BODY).await?;
-    let (records, importing) = (&call.services.records, &call.services.importer);
-    let begun = ops::begin(records, importing, &caller, asked.into()).await?;
+    let begun = call.services.run(&caller, admin::BeginImportRequest::from(asked)).await?;
     let import = Import::from(begun.import.unwrap_or_default());
     let location = [(LOCATION, format!("{HOME}/imports/{}", import.id))];
     Ok((StatusCode::ACCEPTED, location, Json(import)).into_response())
@@ -64,7 +63,7 @@ pub(crate) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem
 pub(crate) async fn get(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> {
     let caller = call.admit(Operation::GetImport).await?;
     let request = admin::GetImportRequest { id: id.read()? };
-    let told = ops::get(&call.services.records, &caller, request).await?;
+    let told = call.services.run(&caller, request).await?;
     Ok(Json(told.import.unwrap_or_default().into()))
 }
 
@@ -77,7 +76,7 @@ pub(crate) async fn get(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> 
 pub(crate) async fn stop(call: ApiCall, id: Id) -> Result<Json<Import>, Problem> {
     let caller = call.admit(Operation::StopImport).await?;
     let request = admin::StopImportRequest { id: id.read()? };
-    let told = ops::stop(&call.services.records, &caller, request).await?;
+    let told = call.services.run(&caller, request).await?;
     Ok(Json(told.import.unwrap_or_default().into()))
 }
 
@@ -106,7 +105,7 @@ pub(crate) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
         page_token: query.cursor,
         outcome: outcome.into(),
     };
-    let list = ops::files(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.files, list.next_page_token)))
 }
 
@@ -120,7 +119,6 @@ pub(crate) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
 pub(crate) async fn add(call: ApiCall, body: Body) -> Result<Json<ImportFilesResults>, Problem> {
     let caller = call.admit(Operation::ImportFiles).await?;
     let asked: ImportFilesRequest = read::json(&call.head, body, read::BODY).await?;
-    let (records, importing) = (&call.services.records, &call.services.importer);
-    let added = ops::add(records, importing, &caller, asked.into()).await?;
+    let added = call.services.run(&caller, admin::ImportFilesRequest::from(asked)).await?;
     Ok(Json(added.into()))
 }

@@ -16,7 +16,6 @@ use wcdn_core::{
     auth::{Caller, Operation},
     keys::ops,
     refusal::Refusal,
-    s3::credentials,
 };
 use wcdn_json::{
     Page,
@@ -50,7 +49,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Key>>, Problem> {
     let (caller, KeysQuery { cursor, limit, ended }) =
         call.admit_asking(Operation::ListKeys).await?;
     let request = admin::ListKeysRequest { page_size: limit.0, page_token: cursor, ended };
-    let list = ops::list(&call.services.records, &call.services.access, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.keys, list.next_page_token)))
 }
 
@@ -66,7 +65,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     let name = asked.name.clone();
     let settings = Some(asked.settings()?);
     let request = admin::CreateKeyRequest { name, settings };
-    let made = ops::create(&call.services.records, &call.services.access, &caller, request).await?;
+    let made = call.services.run(&caller, request).await?;
     let about = made.key.map(Key::from);
     let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
     let location = format!("{HOME}/keys/{id}");
@@ -83,13 +82,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 pub(crate) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetKey).await?;
     let key = key.read()?;
-    let response = ops::get(
-        &call.services.records,
-        &call.services.access,
-        &caller,
-        admin::GetKeyRequest { key },
-    )
-    .await?;
+    let response = call.services.run(&caller, admin::GetKeyRequest { key }).await?;
     let key = Key::from(response.key.unwrap_or_default());
     Ok(etags::unless_known(&call.head.headers, key.revision, Json(key)))
 }
@@ -126,10 +119,7 @@ async fn patched(
     replaces: &RevisionPrecondition,
 ) -> Result<admin::ApiKey, Problem> {
     let request = admin::GetKeyRequest { key: key.to_owned() };
-    let before = ops::get(&call.services.records, &call.services.access, caller, request)
-        .await?
-        .key
-        .unwrap_or_default();
+    let before = call.services.run(caller, request).await?.key.unwrap_or_default();
     let revision = before.revision;
     if !replaces.allows_revision(revision) {
         return Err(Refusal::KeyChanged { revision }.into());
@@ -220,8 +210,7 @@ pub(crate) async fn s3_credentials(call: ApiCall, key: Id) -> Result<Json<S3Cred
     let host = call.head.uri.authority().map(Authority::as_str);
     let host = host.or_else(|| call.head.headers.get(HOST)?.to_str().ok()).unwrap_or_default();
     let request = admin::GetS3CredentialsRequest { key: key.read()?, host: host.to_owned() };
-    let (s3, access) = (&call.services.s3, &call.services.access);
-    Ok(Json(credentials::get(s3, access, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Get the current API key
@@ -247,8 +236,7 @@ pub(crate) async fn sign_in(call: ApiCall) -> Result<Json<Me>, Problem> {
 }
 
 async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
-    let (records, access) = (&call.services.records, &call.services.access);
-    let response = ops::caller(records, access, caller, admin::GetCallerRequest {}).await?;
+    let response = call.services.run(caller, admin::GetCallerRequest {}).await?;
     let address = Some(response.address).filter(|address| !address.is_empty());
     let view = &call.services.file_view;
     let (default_epochs, epoch_seconds) = (view.default_epochs(), view.epoch_seconds());

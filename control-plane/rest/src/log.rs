@@ -281,8 +281,7 @@ async fn follow(
         (None, after) => parse("after", after)?,
     };
     let request = admin::TailEventsRequest { after: Some(after.into()), follow: true };
-    let responses =
-        ops::tail(&call.services.records, &call.services.streams, caller, request).await?;
+    let responses = call.services.run(caller, request).await?;
     Ok((LogEvent::begin(after), responses))
 }
 
@@ -357,7 +356,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_socket_is_closed_with_a_code_that_tells_whether_to_come_again() {
+    fn close_code_indicates_whether_to_reconnect() {
         let key = || "ci".to_owned();
         for (refusal, code, reason) in [
             (Refusal::Draining, 1_001, "DRAINING"),
@@ -376,14 +375,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_cursor_is_read_as_it_was_told(epoch: u64, seq: u64) {
+        fn cursor_round_trips(epoch: u64, seq: u64) {
             let at = Position { epoch, seq };
             prop_assert_eq!(decoded(&encoded(at)).unwrap(), at);
             prop_assert_eq!(parse("after", &format!("{epoch}:{seq}")).unwrap(), at);
         }
 
         #[test]
-        fn any_text_is_a_position_or_none(text: String) {
+        fn cursor_parser_never_panics(text: String) {
             let _read_or_refused = (parse("after", &text).is_ok(), decoded(&text).is_ok());
         }
     }

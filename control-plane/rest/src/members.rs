@@ -8,7 +8,7 @@ use axum::{
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::IntoParams;
-use wcdn_core::{auth::Operation, members::ops};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     members::{
@@ -27,7 +27,7 @@ use crate::server::{error::Problem, id::Id, read, request::ApiCall};
 pub(crate) async fn list(call: ApiCall, vault: Id) -> Result<Json<Page<Member>>, Problem> {
     let caller = call.admit(Operation::ListMembers).await?;
     let request = admin::ListMembersRequest { vault: vault.read()? };
-    let list = ops::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.members, String::new())))
 }
 
@@ -42,7 +42,7 @@ pub(crate) async fn set(call: ApiCall, vault: Id, body: Body) -> Result<Json<Mem
     let caller = call.admit(Operation::SetMember).await?;
     let vault = vault.read()?;
     let params: NewMember = read::json(&call.head, body, read::BODY).await?;
-    let response = ops::set(&call.services.records, &caller, params.into_request(vault)?).await?;
+    let response = call.services.run(&caller, params.into_request(vault)?).await?;
     Ok(Json(response.member.unwrap_or_default().into()))
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct MemberQuery {
 pub(crate) async fn remove(call: ApiCall, vault: Id) -> Result<StatusCode, Problem> {
     let (caller, MemberQuery { key }) = call.admit_asking(Operation::RemoveMember).await?;
     let request = admin::RemoveMemberRequest { vault: vault.read()?, key };
-    ops::remove(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -84,7 +84,7 @@ pub(crate) async fn invitations(
 ) -> Result<Json<Page<Invitation>>, Problem> {
     let caller = call.admit(Operation::ListInvitations).await?;
     let request = admin::ListInvitationsRequest { vault: vault.read()? };
-    let list = ops::list_vault_invitations(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.invitations, String::new())))
 }
 
@@ -100,7 +100,7 @@ pub(crate) async fn invite(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     let caller = call.admit(Operation::CreateInvitation).await?;
     let vault = vault.read()?;
     let params: NewInvitation = read::json(&call.head, body, read::BODY).await?;
-    let created = ops::invite(&call.services.records, &caller, params.into_request(vault)?).await?;
+    let created = call.services.run(&caller, params.into_request(vault)?).await?;
     Ok((StatusCode::CREATED, Json(CreatedInvitation::from(created))).into_response())
 }
 
@@ -122,7 +122,7 @@ pub(crate) async fn revoke_invitation(call: ApiCall, vault: Id) -> Result<Status
     let (caller, InvitationQuery { invitation }) =
         call.admit_asking(Operation::DeleteInvitation).await?;
     let request = admin::DeleteInvitationRequest { vault: vault.read()?, invitation };
-    ops::delete_invitation(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -141,8 +141,7 @@ pub(crate) async fn accept(
     let caller = call.admit(Operation::AcceptInvitation).await?;
     let code = code.read()?;
     let params: AcceptInvitationOptions = read::json_or_nothing(&call.head, body).await?;
-    let joined =
-        ops::redeem_invitation(&call.services.records, &caller, params.into_request(code)).await?;
+    let joined = call.services.run(&caller, params.into_request(code)).await?;
     Ok(Json(joined.into()))
 }
 
@@ -170,7 +169,7 @@ pub(crate) async fn secrets(call: ApiCall, vault: Id) -> Result<Json<Page<Secret
     let (caller, SecretsQuery { recipient }) =
         call.admit_asking(Operation::ListVaultSecrets).await?;
     let request = admin::ListVaultSecretsRequest { vault: vault.read()?, recipient };
-    let list = ops::list_secrets(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.secrets, String::new())))
 }
 
@@ -185,8 +184,7 @@ pub(crate) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<R
     let caller = call.admit(Operation::AddVaultSecret).await?;
     let vault = vault.read()?;
     let params: NewSecret = read::json(&call.head, body, read::LARGE_BODY).await?;
-    let added =
-        ops::add_secret(&call.services.records, &caller, params.into_request(vault)?).await?;
+    let added = call.services.run(&caller, params.into_request(vault)?).await?;
     let secret = Secret::from(added.secret.unwrap_or_default());
     Ok((StatusCode::CREATED, Json(secret)).into_response())
 }
@@ -208,6 +206,6 @@ pub(crate) async fn seal_secrets(
     let caller = call.admit(Operation::SealVaultSecrets).await?;
     let vault = vault.read()?;
     let params: SealedCopies = read::json(&call.head, body, read::LARGE_BODY).await?;
-    ops::seal_secrets(&call.services.records, &caller, params.into_request(vault)?).await?;
+    call.services.run(&caller, params.into_request(vault)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -9,11 +9,7 @@ use http::header::ETAG;
 use serde::Deserialize;
 use tokio_stream::StreamExt as _;
 use utoipa::IntoParams;
-use wcdn_core::{
-    auth::Operation,
-    origins::{ops, ops::health},
-    refusal::Refusal,
-};
+use wcdn_core::{auth::Operation, origins::ops, refusal::Refusal};
 use wcdn_json::origins::{
     NewPool, OriginsHealth, Pool, ProbeRequest, Probed, RefreshRequest, Refreshed, SetPool,
 };
@@ -29,7 +25,7 @@ use crate::server::{error::Problem, etags, read, read::Limit, request::ApiCall};
     responses((status = 200, body = Pool, headers(("etag" = String)))))]
 pub(crate) async fn get(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetOrigins).await?;
-    let response = ops::get(&call.services.health, &caller, admin::GetOriginsRequest {})?;
+    let response = call.services.run(&caller, admin::GetOriginsRequest {}).await?;
     let pool = Pool::from(response.pool.unwrap_or_default());
     Ok(etags::unless_known(&call.head.headers, pool.revision, Json(pool)))
 }
@@ -103,9 +99,7 @@ pub(crate) async fn health(call: ApiCall) -> Result<Json<OriginsHealth>, Problem
         best: query.best.0,
         brief: query.brief,
     };
-    Ok(Json(
-        health::get(&call.services.records, &call.services.health, &caller, request).await?.into(),
-    ))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Probe origins now
@@ -116,13 +110,7 @@ pub(crate) async fn probe(call: ApiCall, body: Body) -> Result<Json<Probed>, Pro
     let caller = call.admit(Operation::ProbeOrigins).await?;
     let ProbeRequest { names } = read::json_or_nothing(&call.head, body).await?;
     let request = admin::ProbeOriginsRequest { names, kind: OriginKind::Unspecified.into() };
-    let mut responses = health::probe(
-        &call.services.records,
-        &call.services.health,
-        &call.services.streams,
-        &caller,
-        request,
-    )?;
+    let mut responses = call.services.run(&caller, request).await?;
     let mut items = Vec::new();
     while let Some(next) = responses.next().await {
         items.push(next?.into());
@@ -142,5 +130,5 @@ pub(crate) async fn refresh(call: ApiCall, body: Body) -> Result<Json<Refreshed>
         dry_run: asked.dry_run,
         force: asked.force,
     };
-    Ok(Json(ops::refresh(&call.services.health, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }

@@ -3,7 +3,7 @@
 use axum::Json;
 use serde::Serialize;
 use utoipa::ToSchema;
-use wcdn_core::{auth::Operation, files, publishing::ops};
+use wcdn_core::{auth::Operation, files};
 use wcdn_json::files::File;
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -27,7 +27,7 @@ pub(crate) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem>
     let caller = call.admit(Operation::RetryUploads).await?;
     let (records, file) = (&call.services.records, file.read()?);
     let request = admin::RetryUploadsRequest { file: file.clone(), vault: String::new() };
-    ops::requeue_retained_uploads(records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     let file = files::ops::find(records, &caller, &file).await?;
     Ok(Json(call.services.file_view.file(&file).into()))
 }
@@ -41,7 +41,6 @@ pub(crate) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem>
 pub(crate) async fn vault(call: ApiCall, vault: Id) -> Result<Json<RetriedUploads>, Problem> {
     let caller = call.admit(Operation::RetryUploads).await?;
     let request = admin::RetryUploadsRequest { file: String::new(), vault: vault.read()? };
-    let queued =
-        ops::requeue_retained_uploads(&call.services.records, &caller, request).await?.queued;
+    let queued = call.services.run(&caller, request).await?.queued;
     Ok(Json(RetriedUploads { queued }))
 }

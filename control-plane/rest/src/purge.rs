@@ -16,8 +16,7 @@ use tokio_stream::StreamExt as _;
 use utoipa::{IntoParams, ToSchema};
 use wcdn_core::{
     auth::{Caller, Operation},
-    fleet,
-    purge::{ops, ops::receipts},
+    purge::ops,
 };
 use wcdn_json::purge::{
     Purged, Receipt,
@@ -133,16 +132,7 @@ async fn purge_these(
 ) -> Result<Response, Problem> {
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::PurgeRequest { idempotency_token, ..request };
-    Ok(purged(
-        ops::purge(
-            &call.services.records,
-            &call.services.nodes,
-            &call.services.walrus_sites,
-            caller,
-            request,
-        )
-        .await?,
-    ))
+    Ok(purged(call.services.run(caller, request).await?))
 }
 
 /// A purge that was made, and where its receipt is; or how much it would remove.
@@ -182,20 +172,13 @@ async fn receipt(call: ApiCall, id: Id) -> Result<Json<Receipt>, Problem> {
     let wait = capped_wait(wait, call.services.limits.call_timeout);
     let until = Instant::now() + wait;
     let now = admin::GetReceiptRequest { change_id: change_id.clone() };
-    let now = receipts::get(&call.services.records, &call.services.nodes, &caller, now).await?;
+    let now = call.services.run(&caller, now).await?;
     let mut receipt = now.receipt.unwrap_or_default();
     if receipt.settled || wait.is_zero() {
         return Ok(Json(receipt.into()));
     }
     let request = admin::WatchReceiptRequest { change_id };
-    let mut responses = receipts::watch(
-        &call.services.records,
-        &call.services.nodes,
-        &call.services.streams,
-        &caller,
-        request,
-    )
-    .await?;
+    let mut responses = call.services.run(&caller, request).await?;
     while let Ok(Some(next)) = timeout_at(until, responses.next()).await {
         receipt = next?.receipt.unwrap_or_default();
         if receipt.settled {
@@ -228,11 +211,5 @@ pub(crate) async fn explain(call: ApiCall, id: Id) -> Result<Json<Explanation>, 
 async fn explained(call: ApiCall, id: Id) -> Result<admin::ExplainResponse, Problem> {
     let caller = call.admit(Operation::Explain).await?;
     let id = id.read()?;
-    Ok(fleet::ops::explain(
-        &call.services.records,
-        &call.services.nodes,
-        &caller,
-        admin::ExplainRequest { id },
-    )
-    .await?)
+    Ok(call.services.run(&caller, admin::ExplainRequest { id }).await?)
 }

@@ -25,7 +25,7 @@ mod serve;
 mod stalls;
 pub(crate) mod wait;
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::{
     Router,
@@ -204,8 +204,9 @@ fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
     let most = usize::try_from(services.limits.max_bodies.bytes()).unwrap_or(usize::MAX);
     let body_budget = BodyBudget::new(most, read::LARGE_BODY);
     let state = AppState { services: Arc::clone(services), body_budget, cors: Arc::new(cors) };
-    let described = Bytes::from(openapi::finished(&described));
-    let api = api.route("/openapi.json", get(move |call| docs::described(call, described)));
+    let document = Arc::new(LazyLock::new(move || Bytes::from(openapi::finished(&described))));
+    let api =
+        api.route("/openapi.json", get(move |call| docs::described(call, (**document).clone())));
     Router::new()
         .nest(HOME, api.layer(compression::layer()))
         .merge(docs::pages(assets.guides))

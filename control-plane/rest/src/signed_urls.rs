@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use wcdn_core::{auth::Operation, services::Services, signed_urls::ops};
+use wcdn_core::auth::Operation;
 use wcdn_json::signed_urls::{Link, LinkRotation, LinkSecret, NewLink, RotatedLinks};
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -25,8 +25,7 @@ use crate::server::{error::Problem, id::Id, paths::HOME, read, request::ApiCall}
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Json<Link>, Problem> {
     let caller = call.admit(Operation::CreateLink).await?;
     let params: NewLink = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, access, file_view: view, .. } = &*call.services;
-    let created = ops::create(records, access, view, &caller, params.into_request()?).await?;
+    let created = call.services.run(&caller, params.into_request()?).await?;
     Ok(Json(created.into()))
 }
 
@@ -40,8 +39,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Json<Link>, Prob
 pub(crate) async fn secret(call: ApiCall, vault: Id) -> Result<Json<LinkSecret>, Problem> {
     let caller = call.admit(Operation::GetLinkSecret).await?;
     let request = admin::GetLinkSecretRequest { vault: vault.read()? };
-    let Services { records, access, .. } = &*call.services;
-    Ok(Json(ops::get_signing_secret(records, access, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Revoke a vault's signed URLs
@@ -57,7 +55,7 @@ pub(crate) async fn rotate(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     let vault = vault.read()?;
     let params: LinkRotation = read::json_or_nothing(&call.head, body).await?;
     let request = params.into_request(vault)?;
-    let rotated = ops::rotate_signing_key(&call.services.records, &caller, request).await?;
+    let rotated = call.services.run(&caller, request).await?;
     let receipt = rotated.change.as_ref().map(|change| format!("{HOME}/changes/{}", change.id));
     let location = receipt.map(|receipt| [(LOCATION, receipt)]);
     Ok((StatusCode::ACCEPTED, location, Json(RotatedLinks::from(rotated))).into_response())

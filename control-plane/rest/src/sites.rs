@@ -8,7 +8,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use wcdn_core::{auth::Operation, services::Services, sites::ops};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     sites::{NewSite, Removal, Site},
@@ -27,8 +27,7 @@ use crate::server::{
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Site>>, Problem> {
     let (caller, query) = call.admit_asking::<Cursor>(Operation::ListSites).await?;
     let request = admin::ListSitesRequest { page_size: query.limit.0, page_token: query.cursor };
-    let Services { records, sites, .. } = &*call.services;
-    let list = ops::list(records, sites, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.sites, list.next_page_token)))
 }
 
@@ -41,8 +40,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Site>>, Problem> {
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateSite).await?;
     let params: NewSite = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, sites, .. } = &*call.services;
-    let created = ops::create(records, sites, &caller, params.into()).await?;
+    let created = call.services.run(&caller, admin::CreateSiteRequest::from(params)).await?;
     let site = Site::from(created.site.unwrap_or_default());
     let location = [(LOCATION, format!("{HOME}/sites/{}", site.name))];
     Ok((StatusCode::CREATED, location, Json(site)).into_response())
@@ -55,8 +53,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 pub(crate) async fn get(call: ApiCall, site: PathParams<String>) -> Result<Json<Site>, Problem> {
     let caller = call.admit(Operation::GetSite).await?;
     let request = admin::GetSiteRequest { site: site.read()? };
-    let Services { records, sites, .. } = &*call.services;
-    let response = ops::get(records, sites, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.site.unwrap_or_default().into()))
 }
 
@@ -74,6 +71,5 @@ pub(crate) async fn delete(
 ) -> Result<Json<Removal>, Problem> {
     let caller = call.admit(Operation::DeleteSite).await?;
     let request = admin::DeleteSiteRequest { site: site.read()? };
-    let Services { records, sites, .. } = &*call.services;
-    Ok(Json(ops::delete(records, sites, &caller, request).await?.change.into()))
+    Ok(Json(call.services.run(&caller, request).await?.change.into()))
 }

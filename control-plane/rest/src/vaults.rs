@@ -16,8 +16,6 @@ use utoipa::IntoParams;
 use wcdn_core::{
     auth::{Caller, Operation},
     refusal::Refusal,
-    services::Services,
-    vaults::ops,
 };
 use wcdn_json::{
     Page,
@@ -63,7 +61,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
         owner: query.owner,
         tag: query.tag,
     };
-    let list = ops::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.vaults, list.next_page_token)))
 }
 
@@ -74,8 +72,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateVault).await?;
     let params: NewVault = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, tusky, .. } = &*call.services;
-    let created = ops::create_with_backend(records, tusky, &caller, params.into()).await?;
+    let created = call.services.run(&caller, admin::CreateVaultRequest::from(params)).await?;
     let vault = created.vault.unwrap_or_default();
     let location = [(LOCATION, format!("{HOME}/vaults/{}", vault.id))];
     Ok((StatusCode::CREATED, location, vault_response(vault)).into_response())
@@ -133,8 +130,7 @@ async fn apply_patch(
 ) -> Result<admin::UpdateVaultResponse, Problem> {
     let before = load_vault_and_check_revision(call, caller, vault.to_owned(), if_match).await?;
     let request = patch.into_request(before.id, before.revision);
-    let Services { records, tusky, .. } = &*call.services;
-    Ok(ops::update_with_backend(records, tusky, caller, request).await?)
+    Ok(call.services.run(caller, request).await?)
 }
 
 /// Query parameters for deleting a vault.
@@ -162,7 +158,7 @@ pub(crate) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
     let if_match = etags::if_match_is_sent(&call.head.headers)?;
     let vault = load_vault_and_check_revision(&call, &caller, vault, &if_match).await?.id;
     let request = admin::DeleteVaultRequest { vault, files };
-    let response = ops::delete(&call.services.records, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(deletion_response(response.files, response.changes))
 }
 
@@ -176,7 +172,7 @@ pub(crate) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
 pub(crate) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::EmptyVault).await?;
     let request = admin::EmptyVaultRequest { vault: vault.read()? };
-    let response = ops::empty_vault_contents(&call.services.records, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(deletion_response(response.files, response.changes))
 }
 
@@ -188,7 +184,7 @@ async fn load_vault_and_check_revision(
     if_match: &RevisionPrecondition,
 ) -> Result<admin::Vault, Problem> {
     let request = admin::GetVaultRequest { vault };
-    let response = ops::get(&call.services.records, caller, request).await?;
+    let response = call.services.run(caller, request).await?;
     let vault = response.vault.unwrap_or_default();
     let revision = vault.revision;
     match if_match.allows_revision(revision) {

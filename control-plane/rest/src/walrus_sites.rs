@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use wcdn_core::{auth::Operation, refusal::Refusal, services::Services, walrus_sites::ops};
+use wcdn_core::{auth::Operation, refusal::Refusal};
 use wcdn_json::{
     fleet::preloads::Preload,
     walrus_sites::{RefreshedWalrusSites, WalrusSitePreload, WalrusSiteRefresh, WalrusSites},
@@ -28,8 +28,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<WalrusSites>, Problem> {
     let (caller, query) = call.admit_asking::<Cursor>(Operation::ListWalrusSites).await?;
     let request =
         admin::ListWalrusSitesRequest { page_size: query.limit.0, page_token: query.cursor };
-    let Services { records, walrus_sites, .. } = &*call.services;
-    Ok(Json(ops::list(records, walrus_sites, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Refresh Walrus Sites
@@ -50,8 +49,7 @@ pub(crate) async fn refresh(
         return Err(Refusal::invalid("site", "is empty; omit it to refresh all sites").into());
     }
     let request = admin::RefreshWalrusSitesRequest { site: site.unwrap_or_default() };
-    let Services { records, walrus_sites, limits, .. } = &*call.services;
-    Ok(Json(ops::refresh(records, walrus_sites, limits, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Preload a Walrus Site
@@ -71,8 +69,7 @@ pub(crate) async fn preload(
     let site = site.read()?;
     let WalrusSitePreload { regions } = read::json_or_nothing(&call.head, body).await?;
     let request = admin::PreloadWalrusSiteRequest { site, regions };
-    let Services { records, walrus_sites, nodes, limits, .. } = &*call.services;
-    let response = ops::preload(records, walrus_sites, nodes, limits, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     let job = response.job.unwrap_or_default();
     let location = [(LOCATION, format!("{HOME}/preload/{}", job.id))];
     Ok((StatusCode::ACCEPTED, location, Json(Preload::from(job))).into_response())

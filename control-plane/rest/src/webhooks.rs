@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use wcdn_core::{auth::Operation, refusal::Refusal, services::Services, webhooks::ops};
+use wcdn_core::{auth::Operation, refusal::Refusal};
 use wcdn_json::{
     Page,
     webhooks::{
@@ -26,7 +26,7 @@ use crate::server::{
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Webhook>>, Problem> {
     let caller = call.admit(Operation::ListWebhooks).await?;
     let request = admin::ListWebhooksRequest {};
-    let list = ops::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.webhooks, String::new())))
 }
 
@@ -40,9 +40,8 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Webhook>>, Problem> 
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateWebhook).await?;
     let params: NewWebhook = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, webhook_sender: sending, .. } = &*call.services;
     let created: CreatedWebhook =
-        ops::create(records, sending, &caller, params.into()).await?.into();
+        call.services.run(&caller, admin::CreateWebhookRequest::from(params)).await?.into();
     let id = created.webhook.as_ref().map_or("", |webhook| webhook.id.as_str());
     let location = [(LOCATION, format!("{HOME}/webhooks/{id}"))];
     Ok((StatusCode::CREATED, location, Json(created)).into_response())
@@ -55,7 +54,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 pub(crate) async fn get(call: ApiCall, webhook: Id) -> Result<Json<Webhook>, Problem> {
     let caller = call.admit(Operation::GetWebhook).await?;
     let request = admin::GetWebhookRequest { webhook: webhook.read()? };
-    let response = ops::get(&call.services.records, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.webhook.unwrap_or_default().into()))
 }
 
@@ -74,8 +73,7 @@ pub(crate) async fn update(
     let caller = call.admit(Operation::UpdateWebhook).await?;
     let webhook = webhook.read()?;
     let patch: WebhookPatch = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let changed = ops::update(records, sending, &caller, patch.into_request(webhook)).await?;
+    let changed = call.services.run(&caller, patch.into_request(webhook)).await?;
     Ok(Json(changed.webhook.unwrap_or_default().into()))
 }
 
@@ -86,7 +84,7 @@ pub(crate) async fn update(
 pub(crate) async fn delete(call: ApiCall, webhook: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteWebhook).await?;
     let request = admin::DeleteWebhookRequest { webhook: webhook.read()? };
-    ops::delete(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -107,9 +105,8 @@ pub(crate) async fn rotate(
     let caller = call.admit(Operation::RotateWebhookSecret).await?;
     let webhook = webhook.read()?;
     let params: SecretRotation = read::json_or_nothing(&call.head, body).await?;
-    let Services { records, webhook_sender: sending, .. } = &*call.services;
     let request = params.into_request(webhook)?;
-    Ok(Json(ops::rotate_secret(records, sending, &caller, request).await?.into()))
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Test a webhook
@@ -121,8 +118,7 @@ pub(crate) async fn rotate(
 pub(crate) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, Problem> {
     let caller = call.admit(Operation::TestWebhook).await?;
     let request = admin::TestWebhookRequest { webhook: webhook.read()? };
-    let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let response = ops::send_test_delivery(records, sending, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(response.delivery.unwrap_or_default().into()))
 }
 
@@ -164,7 +160,7 @@ pub(crate) async fn deliveries(
         page_size: query.limit.0,
         page_token: query.cursor,
     };
-    let list = ops::list_deliveries(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.deliveries, list.next_page_token)))
 }
 
@@ -179,7 +175,7 @@ pub(crate) async fn deliveries(
 pub(crate) async fn resend(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::ResendDelivery).await?;
     let request = admin::ResendDeliveryRequest { id: id.read()? };
-    let sent = ops::resend(&call.services.records, &caller, request).await?;
+    let sent = call.services.run(&caller, request).await?;
     let delivery = Delivery::from(sent.delivery.unwrap_or_default());
     Ok((StatusCode::ACCEPTED, Json(delivery)).into_response())
 }
@@ -191,8 +187,7 @@ pub(crate) async fn resend(call: ApiCall, id: Id) -> Result<Response, Problem> {
 pub(crate) async fn send_event(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::SendEvent).await?;
     let event: NewEvent = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let sent = ops::send_event(records, sending, &caller, event.into()).await?;
+    let sent = call.services.run(&caller, admin::SendEventRequest::from(event)).await?;
     let response = Json(SentEvent { webhooks: sent.webhooks });
     Ok((StatusCode::ACCEPTED, response).into_response())
 }

@@ -69,7 +69,7 @@ impl ControlPlane {
         let protocol = config.listen.grpc_proxy_protocol;
         let proxies = Proxies::new(&Proxy { protocol, ..config.proxy.clone() });
         let clients = ConnectionLimits::new(proxies, self.limits.max_connections_per_client);
-        let port = grpc::Port { listener: sockets.grpc, tls, clients };
+        let port = grpc::Port { listener: sockets.grpc, tls, clients, liveness: config.liveness };
         let server = serve_grpc(Arc::clone(&self.services), port, self.refuse.clone());
         self.serving.spawn(health.needs("the gRPC port", server));
         let (stop_accepting, end_streams) =

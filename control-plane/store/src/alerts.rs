@@ -12,7 +12,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 pub use self::channels::StoredAlertChannel;
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -83,27 +83,29 @@ impl Store {
         rule: &admin::AlertRule,
         author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "INSERT INTO alert_rules (name, rule) VALUES ($1, $2) \
-             ON CONFLICT (name) DO UPDATE SET rule = excluded.rule",
-        )
-        .bind(&rule.name)
-        .bind(rule.encode_to_vec())
-        .execute(&mut *tx)
-        .await?;
-        let count: i64 =
-            sqlx::query_scalar("SELECT COUNT(*) FROM alert_rules").fetch_one(&mut *tx).await?;
-        if count > MAX_RULES {
-            return Ok(Err(RowLimitReached(MAX_RULES)));
-        }
-        let detail = json!({
-            "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by, "below": rule.below,
-            "bound": rule.bound, "forMs": rule.for_ms, "enabled": rule.enabled,
-        });
-        append_audit(&mut tx, AuditAction::ALERT_RULE_SET, &rule.name, detail, author).await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            sqlx::query(
+                "INSERT INTO alert_rules (name, rule) VALUES ($1, $2) \
+                 ON CONFLICT (name) DO UPDATE SET rule = excluded.rule",
+            )
+            .bind(&rule.name)
+            .bind(rule.encode_to_vec())
+            .execute(&mut *tx)
+            .await?;
+            let count: i64 =
+                sqlx::query_scalar("SELECT COUNT(*) FROM alert_rules").fetch_one(&mut *tx).await?;
+            if count > MAX_RULES {
+                return Ok(Rollback(Err(RowLimitReached(MAX_RULES))));
+            }
+            let detail = json!({
+                "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by,
+                "below": rule.below, "bound": rule.bound, "forMs": rule.for_ms,
+                "enabled": rule.enabled,
+            });
+            append_audit(&mut tx, AuditAction::ALERT_RULE_SET, &rule.name, detail, author).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Deletes a stored rule. Returns false if there is none.
@@ -154,35 +156,37 @@ impl Store {
         silence: &admin::Silence,
         author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query("DELETE FROM alert_silences WHERE until_ms <= $1")
-            .bind(sql(now_ms()))
+        self.transaction(None, |mut tx| async {
+            sqlx::query("DELETE FROM alert_silences WHERE until_ms <= $1")
+                .bind(sql(now_ms()))
+                .execute(&mut *tx)
+                .await?;
+            let count: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM alert_silences")
+                .fetch_one(&mut *tx)
+                .await?;
+            if count >= MAX_SILENCES {
+                return Ok(Rollback(Err(RowLimitReached(MAX_SILENCES))));
+            }
+            sqlx::query(
+                "INSERT INTO alert_silences (id, rule, subject, until_ms, reason, created_by) \
+                 VALUES ($1, $2, $3, $4, $5, $6)",
+            )
+            .bind(&silence.id)
+            .bind(&silence.rule)
+            .bind(&silence.subject)
+            .bind(sql(silence.until_ms))
+            .bind(&silence.reason)
+            .bind(&silence.created_by)
             .execute(&mut *tx)
             .await?;
-        let count: i64 =
-            sqlx::query_scalar("SELECT COUNT(*) FROM alert_silences").fetch_one(&mut *tx).await?;
-        if count >= MAX_SILENCES {
-            return Ok(Err(RowLimitReached(MAX_SILENCES)));
-        }
-        sqlx::query(
-            "INSERT INTO alert_silences (id, rule, subject, until_ms, reason, created_by) \
-             VALUES ($1, $2, $3, $4, $5, $6)",
-        )
-        .bind(&silence.id)
-        .bind(&silence.rule)
-        .bind(&silence.subject)
-        .bind(sql(silence.until_ms))
-        .bind(&silence.reason)
-        .bind(&silence.created_by)
-        .execute(&mut *tx)
-        .await?;
-        let detail = json!({
-            "rule": silence.rule, "subject": silence.subject, "untilMs": silence.until_ms,
-            "reason": silence.reason,
-        });
-        append_audit(&mut tx, AuditAction::SILENCE_CREATE, &silence.id, detail, author).await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+            let detail = json!({
+                "rule": silence.rule, "subject": silence.subject, "untilMs": silence.until_ms,
+                "reason": silence.reason,
+            });
+            append_audit(&mut tx, AuditAction::SILENCE_CREATE, &silence.id, detail, author).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Deletes a silence. Returns false if the ID is unknown.
@@ -203,14 +207,15 @@ impl Store {
         name: &str,
         author: &Author,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let removed = sqlx::query(statement).bind(name).execute(&mut *tx).await?;
-        if removed.rows_affected() == 0 {
-            return Ok(false);
-        }
-        append_audit(&mut tx, action, name, json!({}), author).await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(None, |mut tx| async {
+            let removed = sqlx::query(statement).bind(name).execute(&mut *tx).await?;
+            if removed.rows_affected() == 0 {
+                return Ok(Rollback(false));
+            }
+            append_audit(&mut tx, action, name, json!({}), author).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 

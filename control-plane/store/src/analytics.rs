@@ -46,7 +46,7 @@ pub use self::{
     top_lists::ContentTraffic,
     viewers::is_sketch,
 };
-use crate::{Store, StoreError, Tx, number};
+use crate::{StoreError, Tx, number};
 
 /// The in-process lock for traffic writes, and the node reports queued behind it. Writers wait here instead of holding
 /// a connection.
@@ -67,20 +67,19 @@ struct TrafficWatermarks {
     day_ms: u64,
 }
 
-impl Store {
-    /// Begins a transaction that locks out the traffic writes of all other control planes. The caller must hold the
-    /// in-process lock.
-    async fn begin_traffic_write(&self) -> Result<(Tx, TrafficWatermarks), StoreError> {
-        let mut tx = self.write().await?;
+impl TrafficWatermarks {
+    /// Reads the watermarks, and locks out the traffic writes of all other control planes until the transaction ends. The caller
+    /// must hold the in-process lock.
+    async fn lock(tx: &mut Tx) -> Result<Self, StoreError> {
         let (open, compacted, day): (i64, i64, i64) = sqlx::query_as(
             "INSERT INTO traffic_head (one, open_ms, packed_ms, day_ms) VALUES (1, 0, 0, 0) \
              ON CONFLICT (one) DO UPDATE SET one = excluded.one \
              RETURNING open_ms, packed_ms, day_ms",
         )
-        .fetch_one(&mut *tx)
+        .fetch_one(&mut **tx)
         .await?;
         let (open_ms, compacted_ms, day_ms) = (number(open), number(compacted), number(day));
-        Ok((tx, TrafficWatermarks { open_ms, compacted_ms, day_ms }))
+        Ok(Self { open_ms, compacted_ms, day_ms })
     }
 }
 

@@ -12,7 +12,7 @@ use wcdn_proto::audit::{AuditEntry, AuditHash, AuditLink};
 pub use self::list::{Filter, Forgotten, Order};
 use self::model::{AuditAction, AuditDraft};
 use crate::{
-    ROWS, Store, StoreError, Tx,
+    Commit, ROWS, Rollback, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
     jobs::FencingToken,
     number, sql,
@@ -229,23 +229,25 @@ impl Store {
     ) -> Result<(), StoreError> {
         // No request waits for this transaction, so it bypasses the queue, after the entries that are already there.
         self.chain_audit().await?;
-        let mut tx = self.write().await?;
-        // One that is still under way, though whoever began it gave up, is waited for here.
-        let is_new = sqlx::query(
-            "INSERT INTO audit_writers (writer, number, written_at_ms) \
-             VALUES ($1, $2, CAST(unixepoch('subsec') * 1000 AS BIGINT)) \
-             ON CONFLICT (writer) DO UPDATE SET number = excluded.number, \
-             written_at_ms = excluded.written_at_ms WHERE audit_writers.number < excluded.number",
-        )
-        .bind(writer)
-        .bind(sql(number))
-        .execute(&mut *tx)
-        .await?;
-        if is_new.rows_affected() == 0 {
-            return Ok(());
-        }
-        Box::pin(append_to_chain(&mut tx, drafts)).await?;
-        Ok(tx.commit().await?)
+        self.transaction(None, |mut tx| async {
+            // One that is still under way, though whoever began it gave up, is waited for here.
+            let is_new = sqlx::query(
+                "INSERT INTO audit_writers (writer, number, written_at_ms) \
+                 VALUES ($1, $2, CAST(unixepoch('subsec') * 1000 AS BIGINT)) ON CONFLICT (writer) \
+                 DO UPDATE SET number = excluded.number, written_at_ms = excluded.written_at_ms \
+                 WHERE audit_writers.number < excluded.number",
+            )
+            .bind(writer)
+            .bind(sql(number))
+            .execute(&mut *tx)
+            .await?;
+            if is_new.rows_affected() == 0 {
+                return Ok(Rollback(()));
+            }
+            Box::pin(append_to_chain(&mut tx, drafts)).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Where the chain ends and begins, and what is there of an entry.
@@ -272,43 +274,43 @@ impl Store {
         fence: FencingToken,
     ) -> Result<bool, StoreError> {
         self.chain_audit().await?;
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let (floor, end): (i64, i64) = sqlx::query_as(
-            "UPDATE audit_head SET seq = seq WHERE one = 1 RETURNING floor_seq, seq",
-        )
-        .fetch_one(&mut *tx)
-        .await?;
-        // The first that stays; one at least, or the end of the chain would not be an entry.
-        let stays: Option<i64> = sqlx::query_scalar(
-            "SELECT MIN(seq) FROM audit WHERE seq > $1 AND seq <= $2 AND at_ms >= $3",
-        )
-        .bind(floor)
-        .bind(floor.saturating_add(FORGOTTEN))
-        .bind(sql(before_ms))
-        .fetch_one(&mut *tx)
-        .await?;
-        let upto = stays.map_or(floor + FORGOTTEN, |stays| stays - 1).min(end - 1);
-        if upto <= floor {
-            return Ok(false);
-        }
-        sqlx::query(
-            "UPDATE audit_head SET floor_seq = $1, \
-             floor_hash = (SELECT hash FROM audit WHERE audit.seq = $1)",
-        )
-        .bind(upto)
-        .execute(&mut *tx)
-        .await?;
-        sqlx::query("DELETE FROM audit WHERE seq <= $1").bind(upto).execute(&mut *tx).await?;
-        sqlx::query("DELETE FROM audit_writers WHERE written_at_ms < $1")
+        self.transaction(fence, |mut tx| async {
+            let (floor, end): (i64, i64) = sqlx::query_as(
+                "UPDATE audit_head SET seq = seq WHERE one = 1 RETURNING floor_seq, seq",
+            )
+            .fetch_one(&mut *tx)
+            .await?;
+            // The first that stays; one at least, or the end of the chain would not be an entry.
+            let stays: Option<i64> = sqlx::query_scalar(
+                "SELECT MIN(seq) FROM audit WHERE seq > $1 AND seq <= $2 AND at_ms >= $3",
+            )
+            .bind(floor)
+            .bind(floor.saturating_add(FORGOTTEN))
             .bind(sql(before_ms))
+            .fetch_one(&mut *tx)
+            .await?;
+            let upto = stays.map_or(floor + FORGOTTEN, |stays| stays - 1).min(end - 1);
+            if upto <= floor {
+                return Ok(Rollback(false));
+            }
+            sqlx::query(
+                "UPDATE audit_head SET floor_seq = $1, \
+                 floor_hash = (SELECT hash FROM audit WHERE audit.seq = $1)",
+            )
+            .bind(upto)
             .execute(&mut *tx)
             .await?;
-        let detail = json!({"first": floor + 1, "last": upto, "beforeMs": before_ms});
-        let pruned = AuditDraft::system(AuditAction::AUDIT_PRUNED, "", detail);
-        let pruned = AuditDraft { count: number(upto - floor), ..pruned };
-        Box::pin(append_to_chain(&mut tx, &[pruned])).await?;
-        tx.commit().await?;
-        Ok(upto == floor + FORGOTTEN)
+            sqlx::query("DELETE FROM audit WHERE seq <= $1").bind(upto).execute(&mut *tx).await?;
+            sqlx::query("DELETE FROM audit_writers WHERE written_at_ms < $1")
+                .bind(sql(before_ms))
+                .execute(&mut *tx)
+                .await?;
+            let detail = json!({"first": floor + 1, "last": upto, "beforeMs": before_ms});
+            let pruned = AuditDraft::system(AuditAction::AUDIT_PRUNED, "", detail);
+            let pruned = AuditDraft { count: number(upto - floor), ..pruned };
+            Box::pin(append_to_chain(&mut tx, &[pruned])).await?;
+            Ok(Commit(tx, upto == floor + FORGOTTEN))
+        })
+        .await
     }
 }

@@ -10,6 +10,7 @@ mod migrations;
 pub(crate) mod row;
 pub mod seed;
 pub(crate) mod statement;
+pub(crate) mod states;
 pub mod to_postgres;
 pub mod transaction;
 

@@ -92,21 +92,20 @@ macro_rules! select {
         select!("f.tags, f.metadata", $rest)
     };
     ($tags_and_metadata:literal, $rest:literal) => {
-        concat!(
+        $crate::db::states::with_states!(concat!(
             "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, ",
             $tags_and_metadata,
-            ", f.latest, \
-             f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, r.blob, \
-             b.length, r.media_type, r.created_at_ms AS version_at_ms, r.created_by AS version_by, \
-             b.state, b.digest, b.cid, b.content, b.problem, b.publisher, b.end_epoch, b.cost_frost, \
-             b.estimated_cost_frost, \
-             CASE WHEN b.state = 1 AND b.problem <> '' AND b.spool <> '' THEN b.next_at_ms ELSE 0 END \
-             AS next_try_at_ms, \
-             CASE WHEN b.state = 1 AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator ELSE 0 \
-             END AS needs_operator, b.served FROM files f JOIN vaults v ON v.id = f.vault \
+            ", f.latest, f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, \
+             r.blob, b.length, r.media_type, r.created_at_ms AS version_at_ms, \
+             r.created_by AS version_by, b.state, b.digest, b.cid, b.content, b.problem, \
+             b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, \
+             CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
+             THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
+             AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator \
+             ELSE 0 END AS needs_operator, b.served FROM files f JOIN vaults v ON v.id = f.vault \
              JOIN versions r ON r.file = f.id ",
             $rest
-        )
+        ))
     };
 }
 pub(crate) use select;

@@ -11,7 +11,7 @@ use wcdn_proto::{NodeId, Position};
 
 use self::model::{NodeDepartureKind, NodeRegistration, PersistedNode};
 use crate::{
-    ROWS, Store, StoreError, Tx, audit,
+    Commit, ROWS, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -79,68 +79,73 @@ impl Store {
         lost: &[NodeId],
         departed: &[(NodeRegistration, NodeDepartureKind)],
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        for registered in registered.chunks(ROWS) {
-            let mut upsert = Statement::new(
-                &tx,
-                "INSERT INTO nodes (node, region, incarnation, version, edge_url, strict, epoch, \
-                 seq, lease_ms) VALUES ",
-            );
-            upsert.rows(registered, |row, (who, applied)| {
-                let lease_ms = u64::try_from(who.lease.as_millis()).unwrap_or(u64::MAX);
-                row.bind(who.node.as_str())
-                    .bind(who.region.as_str())
-                    .bind(who.incarnation.cast_signed())
-                    .bind(&who.version)
-                    .bind(&who.edge_url)
-                    .bind(i64::from(who.strict))
-                    .bind(sql(applied.epoch))
-                    .bind(sql(applied.seq))
-                    .bind(sql(lease_ms));
-            });
-            upsert.push(
-                " ON CONFLICT (node) DO UPDATE SET region = excluded.region, \
-                 incarnation = excluded.incarnation, version = excluded.version, \
-                 edge_url = excluded.edge_url, strict = excluded.strict, epoch = excluded.epoch, \
-                 seq = excluded.seq, lease_ms = excluded.lease_ms, lost_at_ms = NULL",
-            );
-            upsert.build().execute(&mut *tx).await?;
-        }
-        for lost in lost.chunks(ROWS) {
-            let mut update = Statement::new(
-                &tx,
-                "UPDATE nodes SET lost_at_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) \
-                 WHERE lost_at_ms IS NULL AND node IN ",
-            );
-            update.list(lost.iter().map(NodeId::as_str));
-            update.build().execute(&mut *tx).await?;
-        }
-        for (who, departure) in departed {
-            depart(&mut tx, who, *departure).await?;
-        }
-        sqlx::query(
-            "DELETE FROM nodes \
-             WHERE lost_at_ms < CAST(unixepoch('subsec') * 1000 AS BIGINT) - $1",
-        )
-        .bind(sql(REMEMBERED_MS))
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.transaction(None, |mut tx| async {
+            for registered in registered.chunks(ROWS) {
+                let mut upsert = Statement::new(
+                    &tx,
+                    "INSERT INTO nodes (node, region, incarnation, version, edge_url, strict, \
+                     epoch, seq, lease_ms) VALUES ",
+                );
+                upsert.rows(registered, |row, (who, applied)| {
+                    let lease_ms = u64::try_from(who.lease.as_millis()).unwrap_or(u64::MAX);
+                    row.bind(who.node.as_str())
+                        .bind(who.region.as_str())
+                        .bind(who.incarnation.cast_signed())
+                        .bind(&who.version)
+                        .bind(&who.edge_url)
+                        .bind(i64::from(who.strict))
+                        .bind(sql(applied.epoch))
+                        .bind(sql(applied.seq))
+                        .bind(sql(lease_ms));
+                });
+                upsert.push(
+                    " ON CONFLICT (node) DO UPDATE SET region = excluded.region, \
+                     incarnation = excluded.incarnation, version = excluded.version, \
+                     edge_url = excluded.edge_url, strict = excluded.strict, \
+                     epoch = excluded.epoch, seq = excluded.seq, lease_ms = excluded.lease_ms, \
+                     lost_at_ms = NULL",
+                );
+                upsert.build().execute(&mut *tx).await?;
+            }
+            for lost in lost.chunks(ROWS) {
+                let mut update = Statement::new(
+                    &tx,
+                    "UPDATE nodes SET lost_at_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) \
+                     WHERE lost_at_ms IS NULL AND node IN ",
+                );
+                update.list(lost.iter().map(NodeId::as_str));
+                update.build().execute(&mut *tx).await?;
+            }
+            for (who, departure) in departed {
+                depart(&mut tx, who, *departure).await?;
+            }
+            sqlx::query(
+                "DELETE FROM nodes \
+                 WHERE lost_at_ms < CAST(unixepoch('subsec') * 1000 AS BIGINT) - $1",
+            )
+            .bind(sql(REMEMBERED_MS))
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Marks a node as forgotten, and records that in the audit log.
     pub async fn forget_node(&self, who: &NodeRegistration, by: &Author) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        depart(&mut tx, who, NodeDepartureKind::Forgotten).await?;
-        let done = AuditDraft::new_successful(
-            AuditCategory::Operation,
-            AuditAction::NODE_FORGET,
-            by.clone(),
-        );
-        let detail = json!({"region": who.region.as_str()});
-        audit::append(&mut tx, &[AuditDraft { target: who.node.to_string(), detail, ..done }])
-            .await?;
-        Ok(tx.commit().await?)
+        self.transaction(None, |mut tx| async {
+            depart(&mut tx, who, NodeDepartureKind::Forgotten).await?;
+            let done = AuditDraft::new_successful(
+                AuditCategory::Operation,
+                AuditAction::NODE_FORGET,
+                by.clone(),
+            );
+            let detail = json!({"region": who.region.as_str()});
+            audit::append(&mut tx, &[AuditDraft { target: who.node.to_string(), detail, ..done }])
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Nodes that are remembered.

@@ -12,12 +12,12 @@ use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 use self::model::{Import, ImportCounts, ImportId};
 pub(crate) use self::{link::mark_linked_blob_certified, plan::record_imported};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::row::from_row,
+    db::{row::from_row, states::with_states},
     jobs::FencingToken,
     now_ms, number, sql,
 };
@@ -121,9 +121,10 @@ async fn end_import(
     problem: &str,
     author: Option<&Author>,
 ) -> Result<bool, StoreError> {
-    let ended = sqlx::query(
-        "UPDATE imports SET state = $1, problem = $2, ended_at_ms = $3 WHERE id = $4 AND state < 3",
-    )
+    let ended = sqlx::query(with_states!(
+        "UPDATE imports SET state = $1, problem = $2, ended_at_ms = $3 \
+         WHERE id = $4 AND state < {import.done}"
+    ))
     .bind(i64::from(state as i32))
     .bind(problem)
     .bind(sql(now_ms()))
@@ -143,44 +144,46 @@ impl Store {
     /// Starts an import, or returns the one that is already running for the account. A real import stops a running dry
     /// run.
     pub async fn begin_import(&self, new: &Import) -> Result<Import, StoreError> {
-        let mut tx = self.write().await?;
-        if !new.is_dry_run {
-            sqlx::query(
-                "UPDATE imports SET state = 5, ended_at_ms = $1 \
-                 WHERE publisher = $2 AND is_dry = 1 AND state < 3",
-            )
-            .bind(sql(now_ms()))
+        self.transaction(None, |mut tx| async {
+            if !new.is_dry_run {
+                sqlx::query(with_states!(
+                    "UPDATE imports SET state = {import.stopped}, ended_at_ms = $1 \
+                     WHERE publisher = $2 AND is_dry = 1 AND state < {import.done}"
+                ))
+                .bind(sql(now_ms()))
+                .bind(&new.publisher)
+                .execute(&mut *tx)
+                .await?;
+            }
+            let running: Option<Row> = sqlx::query_as(with_states!(select!(
+                "WHERE publisher = $1 AND state < {import.done} LIMIT 1"
+            )))
             .bind(&new.publisher)
+            .fetch_optional(&mut *tx)
+            .await?;
+            if let Some(running) = running {
+                let running = running.into_import(&mut tx).await?;
+                return Ok(Commit(tx, running));
+            }
+            sqlx::query(with_states!(
+                "INSERT INTO imports (id, publisher, prefix, is_dry, state, problem, begun_at_ms, \
+                 ended_at_ms, key, begun_by) \
+                 VALUES ($1, $2, $3, $4, {import.reading}, '', $5, 0, $6, $7)"
+            ))
+            .bind(new.id.as_str())
+            .bind(&new.publisher)
+            .bind(&new.prefix)
+            .bind(i64::from(new.is_dry_run))
+            .bind(sql(new.started_at_ms))
+            .bind(&new.author.key_id)
+            .bind(&new.author.name)
             .execute(&mut *tx)
             .await?;
-        }
-        let running: Option<Row> =
-            sqlx::query_as(select!("WHERE publisher = $1 AND state < 3 LIMIT 1"))
-                .bind(&new.publisher)
-                .fetch_optional(&mut *tx)
-                .await?;
-        if let Some(running) = running {
-            let running = running.into_import(&mut tx).await?;
-            tx.commit().await?;
-            return Ok(running);
-        }
-        sqlx::query(
-            "INSERT INTO imports (id, publisher, prefix, is_dry, state, problem, begun_at_ms, \
-             ended_at_ms, key, begun_by) VALUES ($1, $2, $3, $4, 1, '', $5, 0, $6, $7)",
-        )
-        .bind(new.id.as_str())
-        .bind(&new.publisher)
-        .bind(&new.prefix)
-        .bind(i64::from(new.is_dry_run))
-        .bind(sql(new.started_at_ms))
-        .bind(&new.author.key_id)
-        .bind(&new.author.name)
-        .execute(&mut *tx)
-        .await?;
-        audit::append(&mut tx, &[audit_entry(AuditAction::IMPORT_BEGIN, new, new.author.clone())])
-            .await?;
-        tx.commit().await?;
-        Ok(new.clone())
+            let entry = audit_entry(AuditAction::IMPORT_BEGIN, new, new.author.clone());
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, new.clone()))
+        })
+        .await
     }
 
     /// Returns the import with this ID.
@@ -205,10 +208,11 @@ impl Store {
     /// Returns the oldest unfinished import, which is the next to run.
     pub async fn next_unfinished_import(&self) -> Result<Option<Import>, StoreError> {
         let mut readers = self.readers.acquire().await?;
-        let row: Option<Row> =
-            sqlx::query_as(select!("WHERE state < 3 ORDER BY begun_at_ms, id LIMIT 1"))
-                .fetch_optional(&mut *readers)
-                .await?;
+        let row: Option<Row> = sqlx::query_as(with_states!(select!(
+            "WHERE state < {import.done} ORDER BY begun_at_ms, id LIMIT 1"
+        )))
+        .fetch_optional(&mut *readers)
+        .await?;
         match row {
             Some(row) => row.into_import(&mut readers).await.map(Some),
             None => Ok(None),
@@ -221,11 +225,12 @@ impl Store {
         id: &ImportId,
         author: &Author,
     ) -> Result<Option<Import>, StoreError> {
-        let mut tx = self.write().await?;
-        end_import(&mut tx, id, ImportState::Stopped, "", Some(author)).await?;
-        let import = find_import_by_id(&mut tx, id).await?;
-        tx.commit().await?;
-        Ok(import)
+        self.transaction(None, |mut tx| async {
+            end_import(&mut tx, id, ImportState::Stopped, "", Some(author)).await?;
+            let import = find_import_by_id(&mut tx, id).await?;
+            Ok(Commit(tx, import))
+        })
+        .await
     }
 
     /// Updates the state of an import. Returns false if it has been stopped.
@@ -236,20 +241,22 @@ impl Store {
         state: ImportState,
         problem: &str,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let updated = match state {
-            ImportState::Reading | ImportState::Moving => {
-                let update = sqlx::query(
-                    "UPDATE imports SET state = $1, problem = $2 WHERE id = $3 AND state < 3",
-                );
-                let update = update.bind(i64::from(state as i32)).bind(problem).bind(id.as_str());
-                update.execute(&mut *tx).await?.rows_affected() == 1
-            }
-            _ => end_import(&mut tx, id, state, problem, None).await?,
-        };
-        tx.commit().await?;
-        Ok(updated)
+        self.transaction(fence, |mut tx| async {
+            let updated = match state {
+                ImportState::Reading | ImportState::Moving => {
+                    let update = sqlx::query(with_states!(
+                        "UPDATE imports SET state = $1, problem = $2 \
+                         WHERE id = $3 AND state < {import.done}"
+                    ));
+                    let update =
+                        update.bind(i64::from(state as i32)).bind(problem).bind(id.as_str());
+                    update.execute(&mut *tx).await?.rows_affected() == 1
+                }
+                _ => end_import(&mut tx, id, state, problem, None).await?,
+            };
+            Ok(Commit(tx, updated))
+        })
+        .await
     }
 
     /// Deletes one batch of rows from earlier imports of the same account. Returns false if none were left.
@@ -258,32 +265,33 @@ impl Store {
         fence: FencingToken,
         current: &Import,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let previous: Option<String> = sqlx::query_scalar(
-            "SELECT id FROM imports WHERE publisher = $1 AND id <> $2 AND state >= 3 LIMIT 1",
-        )
-        .bind(&current.publisher)
-        .bind(current.id.as_str())
-        .fetch_optional(&mut *tx)
-        .await?;
-        let Some(previous) = previous else { return Ok(false) };
-        let deleted = sqlx::query(
-            "DELETE FROM import_files WHERE import = $1 AND remote IN \
-             (SELECT remote FROM import_files WHERE import = $1 LIMIT $2)",
-        )
-        .bind(&previous)
-        .bind(PRUNE_BATCH_SIZE)
-        .execute(&mut *tx)
-        .await?;
-        if deleted.rows_affected() == 0 {
-            sqlx::query("DELETE FROM imports WHERE id = $1")
-                .bind(&previous)
-                .execute(&mut *tx)
-                .await?;
-        }
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(fence, |mut tx| async {
+            let previous: Option<String> = sqlx::query_scalar(with_states!(
+                "SELECT id FROM imports \
+                 WHERE publisher = $1 AND id <> $2 AND state >= {import.done} LIMIT 1"
+            ))
+            .bind(&current.publisher)
+            .bind(current.id.as_str())
+            .fetch_optional(&mut *tx)
+            .await?;
+            let Some(previous) = previous else { return Ok(Rollback(false)) };
+            let deleted = sqlx::query(
+                "DELETE FROM import_files WHERE import = $1 AND remote IN \
+                 (SELECT remote FROM import_files WHERE import = $1 LIMIT $2)",
+            )
+            .bind(&previous)
+            .bind(PRUNE_BATCH_SIZE)
+            .execute(&mut *tx)
+            .await?;
+            if deleted.rows_affected() == 0 {
+                sqlx::query("DELETE FROM imports WHERE id = $1")
+                    .bind(&previous)
+                    .execute(&mut *tx)
+                    .await?;
+            }
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 

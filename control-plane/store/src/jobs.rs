@@ -5,7 +5,7 @@ pub mod fence;
 use std::time::Duration;
 
 pub use self::fence::FencingToken;
-use crate::{Store, StoreError, Tx, sql};
+use crate::{Commit, Store, StoreError, Tx, sql};
 
 impl FencingToken {
     /// Of which job.
@@ -44,23 +44,23 @@ impl Store {
         holder: &str,
         lease: Duration,
     ) -> Result<Option<FencingToken>, StoreError> {
-        let mut tx = self.write().await?;
-        let taken: Option<i64> = sqlx::query_scalar(
-            "INSERT INTO jobs (name, holder, fence, until_ms) \
-             VALUES ($1, $2, 1, CAST(unixepoch('subsec') * 1000 AS BIGINT) + $3) \
-             ON CONFLICT (name) DO UPDATE SET holder = excluded.holder, fence = jobs.fence + 1, \
-             until_ms = excluded.until_ms \
-             WHERE jobs.until_ms <= CAST(unixepoch('subsec') * 1000 AS BIGINT) OR $4 = 1 \
-             RETURNING fence",
-        )
-        .bind(job)
-        .bind(holder)
-        .bind(millis(lease))
-        .bind(i64::from(!self.is_shared()))
-        .fetch_optional(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(taken.map(|number| FencingToken { job, number }))
+        self.transaction(None, |mut tx| async {
+            let taken: Option<i64> = sqlx::query_scalar(
+                "INSERT INTO jobs (name, holder, fence, until_ms) VALUES ($1, $2, 1, \
+                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $3) ON CONFLICT (name) DO UPDATE SET \
+                 holder = excluded.holder, fence = jobs.fence + 1, until_ms = excluded.until_ms \
+                 WHERE jobs.until_ms <= CAST(unixepoch('subsec') * 1000 AS BIGINT) OR $4 = 1 \
+                 RETURNING fence",
+            )
+            .bind(job)
+            .bind(holder)
+            .bind(millis(lease))
+            .bind(i64::from(!self.is_shared()))
+            .fetch_optional(&mut *tx)
+            .await?;
+            Ok(Commit(tx, taken.map(|number| FencingToken { job, number })))
+        })
+        .await
     }
 
     /// Has it for longer. Says whether one still had it.
@@ -77,9 +77,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::Superseded`], if somebody has.
     pub async fn must_have(&self, fence: FencingToken) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |tx| async { Ok(Commit(tx, ())) }).await
     }
 
     /// Gives it back.
@@ -88,18 +86,17 @@ impl Store {
     }
 
     async fn set_job(&self, fence: FencingToken, lease_ms: i64) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let set = sqlx::query(
-            "UPDATE jobs SET until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $1 \
-             WHERE name = $2 AND fence = $3",
-        )
-        .bind(lease_ms)
-        .bind(fence.job)
-        .bind(fence.number)
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(set.rows_affected() == 1)
+        self.execute(None, || {
+            sqlx::query(
+                "UPDATE jobs SET until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $1 \
+                 WHERE name = $2 AND fence = $3",
+            )
+            .bind(lease_ms)
+            .bind(fence.job)
+            .bind(fence.number)
+        })
+        .await
+        .map(|rows| rows == 1)
     }
 }
 

@@ -21,7 +21,7 @@ use self::{
     row::{Row, select},
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -197,20 +197,21 @@ impl Store {
         let id = key.id().parse().map_err(|_| StoreError::Damaged { what: "API key" })?;
         let settings = Settings { scopes, ..Settings::unrestricted() };
         let new = NewKey { id, name: name.to_owned(), text, settings };
-        let mut tx = self.write().await?;
-        let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
-        if is_new {
-            let draft = AuditDraft::new_successful(
-                AuditCategory::Operation,
-                AuditAction::KEY_CREATE,
-                by.clone(),
-            );
-            let detail = json!({"name": name, "after": {"scopes": scopes.names()}});
-            let draft = AuditDraft { target: new.id.to_string(), detail, ..draft };
-            audit::append(&mut tx, &[draft]).await?;
-        }
-        tx.commit().await?;
-        Ok(is_new)
+        self.transaction(None, |mut tx| async {
+            let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
+            if is_new {
+                let draft = AuditDraft::new_successful(
+                    AuditCategory::Operation,
+                    AuditAction::KEY_CREATE,
+                    by.clone(),
+                );
+                let detail = json!({"name": name, "after": {"scopes": scopes.names()}});
+                let draft = AuditDraft { target: new.id.to_string(), detail, ..draft };
+                audit::append(&mut tx, &[draft]).await?;
+            }
+            Ok(Commit(tx, is_new))
+        })
+        .await
     }
 
     /// Notes when keys were last used.
@@ -218,22 +219,27 @@ impl Store {
         // In one order everywhere: two that wait for each other's rows would wait for ever.
         let mut uses: Vec<_> = uses.iter().collect();
         uses.sort_by_key(|(id, _)| *id);
-        let mut tx = self.write().await?;
-        for uses in uses.chunks(super::ROWS) {
-            let mut upsert =
-                Statement::new(&tx, "INSERT INTO api_key_uses (key, used_at_ms, address) VALUES ");
-            upsert.rows(uses, |row, (id, last)| {
-                let address = last.address.map(|it| it.to_string()).unwrap_or_default();
-                row.bind(id.as_str()).bind(sql(last.at_ms)).bind(address);
-            });
-            upsert.push(
-                " ON CONFLICT (key) DO UPDATE SET used_at_ms = excluded.used_at_ms, \
-                 address = excluded.address WHERE api_key_uses.used_at_ms < excluded.used_at_ms",
-            );
-            upsert.build().execute(&mut *tx).await?;
-        }
-        crate::analytics::record_api_calls(&mut tx, &uses).await?;
-        Ok(tx.commit().await?)
+        self.transaction(None, |mut tx| async {
+            for uses in uses.chunks(super::ROWS) {
+                let mut upsert = Statement::new(
+                    &tx,
+                    "INSERT INTO api_key_uses (key, used_at_ms, address) VALUES ",
+                );
+                upsert.rows(uses, |row, (id, last)| {
+                    let address = last.address.map(|it| it.to_string()).unwrap_or_default();
+                    row.bind(id.as_str()).bind(sql(last.at_ms)).bind(address);
+                });
+                upsert.push(
+                    " ON CONFLICT (key) DO UPDATE SET used_at_ms = excluded.used_at_ms, \
+                     address = excluded.address \
+                     WHERE api_key_uses.used_at_ms < excluded.used_at_ms",
+                );
+                upsert.build().execute(&mut *tx).await?;
+            }
+            crate::analytics::record_api_calls(&mut tx, &uses).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 

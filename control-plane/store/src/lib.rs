@@ -59,7 +59,12 @@ pub use self::db::{
     lock::{StoreLock, create_folder},
 };
 use self::{
-    db::{lineage::LogHeadQueries, location::Pools, to_postgres},
+    db::{
+        lineage::LogHeadQueries,
+        location::Pools,
+        to_postgres,
+        transaction::Outcome::{Commit, Rollback},
+    },
     purge::hooks,
 };
 
@@ -253,7 +258,7 @@ impl Store {
         }
     }
 
-    /// Begins a transaction that writes anything but the log.
+    /// Begins a write transaction that has no timeout, fencing or retry. Store methods use `Store::transaction`, which adds them.
     pub fn write(&self) -> BoxFuture<'_, Result<Tx, sqlx::Error>> {
         Box::pin(self.writer.begin_with(match self.location {
             Location::File(_) => "BEGIN IMMEDIATE",

@@ -23,9 +23,9 @@ use self::{
     model::{Action, CommittedChange, Request, new_id},
 };
 use crate::{
-    ROWS, Store, StoreError, Tx, audit,
+    Commit, End, ROWS, Store, StoreError, Tx, audit,
     audit::change_entries::ChangeEntries,
-    db::{id_limits::Quota, listen, statement::Statement},
+    db::{id_limits::Quota, listen, statement::Statement, transaction::Outcome},
     purge::{receipts, receipts::Found},
     sql,
 };
@@ -94,29 +94,32 @@ impl Store {
         most: Most,
         requests: &[Request],
     ) -> Result<Committed, StoreError> {
-        let mut batch = self.begin(most).await?;
-        let tokens = requests.iter().filter_map(|it| Some((&*it.by.name, it.token.as_deref()?)));
-        batch.used = receipts::used(&mut batch.tx, tokens).await?;
-        for request in requests {
-            // Whoever stores locks that job before blobs, and other changes of this transaction lock blobs, too.
-            if let Action::Certify(certified) = &request.action
-                && let Err(error) = certified.fence.hold(&mut batch.tx).await
-                && !matches!(error, StoreError::Superseded { .. })
-            {
-                return Err(error);
+        self.log_transaction(None, |tx, end| async move {
+            let mut batch = self.new_batch(tx, &end, most);
+            let tokens =
+                requests.iter().filter_map(|it| Some((&*it.by.name, it.token.as_deref()?)));
+            batch.used = receipts::used(&mut batch.tx, tokens).await?;
+            for request in requests {
+                // Whoever stores locks that job before blobs, and other changes of this transaction lock blobs, too.
+                if let Action::Certify(certified) = &request.action
+                    && let Err(error) = certified.fence.hold(&mut batch.tx).await
+                    && !matches!(error, StoreError::Superseded { .. })
+                {
+                    return Err(error);
+                }
             }
-        }
-        let mut outcomes = Vec::with_capacity(requests.len());
-        for request in requests {
-            outcomes.push(batch.take(request).await?);
-        }
-        batch.commit(key, outcomes).await
+            let mut outcomes = Vec::with_capacity(requests.len());
+            for request in requests {
+                outcomes.push(batch.take(request).await?);
+            }
+            batch.finish(key, outcomes).await
+        })
+        .await
     }
 
-    async fn begin(&self, most: Most) -> Result<Batch, StoreError> {
-        let (tx, end) = self.write_log().await?;
+    fn new_batch(&self, tx: Tx, end: &End, most: Most) -> Batch {
         let first = Position { seq: end.head.seq + 1, ..end.head };
-        Ok(Batch {
+        Batch {
             tx,
             now_ms: end.now_ms,
             first,
@@ -132,7 +135,7 @@ impl Store {
             max_keys: most.keys,
             has_told_names: false,
             told: ChangeEntries::default(),
-        })
+        }
     }
 }
 
@@ -217,11 +220,11 @@ impl Batch {
         }
     }
 
-    async fn commit(
+    async fn finish(
         mut self,
         key: &Arc<SigningKey>,
         outcomes: Vec<Result<CommittedChange, LogRequestRefused>>,
-    ) -> Result<Committed, StoreError> {
+    ) -> Result<Outcome<Committed>, StoreError> {
         let changes = std::mem::take(&mut self.changes);
         let frames = pack(key, self.first, self.now_ms, changes).await;
         let head = Position { seq: self.next.seq - 1, ..self.next };
@@ -246,9 +249,8 @@ impl Batch {
         if let Some(teller) = self.teller.filter(|_| !frames.is_empty()) {
             listen::tell(&mut self.tx, teller).await?;
         }
-        self.tx.commit().await?;
         let new = self.new.into_iter().map(|(change, _, _)| change).collect();
-        Ok(Committed { head, frames, outcomes, new, pool: self.pool })
+        Ok(Commit(self.tx, Committed { head, frames, outcomes, new, pool: self.pool }))
     }
 
     async fn insert_frames(&mut self, frames: &[Frame]) -> Result<(), StoreError> {

@@ -13,7 +13,7 @@ use wcdn_proto::KeyId;
 pub(crate) use self::invitations::revoke_invitations;
 use self::model::{Member, Membership, Role};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -191,26 +191,25 @@ impl Store {
         member: &Member,
         author: &Author,
     ) -> Result<Result<Member, MemberRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if load_and_lock(&mut tx, vault).await?.is_none() {
-            return Ok(Err(MemberRefused::NoVault));
-        }
-        let consents =
-            consent::is_consent_implied(&mut tx, &author.key_id, member.key.as_str()).await?;
-        if !upsert_member(&mut tx, vault, member, consents).await? {
-            return Ok(Err(MemberRefused::LimitReached {
-                resource: "members",
-                limit: MAX_MEMBERS,
-            }));
-        }
-        let saved = find_member(&mut tx, vault, &member.key).await?.ok_or(CORRUPT_MEMBER_ERROR)?;
-        audit::append(
-            &mut tx,
-            &[audit_entry(AuditAction::MEMBER_SET, vault, audit_detail(&saved), author)],
-        )
-        .await?;
-        tx.commit().await?;
-        Ok(Ok(saved))
+        self.transaction(None, |mut tx| async {
+            if load_and_lock(&mut tx, vault).await?.is_none() {
+                return Ok(Rollback(Err(MemberRefused::NoVault)));
+            }
+            let consents =
+                consent::is_consent_implied(&mut tx, &author.key_id, member.key.as_str()).await?;
+            if !upsert_member(&mut tx, vault, member, consents).await? {
+                return Ok(Rollback(Err(MemberRefused::LimitReached {
+                    resource: "members",
+                    limit: MAX_MEMBERS,
+                })));
+            }
+            let saved =
+                find_member(&mut tx, vault, &member.key).await?.ok_or(CORRUPT_MEMBER_ERROR)?;
+            let entry = audit_entry(AuditAction::MEMBER_SET, vault, audit_detail(&saved), author);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok(saved)))
+        })
+        .await
     }
 
     /// Removes a member, the invitations that it could use to rejoin, and the secrets sealed only to it. Returns false
@@ -221,27 +220,28 @@ impl Store {
         key: &KeyId,
         author: &Author,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        // A concurrent attempt to accept an invitation waits for this lock, and then finds none.
-        if load_and_lock(&mut tx, vault).await?.is_none() {
-            return Ok(false);
-        }
-        let removed: Option<String> = sqlx::query_scalar(
-            "DELETE FROM members WHERE vault = $1 AND member = $2 RETURNING recipient",
-        )
-        .bind(vault.as_str())
-        .bind(key.as_str())
-        .fetch_optional(&mut *tx)
-        .await?;
-        let Some(recipient) = removed else { return Ok(false) };
-        vaults::invalidate_edge_access_cache(&mut tx, vault).await?;
-        revoke_invitations(&mut tx, Some(vault), key, author).await?;
-        secrets::delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
-        let detail = json!({"key": key.as_str()});
-        audit::append(&mut tx, &[audit_entry(AuditAction::MEMBER_REMOVE, vault, detail, author)])
+        self.transaction(None, |mut tx| async {
+            // A concurrent attempt to accept an invitation waits for this lock, and then finds none.
+            if load_and_lock(&mut tx, vault).await?.is_none() {
+                return Ok(Rollback(false));
+            }
+            let removed: Option<String> = sqlx::query_scalar(
+                "DELETE FROM members WHERE vault = $1 AND member = $2 RETURNING recipient",
+            )
+            .bind(vault.as_str())
+            .bind(key.as_str())
+            .fetch_optional(&mut *tx)
             .await?;
-        tx.commit().await?;
-        Ok(true)
+            let Some(recipient) = removed else { return Ok(Rollback(false)) };
+            vaults::invalidate_edge_access_cache(&mut tx, vault).await?;
+            revoke_invitations(&mut tx, Some(vault), key, author).await?;
+            secrets::delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
+            let detail = json!({"key": key.as_str()});
+            let entry = audit_entry(AuditAction::MEMBER_REMOVE, vault, detail, author);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 

@@ -11,7 +11,7 @@ use self::model::{
     target::{Key, Kind},
 };
 use crate::{
-    ROWS, Store, StoreError, Tx,
+    Commit, ROWS, Rollback, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
     jobs::FencingToken,
     log, number, sql,
@@ -222,29 +222,27 @@ impl Store {
         turn: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        if let Some(turn) = turn {
-            turn.hold(&mut tx).await?;
-        }
-        let next =
-            sqlx::query("UPDATE origin_notes SET revision = revision + 1 WHERE revision = $1")
-                .bind(revision)
-                .execute(&mut *tx)
-                .await?;
-        if next.rows_affected() == 0 {
-            return Ok(false);
-        }
-        for key in gone {
-            forget(&mut tx, key).await?;
-        }
-        for noted in noted.chunks(ROWS) {
-            keep_rows(&mut tx, noted).await?;
-        }
-        keep_probes(&mut tx, noted).await?;
-        keep_cells(&mut tx, noted).await?;
-        keep_changes(&mut tx, changes, now_ms).await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(turn, |mut tx| async {
+            let next =
+                sqlx::query("UPDATE origin_notes SET revision = revision + 1 WHERE revision = $1")
+                    .bind(revision)
+                    .execute(&mut *tx)
+                    .await?;
+            if next.rows_affected() == 0 {
+                return Ok(Rollback(false));
+            }
+            for key in gone {
+                forget(&mut tx, key).await?;
+            }
+            for noted in noted.chunks(ROWS) {
+                keep_rows(&mut tx, noted).await?;
+            }
+            keep_probes(&mut tx, noted).await?;
+            keep_cells(&mut tx, noted).await?;
+            keep_changes(&mut tx, changes, now_ms).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 

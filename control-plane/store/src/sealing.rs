@@ -79,7 +79,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_was_sealed_opens_under_its_name_and_no_other(secret: Vec<u8>, name in "[a-z]{1,9}") {
+        fn sealed_value_opens_only_under_its_own_name(secret: Vec<u8>, name in "[a-z]{1,9}") {
             let sealer = Sealer::new([&[7; 32]]);
             let sealed = sealer.seal(&name, &secret);
             let opened = sealer.open(&name, &sealed);
@@ -88,13 +88,13 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_open_or_not(bytes: Vec<u8>) {
+        fn arbitrary_bytes_never_decrypt(bytes: Vec<u8>) {
             prop_assert!(Sealer::new([&[7; 32]]).open("a", &bytes).is_none());
         }
     }
 
     #[test]
-    fn while_keys_are_changed_both_open_and_the_old_one_says_so() {
+    fn previous_key_still_decrypts_and_flags_the_value_for_resealing() {
         let (old, new) = ([1; 32], [2; 32]);
         let sealed = Sealer::new([&old]).seal("a", b"secret");
         let opened = Sealer::new([&new, &old]).open("a", &sealed).unwrap();

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use self::model::{UrlSigningKey, UrlSigningKeys};
 use crate::{
-    Store, StoreError, audit,
+    Commit, Rollback, Store, StoreError, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -51,35 +51,37 @@ impl Store {
         grace_ms: u64,
         author: &Author,
     ) -> Result<Result<u32, SigningKeyRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(vault) = load_and_lock(&mut tx, vault).await? else {
-            return Ok(Err(SigningKeyRefused::NoVault));
-        };
-        let id = vault.id.as_str();
-        let stored: String = sqlx::query_scalar("SELECT link_keys FROM vaults WHERE id = $1")
-            .bind(id)
-            .fetch_one(&mut *tx)
-            .await?;
-        let before: UrlSigningKeys = stored.parse().map_err(|()| CORRUPT_SIGNING_KEY_ERROR)?;
-        let Some(keys) = before.rotated(now_ms(), grace_ms) else {
-            return Ok(Err(SigningKeyRefused::Full));
-        };
-        sqlx::query("UPDATE vaults SET link_keys = $1 WHERE id = $2")
-            .bind(keys.to_string())
-            .bind(id)
-            .execute(&mut *tx)
-            .await?;
-        names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
-        let number = keys.into_vec().last().map_or(0, |latest| latest.number);
-        let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
-        let draft = AuditDraft::new_successful(
-            AuditCategory::Operation,
-            AuditAction::LINK_ROTATE,
-            author.clone(),
-        );
-        audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..draft }]).await?;
-        tx.commit().await?;
-        Ok(Ok(number))
+        self.transaction(None, |mut tx| async {
+            let Some(vault) = load_and_lock(&mut tx, vault).await? else {
+                return Ok(Rollback(Err(SigningKeyRefused::NoVault)));
+            };
+            let id = vault.id.as_str();
+            let stored: String = sqlx::query_scalar("SELECT link_keys FROM vaults WHERE id = $1")
+                .bind(id)
+                .fetch_one(&mut *tx)
+                .await?;
+            let before: UrlSigningKeys = stored.parse().map_err(|()| CORRUPT_SIGNING_KEY_ERROR)?;
+            let Some(keys) = before.rotated(now_ms(), grace_ms) else {
+                return Ok(Rollback(Err(SigningKeyRefused::Full)));
+            };
+            sqlx::query("UPDATE vaults SET link_keys = $1 WHERE id = $2")
+                .bind(keys.to_string())
+                .bind(id)
+                .execute(&mut *tx)
+                .await?;
+            names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
+            let number = keys.into_vec().last().map_or(0, |latest| latest.number);
+            let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
+            let draft = AuditDraft::new_successful(
+                AuditCategory::Operation,
+                AuditAction::LINK_ROTATE,
+                author.clone(),
+            );
+            audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..draft }])
+                .await?;
+            Ok(Commit(tx, Ok(number)))
+        })
+        .await
     }
 }
 

@@ -21,12 +21,12 @@ use wcdn_proto::site::lookup_name;
 
 use self::model::{Site, SiteRefused};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::{row::from_row, statement::Statement, transaction::retry_deadlocks},
+    db::{row::from_row, statement::Statement},
     domains,
     files::names,
     number, sql, vaults,
@@ -108,8 +108,7 @@ impl Store {
     /// Creates a site together with its vault.
     pub async fn add_site(&self, name: &str, vault: &Vault, author: &Author) -> SiteResult<Site> {
         self.reserve_freed_names().await?;
-        retry_deadlocks(|| async {
-            let mut tx = self.write().await?;
+        self.transaction(None, |mut tx| async {
             let claimed = sqlx::query(
                 "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
                  created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
@@ -124,30 +123,27 @@ impl Store {
             .execute(&mut *tx)
             .await?;
             if claimed.rows_affected() == 0 {
-                return Ok(Err(SiteRefused::NameTaken(name.to_owned())));
+                return Ok(Rollback(Err(SiteRefused::NameTaken(name.to_owned()))));
             }
             let vault = match vaults::insert_vault(&mut tx, vault, author).await? {
                 Ok(vault) => vault,
-                Err(refused) => return Ok(Err(SiteRefused::Vault(refused))),
+                Err(refused) => return Ok(Rollback(Err(SiteRefused::Vault(refused)))),
             };
             let site = load(&mut tx, vault).await?.ok_or(StoreError::Damaged { what: "site" })?;
             record(&mut tx, AuditAction::SITE_CREATE, &site, json!({}), author).await?;
-            tx.commit().await?;
-            Ok(Ok(site))
+            Ok(Commit(tx, Ok(site)))
         })
         .await
     }
 
     /// Deletes a site with its deploys and domains. Its vault remains.
     pub async fn remove_site(&self, site: &Site, author: &Author) -> SiteResult<()> {
-        retry_deadlocks(|| async {
-            let mut tx = self.write().await?;
+        self.transaction(None, |mut tx| async {
             let Some(site) = lock(&mut tx, site).await? else {
-                return Ok(Err(SiteRefused::NoSite(site.name.clone())));
+                return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
             delete_for_vault(&mut tx, &site.vault, author).await?;
-            tx.commit().await?;
-            Ok(Ok(()))
+            Ok(Commit(tx, Ok(())))
         })
         .await
     }

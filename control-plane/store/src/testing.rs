@@ -1,6 +1,9 @@
 //! Fresh stores for tests, on both databases.
 
-use std::{collections::BTreeMap, path::PathBuf};
+#[path = "testing/sqlite_template.rs"]
+mod sqlite_template;
+
+use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 use tempfile::TempDir;
@@ -63,12 +66,16 @@ impl Backend {
         self.create(EMPTY, change).await
     }
 
-    /// Prepares a location. On PostgreSQL, its database is a copy of `template`.
+    /// Prepares a location whose database is a copy of `template`.
     async fn create(self, template: &str, change: impl FnOnce(&mut config::Store)) -> TestStore {
         let folder = tempfile::tempdir().unwrap();
         let mut config = match self {
             Self::Sqlite => {
-                config::Store { path: folder.path().join("a.db"), ..Default::default() }
+                let path = folder.path().join("a.db");
+                if template == MIGRATED {
+                    fs::copy(sqlite_template::sqlite_template().await, &path).unwrap();
+                }
+                config::Store { path, ..Default::default() }
             }
             Self::Postgres => {
                 let url = copy_database(template).await.parse().unwrap();

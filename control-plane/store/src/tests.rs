@@ -83,13 +83,13 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
 
     #[test]
-    fn a_log_that_forgot_its_beginning_amounts_to_the_same_on_sqlite(batches in batches(), kept in 0..6_u64) {
+    fn pruned_log_folds_to_the_same_state_on_sqlite(batches in batches(), kept in 0..6_u64) {
         forgets(Backend::Sqlite, batches, kept);
     }
 
     #[test]
     #[ignore = "needs PostgreSQL"]
-    fn a_log_that_forgot_its_beginning_amounts_to_the_same_on_postgres(batches in batches(), kept in 0..6_u64) {
+    fn pruned_log_folds_to_the_same_state_on_postgres(batches in batches(), kept in 0..6_u64) {
         forgets(Backend::Postgres, batches, kept);
     }
 }
@@ -119,17 +119,17 @@ async fn forgets(on: Backend, batches: Vec<Vec<Action>>, kept: u64) {
 }
 
 on_both!(
-    young_frames_stay_and_old_ones_go,
+    only_frames_older_than_the_retention_are_pruned,
     a_clock_that_was_set_back_makes_no_hole_in_the_log,
-    changes_and_receipts_are_forgotten_with_the_log_and_tokens_work_no_longer,
+    pruning_removes_changes_receipts_and_idempotency_tokens,
     frames_are_found_from_the_middle_of_one,
-    receipts_of_several_control_planes_name_whom_any_of_them_waited_for,
-    what_follows_a_position_is_read_as_it_was_committed,
+    receipts_from_several_control_planes_are_merged,
+    changes_after_a_position_are_read_as_committed,
     a_key_is_known_by_its_hash_alone,
     nodes_are_remembered_with_their_lease_and_since_when_they_are_lost,
 );
 
-async fn young_frames_stay_and_old_ones_go(on: Backend) {
+async fn only_frames_older_than_the_retention_are_pruned(on: Backend) {
     let (_fresh, store) = on.store().await;
     let head = append(&store, vec![Action::Barrier]).await;
     let retention = |before_ms| Retention { before_ms, upto: 0 };
@@ -157,7 +157,7 @@ async fn a_clock_that_was_set_back_makes_no_hole_in_the_log(on: Backend) {
     assert_eq!(store.prune(retention(later + 1), turn).await.unwrap(), 2);
 }
 
-async fn changes_and_receipts_are_forgotten_with_the_log_and_tokens_work_no_longer(on: Backend) {
+async fn pruning_removes_changes_receipts_and_idempotency_tokens(on: Backend) {
     let (_fresh, store) = on.store().await;
     let turn = turn(&store).await;
     let request = || Request {
@@ -183,7 +183,7 @@ async fn changes_and_receipts_are_forgotten_with_the_log_and_tokens_work_no_long
     assert_eq!(store.unsettled(0, 10).await.unwrap(), [second]);
 }
 
-async fn receipts_of_several_control_planes_name_whom_any_of_them_waited_for(on: Backend) {
+async fn receipts_from_several_control_planes_are_merged(on: Backend) {
     let (_fresh, store) = on.store().await;
     let request = || Request { action: Action::Barrier, by: Author::internal("test"), token: None };
     let requests: Vec<_> = (0..300).map(|_| request()).collect();
@@ -219,7 +219,7 @@ async fn receipts_of_several_control_planes_name_whom_any_of_them_waited_for(on:
     assert_eq!(store.those_there(&ids).await.unwrap(), [ids[0].clone()].into());
 }
 
-async fn what_follows_a_position_is_read_as_it_was_committed(on: Backend) {
+async fn changes_after_a_position_are_read_as_committed(on: Backend) {
     let (_fresh, store) = on.store().await;
     let begin = store.head().await.unwrap();
     assert!(matches!(store.after(begin).await.unwrap(), Following::Nothing));
@@ -265,7 +265,7 @@ async fn frames_are_found_from_the_middle_of_one(on: Backend) {
 }
 
 #[tokio::test]
-async fn a_restored_copy_begins_a_log_above_both() {
+async fn restore_starts_an_epoch_above_the_backup_and_the_replaced_store() {
     let (fresh, store) = Backend::Sqlite.store().await;
     let path = fresh.path();
     let copy = fresh.folder.path().join("copy.db");
@@ -316,7 +316,7 @@ async fn a_copy_replaces_a_store_that_is_damaged() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_no_store_is_named() {
+async fn invalid_database_file_is_reported_with_its_path() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("a.db");
     std::fs::write(&path, "this is not a database, and it is long enough to be sure of that")

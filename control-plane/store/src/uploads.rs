@@ -11,7 +11,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 pub use self::{directory::SpoolDirectory, space::SpoolCapacity};
 use crate::{
-    Store, StoreError, Tx,
+    Commit, Rollback, Store, StoreError, Tx,
     db::row::from_row,
     files::model::{File, FileId},
     number, sql,
@@ -208,39 +208,41 @@ impl Store {
             UploadConcatRole::Part => (1, String::new()),
             UploadConcatRole::Concatenated(parts) => (2, parts.join("\n")),
         };
-        let mut tx = self.write().await?;
-        if let Some(capacity) = capacity
-            && !capacity.is_enough_for(&mut tx, upload).await?
-        {
-            return Ok(CreateUploadOutcome::NoSpace);
-        }
-        let inserted = sqlx::query(
-            "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, spool, \
-             expires_at_ms, writer, writer_until_ms, file) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, \
-             CAST(unixepoch('subsec') * 1000 AS BIGINT) + $12, $13) ON CONFLICT DO NOTHING",
-        )
-        .bind(&upload.id)
-        .bind(&upload.key)
-        .bind(upload.head.encode_to_vec())
-        .bind(&upload.metadata)
-        .bind(upload_length_to_db(upload))
-        .bind(sql(upload.received))
-        .bind(kind)
-        .bind(parts)
-        .bind(&upload.spool)
-        .bind(sql(upload.expires_at_ms))
-        .bind(&lease.writer)
-        .bind(LEASE_MS)
-        .bind(upload.version.as_ref().map(UploadedVersion::to_string).unwrap_or_default())
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(if inserted.rows_affected() == 1 {
-            CreateUploadOutcome::Created(lease)
-        } else {
-            CreateUploadOutcome::AlreadyExists
+        self.transaction(None, |mut tx| async {
+            if let Some(capacity) = capacity
+                && !capacity.is_enough_for(&mut tx, upload).await?
+            {
+                return Ok(Rollback(CreateUploadOutcome::NoSpace));
+            }
+            let inserted = sqlx::query(
+                "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, \
+                 spool, expires_at_ms, writer, writer_until_ms, file) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, \
+                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $12, $13) ON CONFLICT DO NOTHING",
+            )
+            .bind(&upload.id)
+            .bind(&upload.key)
+            .bind(upload.head.encode_to_vec())
+            .bind(&upload.metadata)
+            .bind(upload_length_to_db(upload))
+            .bind(sql(upload.received))
+            .bind(kind)
+            .bind(&parts)
+            .bind(&upload.spool)
+            .bind(sql(upload.expires_at_ms))
+            .bind(&lease.writer)
+            .bind(LEASE_MS)
+            .bind(upload.version.as_ref().map(UploadedVersion::to_string).unwrap_or_default())
+            .execute(&mut *tx)
+            .await?;
+            let outcome = if inserted.rows_affected() == 1 {
+                CreateUploadOutcome::Created(lease.clone())
+            } else {
+                CreateUploadOutcome::AlreadyExists
+            };
+            Ok(Commit(tx, outcome))
         })
+        .await
     }
 
     /// Returns the upload with this ID, if this key created it.
@@ -261,26 +263,27 @@ impl Store {
         expires_at_ms: u64,
     ) -> Result<Option<(UploadLease, Upload)>, StoreError> {
         let lease = UploadLease::new(id);
-        let mut tx = self.write().await?;
-        let acquired = sqlx::query(
-            "UPDATE uploads SET writer = $1, expires_at_ms = $2, \
-             writer_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $3 \
-             WHERE id = $4 AND writer_until_ms <= CAST(unixepoch('subsec') * 1000 AS BIGINT)",
-        )
-        .bind(&lease.writer)
-        .bind(sql(expires_at_ms))
-        .bind(LEASE_MS)
-        .bind(id)
-        .execute(&mut *tx)
-        .await?;
-        if acquired.rows_affected() == 0 {
-            return Ok(None);
-        }
-        let row: Row =
-            sqlx::query_as(select!("WHERE id = $1")).bind(id).fetch_one(&mut *tx).await?;
-        let upload = row.into_upload()?;
-        tx.commit().await?;
-        Ok(Some((lease, upload)))
+        self.transaction(None, |mut tx| async {
+            let acquired = sqlx::query(
+                "UPDATE uploads SET writer = $1, expires_at_ms = $2, \
+                 writer_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $3 \
+                 WHERE id = $4 AND writer_until_ms <= CAST(unixepoch('subsec') * 1000 AS BIGINT)",
+            )
+            .bind(&lease.writer)
+            .bind(sql(expires_at_ms))
+            .bind(LEASE_MS)
+            .bind(id)
+            .execute(&mut *tx)
+            .await?;
+            if acquired.rows_affected() == 0 {
+                return Ok(Rollback(None));
+            }
+            let row: Row =
+                sqlx::query_as(select!("WHERE id = $1")).bind(id).fetch_one(&mut *tx).await?;
+            let upload = row.into_upload()?;
+            Ok(Commit(tx, Some((lease.clone(), upload))))
+        })
+        .await
     }
 
     /// Saves an upload's length, offset and expiry. Releases the lease unless `keep_lease` is set. Returns false if the
@@ -291,24 +294,23 @@ impl Store {
         upload: &Upload,
         keep_lease: bool,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let updated = sqlx::query(
-            "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, \
-             writer_until_ms = CASE WHEN $4 = 0 THEN 0 \
-             ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
-             WHERE id = $6 AND writer = $7",
-        )
-        .bind(upload_length_to_db(upload))
-        .bind(sql(upload.received))
-        .bind(sql(upload.expires_at_ms))
-        .bind(i64::from(keep_lease))
-        .bind(LEASE_MS)
-        .bind(&lease.upload)
-        .bind(&lease.writer)
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(updated.rows_affected() == 1)
+        self.execute(None, || {
+            sqlx::query(
+                "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, \
+                 writer_until_ms = CASE WHEN $4 = 0 THEN 0 \
+                 ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
+                 WHERE id = $6 AND writer = $7",
+            )
+            .bind(upload_length_to_db(upload))
+            .bind(sql(upload.received))
+            .bind(sql(upload.expires_at_ms))
+            .bind(i64::from(keep_lease))
+            .bind(LEASE_MS)
+            .bind(&lease.upload)
+            .bind(&lease.writer)
+        })
+        .await
+        .map(|rows| rows == 1)
     }
 
     /// Deletes an upload, unless `holder` is given and another writer has taken over. Returns the name of its spool entry,
@@ -318,32 +320,33 @@ impl Store {
         id: &str,
         holder: Option<&UploadLease>,
     ) -> Result<Option<String>, StoreError> {
-        let mut tx = self.write().await?;
-        let spool_name: Option<String> = sqlx::query_scalar(
-            "DELETE FROM uploads WHERE id = $1 AND ($2 = '' OR writer = $2) RETURNING spool",
-        )
-        .bind(id)
-        .bind(holder.map_or("", |lease| lease.writer.as_str()))
-        .fetch_optional(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(spool_name.filter(|name| !name.is_empty()))
+        self.transaction(None, |mut tx| async {
+            let spool_name: Option<String> = sqlx::query_scalar(
+                "DELETE FROM uploads WHERE id = $1 AND ($2 = '' OR writer = $2) RETURNING spool",
+            )
+            .bind(id)
+            .bind(holder.map_or("", |lease| lease.writer.as_str()))
+            .fetch_optional(&mut *tx)
+            .await?;
+            Ok(Commit(tx, spool_name.filter(|name| !name.is_empty())))
+        })
+        .await
     }
 
     /// Deletes one batch of expired uploads, and returns the names of their spool entries.
     pub async fn expire_uploads(&self, now_ms: u64) -> Result<Vec<String>, StoreError> {
-        let mut tx = self.write().await?;
-        let spool_names: Vec<String> = sqlx::query_scalar(
-            "DELETE FROM uploads WHERE id IN \
-             (SELECT id FROM uploads WHERE expires_at_ms <= $1 ORDER BY expires_at_ms LIMIT $2) \
-             RETURNING spool",
-        )
-        .bind(sql(now_ms))
-        .bind(EXPIRE_BATCH_SIZE)
-        .fetch_all(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(spool_names)
+        self.transaction(None, |mut tx| async {
+            let spool_names: Vec<String> = sqlx::query_scalar(
+                "DELETE FROM uploads WHERE id IN (SELECT id FROM uploads WHERE expires_at_ms <= $1 \
+                 ORDER BY expires_at_ms LIMIT $2) RETURNING spool",
+            )
+            .bind(sql(now_ms))
+            .bind(EXPIRE_BATCH_SIZE)
+            .fetch_all(&mut *tx)
+            .await?;
+            Ok(Commit(tx, spool_names))
+        })
+        .await
     }
 }
 

@@ -11,7 +11,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use self::model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -340,12 +340,11 @@ impl Store {
         author: &Author,
     ) -> Result<Result<Vault, VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
-        let mut tx = self.write().await?;
-        let added = insert_vault(&mut tx, vault, author).await?;
-        if added.is_ok() {
-            tx.commit().await?;
-        }
-        Ok(added)
+        self.transaction(None, |mut tx| async {
+            let added = insert_vault(&mut tx, vault, author).await?;
+            Ok(if added.is_ok() { Commit(tx, added) } else { Rollback(added) })
+        })
+        .await
     }
 }
 

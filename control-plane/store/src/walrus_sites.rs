@@ -18,7 +18,7 @@ use self::{
         CORRUPT_SITE, parse_dependencies, parse_id, select_names, select_sites, select_watched,
     },
 };
-use crate::{ROWS, Store, StoreError, Tx, jobs::FencingToken, number, sql};
+use crate::{Commit, ROWS, Store, StoreError, Tx, number, sql};
 
 /// The key of the PostgreSQL advisory lock that writers hold: "walsites" in ASCII.
 const WRITE_LOCK_KEY: i64 = i64::from_be_bytes(*b"walsites");
@@ -142,27 +142,29 @@ impl Store {
         expires_at_ms: u64,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "UPDATE walrus_sites SET bytes = $1, expires_at_ms = $2, expiry_checked_at_ms = $3 \
-             WHERE id = $4 AND manifest_id = $5",
-        )
-        .bind(sql(bytes))
-        .bind(sql(expires_at_ms))
-        .bind(sql(now_ms))
-        .bind(id.to_string())
-        .bind(manifest_id)
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query(
+                "UPDATE walrus_sites SET bytes = $1, expires_at_ms = $2, expiry_checked_at_ms = $3 \
+                 WHERE id = $4 AND manifest_id = $5",
+            )
+            .bind(sql(bytes))
+            .bind(sql(expires_at_ms))
+            .bind(sql(now_ms))
+            .bind(id.to_string())
+            .bind(manifest_id)
+        })
+        .await
+        .map(drop)
     }
 
     /// Records a lookup, which delays the site's eviction.
     pub async fn touch_walrus_site(&self, id: &ObjectId, now_ms: u64) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        let update = sqlx::query("UPDATE walrus_sites SET used_at_ms = $1 WHERE id = $2");
-        update.bind(sql(now_ms)).bind(id.to_string()).execute(&mut *tx).await?;
-        Ok(tx.commit().await?)
+        self.transaction(None, |mut tx| async {
+            let update = sqlx::query("UPDATE walrus_sites SET used_at_ms = $1 WHERE id = $2");
+            update.bind(sql(now_ms)).bind(id.to_string()).execute(&mut *tx).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     async fn pinned_walrus_site_names(
@@ -173,18 +175,14 @@ impl Store {
         Ok(domains.into_iter().map(WalrusSiteName::Object).chain(allow.iter().cloned()).collect())
     }
 
-    /// Begins a transaction that excludes all other writers of sites and names.
-    async fn write_walrus_sites(&self, fence: Option<FencingToken>) -> Result<Tx, StoreError> {
-        let mut tx = self.write().await?;
-        if let Some(fence) = fence {
-            fence.hold(&mut tx).await?;
-        }
+    /// Excludes all other writers of sites and names until the transaction ends.
+    async fn lock_walrus_sites(&self, tx: &mut Tx) -> Result<(), StoreError> {
         if self.is_shared() {
             // The function returns `void`, which the driver cannot decode.
             let lock = sqlx::query("SELECT 1 FROM pg_advisory_xact_lock($1)");
-            lock.bind(WRITE_LOCK_KEY).execute(&mut *tx).await?;
+            lock.bind(WRITE_LOCK_KEY).execute(&mut **tx).await?;
         }
-        Ok(tx)
+        Ok(())
     }
 }
 

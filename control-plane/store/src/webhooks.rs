@@ -16,12 +16,12 @@ pub use self::change::WebhookChange;
 pub(crate) use self::change::disable_webhooks_of_api_key;
 use self::model::{Webhook, WebhookId, events::EventPattern};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::row::from_row,
+    db::{row::from_row, states::with_states},
     number, sql,
 };
 
@@ -67,7 +67,11 @@ from_row! {
 /// Selects webhooks `w`. The `counted` form includes each one's number of pending deliveries.
 macro_rules! select {
     (counted $rest:literal) => {
-        select!("(SELECT COUNT(*) FROM deliveries d WHERE d.webhook = w.id AND d.state = 1)", $rest)
+        with_states!(select!(
+            "(SELECT COUNT(*) FROM deliveries d \
+             WHERE d.webhook = w.id AND d.state = {delivery.waiting})",
+            $rest
+        ))
     };
     ($rest:literal) => {
         select!("CAST(0 AS BIGINT)", $rest)
@@ -183,44 +187,48 @@ impl Store {
         webhook: &Webhook,
         author: &Author,
     ) -> Result<Result<(), WebhookRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        let (total, key_total): (i64, i64) = sqlx::query_as(
-            "SELECT COUNT(*), COUNT(CASE WHEN created_by = $1 THEN 1 END) FROM webhooks",
-        )
-        .bind(&webhook.created_by)
-        .fetch_one(&mut *tx)
-        .await?;
-        for (count, resource, limit) in [
-            (key_total, "webhooks per key", MAX_WEBHOOKS_PER_API_KEY),
-            (total, "webhooks in total", MAX_WEBHOOKS),
-        ] {
-            if count >= limit {
-                return Ok(Err(WebhookRefused::LimitReached { resource, limit }));
+        self.transaction(None, |mut tx| async {
+            let (total, key_total): (i64, i64) = sqlx::query_as(
+                "SELECT COUNT(*), COUNT(CASE WHEN created_by = $1 THEN 1 END) FROM webhooks",
+            )
+            .bind(&webhook.created_by)
+            .fetch_one(&mut *tx)
+            .await?;
+            for (count, resource, limit) in [
+                (key_total, "webhooks per key", MAX_WEBHOOKS_PER_API_KEY),
+                (total, "webhooks in total", MAX_WEBHOOKS),
+            ] {
+                if count >= limit {
+                    return Ok(Rollback(Err(WebhookRefused::LimitReached { resource, limit })));
+                }
             }
-        }
-        let inserted = sqlx::query(
-            "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, created_at_ms, \
-             created_by) VALUES ($1, $2, $3, $4, $5, 1, $6, $6, $7) ON CONFLICT DO NOTHING",
-        )
-        .bind(webhook.id.as_str())
-        .bind(&webhook.name)
-        .bind(webhook.url.to_string())
-        .bind(join_with_newlines(&webhook.events))
-        .bind(join_with_newlines(&webhook.vaults))
-        .bind(sql(webhook.created_at_ms))
-        .bind(&webhook.created_by)
-        .execute(&mut *tx)
-        .await?;
-        if inserted.rows_affected() == 0 {
-            return Ok(Err(WebhookRefused::NameTaken));
-        }
-        update_subscriptions(
-            &mut tx,
-            &[audit_entry(AuditAction::WEBHOOK_CREATE, &webhook.id, audit_detail(webhook), author)],
-        )
-        .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+            let inserted = sqlx::query(
+                "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, \
+                 created_at_ms, created_by) VALUES ($1, $2, $3, $4, $5, 1, $6, $6, $7) \
+                 ON CONFLICT DO NOTHING",
+            )
+            .bind(webhook.id.as_str())
+            .bind(&webhook.name)
+            .bind(webhook.url.to_string())
+            .bind(join_with_newlines(&webhook.events))
+            .bind(join_with_newlines(&webhook.vaults))
+            .bind(sql(webhook.created_at_ms))
+            .bind(&webhook.created_by)
+            .execute(&mut *tx)
+            .await?;
+            if inserted.rows_affected() == 0 {
+                return Ok(Rollback(Err(WebhookRefused::NameTaken)));
+            }
+            let entry = audit_entry(
+                AuditAction::WEBHOOK_CREATE,
+                &webhook.id,
+                audit_detail(webhook),
+                author,
+            );
+            update_subscriptions(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 }
 

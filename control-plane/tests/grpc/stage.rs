@@ -10,7 +10,7 @@ use tonic::{Request, Status, Streaming, transport::Channel};
 use tonic_types::StatusExt as _;
 use wcdn_control_plane::{Config, ControlPlane, Listeners, config::WalrusNetwork, start};
 use wcdn_proto::{
-    BlobId,
+    BlobId, Liveness,
     pb::{
         admin::v1::admin_service_client::AdminServiceClient,
         edge::v1::{
@@ -21,6 +21,7 @@ use wcdn_proto::{
         event::v1::Position,
     },
 };
+use wcdn_walrus::Encoding;
 
 /// Longer than anything takes that is to happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
@@ -43,6 +44,11 @@ pub(crate) struct FakeEdge {
     pub(crate) pool: OriginPool,
 }
 
+/// The erasure code of the control plane. Few shards make blob IDs quick to compute.
+pub(crate) fn encoding() -> Encoding {
+    Encoding::new(100).unwrap()
+}
+
 impl Stage {
     pub(crate) async fn begin() -> Self {
         Self::with(|_| {}).await
@@ -52,6 +58,8 @@ impl Stage {
         let folder = tempfile::tempdir().unwrap();
         let mut config = Config::default();
         config.store.path = folder.path().join("store/a.db");
+        std::fs::create_dir(folder.path().join("store")).unwrap();
+        std::fs::copy(crate::sqlite_template::sqlite_template().await, &config.store.path).unwrap();
         config.cluster.key_file = folder.path().join("keys/cluster.key");
         config.cluster.signing_key_file = folder.path().join("keys/signing.key");
         config.listen.grpc = ([127, 0, 0, 1], 0).into();
@@ -60,6 +68,8 @@ impl Stage {
         // Nobody in tests asks the public origins.
         config.walrus.network = WalrusNetwork::Local;
         config.limits.drain_delay = "0s".parse().unwrap();
+        config.walrus.n_shards = encoding().n_shards();
+        config.liveness = Liveness::Relaxed;
         change(&mut config);
         let (plane, shutdown) = run(&config).await;
         let key = plane.first_key().unwrap().expose().to_owned();

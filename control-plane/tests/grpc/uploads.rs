@@ -11,7 +11,7 @@ use wcdn_proto::pb::admin::v1::{
     UploadFileRequest, UploadHead, VersionState, file_service_client::FileServiceClient,
     upload_file_request::Part, vault_service_client::VaultServiceClient,
 };
-use wcdn_walrus::{Encoding, blob_id};
+use wcdn_walrus::blob_id;
 
 use crate::{
     replicas::{server, two},
@@ -56,11 +56,11 @@ async fn how_far(stage: &Stage, token: &str) -> Result<GetUploadResponse, Status
 }
 
 fn id(bytes: &[u8]) -> String {
-    blob_id(Encoding::PUBLIC, &[Bytes::copy_from_slice(bytes)]).unwrap().to_string()
+    blob_id(crate::stage::encoding(), &[Bytes::copy_from_slice(bytes)]).unwrap().to_string()
 }
 
 #[tokio::test]
-async fn a_file_is_answered_with_the_id_that_it_will_have() {
+async fn upload_returns_the_final_content_id() {
     let stage = with_vault().await;
     let bytes = vec![7; 300_000];
     let file = send(&stage, head(bytes.len(), "", 0), &bytes).await.unwrap();
@@ -70,7 +70,7 @@ async fn a_file_is_answered_with_the_id_that_it_will_have() {
 }
 
 #[tokio::test]
-async fn what_is_not_what_was_said_is_refused() {
+async fn upload_that_differs_from_its_declaration_is_rejected() {
     let stage = with_vault().await;
     let short = send(&stage, head(9, "", 0), b"short").await.unwrap_err();
     assert_eq!((short.code(), reason(&short)), (Code::InvalidArgument, "UPLOAD_BROKEN".into()));
@@ -84,7 +84,7 @@ async fn what_is_not_what_was_said_is_refused() {
 }
 
 #[tokio::test]
-async fn what_a_vault_could_never_hold_is_refused_before_it_is_sent() {
+async fn upload_exceeding_vault_capacity_is_rejected_before_transfer() {
     let stage = Stage::begin().await;
     let request = CreateVaultRequest {
         name: "a".to_owned(),
@@ -100,7 +100,7 @@ async fn what_a_vault_could_never_hold_is_refused_before_it_is_sent() {
 }
 
 #[tokio::test]
-async fn an_upload_that_broke_off_goes_on_at_another_control_plane() {
+async fn interrupted_upload_resumes_on_another_control_plane() {
     let server = server().await;
     let (first, second) = two(&server.url("postgres")).await;
     make_vault(&first).await;
@@ -126,7 +126,7 @@ async fn an_upload_that_broke_off_goes_on_at_another_control_plane() {
 }
 
 #[tokio::test]
-async fn an_upload_goes_on_after_a_restart() {
+async fn upload_resumes_after_a_restart() {
     let stage = with_vault().await;
     let bytes = b"from before, and from after";
     assert!(send(&stage, head(bytes.len(), "t", 0), &bytes[..12]).await.is_err());
@@ -138,7 +138,7 @@ async fn an_upload_goes_on_after_a_restart() {
 }
 
 #[tokio::test]
-async fn ten_uploads_of_one_name_at_once_are_each_told_what_they_became() {
+async fn ten_concurrent_uploads_of_one_name_each_get_their_own_result() {
     let stage = with_vault().await;
     let contents: Vec<Vec<u8>> = (0..10).map(|n| vec![n; 1_000]).collect();
     let sending = contents.iter().enumerate().map(|(n, bytes)| {
@@ -156,7 +156,7 @@ async fn ten_uploads_of_one_name_at_once_are_each_told_what_they_became() {
 }
 
 #[tokio::test]
-async fn what_was_lost_or_is_elsewhere_is_sent_again() {
+async fn lost_or_remote_upload_data_is_sent_again() {
     let stage = with_vault().await;
     let bytes = [7; 5_000];
     let file = send(&stage, head(bytes.len(), "t", 0), &bytes).await.unwrap();

@@ -11,15 +11,12 @@ use tokio::{
     time::{sleep, timeout},
 };
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
-use wcdn_walrus::{Encoding, blob_id};
+use wcdn_walrus::blob_id;
 
 use crate::{
     files::upload,
     stage::{Answer, PATIENCE, Stage},
 };
-
-/// Few shards make blob IDs quick to compute.
-const SHARDS: u16 = 10;
 
 pub(crate) const RETAINED_DEPLOYS: u32 = 3;
 
@@ -41,7 +38,7 @@ pub(crate) struct Tenant<'a> {
 }
 
 async fn store_blob(content: Bytes) -> Json<Value> {
-    let id = blob_id(Encoding::new(SHARDS).unwrap(), &[content]).unwrap().to_string();
+    let id = blob_id(crate::stage::encoding(), &[content]).unwrap().to_string();
     Json(json!({"alreadyCertified": {"blobId": id, "object": "0x1", "endEpoch": 35}}))
 }
 
@@ -55,7 +52,6 @@ impl Hosting {
         let mut database = PathBuf::new();
         let stage = Stage::with(|config| {
             config.publishers = vec![toml::from_str(&publisher).unwrap()];
-            config.walrus.n_shards = SHARDS;
             config.sites.domain = "sites.test".to_owned();
             config.sites.retained_deploys = RETAINED_DEPLOYS;
             config.outgoing.allow_private = true;

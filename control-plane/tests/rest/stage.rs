@@ -14,7 +14,8 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use wcdn_control_plane::{Config, ControlPlane, Listeners, config::WalrusNetwork, start};
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, Liveness};
+use wcdn_walrus::Encoding;
 
 /// Longer than anything takes that is to happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
@@ -45,6 +46,11 @@ pub(crate) struct Asking<'a> {
     body: Bytes,
 }
 
+/// The erasure code of the control plane. Few shards make blob IDs quick to compute.
+pub(crate) fn encoding() -> Encoding {
+    Encoding::new(100).unwrap()
+}
+
 impl Stage {
     pub(crate) async fn begin() -> Self {
         Self::with(|_| {}).await
@@ -54,6 +60,8 @@ impl Stage {
         let folder = tempfile::tempdir().unwrap();
         let mut config = Config::default();
         config.store.path = folder.path().join("store/a.db");
+        std::fs::create_dir(folder.path().join("store")).unwrap();
+        std::fs::copy(crate::sqlite_template::sqlite_template().await, &config.store.path).unwrap();
         config.cluster.key_file = folder.path().join("keys/cluster.key");
         config.cluster.signing_key_file = folder.path().join("keys/signing.key");
         config.listen.grpc = ([127, 0, 0, 1], 0).into();
@@ -61,6 +69,8 @@ impl Stage {
         config.listen.admin = ([127, 0, 0, 1], 0).into();
         config.walrus.network = WalrusNetwork::Local;
         config.limits.drain_delay = "0s".parse().unwrap();
+        config.walrus.n_shards = encoding().n_shards();
+        config.liveness = Liveness::Relaxed;
         change(&mut config);
         let shutdown = CancellationToken::new();
         let listeners = Listeners::bind(&config.listen).unwrap();

@@ -13,7 +13,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 use wcdn_control_plane::Config;
-use wcdn_walrus::{Encoding, blob_id};
+use wcdn_walrus::blob_id;
 
 use crate::stage::{Answer, PATIENCE, Stage};
 
@@ -80,7 +80,7 @@ pub(crate) async fn until(folder: &Path, is_so: impl Fn(&[u64]) -> bool) {
 }
 
 #[tokio::test]
-async fn files_are_answered_with_the_ids_that_they_will_have() {
+async fn upload_returns_the_final_blob_ids() {
     let (stage, spool) = with_vault(|_| {}).await;
     let (cat, dog) = (noise(500_000), b"a dog".to_vec());
     let fields = [("vault", "a"), ("tag", "pets"), ("tag", "2026"), ("epochs", "7")];
@@ -89,7 +89,7 @@ async fn files_are_answered_with_the_ids_that_they_will_have() {
     assert_eq!(answer.status, 201, "{answer:?}");
     let files = answer.json()["files"].as_array().unwrap().clone();
     for (file, (name, bytes)) in files.iter().zip([("pets/cat.bin", cat), ("dog.txt", dog)]) {
-        let id = blob_id(Encoding::PUBLIC, &[Bytes::from(bytes)]).unwrap().to_string();
+        let id = blob_id(crate::stage::encoding(), &[Bytes::from(bytes)]).unwrap().to_string();
         assert_eq!((&file["name"], &file["blobId"]), (&json!(name), &json!(id)));
         assert_eq!((&file["tags"], &file["version"]), (&json!(["pets", "2026"]), &json!(1)));
     }
@@ -107,7 +107,7 @@ async fn files_are_answered_with_the_ids_that_they_will_have() {
 }
 
 #[tokio::test]
-async fn what_has_no_sense_is_refused_and_nothing_is_kept() {
+async fn invalid_upload_is_rejected_and_nothing_is_stored() {
     let (stage, spool) =
         with_vault(|config| config.uploads.max_file = "1 MiB".parse().unwrap()).await;
     let file: (&str, &[u8]) = ("a.txt", b"a");
@@ -143,7 +143,7 @@ async fn what_has_no_sense_is_refused_and_nothing_is_kept() {
 }
 
 #[tokio::test]
-async fn names_are_taken_in_every_script_and_none_is_a_path() {
+async fn unicode_names_are_accepted_and_path_traversal_is_rejected() {
     let (stage, spool) = with_vault(|_| {}).await;
     let long = "x".repeat(255);
     for (sent, name) in [
@@ -173,10 +173,10 @@ async fn names_are_taken_in_every_script_and_none_is_a_path() {
 }
 
 #[tokio::test]
-async fn an_empty_file_is_a_file() {
+async fn empty_file_is_accepted() {
     let (stage, _) = with_vault(|_| {}).await;
     let file = send(&stage, "empty", b"").await.json()["files"][0].clone();
-    let id = blob_id(Encoding::PUBLIC, &[]).unwrap().to_string();
+    let id = blob_id(crate::stage::encoding(), &[]).unwrap().to_string();
     assert_eq!((&file["size"], &file["blobId"]), (&json!(0), &json!(id)));
 }
 
@@ -194,7 +194,7 @@ async fn ten_uploads_of_one_name_at_once_are_ten_versions_of_one_file() {
 }
 
 #[tokio::test]
-async fn a_vault_that_is_full_and_a_disk_that_is_take_nothing_more_and_lose_nothing() {
+async fn full_vault_or_spool_rejects_uploads_and_keeps_existing_files() {
     let (stage, spool) = with_vault(|config| {
         config.uploads.max_file = "1 MiB".parse().unwrap();
         config.uploads.max_spool = "1 MiB".parse().unwrap();
@@ -222,7 +222,7 @@ async fn a_vault_that_is_full_and_a_disk_that_is_take_nothing_more_and_lose_noth
 }
 
 #[tokio::test]
-async fn only_such_files_are_taken_as_are_allowed_by_their_content() {
+async fn media_type_rules_apply_to_the_sniffed_content() {
     let (stage, spool) = with_vault(|config| {
         config.uploads.allow = vec!["image/*".parse().unwrap()];
         config.uploads.deny = vec!["image/svg+xml".parse().unwrap()];
@@ -239,7 +239,7 @@ async fn only_such_files_are_taken_as_are_allowed_by_their_content() {
 }
 
 #[tokio::test]
-async fn no_name_makes_a_page_of_a_text_where_pages_are_denied() {
+async fn html_extension_is_rejected_when_html_is_denied() {
     let (stage, _) =
         with_vault(|config| config.uploads.deny = vec!["text/html".parse().unwrap()]).await;
     let refused = |answer: &Answer| (answer.status.as_u16(), answer.code());
@@ -265,7 +265,7 @@ fn head(stage: &Stage, length: usize) -> String {
 }
 
 #[tokio::test]
-async fn of_a_file_that_is_cut_anywhere_nothing_is_kept() {
+async fn truncated_upload_stores_nothing() {
     let (stage, spool) = with_vault(|_| {}).await;
     let form = form(&[("vault", "a")], &[("a.bin", &noise(900_000))]);
     // Within a field, within the head of the file, within its bytes, and before the last boundary.
@@ -284,7 +284,7 @@ async fn of_a_file_that_is_cut_anywhere_nothing_is_kept() {
 }
 
 #[tokio::test]
-async fn a_slow_file_takes_its_time_and_a_silent_one_does_not() {
+async fn slow_upload_succeeds_and_a_stalled_one_times_out() {
     let (stage, spool) = with_vault(|config| {
         config.limits.call_timeout = "1s".parse().unwrap();
         config.limits.stall_timeout = "2s".parse().unwrap();
@@ -309,7 +309,7 @@ async fn a_slow_file_takes_its_time_and_a_silent_one_does_not() {
 }
 
 #[tokio::test]
-async fn a_page_uploads_no_more_than_it_may_and_tells_nobody_what_others_said() {
+async fn browser_upload_is_limited_and_hides_data_of_other_uploads() {
     let (stage, _) = with_vault(|_| {}).await;
     let asked = form(&[("vault", "a"), ("tag", "of ann")], &[("image.jpg", b"ann")]);
     assert_eq!(stage.ask("POST", "/files").body(asked, FORM).send().await.status, 201);

@@ -3,7 +3,7 @@ use crate::Topology;
 
 #[tokio::test]
 async fn the_largest_banner_fits_25_lines_and_starts_with_the_dashboard() {
-    let mut topology = Topology::for_tests();
+    let mut topology = Topology { latency: Latency::MAINNET, ..Topology::for_tests() };
     topology.enable_walrus_sites();
     let mut cluster = Cluster::start_infrastructure(&topology).await.unwrap();
     cluster.host_sites_at(4510);
@@ -30,6 +30,7 @@ async fn the_largest_banner_fits_25_lines_and_starts_with_the_dashboard() {
     // Leaves room for the PostgreSQL row, and for the PATH line where the CLI is not built.
     assert!(text.lines().filter(|line| !line.contains("export PATH")).count() <= 25 - 2, "{text}");
     assert!(text.contains("http://docs.wal.localhost:4510 "), "{text}");
+    assert!(text.contains("(Walrus simulator, mainnet latency profile)"), "{text}");
     let steps = ["wcdn login 'http://http-0/#key=wcdn_key'", "wcdn vaults create", "wcdn upload"];
     assert!(steps.map(|step| text.find(step).unwrap()).is_sorted(), "{text}");
     for text in [&text, &verbose] {
@@ -45,7 +46,7 @@ async fn the_largest_banner_fits_25_lines_and_starts_with_the_dashboard() {
 }
 
 #[test]
-fn a_key_that_somebody_made_up_can_stand_in_an_address() {
+fn custom_key_is_percent_encoded_for_urls() {
     assert_eq!(encoded("wcdn_4f8k2m9q1r_0a-b.c~d"), "wcdn_4f8k2m9q1r_0a-b.c~d");
     assert_eq!(encoded("50%+\"&key=#1"), "50%25%2B%22%26key%3D%231");
 }

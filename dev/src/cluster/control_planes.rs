@@ -126,6 +126,12 @@ impl Cluster {
         let GossipSocket { socket, advertise } = bound_socket;
         let (mut config, files) = self.control_plane_files(n)?;
         let key = files.prepare(&mut config)?;
+        if let Some(template) = &self.topology.store_template
+            && config.store.url.is_none()
+            && !config.store.path.exists()
+        {
+            std::fs::copy(template, &config.store.path)?;
+        }
         let control_plane = ControlPlane::start(
             Sockets { grpc, http, admin, gossip: socket, advertise },
             config,

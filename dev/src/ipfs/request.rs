@@ -5,7 +5,7 @@ use std::ops::Range;
 use http::{HeaderMap, StatusCode, header};
 use serde::Deserialize;
 
-use super::response::GatewayError;
+use super::error::GatewayError;
 
 /// Media types of raw blocks and CAR archives.
 pub(super) const RAW_MEDIA_TYPE: &str = "application/vnd.ipld.raw";

@@ -20,21 +20,12 @@ use wcdn_ipfs::{Cid, car};
 
 use super::{
     Gateway,
+    error::GatewayError,
     faults::Faults,
     request::{CAR, CarOptions, GatewayQuery, RAW_MEDIA_TYPE, ResponseFormat},
     walk::{DagWalk, GatewayBlockStoreView, ResolvedPath},
 };
 use crate::standin::socket::Cut;
-
-/// An error response: a status and a message.
-#[derive(Debug)]
-pub(super) struct GatewayError(pub(super) StatusCode, pub(super) String);
-
-impl IntoResponse for GatewayError {
-    fn into_response(self) -> Response {
-        (self.0, format!("{}\n", self.1)).into_response()
-    }
-}
 
 pub(super) fn routes() -> Router<Arc<Gateway>> {
     Router::new().route("/ipfs/{*path}", get(serve_content))

@@ -1,5 +1,6 @@
 //! The simulator's on-chain state: its storage nodes, in the layout of the Walrus contract, and a ledger of other objects.
 
+mod history;
 pub(super) mod layout;
 pub(super) mod ledger;
 
@@ -13,20 +14,22 @@ use tokio::time::Instant;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::field_id;
 
-use self::ledger::{ChainObject, Ledger, Owner};
+use self::{
+    history::History,
+    ledger::{ChainObject, Ledger, Owner},
+};
 use super::EPOCH;
 
 /// The simulated blockchain. Tests can modify it while the full node serves it.
 #[derive(Debug)]
 pub struct Chain {
     state: Mutex<State>,
-    /// Copied on write while a [`Snapshot`] refers to it.
-    ledger: Mutex<Arc<Ledger>>,
+    history: Mutex<History>,
     /// The time of creation, on the monotonic clock and as Unix time in milliseconds.
     created: (Instant, u64),
 }
 
-/// The sites, names and `Blob` objects of the chain at one checkpoint. It does not include the storage nodes.
+/// The state of the chain at one checkpoint.
 #[derive(Debug, Clone)]
 pub struct Snapshot {
     pub(super) ledger: Arc<Ledger>,
@@ -76,6 +79,9 @@ pub struct ChainNode {
 /// ID of the staking object, from which all other state is reached.
 pub const STAKING_OBJECT: ObjectId = ObjectId::from_bytes([0x57; 32]);
 
+/// ID of the system object, which has the committee's keys and the prices. Walrus SDKs read it; WCDN does not.
+pub const SYSTEM_OBJECT: ObjectId = ObjectId::from_bytes([0x53; 32]);
+
 /// ID of the package that defines the types of the staking object and of `Blob` objects.
 pub const WALRUS_PACKAGE: ObjectId = ObjectId::from_bytes([0x77; 32]);
 
@@ -103,26 +109,41 @@ impl Chain {
             version: 1,
         };
         let created = (state.started, state.started_ms);
-        Self { state: Mutex::new(state), ledger: Mutex::default(), created }
+        let history = Mutex::new(History::new(Ledger::new(state.clone())));
+        Self { state: Mutex::new(state), history, created }
     }
 
     /// Returns the current state, which a full node can later serve as a lagging replica.
     pub fn snapshot(&self) -> Snapshot {
-        let ledger = self.ledger.lock();
-        let (created, created_ms) = self.created;
-        let elapsed_ms = u64::try_from(created.elapsed().as_millis()).unwrap_or(u64::MAX);
+        self.snapshot_behind(Duration::ZERO)
+    }
+
+    /// Returns the state as it was `lag` ago, or the oldest state that is kept.
+    pub(super) fn snapshot_behind(&self, lag: Duration) -> Snapshot {
+        let history = self.history.lock();
+        let clock_ms = self.clock_ms();
+        let (at_ms, ledger) = history.at(clock_ms.saturating_sub(millis(lag)));
         // Counting from the Unix epoch keeps the height rising across restarts.
-        let idle_height = created_ms.saturating_add(elapsed_ms) / CHECKPOINT_INTERVAL_MS;
-        let checkpoint = idle_height + ledger.transactions;
-        Snapshot { ledger: Arc::clone(&ledger), checkpoint, timestamp_ms: now_ms() }
+        let checkpoint = at_ms / CHECKPOINT_INTERVAL_MS + ledger.transactions;
+        let timestamp_ms = now_ms().saturating_sub(clock_ms.saturating_sub(at_ms));
+        Snapshot { ledger, checkpoint, timestamp_ms }
+    }
+
+    /// Keeps each state that is replaced from now on for at least `duration`.
+    pub(super) fn keep_history(&self, duration: Duration) {
+        self.history.lock().keep_for(millis(duration));
     }
 
     /// Applies one transaction atomically.
     pub(super) fn transact<T>(&self, transaction: impl FnOnce(&mut Ledger) -> T) -> T {
-        let mut ledger = self.ledger.lock();
-        let ledger = Arc::make_mut(&mut ledger);
-        ledger.transactions += 1;
-        transaction(ledger)
+        let mut history = self.history.lock();
+        transaction(history.begin_transaction(self.clock_ms()))
+    }
+
+    /// Returns the Unix time in milliseconds, as measured by the monotonic clock.
+    fn clock_ms(&self) -> u64 {
+        let (created, created_ms) = self.created;
+        created_ms.saturating_add(millis(created.elapsed()))
     }
 
     /// Modifies the on-chain state.
@@ -134,6 +155,7 @@ impl Chain {
         if state.epoch != epoch {
             (state.started_ms, state.started) = (now_ms(), Instant::now());
         }
+        self.transact(|ledger| ledger.walrus = Arc::new(state.clone()));
     }
 
     /// Returns the current epoch.
@@ -157,24 +179,30 @@ impl Chain {
         let holder = if stored_at < state.started { previous } else { current };
         [current, previous].contains(&Some(node)).then_some(holder == Some(node))
     }
+}
 
+impl State {
     /// Returns the object of the Walrus contract with this ID, if it exists.
-    pub(super) fn staking_object(&self, id: &ObjectId) -> Option<ChainObject> {
-        let state = self.state.lock();
+    pub(super) fn object(&self, id: &ObjectId) -> Option<ChainObject> {
         let type_name = |name: &str| format!("{WALRUS_PACKAGE}::{name}");
+        let field_type = |name: &str| layout::field_type("u64", &type_name(name));
         let (object_type, owner, contents) = if *id == STAKING_OBJECT {
-            (type_name("staking::Staking"), Owner::Shared, layout::encode_staking(&state))
-        } else if *id == field_id(&STAKING_OBJECT, state.contract) {
-            let object_type =
-                layout::field_type("u64", &type_name("staking_inner::StakingInnerV1"));
-            (object_type, Owner::Object(STAKING_OBJECT), layout::encode_staking_field(&state, id))
+            (type_name("staking::Staking"), Owner::Shared, layout::encode_root(self, id))
+        } else if *id == SYSTEM_OBJECT {
+            (type_name("system::System"), Owner::Shared, layout::encode_root(self, id))
+        } else if *id == field_id(&STAKING_OBJECT, self.contract) {
+            let object_type = field_type("staking_inner::StakingInnerV1");
+            (object_type, Owner::Object(STAKING_OBJECT), layout::encode_staking_field(self, id))
+        } else if *id == field_id(&SYSTEM_OBJECT, self.contract) {
+            let object_type = field_type("system_state_inner::SystemStateInnerV1");
+            (object_type, Owner::Object(SYSTEM_OBJECT), layout::encode_system_field(self, id))
         } else {
-            let number = (0..state.nodes.len()).find(|number| node_id(*number) == *id)?;
-            let contents = layout::encode_staking_pool(id, &state.nodes[number]);
+            let number = (0..self.nodes.len()).find(|number| node_id(*number) == *id)?;
+            let contents = layout::encode_staking_pool(id, &self.nodes[number]);
             (type_name("staking_pool::StakingPool"), Owner::Object(STAKING_OBJECT), contents)
         };
         Some(ChainObject {
-            version: state.version,
+            version: self.version,
             ..ChainObject::new(*id, object_type, owner, contents)
         })
     }
@@ -193,6 +221,9 @@ fn node_id(number: usize) -> ObjectId {
 }
 
 pub(super) fn now_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
+    millis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

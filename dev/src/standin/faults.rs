@@ -1,8 +1,12 @@
 //! How a daemon can be made to misbehave, and what it was asked.
 
+mod meter;
 mod proxy;
 
-use std::{collections::BTreeMap, convert::Infallible, sync::Arc, task::Poll, time::Duration};
+use std::{
+    collections::BTreeMap, convert::Infallible, future::pending, sync::Arc, task::Poll,
+    time::Duration,
+};
 
 use axum::{
     Json, Router,
@@ -17,14 +21,17 @@ use futures_util::{StreamExt, stream};
 use http::{HeaderValue, StatusCode, header};
 use http_body_util::BodyExt;
 use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep, sleep_until};
 use wcdn_walrus::{BlobId, QuiltPatchId};
 
+use self::meter::InFlight;
 use super::{
     Daemon, Kind,
     answer::{Aip, internal, too_many},
     socket::{Cut, Ending},
     storage_node,
 };
+use crate::latency::Outage;
 
 /// The faults of one daemon; all of them together, if several are set.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -34,6 +41,8 @@ pub struct Faults {
     pub latency_ms: u64,
     /// The share of requests that wait; all of them if not given.
     pub latency_share: Option<f64>,
+    /// Send each response body at this rate, in MiB/s. If 0, the rate of the latency profile applies.
+    pub connection_mib_s: f64,
     /// Answer errors with this probability; 1 if only a status is given.
     pub error_rate: Option<f64>,
     /// The status of those errors; 500 if only a rate is given.
@@ -123,6 +132,10 @@ pub struct Faults {
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Stats {
     requests: u64,
+    /// Number of requests whose response is incomplete and whose connection is still open.
+    in_flight: u64,
+    /// Response body bytes handed to connections. If a client disconnects, this includes what was still buffered.
+    body_bytes: u64,
     /// By the text form, as ids have no other in JSON.
     by_blob: BTreeMap<String, u64>,
     /// Number of times that an aggregator started to read a whole blob.
@@ -173,17 +186,46 @@ async fn stats(State(daemon): State<Arc<Daemon>>) -> Json<Stats> {
     Json(daemon.stats.lock().clone())
 }
 
-/// Counts a request, and lets it misbehave as it should.
+/// Counts a request, and applies the latency profile and the faults to it.
 pub(super) async fn before(
     State(daemon): State<Arc<Daemon>>,
     request: Request,
     next: Next,
 ) -> Response {
     daemon.stats.lock().count(request.uri().path());
-    let faults = daemon.faults.lock().clone();
+    let in_flight = InFlight::start(&daemon);
+    let (mut faults, latency) = (daemon.faults.lock().clone(), *daemon.latency.lock());
+    let (mut delay, mut mib_s, mut overlapped) = (Duration::ZERO, 0.0, Duration::ZERO);
     if rand::random::<f64>() < faults.latency_share.unwrap_or(1.0) {
-        tokio::time::sleep(Duration::from_millis(faults.latency_ms)).await;
+        delay = Duration::from_millis(faults.latency_ms);
     }
+    match daemon.kind {
+        Kind::Aggregator => (delay, mib_s) = (delay + latency.aggregator, latency.connection_mib_s),
+        Kind::StorageNode(node) => match latency.outage(node) {
+            Some(Outage::Hang) => pending().await,
+            outage => {
+                faults.refuse |= outage.is_some();
+                // The simulator may have to compute what a real node has on disk. That work is part of the delay.
+                overlapped = latency.storage_node;
+            }
+        },
+        // The publisher's delay starts once it has received the blob.
+        Kind::Publisher => {}
+    }
+    if faults.connection_mib_s > 0.0 {
+        mib_s = faults.connection_mib_s;
+    }
+    sleep(delay).await;
+    let respond_at = Instant::now() + overlapped;
+    let response = respond(&daemon, &faults, request, next).await;
+    if !overlapped.is_zero() {
+        sleep_until(respond_at).await;
+    }
+    response.map(|body| in_flight.send(body, mib_s))
+}
+
+/// Returns the daemon's response, or the one that a fault replaces it with.
+async fn respond(daemon: &Daemon, faults: &Faults, request: Request, next: Next) -> Response {
     if faults.refuse {
         let mut response = Response::new(Body::empty());
         response.extensions_mut().insert(Refused);
@@ -198,7 +240,7 @@ pub(super) async fn before(
     }
     let cut = request.extensions().get::<Cut>().cloned();
     let response = match daemon.kind {
-        Kind::Aggregator => proxy::forward(&daemon, &faults, request, next).await,
+        Kind::Aggregator => proxy::forward(daemon, faults, request, next).await,
         Kind::Publisher | Kind::StorageNode(_) => next.run(request).await,
     };
     if faults.damage() && daemon.kind != Kind::Publisher && response.status().is_success() {
@@ -222,8 +264,8 @@ impl Faults {
         if !shares.into_iter().flatten().all(|share| (0.0..=1.0).contains(&share)) {
             return Err("error_rate, latency_share and dead_rows must be between 0 and 1\n");
         }
-        if self.read_mib_s < 0.0 || self.store_mib_s < 0.0 {
-            return Err("read_mib_s and store_mib_s must not be negative\n");
+        if self.connection_mib_s < 0.0 || self.read_mib_s < 0.0 || self.store_mib_s < 0.0 {
+            return Err("connection_mib_s, read_mib_s and store_mib_s must not be negative\n");
         }
         Ok(())
     }

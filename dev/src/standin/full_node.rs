@@ -1,4 +1,4 @@
-//! A simulated Sui full node that serves the simulator's [`Chain`] over gRPC without TLS, like a self-hosted node.
+//! A simulated Sui full node that serves the simulator's [`Chain`] over gRPC and gRPC-web, without TLS.
 //!
 //! It implements each [`Method`] of `sui.rpc.v2`, for the current state only. Like public nodes, it allows each client
 //! 100 calls in 30 seconds, and then returns a proxy's plain 429 without a gRPC status.
@@ -7,18 +7,31 @@ mod lists;
 mod objects;
 
 use std::{
-    collections::HashMap, convert::Infallible, fmt, io, net::IpAddr, sync::Arc, time::Duration,
+    collections::HashMap,
+    convert::Infallible,
+    fmt, io,
+    net::IpAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
 };
 
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode};
-use hyper::{body::Incoming, server::conn::http2, service::service_fn};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::{
+    rt::{TokioExecutor, TokioIo},
+    server::conn::auto,
+    service::TowerToHyperService,
+};
 use parking_lot::Mutex;
 use tokio::{net::TcpListener, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::{Code, Status, server::Grpc};
 use tonic_prost::ProstCodec;
+use tonic_web::GrpcWebLayer;
+use tower::Layer as _;
 use wcdn_walrus::{
     BaseUrl,
     sui::{
@@ -43,6 +56,8 @@ pub struct FullNode {
     recent_calls: Mutex<HashMap<IpAddr, Vec<Instant>>>,
     call_counts: Mutex<HashMap<Method, u64>>,
     field_page_hook: Mutex<Option<Hook>>,
+    /// Number of calls that replicas have served, which selects the next replica.
+    turn: AtomicUsize,
 }
 
 /// Faults to inject into the full node.
@@ -62,6 +77,10 @@ pub struct FullNodeFaults {
     pub chain: Option<String>,
     /// Serve this state with its checkpoint and timestamp, like a replica that has fallen behind.
     pub lagging_at: Option<Snapshot>,
+    /// Act as a load balancer whose replicas take turns, each this far behind the chain. A replica serves the state,
+    /// checkpoint and timestamp of that time. It cannot go back before the last transaction that preceded this fault,
+    /// so it stays there until it has fallen far enough behind.
+    pub replica_lags: Vec<Duration>,
     /// List dynamic fields from this state, while objects and response headers are current.
     pub field_index_at: Option<Snapshot>,
     /// Raise the version of an object after each page of its dynamic fields.
@@ -95,7 +114,7 @@ struct Call {
 
 struct Hook(Box<dyn FnOnce() + Send>);
 
-type Request = http::Request<Incoming>;
+type Request = http::Request<tonic::body::Body>;
 
 /// Rate limit of public full nodes.
 const RATE_LIMIT_CALLS: usize = 100;
@@ -120,6 +139,7 @@ impl FullNode {
             recent_calls: Mutex::default(),
             call_counts: Mutex::default(),
             field_page_hook: Mutex::default(),
+            turn: AtomicUsize::new(0),
         });
         tasks.spawn(serve(Arc::clone(&node), listener, tasks.clone(), shutdown.clone()));
         Ok(node)
@@ -132,6 +152,7 @@ impl FullNode {
 
     /// Replaces all faults.
     pub fn set_faults(&self, faults: FullNodeFaults) {
+        self.chain.keep_history(faults.replica_lags.iter().max().copied().unwrap_or_default());
         *self.faults.lock() = faults;
     }
 
@@ -174,7 +195,8 @@ impl FullNode {
         if let Some(rejection) = rejection {
             return rejection;
         }
-        let state = faults.lagging_at.clone().unwrap_or_else(|| self.chain.snapshot());
+        let state =
+            faults.lagging_at.clone().unwrap_or_else(|| self.next_replica(&faults.replica_lags));
         let call = Call { node: self, faults, state };
         match method {
             Method::GetObject => call.respond(request, Call::get_object).await,
@@ -184,6 +206,12 @@ impl FullNode {
             Method::ListOwnedObjects => call.respond(request, Call::list_owned_objects).await,
             Method::LookupName => call.respond(request, Call::lookup_name).await,
         }
+    }
+
+    /// Returns the state of the replica whose turn it is.
+    fn next_replica(&self, lags: &[Duration]) -> Snapshot {
+        let replica = self.turn.fetch_add(1, Relaxed).checked_rem(lags.len());
+        self.chain.snapshot_behind(replica.map_or(Duration::ZERO, |index| lags[index]))
     }
 
     /// Returns the error response if the rate limit or a fault rejects the call.
@@ -320,12 +348,13 @@ async fn serve(
         stream.set_nodelay(true).ok();
         let (node, stop) = (Arc::clone(&node), shutdown.clone());
         tasks.spawn(async move {
-            let service = service_fn(move |request: Request| {
+            let service = tower::service_fn(move |request: Request| {
                 let response = Arc::clone(&node).handle(client.ip(), request);
                 async move { Ok::<_, Infallible>(response.await) }
             });
-            let connection = http2::Builder::new(TokioExecutor::new())
-                .serve_connection(TokioIo::new(stream), service);
+            let service = TowerToHyperService::new(GrpcWebLayer::new().layer(service));
+            let builder = auto::Builder::new(TokioExecutor::new());
+            let connection = builder.serve_connection(TokioIo::new(stream), service);
             let _result = stop.run_until_cancelled(connection).await;
         });
     }

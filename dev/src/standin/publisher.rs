@@ -20,7 +20,7 @@ use bytes::Bytes;
 use http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 use wcdn_walrus::{
     ObjectId,
     quilt::{self, Tags},
@@ -154,8 +154,9 @@ async fn store(
     DefaultBodyLimit::max(limit).apply(&mut request);
     let body = Bytes::from_request(request, &()).await.map_err(IntoResponse::into_response)?;
     claims.check_request(&parameters, body.len())?;
+    let received = Instant::now();
     let blob = daemon.encode(body).await?;
-    Ok(json_response(StatusCode::OK, &daemon.certify(blob, &parameters).await?))
+    Ok(json_response(StatusCode::OK, &daemon.certify(blob, &parameters, received).await?))
 }
 
 async fn store_quilt(
@@ -168,6 +169,7 @@ async fn store_quilt(
     parameters.check()?;
     let limit = daemon.faults.lock().max_body.unwrap_or(daemon.max_quilt_body);
     let files = form::read(request, limit).await?;
+    let received = Instant::now();
     let built = quilt::build(daemon.store.encoding(), files)
         .map_err(|error| malformed("MALFORMED_REQUEST", &error.to_string()))?;
     claims.check_request(&parameters, built.blob.len())?;
@@ -183,7 +185,7 @@ async fn store_quilt(
         })
         .collect();
     let files: Vec<Value> = files.into_values().collect();
-    let stored = daemon.certify(blob, &parameters).await?;
+    let stored = daemon.certify(blob, &parameters, received).await?;
     let answer = json!({"blobStoreResult": stored, "storedQuiltBlobs": files});
     Ok(json_response(StatusCode::OK, &answer))
 }
@@ -206,7 +208,12 @@ impl Daemon {
     /// Stores a blob, unless it is there for long enough; the JSON of that.
     ///
     /// It is paid for first, and then given to the storage nodes: whoever hangs up between has paid for nothing.
-    async fn certify(&self, blob: Encoded, parameters: &Parameters) -> Result<Value, Refusal> {
+    async fn certify(
+        &self,
+        blob: Encoded,
+        parameters: &Parameters,
+        received: Instant,
+    ) -> Result<Value, Refusal> {
         let faults = self.faults.lock().clone();
         if faults.error_in_success {
             let error = "could not read the events of the chain";
@@ -230,6 +237,12 @@ impl Daemon {
         }
         let purchase = self.buy_storage(&id, length, parameters)?;
         self.store.register(id, parameters.permanent_until());
+        let delay = self.latency.lock().publisher;
+        if !delay.is_zero() {
+            // The simulator's own encoding is part of the delay.
+            self.store.precompute_symbols(&id, &blob.bytes).await;
+            sleep_until(received + delay).await;
+        }
         sleep(faults.time_to_store(length)).await;
         if faults.unconfirmed {
             return Err(UNCONFIRMED.into());

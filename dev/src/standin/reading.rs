@@ -16,10 +16,8 @@ use super::{
     Daemon,
     answer::{Aip, Refusal, internal},
     faults::Faults,
+    slivers::MISSING_SLIVER_TIMEOUT,
 };
-
-/// Time that an aggregator waits for a row that no storage node returns.
-pub(super) const MISSING_SLIVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time that an aggregator spends on an unavailable blob: six attempts with backoff.
 const UNAVAILABLE_BLOB_DELAY_MS: u64 = 17_000;

@@ -7,12 +7,12 @@ mod layout;
 mod names;
 
 use std::{
-    collections::{BTreeMap, HashMap, VecDeque},
+    collections::{BTreeMap, HashMap, HashSet, VecDeque},
     sync::Arc,
 };
 
 use parking_lot::Mutex;
-use wcdn_proto::ObjectId;
+use wcdn_proto::{BlobId, ObjectId};
 
 pub use self::definition::{SiteDefinition, SiteFile, SiteRedirect};
 pub(super) use self::layout::SITE_ID_KEY;
@@ -51,15 +51,18 @@ pub struct Sites {
 
 /// The changes that remain to create or update a site.
 ///
-/// Removals come first, so a site lacks its changed files until the update is done.
+/// Removals come first, so a site lacks its changed files until the update is done. The blobs that the site no longer
+/// uses are deleted right after the last change.
 #[derive(Debug)]
 pub struct SiteUpdate {
-    chain: Arc<Chain>,
+    sites: Sites,
     site: ChainObject,
     /// The new `Blob` objects, which the first transaction creates.
     blobs: Vec<ChainObject>,
     removals: VecDeque<ObjectId>,
     additions: VecDeque<ChainObject>,
+    /// The blobs that the new version does not use, by the ID of their `Blob` object.
+    unused_blobs: HashMap<ObjectId, BlobId>,
 }
 
 /// A site as of its latest [`Sites::stage`].
@@ -103,11 +106,12 @@ impl Sites {
         let upload = blobs::upload(&self.store, changed.clone(), site.uses_quilts).await?;
 
         let mut update = SiteUpdate {
-            chain: Arc::clone(&self.chain),
+            sites: self.clone(),
             site: layout::site(id, site),
             blobs: Vec::new(),
             removals: old_files.keys().map(|path| FieldKey::resource(id, path).id()).collect(),
             additions: VecDeque::new(),
+            unused_blobs: HashMap::new(),
         };
         let start_epoch = self.chain.epoch();
         for (blob, size) in upload.sizes {
@@ -125,6 +129,11 @@ impl Sites {
                 }
             });
             staged.files.insert(file.path.clone(), (file.clone(), content));
+        }
+        let used: HashSet<_> = staged.files.values().map(|(_, content)| content.blob()).collect();
+        for (owner, purchase) in staged.purchases.extract_if(.., |(_, it)| !used.contains(&it.blob))
+        {
+            update.unused_blobs.insert(layout::blob(id, owner, &purchase).id, purchase.blob);
         }
         update.replace_rules(layout::routes(id, &site.routes), site.routes.is_empty());
         update.replace_rules(layout::redirects(id, &site.redirects), site.redirects.is_empty());
@@ -185,12 +194,16 @@ impl SiteUpdate {
     pub fn commit(&mut self, max_changes: usize) -> u64 {
         let removals = max_changes.min(self.removals.len());
         let additions = (max_changes - removals).min(self.additions.len());
-        self.chain.transact(|ledger| {
+        let version = self.sites.chain.transact(|ledger| {
             self.removals.drain(..removals).for_each(|id| ledger.delete(&id));
             let objects = self.blobs.drain(..).chain(self.additions.drain(..additions));
             objects.chain([self.site.clone()]).for_each(|object| ledger.put(object));
             ledger.version()
-        })
+        });
+        if self.is_done() && !self.unused_blobs.is_empty() {
+            self.delete_unused_blobs();
+        }
+        version
     }
 
     /// Commits all remaining changes in one transaction, and returns the site's new version.
@@ -203,9 +216,21 @@ impl SiteUpdate {
         self.removals.is_empty() && self.additions.is_empty()
     }
 
+    /// Deletes the unused `Blob` objects. A blob stays on Walrus while another site has an object for it.
+    fn delete_unused_blobs(&mut self) {
+        let Sites { chain, store, staged } = &self.sites;
+        chain.transact(|ledger| self.unused_blobs.keys().for_each(|id| ledger.delete(id)));
+        let staged = staged.lock();
+        let purchases = staged.values().flat_map(|site| &site.purchases);
+        let used: HashSet<_> = purchases.map(|(_, purchase)| purchase.blob).collect();
+        for (_, blob) in self.unused_blobs.drain().filter(|(_, blob)| !used.contains(blob)) {
+            store.delete(&blob);
+        }
+    }
+
     /// Queues the change to the routes or redirects, if there is one. A site without such rules has no field for them.
     fn replace_rules(&mut self, field: ChainObject, is_empty: bool) {
-        let snapshot = self.chain.snapshot();
+        let snapshot = self.sites.chain.snapshot();
         match (snapshot.ledger.get(&field.id), is_empty) {
             (None, true) => {}
             (Some(_), true) => self.removals.push_back(field.id),

@@ -6,7 +6,12 @@
 //!
 //! Only source columns, which hold the blob's own bytes, are supported.
 
+use std::time::Duration;
+
 use wcdn_walrus::{Encoding, symbols::Symbols};
+
+/// Time that an aggregator waits for a row that no storage node returns.
+pub(super) const MISSING_SLIVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Encodes a source row as a primary sliver.
 pub(super) fn encode_source_row(encoding: Encoding, blob: &[u8], row: u16) -> Option<Vec<u8>> {

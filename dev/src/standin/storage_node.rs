@@ -18,8 +18,7 @@ use super::{
     Daemon, EPOCH, Kind,
     answer::{Aip, Refusal, event, internal, json_response},
     path_id::IdPathParam,
-    reading::MISSING_SLIVER_TIMEOUT,
-    slivers,
+    slivers::{self, MISSING_SLIVER_TIMEOUT},
 };
 
 pub(super) fn routes() -> Router<Arc<Daemon>> {

@@ -150,8 +150,36 @@ impl Store {
         Ok(Some(blob.metadata.get_or_try_init(compute).await?.clone()))
     }
 
+    /// Computes the metadata of every blob that lacks it, one at a time.
+    pub(super) async fn precompute_metadata(&self) {
+        let ids: Vec<BlobId> = self.blobs.read().keys().copied().collect();
+        for id in ids {
+            // The storage node route repeats a failed computation, and logs the error.
+            let _failed = self.metadata(&id).await.is_err();
+        }
+    }
+
+    /// Computes the symbols of a blob that is large enough to be read by rows.
+    pub(super) async fn precompute_symbols(&self, id: &BlobId, bytes: &Bytes) {
+        if bytes.len() >= READ_BY_ROWS {
+            self.symbols(id, bytes).await;
+        }
+    }
+
     fn blob(&self, id: &BlobId) -> Option<Arc<Blob>> {
         self.blobs.read().get(id).cloned()
+    }
+
+    /// Deletes a blob, unless it is permanent.
+    pub(super) fn delete(&self, id: &BlobId) {
+        if self.object(id).permanent_until.is_some() {
+            return;
+        }
+        self.blobs.write().remove(id);
+        if let Some(dir) = &self.dir {
+            // A file that remains only brings the blob back after a restart.
+            std::fs::remove_file(dir.join(id.to_string())).ok();
+        }
     }
 
     /// The blob that an object holds.
@@ -191,9 +219,7 @@ impl Store {
     ) -> Result<ObjectId, KeepError> {
         let Encoded { id, bytes, metadata } = blob;
         let old = self.blob(&id);
-        if bytes.len() >= READ_BY_ROWS {
-            self.symbols(&id, &bytes).await;
-        }
+        self.precompute_symbols(&id, &bytes).await;
         if let Some(old) = &old {
             if let Some(metadata) = metadata {
                 old.metadata.get_or_init(async || metadata).await;

@@ -19,8 +19,7 @@ use super::{
     Daemon,
     answer::{Aip, Refusal},
     path_id::IdPathParam,
-    reading::MISSING_SLIVER_TIMEOUT,
-    slivers::put_uleb128_length,
+    slivers::{MISSING_SLIVER_TIMEOUT, put_uleb128_length},
     storage_node::{INDEX_OUT_OF_RANGE, SHARD_NOT_ASSIGNED, SLIVER_NOT_FOUND, bcs_response},
 };
 

@@ -1,5 +1,6 @@
 mod faults;
 mod full_node;
+mod latency;
 mod publisher;
 mod reading;
 mod serving;

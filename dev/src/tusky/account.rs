@@ -1,6 +1,6 @@
 //! The state of a Tusky account: its resources, file contents and Walrus publisher.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -9,9 +9,8 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_walrus::{BaseUrl, Encoding, HttpClient, HttpOptions, Publisher};
 
 use super::{
-    faults::Faults,
+    fault_settings::Faults,
     resources::{Resource, ResourceKind, Resources, string_field},
-    uploads::PendingUpload,
 };
 
 /// The single account that all credentials share.
@@ -39,6 +38,17 @@ pub(super) struct WalrusBackend {
     pub(super) encoding: Encoding,
     pub(super) publisher: Publisher,
 }
+
+/// An incomplete upload.
+#[derive(Debug)]
+pub(super) struct PendingUpload {
+    /// File metadata, keyed by its tus names.
+    pub(super) metadata: UploadMetadata,
+    pub(super) length: u64,
+    pub(super) bytes: Vec<u8>,
+}
+
+pub(super) type UploadMetadata = BTreeMap<String, String>;
 
 /// Wallet address of the account's owner.
 pub(super) const OWNER_ADDRESS: &str =

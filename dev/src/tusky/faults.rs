@@ -12,28 +12,10 @@ use axum::{
 };
 use bytes::Bytes;
 use http::StatusCode;
-use serde::{Deserialize, Serialize};
 
+pub use super::fault_settings::Faults;
 use super::{account::Account, error::ApiError};
 use crate::standin::faults::Refused;
-
-/// The faults of one account. All faults that are set apply together.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Faults {
-    /// Close every connection without a response.
-    pub refuse: bool,
-    /// Delay before the response headers, in milliseconds.
-    pub latency_ms: u64,
-    /// Return this status for every request.
-    pub status: Option<u16>,
-    /// Reject uploads with 402, as if the quota were exhausted.
-    pub full: bool,
-    /// Accept files and report their blob IDs, but never store them on Walrus.
-    pub uncertified: bool,
-    /// Duration of each step in storing a file on Walrus, in milliseconds. Defaults to 300.
-    pub step_ms: Option<u64>,
-}
 
 /// Returns the control routes, which faults do not affect.
 pub(super) fn routes() -> Router<Arc<Account>> {
@@ -83,12 +65,5 @@ pub(super) async fn inject_faults(
         Some(Ok(status)) => ApiError(status, "injected fault").into_response(),
         Some(Err(_)) => StatusCode::BAD_GATEWAY.into_response(),
         None => next.run(request).await,
-    }
-}
-
-impl Faults {
-    /// Returns the duration of each step in storing a file on Walrus.
-    pub(super) fn storage_step_delay(&self) -> Duration {
-        Duration::from_millis(self.step_ms.unwrap_or(300))
     }
 }

@@ -9,11 +9,11 @@ use tokio::{task::spawn_blocking, time::sleep};
 use wcdn_walrus::{QuiltPart, StoreOptions, Stored, blob_id};
 
 use super::{
-    account::{Account, to_resource},
+    account::{Account, PendingUpload, UploadMetadata, to_resource},
     error::ApiError,
     resources::{Resource, ResourceKind, new_id, now_ms_string, timestamp_in_days},
+    rules::destination_fields,
     unzip::unzip,
-    uploads::{PendingUpload, UploadMetadata, destination_fields},
 };
 
 /// Size in bytes below which files are batched into quilts.

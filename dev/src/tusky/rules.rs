@@ -4,7 +4,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{
-    account::{Account, OWNER_ADDRESS, to_resource},
+    account::{Account, OWNER_ADDRESS, UploadMetadata, to_resource},
     error::ApiError,
     resources::{Resource, ResourceKind, Resources, is_trashed, string_field},
 };
@@ -131,8 +131,17 @@ impl Account {
     }
 }
 
+/// Returns the fields that a file inherits from its destination.
+pub(super) fn destination_fields(
+    resources: &Resources,
+    metadata: &UploadMetadata,
+) -> Result<Resource, ApiError> {
+    let text = |key: &str| metadata.get(key).map(String::as_str).unwrap_or_default();
+    inherited_fields(resources, text("vaultId"), text("parentId"))
+}
+
 /// Returns the fields that a folder or file inherits from its location. An empty `parent` means the vault's root.
-pub(super) fn inherited_fields(
+fn inherited_fields(
     resources: &Resources,
     vault: &str,
     parent: &str,

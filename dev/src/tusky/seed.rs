@@ -7,11 +7,10 @@ use bytes::Bytes;
 use serde_json::json;
 
 use super::{
-    account::{Account, to_resource},
+    account::{Account, UploadMetadata, to_resource},
     error::ApiError,
     lifecycle::StorageMode,
     resources::{new_id, string_field},
-    uploads::UploadMetadata,
 };
 
 /// One in this many files gets its own blob. Each blob takes the Walrus simulator up to 250 ms.

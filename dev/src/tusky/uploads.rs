@@ -3,7 +3,7 @@
 //! Tusky runs many servers behind one host name, and each knows only its own uploads. A request without the session
 //! cookie reaches a different server.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use axum::{
     Json, Router,
@@ -19,22 +19,11 @@ use serde_json::json;
 use wcdn_tusky::MAX_FILE;
 
 use super::{
-    account::Account,
+    account::{Account, PendingUpload, UploadMetadata},
     error::ApiError,
-    resources::{Resource, Resources, new_id},
-    rules::inherited_fields,
+    resources::new_id,
+    rules::destination_fields,
 };
-
-/// An incomplete upload.
-#[derive(Debug)]
-pub(super) struct PendingUpload {
-    /// File metadata, keyed by its tus names.
-    pub(super) metadata: UploadMetadata,
-    length: u64,
-    pub(super) bytes: Vec<u8>,
-}
-
-pub(super) type UploadMetadata = BTreeMap<String, String>;
 
 type AccountState = State<Arc<Account>>;
 
@@ -133,15 +122,6 @@ fn check_quota_and_destination(
         return Err(ApiError::QUOTA_EXCEEDED);
     }
     destination_fields(&account.resources.lock(), metadata).map(drop)
-}
-
-/// Returns the fields that a file inherits from its destination.
-pub(super) fn destination_fields(
-    resources: &Resources,
-    metadata: &UploadMetadata,
-) -> Result<Resource, ApiError> {
-    let text = |key: &str| metadata.get(key).map(String::as_str).unwrap_or_default();
-    inherited_fields(resources, text("vaultId"), text("parentId"))
 }
 
 /// Appends the request body, keeping partial data if the connection drops. Returns the new offset.

@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_says_what_was_asked_for_and_what_the_authority_said() {
+    fn rejection_names_the_request_and_quotes_the_ca() {
         let refused = problem(r#"{"type": "urn:x:rateLimited", "detail": "too many\nof these"}"#);
         assert_eq!(
             refused.to_string(),
@@ -116,7 +116,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_an_authority_says_is_told_on_one_line(text in ".{0,1000}") {
+        fn ca_errors_are_formatted_on_one_line(text in ".{0,1000}") {
             let said = reason(&io::Error::other(text));
             prop_assert!(said.chars().count() <= MAX_TOLD);
             prop_assert!(!said.chars().any(char::is_control));

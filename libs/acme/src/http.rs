@@ -1,6 +1,13 @@
 //! The HTTP client that the authority is asked with: TLS only, with a bound for everything.
 
-use std::{future::Future, io, path::Path, pin::Pin, sync::Arc, time::Duration};
+use std::{
+    future::Future,
+    io,
+    path::Path,
+    pin::Pin,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use bytes::Bytes;
 use http::{
@@ -14,7 +21,6 @@ use hyper_util::{
     rt::{TokioExecutor, TokioTimer},
 };
 use instant_acme::{BodyWrapper, BytesResponse, HttpClient};
-use jiff::Timestamp;
 use parking_lot::Mutex;
 use rustls::{
     ClientConfig, RootCertStore,
@@ -23,6 +29,7 @@ use rustls::{
 };
 use tokio::time::timeout;
 use wcdn_daemon::tls::authorities;
+use wcdn_types::parse_retry_after;
 
 /// A client for one order.
 #[derive(Debug)]
@@ -144,24 +151,11 @@ impl Patience {
 /// Bounds `Retry-After`, of which the library believes everything, and takes it out where it makes no
 /// sense; how long it asks to wait.
 fn bounded(headers: &mut HeaderMap) -> Option<Duration> {
-    let value = headers.remove(RETRY_AFTER)?;
-    let wait = retry_after(value.to_str().ok()?, Timestamp::now())?;
+    let wait = parse_retry_after(headers, SystemTime::now());
+    headers.remove(RETRY_AFTER);
+    let wait = wait?.min(MAX_RETRY_AFTER);
     headers.insert(RETRY_AFTER, HeaderValue::from(wait.as_secs()));
     Some(wait)
-}
-
-/// A number of seconds, or a date (RFC 9110 §10.2.3).
-fn retry_after(text: &str, now: Timestamp) -> Option<Duration> {
-    let text = text.trim();
-    let wait = match text.parse() {
-        Ok(seconds) => Duration::from_secs(seconds),
-        Err(_) if text.bytes().all(|byte| byte.is_ascii_digit()) => return None,
-        Err(_) => {
-            let date = jiff::fmt::rfc2822::parse(text).ok()?.timestamp();
-            Duration::from_secs(u64::try_from(date.as_second() - now.as_second()).unwrap_or(0))
-        }
-    };
-    Some(wait.min(MAX_RETRY_AFTER))
 }
 
 #[cfg(test)]
@@ -171,24 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_authority_may_ask_for_patience_in_seconds_or_until_a_date() {
-        let now: Timestamp = "2026-11-27T08:00:00Z".parse().unwrap();
-        for (text, wait) in [
-            ("120", Some(120)),
-            (" 0 ", Some(0)),
-            ("Fri, 27 Nov 2026 08:01:00 GMT", Some(60)),
-            ("Fri, 27 Nov 2026 07:00:00 GMT", Some(0)),
-            ("18446744073709551615", Some(86_400)),
-            ("99999999999999999999999", None),
-            ("-1", None),
-            ("soon", None),
-        ] {
-            assert_eq!(retry_after(text, now), wait.map(Duration::from_secs), "{text}");
-        }
-    }
-
-    #[test]
-    fn what_makes_no_sense_does_not_reach_the_library() {
+    fn invalid_responses_do_not_reach_the_library() {
         let header = |text: &'static str| {
             HeaderMap::from_iter([(RETRY_AFTER, HeaderValue::from_static(text))])
         };
@@ -201,8 +178,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_makes_a_node_wait_longer_than_a_day(text in "\\PC{0,40}|[0-9]{1,30}") {
-            let wait = retry_after(&text, Timestamp::now()).unwrap_or_default();
+        fn retry_after_is_capped_at_one_day(text in "\\PC{0,40}|[0-9]{1,30}") {
+            let mut headers = HeaderMap::from_iter([(RETRY_AFTER, text.parse().unwrap())]);
+            let wait = bounded(&mut headers).unwrap_or_default();
             prop_assert!(wait <= MAX_RETRY_AFTER);
         }
     }

@@ -7,6 +7,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::tls::Validity;
+use wcdn_types::Backoff;
 
 /// What is known of the latest try, also by a process that starts after it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,8 +77,8 @@ impl Tries {
     /// clock that was set back makes nobody wait for longer than that, or than an authority may ask.
     pub fn next(self, retry: Duration, most: Duration, now: SystemTime) -> SystemTime {
         let now = seconds(now);
-        let doublings = self.failures.saturating_sub(1).min(20);
-        let pause = retry.saturating_mul(1 << doublings).min(LONGEST_PAUSE.max(retry));
+        let backoff = Backoff::new(retry, LONGEST_PAUSE.max(retry));
+        let pause = backoff.delay(self.failures.saturating_sub(1));
         let paused = match self.began {
             0 => 0,
             // Rounded up, for what began has been rounded down.
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_try_begins_at_once_and_pauses_double_up_to_six_hours() {
+    fn first_attempt_is_immediate_and_backoff_doubles_up_to_six_hours() {
         let mut tries = Tries::default();
         assert_eq!(after(tries, 1_000_000), Duration::ZERO);
         for pause in [300, 600, 1200, 2400, 4800, 9600, 19_200, 21_600, 21_600] {
@@ -144,7 +145,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_was_kept_a_try_comes_within_a_day_and_never_sooner_than_retry(
+        fn next_attempt_is_between_the_minimum_delay_and_one_day_for_any_state(
             began in any::<u64>(), failures: u32, not_before in any::<u64>(), now in 1..1u64 << 40,
         ) {
             let wait = after(Tries { began, failures, not_before }, now);

@@ -40,7 +40,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_the_headers_are_what_is_shown_has_its_bounds(
+        fn extracted_key_has_a_bounded_length_for_any_headers(
             own in prop::option::of(prop::collection::vec(any::<u8>(), 0..300)),
             bearer in prop::option::of("(?i:bearer|basic) [ -~]{0,300}"),
         ) {

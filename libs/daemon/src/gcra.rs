@@ -119,7 +119,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn never_more_than_the_burst_and_what_was_earned_since_pass(
+        fn allowed_requests_never_exceed_the_burst_plus_the_refill(
             per_second in 1u32..10_000,
             burst in 1u32..1_000,
             pauses in prop::collection::vec(0u64..SECOND / 10, 1..400),
@@ -142,7 +142,7 @@ mod tests {
         }
 
         #[test]
-        fn the_burst_passes_at_once_and_the_next_after_the_wait_it_was_told(
+        fn burst_passes_at_once_and_the_next_request_after_the_returned_delay(
             per_second in 1u32..10_000,
             burst in 1u32..1_000,
             now in 0u64..SECOND,
@@ -160,7 +160,7 @@ mod tests {
         }
 
         #[test]
-        fn what_is_left_can_be_taken_and_no_more(count in 1u32..5_000, taken in 0u32..5_000) {
+        fn only_the_remaining_budget_can_be_consumed(count in 1u32..5_000, taken in 0u32..5_000) {
             let (rate, spent) = (Rate::per_minute(count).unwrap(), Spent::default());
             let granted = (0..taken).filter(|_| spent.take(rate, SECOND).is_ok()).count();
             prop_assert_eq!(granted, usize::try_from(taken.min(count)).unwrap());
@@ -169,7 +169,7 @@ mod tests {
         }
 
         #[test]
-        fn what_is_given_back_can_be_taken_again(burst in 1u32..100, back in 1u32..100) {
+        fn refunded_budget_can_be_consumed_again(burst in 1u32..100, back in 1u32..100) {
             let (rate, spent) = (Rate::new(1, burst).unwrap(), Spent::default());
             (0..burst).for_each(|_| spent.take(rate, 0).unwrap());
             let back = back.min(burst);
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_spent_is_whole_again_once_it_is_earned() {
+    fn spent_budget_refills_over_time() {
         let (rate, spent) = (Rate::new(10, 5).unwrap(), Spent::default());
         (0..5).for_each(|_| spent.take(rate, SECOND).unwrap());
         assert!(!spent.is_whole(SECOND + SECOND / 2 - 1));
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_of_nothing_is_no_limit() {
+    fn zero_rate_is_unlimited() {
         assert_eq!(Rate::new(0, 10), None);
     }
 }

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clones_tell_the_same() {
+    fn clones_share_readiness() {
         let (health, seen) = (Health::new(), Health::new());
         let handle = health.clone();
         assert_eq!(handle.readiness(), Readiness::Starting);
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_needed_may_end_in_a_drain_only() {
+    async fn required_task_may_exit_only_during_a_drain() {
         let health = Health::new();
         let (port, log) = (health.needs("the port", ready(7)), health.needs("the log", ready(8)));
         assert_eq!((health.hang(), port.await), (None, 7));

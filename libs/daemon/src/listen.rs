@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn two_that_agree_share_a_port_and_one_goes_on_when_the_other_leaves() {
+    async fn shared_port_keeps_accepting_after_one_listener_closes() {
         let old = bind(any_port(), true).unwrap();
         let address = old.local_addr().unwrap();
         let new = bind(address, true).unwrap();
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_waits_in_the_queue_of_a_port_that_closes_is_let_in() {
+    async fn queued_connections_are_accepted_when_the_listener_closes() {
         let listener = bind(any_port(), false).unwrap();
         let address = listener.local_addr().unwrap();
         let mut viewers = Vec::new();
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_port_that_is_let_go_is_waited_for_and_one_that_is_not_is_told() {
+    async fn bind_waits_for_a_released_port_and_reports_a_busy_one() {
         let old = bind(any_port(), false).unwrap();
         let address = old.local_addr().unwrap();
         let failed = |cause| BindError::new("listen.edge", address, cause);
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_listens_on_ipv6_too() {
+    async fn listens_on_ipv6() {
         let listener = bind((Ipv6Addr::LOCALHOST, 0).into(), false).unwrap();
         assert!(listener.local_addr().unwrap().is_ipv6());
     }

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_is_not_ready() {
+    async fn no_listener_is_not_ready() {
         let (listener, admin) = bind("127.0.0.1:0").await;
         drop(listener);
         let error = ready(admin).await.unwrap_err();
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_hangs_up_or_babbles_is_not_ready() {
+    async fn closed_connection_or_garbage_response_is_not_ready() {
         for said in [&b""[..], b"SSH-2.0-nonsense\r\n"] {
             let (listener, admin) = bind("127.0.0.1:0").await;
             let answering = async {
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_is_silent_is_not_ready() {
+    async fn silent_server_is_not_ready() {
         let (_listener, admin) = bind("127.0.0.1:0").await;
         let told = ready(admin).await;
         assert!(matches!(told, Err(ProbeError::Silent { .. })), "{told:?}");

@@ -98,7 +98,7 @@ async fn end_of(args: &[&str]) -> End {
 }
 
 #[tokio::test]
-async fn one_signal_drains_and_ends_well() {
+async fn first_signal_drains_and_exits_with_0() {
     for signal in [Signal::TERM, Signal::INT] {
         let mut process = Specimen::start(&mut specimen(&[]));
         process.says("started").await;
@@ -109,7 +109,7 @@ async fn one_signal_drains_and_ends_well() {
 }
 
 #[tokio::test]
-async fn a_second_signal_ends_what_hangs() {
+async fn second_signal_terminates_a_hung_process() {
     for (signal, code) in [(Signal::TERM, 143), (Signal::INT, 130)] {
         let mut process = Specimen::start(&mut specimen(&["--then", "hang", "--threads", "1"]));
         process.says("started").await;
@@ -133,7 +133,7 @@ async fn a_hangup_asks_for_a_reload_and_ends_nothing() {
 }
 
 #[tokio::test]
-async fn a_hangup_is_logged_by_what_has_nothing_to_reload() {
+async fn sighup_is_logged_when_there_is_nothing_to_reload() {
     let mut process = Specimen::start(&mut specimen(&[]));
     process.says("started").await;
     process.signal(Signal::HUP);
@@ -150,7 +150,7 @@ async fn heard(socket: &UnixDatagram, patience: Duration) -> Option<String> {
 }
 
 #[tokio::test]
-async fn a_program_whose_threads_hang_falls_silent() {
+async fn hung_threads_stop_watchdog_heartbeats() {
     let patience = Duration::from_secs(1);
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("notify");
@@ -168,7 +168,7 @@ async fn a_program_whose_threads_hang_falls_silent() {
 }
 
 #[tokio::test]
-async fn a_failure_is_told_with_its_cause() {
+async fn failure_is_reported_with_its_cause() {
     let end = end_of(&["--then", "fail", "--log", "off"]).await;
     assert_eq!(end.status.code(), Some(1));
     assert_eq!(end.stderr, "daemon-specimen: cannot go on: no such luck\n");
@@ -207,7 +207,7 @@ async fn traces_are_no_option_of_a_program_built_without_them() {
 }
 
 #[tokio::test]
-async fn check_config_tells_every_problem_with_its_sources() {
+async fn check_config_reports_every_problem_with_its_sources() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "[hall]\nseats = 0\n").unwrap();
     let path = file.path().to_str().unwrap();
@@ -224,7 +224,7 @@ async fn check_config_tells_every_problem_with_its_sources() {
 }
 
 #[tokio::test]
-async fn a_configuration_that_can_be_used_is_passed_over_in_silence() {
+async fn check_config_prints_nothing_for_a_valid_configuration() {
     let end = end_of(&["--check-config"]).await;
     assert_eq!(end.status.code(), Some(0));
     assert_eq!((end.stdout.as_str(), end.stderr.as_str()), ("", ""));
@@ -252,7 +252,7 @@ async fn away_from_a_terminal_the_log_is_json_lines_on_standard_error() {
 }
 
 #[tokio::test]
-async fn the_log_is_text_when_asked_and_as_loud_as_asked() {
+async fn log_format_and_level_are_configurable() {
     let loud = end_of(&["--then", "files", "--log-format", "text"]).await;
     assert!(loud.stderr.contains("INFO") && loud.stderr.contains("seats=1"));
     assert!(!loud.stderr.contains('\u{1b}'), "colours are for terminals");
@@ -273,7 +273,7 @@ async fn as_many_files_may_be_open_as_the_system_grants() {
 }
 
 #[tokio::test]
-async fn the_version_is_told() {
+async fn version_is_printed() {
     let end = end_of(&["--version"]).await;
     let version = concat!("daemon-specimen ", env!("CARGO_PKG_VERSION"));
     assert!(end.stdout.starts_with(version), "{}", end.stdout);

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_left_out_is_refused() {
+    fn non_canonical_encodings_are_rejected() {
         let cases = [("b", "a"), ("b", "ab"), ("f", "012"), ("z", "12"), ("k", "01"), ("u", "AAA")];
         let bytes =
             |(prefix, text): (&str, &str)| decode_multibase(prefix.as_bytes()[0], text.as_bytes());
@@ -131,7 +131,7 @@ mod tests {
         }
 
         #[test]
-        fn a_text_of_base32_is_the_only_one_of_its_bytes(text in "[a-d2-7]{0,24}") {
+        fn accepted_base32_is_canonical(text in "[a-d2-7]{0,24}") {
             if let Some(bytes) = decode_multibase(b'b', text.as_bytes()) {
                 prop_assert_eq!(encode_base32(&bytes), text);
             }

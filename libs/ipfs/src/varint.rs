@@ -51,7 +51,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_was_written_is_taken_and_no_more(number: u64, shift in 0..64, behind: Vec<u8>) {
+        fn varint_round_trips_and_leaves_trailing_bytes(
+            number: u64, shift in 0..64, behind: Vec<u8>,
+        ) {
             let number = number >> shift;
             let mut written = Vec::new();
             write_varint(&mut written, number);

@@ -86,5 +86,6 @@ pub(super) fn is_allowed_on_own_host(name: &HeaderName) -> bool {
     let text = name.as_str();
     ORIGIN_WIDE_HEADERS.contains(&text)
         || text.starts_with("access-control-")
+        || text == "x-content-type-options"
         || is_allowed_header(name) && !text.starts_with("proxy-")
 }

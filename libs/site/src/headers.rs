@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_for_a_site_to_say_is_passed_over() {
+    fn reserved_headers_are_ignored() {
         for line in [
             "Set-Cookie: a=b",
             "CONTENT-LENGTH: 1",
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn what_follows_an_unknown_path_is_for_nobody() {
+    fn headers_after_an_invalid_path_are_ignored() {
         let long = format!("/{}", "a".repeat(MAX_LINE_CHARS));
         for path in ["https://example.com/*", "/*/a/*", "/a?b", long.as_str()] {
             let file = format!("X-None: 0\n/*\n  X-A: 1\n{path}\n  X-B: 2\n  ! X-A\n");
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_media_type_is_known_by_what_browsers_do_with_it() {
+    fn content_type_rule_is_parsed_and_classified_as_active_or_not() {
         let file = b"/*\n content-type: text/plain\n/feed\n Content-Type: text/html, x/y\n/a\n Content-Type: text/html";
         let (headers, passed_over) = HeaderRules::parse(file);
         let media = |path| headers.media_type(path).map(|it| (it.as_str(), it.is_active()));
@@ -306,7 +306,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_file_says_what_is_the_edges_to_say(
+        fn rules_never_yield_reserved_or_invalid_headers(
             lines in prop::collection::vec("(/\\*|/a| |!|(?i:set-cookie|age|link|x-a)|: ?|\\PC){0,6}", 0..12),
         ) {
             let file = format!("/*\n{}", lines.join("\n"));

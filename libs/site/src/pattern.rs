@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_is_one_of_those_that_a_pattern_is_for() {
+    fn matching_paths_yield_their_captures() {
         for (pattern, path, expected) in [
             ("/", "", ""),
             ("/blog", "blog", ""),
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_that_is_almost_one_of_them_is_none() {
+    fn near_miss_paths_do_not_match() {
         for (pattern, path) in [
             ("/", "a"),
             ("/blog", "Blog"),
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn what_says_more_than_is_known_is_no_pattern() {
+    fn unsupported_pattern_syntax_is_rejected() {
         for text in ["", "a", "/a?b=c", "/a#b", "/*/a/*", "/*/:a", "/:a*", "/%ff", "https://a/*"] {
             assert!(PathPattern::parse(text).is_none(), "{text}");
         }
@@ -203,14 +203,16 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_path_without_signs_is_for_itself(path in "[a-z/.]{0,12}") {
+        fn pattern_without_wildcards_matches_its_own_path(path in "[a-z/.]{0,12}") {
             let pattern = PathPattern::parse(&format!("/{path}")).unwrap();
             prop_assert!(pattern.matches(&path));
             prop_assert_eq!(pattern.exact_path(), Some(path.strip_suffix('/').unwrap_or(&path)));
         }
 
         #[test]
-        fn any_text_is_a_pattern_or_none(text in "/(\\PC|[/*:%a]){0,12}", path in "(\\PC|[/a]){0,12}") {
+        fn captures_never_exceed_the_path_length(
+            text in "/(\\PC|[/*:%a]){0,12}", path in "(\\PC|[/a]){0,12}",
+        ) {
             if let Some(pattern) = PathPattern::parse(&text) {
                 let length: usize = pattern.captures(&path).iter().map(|(_, value)| value.len()).sum();
                 prop_assert!(length <= path.len(), "nothing of a path is in two places");

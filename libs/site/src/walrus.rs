@@ -111,19 +111,21 @@ impl Router {
         find: impl Fn(&str) -> Option<T>,
     ) -> Resolution<T> {
         let path = request.resource_path();
-        let serve = |path: &str, status| Some(Resolution::File { file: find(path)?, status });
-        serve(path, if path == NOT_FOUND_PAGE { StatusCode::NOT_FOUND } else { StatusCode::OK })
+        let serve = |path: &str| {
+            let status =
+                if path == NOT_FOUND_PAGE { StatusCode::NOT_FOUND } else { StatusCode::OK };
+            Some(Resolution::File { file: find(path)?, status })
+        };
+        serve(path)
             .or_else(|| Some(self.redirects.best_match(path)?.apply(path)))
-            .or_else(|| serve(self.routes.best_match(path)?, StatusCode::OK))
+            .or_else(|| serve(self.routes.best_match(path)?))
+            // The error page must not hide a folder named `404`.
+            .or_else(|| serve(&format!("{path}.html")).filter(|_| path != "/404"))
             .or_else(|| {
-                let page = format!("{path}.html");
-                serve(&page, StatusCode::OK).filter(|_| page != NOT_FOUND_PAGE)
-            })
-            .or_else(|| {
-                let index = serve(&format!("{path}/index.html"), StatusCode::OK)?;
+                let index = serve(&format!("{path}/index.html"))?;
                 if request.has_trailing_slash() { Some(index) } else { add_slash(path, query) }
             })
-            .or_else(|| serve(NOT_FOUND_PAGE, StatusCode::NOT_FOUND))
+            .or_else(|| serve(NOT_FOUND_PAGE))
             .unwrap_or(Resolution::NotFound)
     }
 }

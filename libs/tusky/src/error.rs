@@ -5,8 +5,9 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use http::{HeaderMap, StatusCode, header};
+use http::{HeaderMap, StatusCode};
 use serde_json::Value;
+use wcdn_types::parse_retry_after;
 use wcdn_walrus::{Outage, Unanswered};
 
 /// An error from a Tusky request.
@@ -173,20 +174,18 @@ fn extract_message(body: &[u8]) -> String {
     sanitized.take(MAX_MESSAGE_LEN).collect()
 }
 
-/// Reads the retry delay from `Retry-After` in seconds, or else from the Unix time at which the rate limit resets.
+/// Reads the retry delay from `Retry-After`, or else from the Unix time at which the rate limit resets.
 fn parse_retry_delay(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
-    let number =
-        |name: &str| -> Option<u64> { headers.get(name)?.to_str().ok()?.trim().parse().ok() };
-    let from_now = number(header::RETRY_AFTER.as_str()).map(Duration::from_secs);
-    from_now.or_else(|| {
+    parse_retry_after(headers, now).or_else(|| {
+        let reset = headers.get("x-ratelimit-reset")?.to_str().ok()?.trim().parse().ok()?;
         let now = now.duration_since(UNIX_EPOCH).ok()?;
-        Some(Duration::from_secs(number("x-ratelimit-reset")?).saturating_sub(now))
+        Some(Duration::from_secs(reset).saturating_sub(now))
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use http::HeaderValue;
+    use http::{HeaderValue, header};
 
     use super::*;
 
@@ -196,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn each_of_the_three_shapes_of_errors_has_its_words_read() {
+    fn message_is_extracted_from_all_three_error_formats() {
         for body in [
             r#"{"msg":"no room"}"#,
             r#"{"message":"no room"}"#,
@@ -213,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_somebody_must_do_something_about_does_not_pass_by_itself() {
+    fn errors_that_need_an_operator_are_not_transient() {
         for status in [400, 401, 402, 403, 404, 405, 413, 422] {
             assert!(!told(status, "").may_succeed_later(), "{status}");
         }
@@ -223,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_window_is_waited_for() {
+    fn retry_delay_comes_from_retry_after_or_the_rate_limit_reset() {
         let now = UNIX_EPOCH + Duration::from_secs(1_000);
         let mut headers = HeaderMap::new();
         assert_eq!(parse_retry_delay(&headers, now), None);

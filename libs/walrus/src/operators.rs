@@ -171,7 +171,7 @@ mod tests {
     }"#;
 
     #[test]
-    fn those_that_answer_are_taken_each_under_a_name_of_its_own() {
+    fn working_operators_are_listed_under_unique_names() {
         let operators = Operators::parse(LIST.as_bytes()).unwrap();
         let told: Vec<_> = operators
             .aggregators(Network::Mainnet)
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_another_form_or_no_end_is_refused() {
+    fn malformed_or_unbounded_list_is_rejected() {
         for text in ["", "[]", "{\"mainnet\": []}", "{\"mainnet\": {\"aggregators\": {\"x\": 1}}}"]
         {
             assert!(Operators::parse(text.as_bytes()).is_err(), "{text}");
@@ -230,7 +230,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_a_list_or_refused(bytes: Vec<u8>) {
+        fn list_parser_never_panics(bytes: Vec<u8>) {
             let _read_or_refused = Operators::parse(&bytes).is_ok();
         }
     }

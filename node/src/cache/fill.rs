@@ -17,14 +17,17 @@ mod from_disk;
 mod from_ipfs;
 mod from_peers;
 mod from_redis;
+mod handover;
 mod hedge;
 mod limits;
 pub mod metrics;
 mod old_names;
+mod peer_seeks;
 mod plan;
 pub mod prefetch;
 mod ranges;
 mod reader;
+mod reads;
 mod receive;
 mod recovery;
 mod request;
@@ -37,6 +40,7 @@ mod verification;
 
 use std::{
     collections::{HashMap, HashSet},
+    ops::Range,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
@@ -44,7 +48,10 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tokio::sync::{Notify, watch};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::Instrument as _;
 use wcdn_types::{BlobId, CertifiedBlob, Position};
@@ -56,8 +63,8 @@ pub(crate) use self::request::FillSource;
 #[doc(hidden)]
 pub use self::{Context as Means, Obtained as Had};
 use self::{
-    charge::FillCharge, error::FillError, limits::Limits, metrics::FillMetrics,
-    request::FillRequest, state::State, task::Task,
+    charge::FillCharge, error::FillError, handover::Handover, limits::Limits, metrics::FillMetrics,
+    reads::Reads, request::FillRequest, state::State, task::Task,
 };
 pub use self::{
     coalesce::{Obtained, Want},
@@ -66,14 +73,18 @@ pub use self::{
 };
 use super::{Cache, redis::Redis};
 use crate::{
-    clients::{Account, Charge},
+    clients::{Account, Charge, ReadAheadShare},
     config::Config,
     content::Source,
-    entry::{Entry, Key, Part, budget::Budget},
+    entry::{
+        Entry, Key, Part,
+        budget::{Budget, Reservation},
+    },
     event_log::Log,
     origin::Pool,
     overload::ShedReason,
     peer::{Peers, notes::Notes},
+    storage_nodes::{PendingHashes, StorageNodes},
     verify::Verifier,
 };
 
@@ -138,6 +149,8 @@ struct Fill {
     key: Key,
     log: Arc<Log>,
     state: watch::Sender<State>,
+    started_at: Instant,
+    reads: Reads,
     /// Readers now; raised only under the table's lock.
     readers: AtomicUsize,
     /// Wakes the task when the last reader left.
@@ -206,17 +219,34 @@ impl Fills {
         total: Option<u64>,
         account: &Account,
     ) -> Result<Joined, FillError> {
-        self.join_for(&FillRequest::for_viewer(key, total, &self.way), account)
+        self.join_to_read(key, total, account, None)
     }
 
-    fn join_for(&self, request: &FillRequest, account: &Account) -> Result<Joined, FillError> {
+    /// Like [`Self::join`], and has the fill fetch `read` first.
+    pub(crate) fn join_to_read(
+        &self,
+        key: Key,
+        total: Option<u64>,
+        account: &Account,
+        read: Option<Range<u64>>,
+    ) -> Result<Joined, FillError> {
+        let request = FillRequest { read, ..FillRequest::for_viewer(key, total, &self.way) };
+        self.join_for(&request, account, None)
+    }
+
+    fn join_for(
+        &self,
+        request: &FillRequest,
+        account: &Account,
+        handover: Option<Handover>,
+    ) -> Result<Joined, FillError> {
         let key = request.key;
         let mut table = self.shared.table.lock();
         if let Some(fill) = table.get(&key) {
             if request.is_from_peer {
                 fill.by_itself.cancel();
             }
-            let reader = Reader::new(Arc::clone(fill));
+            let reader = Reader::new(Arc::clone(fill), request);
             return Ok(Joined::Reader { reader, collapsed: true });
         }
         // A fill admits its entry before it leaves the table, so looking again under the lock
@@ -236,6 +266,8 @@ impl Fills {
             key,
             log: Arc::clone(self.shared.cache.log()),
             state: watch::Sender::new(State::default()),
+            started_at: Instant::now(),
+            reads: Reads::default(),
             readers: AtomicUsize::new(0),
             left: Notify::new(),
             is_between_ranges: AtomicBool::new(false),
@@ -244,9 +276,9 @@ impl Fills {
         if request.is_from_peer {
             fill.by_itself.cancel();
         }
-        let reader = Reader::new(Arc::clone(&fill));
+        let reader = Reader::new(Arc::clone(&fill), request);
         table.insert(key, Arc::clone(&fill));
-        let task = Task::new(Arc::clone(&self.shared), fill, request, charge);
+        let task = Task::new(Arc::clone(&self.shared), fill, request, charge, handover);
         let span = tracing::info_span!("fill", blob = %key.id);
         // A future of this size is moved several times on its way into a task.
         self.shared.tasks.spawn(Box::pin(task.run().instrument(span)));
@@ -288,12 +320,66 @@ impl Fills {
         self.shared.table.lock().contains_key(&Key { id: *id, part: Part::Whole })
     }
 
-    /// How many bytes are here, from the first on, of a blob that is being fetched.
+    fn whole_fill(&self, id: &BlobId) -> Option<Arc<Fill>> {
+        self.shared.table.lock().get(&Key { id: *id, part: Part::Whole }).cloned()
+    }
+
+    /// Returns the offset up to which a running fill of the whole blob serves a reader without delay. That is
+    /// `u64::MAX` if the fill fetches any offset on demand.
     pub(crate) fn reached(&self, id: &BlobId) -> Option<u64> {
-        let key = Key { id: *id, part: Part::Whole };
-        let fill = Arc::clone(self.shared.table.lock().get(&key)?);
-        let got = fill.state.borrow().got;
-        Some(got)
+        let fill = self.whole_fill(id)?;
+        let state = fill.state.borrow();
+        let can_seek = matches!(self.way, FillSource::Walrus) && !state.is_sequential;
+        Some(if can_seek { u64::MAX } else { state.got })
+    }
+
+    /// Returns whether a blob's fill is likely to finish before a new request would.
+    pub(crate) fn is_nearly_filled(&self, id: &BlobId) -> bool {
+        self.whole_fill(id).is_some_and(|fill| {
+            let (speed, state) = (self.shared.pool.fastest(), fill.state.borrow());
+            let in_flight = match state.is_sequential {
+                true => speed.bytes_per_round_trip(),
+                false => speed.window_bytes(),
+            };
+            state.missing_bytes().is_some_and(|missing| missing <= in_flight)
+                && fill.started_at.elapsed() >= speed.latency / 2
+        })
+    }
+
+    /// Returns whether storage nodes are expected to supply a blob's length and row hashes.
+    pub(crate) fn expects_hashes(&self) -> bool {
+        matches!(self.way, FillSource::Walrus)
+            && self.shared.limits.proves_rows
+            && self.shared.verifier.storage_nodes().is_some_and(StorageNodes::is_reachable)
+    }
+
+    /// Requests a blob's hashes from storage nodes.
+    pub(crate) fn request_hashes(&self, id: BlobId) -> Option<PendingHashes> {
+        self.shared.verifier.ask(id)
+    }
+
+    /// Returns whether a client may start a fill that none of its requests needs yet.
+    pub(crate) fn may_fetch_ahead(&self, account: &Account) -> bool {
+        account.may_charge_ahead() && self.has_room_behind()
+    }
+
+    /// Reserves `bytes` of the share for unread content. A client gets no more than it leaves free, so that the share
+    /// is divided among clients.
+    pub(crate) fn reserve_read_ahead(
+        &self,
+        account: &Account,
+        bytes: u64,
+    ) -> Option<(ReadAheadShare, Reservation)> {
+        if !matches!(self.way, FillSource::Walrus) || !self.may_fetch_ahead(account) {
+            return None;
+        }
+        let share = account.read_ahead(bytes, self.shared.unread.free())?;
+        Some((share, self.shared.unread.reserve(bytes)?))
+    }
+
+    /// Runs `work` in the background until the edge shuts down.
+    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.shared.tasks.spawn(self.shared.shutdown.clone().run_until_cancelled_owned(work));
     }
 
     /// Has a client pay for asking origins.

@@ -32,7 +32,7 @@ async fn clients_of_one_ipv6_network_share_an_account_and_others_do_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_node_refuses_costs_the_client_nothing() {
+async fn requests_the_node_rejects_are_not_charged_to_the_client() {
     let clients = clients(|limits| {
         (limits.misses_per_client, limits.miss_burst_per_client) = (1, 5);
         limits.misses_per_second = 1;
@@ -60,7 +60,7 @@ async fn a_fill_that_asked_no_origin_costs_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_client_has_so_many_fills_under_way_and_others_are_not_held_up_by_them() {
+async fn concurrent_fills_are_limited_per_client() {
     let clients = clients(|limits| limits.fills_per_client = 2);
     let account = clients.account(v4(1));
     let mut under_way = vec![account.charge().unwrap(), account.charge().unwrap()];
@@ -85,7 +85,7 @@ async fn requests_are_limited_only_where_a_rate_is_given() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_open_is_counted_until_it_is_dropped() {
+async fn open_handles_are_counted_until_dropped() {
     let clients = clients(|_| {});
     let account = clients.account(v4(1));
     let held = [account.connect(2).unwrap(), account.connect(2).unwrap()];
@@ -100,7 +100,7 @@ async fn what_is_open_is_counted_until_it_is_dropped() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_table_is_bounded_and_those_who_find_no_room_share_an_account() {
+async fn client_table_is_bounded_and_overflow_shares_one_account() {
     let clients = clients(|limits| {
         (limits.misses_per_second, limits.miss_burst_per_client) = (0, 1);
     });
@@ -159,11 +159,22 @@ async fn a_key_pays_for_misses_from_an_account_of_its_own() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_count_for_something_only_where_a_rate_is_given() {
+async fn keys_are_limited_only_if_a_rate_is_configured() {
     let clients = clients(|_| {});
     assert!(!clients.limits_keys());
     clients.limit(&Limits { requests_per_minute_per_key: 1, ..Limits::default() });
     assert!(clients.limits_keys());
     clients.limit(&Limits::default());
     assert!(!clients.limits_keys());
+}
+
+#[tokio::test(start_paused = true)]
+async fn read_ahead_is_limited_per_client_and_not_per_response() {
+    let clients = clients(|_| ());
+    let (account, other) = (clients.account(v4(1)), clients.account(v4(2)));
+    let held = account.read_ahead(60, 100);
+    assert!(held.is_some() && account.clone().read_ahead(60, 100).is_none());
+    assert!(other.read_ahead(60, 100).is_some());
+    drop(held);
+    assert!(account.read_ahead(60, 100).is_some());
 }

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_sense_is_told_once_whatever_its_letter_case() {
+    fn valid_headers_are_sent_once_regardless_of_case() {
         let said = [
             ("Content-Encoding", " GZIP "),
             ("content-encoding", "br"),
@@ -180,7 +180,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_makes_a_line_of_its_own(value in any::<String>()) {
+        fn attribute_values_cannot_inject_header_lines(value in any::<String>()) {
             for name in ["content-encoding", "content-disposition", "content-language"] {
                 for (_, value) in OwnerHeaders::from_attributes([(name, value.as_str())].into_iter()).fields() {
                     prop_assert!(value.as_bytes().iter().all(|byte| (32..127).contains(byte)));

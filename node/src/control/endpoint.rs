@@ -15,10 +15,10 @@ use tonic::{
 };
 use wcdn_walrus::{Resolver, Unresolved};
 
-use wcdn_types::pb::EDGE_TOKEN_CONTEXT;
+use wcdn_types::{Liveness, pb::EDGE_TOKEN_CONTEXT};
 
 use super::Transport;
-use crate::{config, secrets::Secrets};
+use crate::{config::Config, secrets::Secrets};
 
 /// The token that all nodes of a cluster show, derived from the cluster's key.
 #[derive(Clone)]
@@ -32,6 +32,7 @@ pub struct Endpoint {
     /// Where it is `https`.
     tls: Option<ClientTlsConfig>,
     token: Token,
+    liveness: Liveness,
 }
 
 /// How one control plane is reached.
@@ -92,25 +93,30 @@ impl fmt::Display for Route {
 /// # Errors
 /// When a URL, or what TLS needs, makes no sense.
 pub(crate) fn listed(
-    config: &config::Control,
+    config: &Config,
     secrets: &Secrets,
     cluster_key: &[u8; 32],
 ) -> Result<Vec<Endpoint>, transport::Error> {
     let (tls, token) = (tls(secrets), Token::new(cluster_key));
-    let urls = config.endpoints.iter();
-    urls.map(|url| Endpoint::new(url, &tls, token.clone())).collect()
+    let urls = config.control.endpoints.iter();
+    urls.map(|url| Endpoint::new(url, &tls, token.clone(), config.liveness)).collect()
 }
 
 impl Endpoint {
-    fn new(url: &str, tls: &ClientTlsConfig, token: Token) -> Result<Self, transport::Error> {
-        let named = patient(transport::Endpoint::from_shared(url.to_owned())?);
+    fn new(
+        url: &str,
+        tls: &ClientTlsConfig,
+        token: Token,
+        liveness: Liveness,
+    ) -> Result<Self, transport::Error> {
+        let named = patient(transport::Endpoint::from_shared(url.to_owned())?, liveness);
         let is_https = named.uri().scheme_str() == Some("https");
         let tls = is_https.then(|| tls.clone());
         let named = match &tls {
             Some(tls) => named.tls_config(tls.clone())?,
             None => named,
         };
-        Ok(Self { url: url.to_owned(), named, tls, token })
+        Ok(Self { url: url.to_owned(), named, tls, token, liveness })
     }
 
     /// As it is listed.
@@ -156,7 +162,7 @@ impl Endpoint {
     fn at(&self, address: SocketAddr) -> Result<transport::Endpoint, transport::Error> {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://{address}");
-        let endpoint = patient(transport::Endpoint::from_shared(url)?);
+        let endpoint = patient(transport::Endpoint::from_shared(url)?, self.liveness);
         let endpoint = endpoint.origin(self.named.uri().clone());
         match &self.tls {
             Some(tls) => endpoint.tls_config(tls.clone().domain_name(self.host())),
@@ -165,11 +171,11 @@ impl Endpoint {
     }
 }
 
-fn patient(endpoint: transport::Endpoint) -> transport::Endpoint {
+fn patient(endpoint: transport::Endpoint, liveness: Liveness) -> transport::Endpoint {
     endpoint
-        .connect_timeout(CONNECT_TIMEOUT)
+        .connect_timeout(liveness.scale(CONNECT_TIMEOUT))
         .http2_keep_alive_interval(KEEP_ALIVE)
-        .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
+        .keep_alive_timeout(liveness.scale(KEEP_ALIVE_TIMEOUT))
         .keep_alive_while_idle(true)
 }
 
@@ -201,7 +207,9 @@ mod tests {
     }
 
     async fn routes(url: &str) -> Result<Vec<Route>, Unresolved> {
-        let endpoint = Endpoint::new(url, &ClientTlsConfig::new(), Token::new(&[7; 32])).unwrap();
+        let endpoint =
+            Endpoint::new(url, &ClientTlsConfig::new(), Token::new(&[7; 32]), Liveness::default())
+                .unwrap();
         // Nobody answers there.
         let nobody = DnsOptions {
             servers: vec![([127, 0, 0, 1], 9).into()],
@@ -224,7 +232,7 @@ mod tests {
     fn one_of_several_of_a_name_is_called_by_the_name() {
         let tls = ClientTlsConfig::new();
         let url = "https://control.test:4501";
-        let endpoint = Endpoint::new(url, &tls, Token::new(&[7; 32])).unwrap();
+        let endpoint = Endpoint::new(url, &tls, Token::new(&[7; 32]), Liveness::default()).unwrap();
         let address = "[2001:db8::1]:4501".parse().unwrap();
         assert_eq!(endpoint.at(address).unwrap().uri(), "https://[2001:db8::1]:4501/");
         assert_eq!(endpoint.host(), "control.test");

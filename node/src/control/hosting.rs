@@ -7,9 +7,9 @@ use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::{Code, Response, Status};
 use wcdn_types::pb::edge::v1::{
-    FindChallengeRequest, FindChallengeResponse, GetCertificatesRequest, GetCertificatesResponse,
-    GetManifestRequest, GetManifestResponse, ListHostsRequest, ListHostsResponse,
-    hosting_service_client::HostingServiceClient,
+    CheckWalrusSiteRequest, CheckWalrusSiteResponse, FindChallengeRequest, FindChallengeResponse,
+    GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest, GetManifestResponse,
+    ListHostsRequest, ListHostsResponse, hosting_service_client::HostingServiceClient,
 };
 
 use super::{OpenSessions, Transport};
@@ -69,6 +69,15 @@ impl HostingApi for OpenSessions {
 
     fn get_manifest(&self, request: GetManifestRequest) -> CallFuture<'_, GetManifestResponse> {
         Box::pin(call_any(self, request, read_manifest))
+    }
+
+    fn check_walrus_site(
+        &self,
+        request: CheckWalrusSiteRequest,
+    ) -> CallFuture<'_, CheckWalrusSiteResponse> {
+        Box::pin(call_any(self, request, |mut client, request| async move {
+            with_timeout(client.check_walrus_site(request)).await.map(Response::into_inner)
+        }))
     }
 }
 

@@ -16,7 +16,7 @@ use tonic::{Status, Streaming};
 use wcdn_daemon::with_causes;
 use wcdn_gossip::driver::EdgePlane;
 use wcdn_types::{
-    Position,
+    Backoff, Jitter, Position,
     pb::edge::v1::{
         Register, Report, SessionRequest, SessionResponse, Welcome, session_request::Kind as Up,
         session_response::Kind as Down,
@@ -167,8 +167,8 @@ const WELCOME_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Between two attempts: twice as long after each, and anything from half of it, so that nodes do not
 /// come back all at once. The limit is low enough for a block to arrive within 5 s of a control plane's return.
-const FIRST_PAUSE: Duration = Duration::from_millis(200);
-const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+const RECONNECT_BACKOFF: Backoff =
+    Backoff::new(Duration::from_millis(200), Duration::from_secs(2)).with_jitter(Jitter::Half);
 
 /// A session that lasts for so long has succeeded: the next attempt is a first one.
 const STEADY: Duration = Duration::from_secs(5);
@@ -187,15 +187,14 @@ impl Session {
 
     /// Keeps it until it ends after `unlisted`; rings the bell whenever it ends.
     pub(super) async fn keep(mut self, unlisted: CancellationToken, bell: Arc<Notify>) {
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = RECONNECT_BACKOFF;
         while !unlisted.is_cancelled() {
             let (ended, lasted) = self.converse().await;
             bell.notify_one();
             if lasted.is_some_and(|lasted| lasted >= STEADY) {
-                pause = FIRST_PAUSE;
+                backoff = RECONNECT_BACKOFF;
             }
-            let pausing = sleep(pause.mul_f64(rand::random_range(0.5..1.0)));
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            let pausing = sleep(backoff.next_delay());
             if unlisted.run_until_cancelled(pausing).await.is_none() {
                 break;
             }

@@ -20,7 +20,10 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
-use wcdn_types::pb::edge::v1::{ReportTrafficRequest, Traffic};
+use wcdn_types::{
+    Backoff, Jitter,
+    pb::edge::v1::{ReportTrafficRequest, Traffic},
+};
 
 use super::{Client, OpenSessions};
 use crate::{
@@ -95,9 +98,9 @@ const SHUTDOWN_REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Maximum jitter before reporting, since all nodes close their records at the same time.
 const REPORT_JITTER: Duration = Duration::from_secs(2);
 
-/// Backoff after a failed report, which doubles up to the maximum.
-const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
-const MAX_BACKOFF: Duration = Duration::from_secs(30);
+/// Backoff after a failed report.
+const BACKOFF: Backoff =
+    Backoff::new(Duration::from_secs(1), Duration::from_secs(30)).with_jitter(Jitter::Half);
 
 impl TrafficMeters {
     /// Returns the totals since the node started.
@@ -197,7 +200,7 @@ impl TrafficRecorder {
     }
 
     async fn report_loop(&self) {
-        let (mut backoff, mut has_warned) = (INITIAL_BACKOFF, false);
+        let (mut backoff, mut has_warned) = (BACKOFF, false);
         loop {
             let clients = self.context.open_sessions.clients().await;
             if clients.is_empty() {
@@ -205,7 +208,7 @@ impl TrafficRecorder {
             }
             self.clients.lock().clone_from(&clients);
             match self.send_pending_records(clients, REPORT_TIMEOUT).await {
-                Ok(true) => (backoff, has_warned) = (INITIAL_BACKOFF, false),
+                Ok(true) => (backoff, has_warned) = (BACKOFF, false),
                 Ok(false) => {
                     self.context.spool.wait_for_closed_record().await;
                     sleep(REPORT_JITTER.mul_f64(rand::random())).await;
@@ -218,8 +221,7 @@ impl TrafficRecorder {
                             "cannot send traffic records to a control plane; retrying"
                         );
                     }
-                    sleep(backoff.mul_f64(rand::random_range(0.5..1.0))).await;
-                    backoff = (backoff * 2).min(MAX_BACKOFF);
+                    sleep(backoff.next_delay()).await;
                 }
             }
         }
@@ -274,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_end_with_their_ten_seconds_and_the_next_begins_there() {
+    fn records_align_to_ten_second_intervals() {
         assert_eq!(interval_end(60_000, 61_003), (61_003, None));
         assert_eq!(interval_end(69_001, 70_004), (70_000, Some(70_000)));
         assert_eq!(interval_end(69_001, 3_600_001), (70_000, Some(3_600_000)), "the machine slept");

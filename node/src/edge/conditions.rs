@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_viewer_has_what_it_lists_weakly_or_strongly() {
+    fn if_none_match_uses_weak_comparison() {
         for values in
             [&["\"abc\""][..], &["W/\"abc\""], &["\"x\", \"abc\""], &["\"x\"", "\"y\",W/\"abc\" "]]
         {
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_honoured_only_for_this_very_body() {
+    fn if_range_requires_a_strong_etag_match() {
         let holds = |value| if_range_holds(&with(header::IF_RANGE, &[value]), Some(&etag(&"abc")));
         assert!(holds("\"abc\""));
         assert!(!holds("W/\"abc\"") && !holds("\"x\""));
@@ -111,7 +111,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn membership_is_that_of_a_list(list in prop::collection::vec("[a-c]{1,3}", 0..5), id in "[a-c]{1,3}") {
+        fn if_none_match_matches_exactly_the_listed_etags(
+            list in prop::collection::vec("[a-c]{1,3}", 0..5), id in "[a-c]{1,3}",
+        ) {
             let line = list.iter().map(|one| format!("\"{one}\"")).collect::<Vec<_>>().join(" , ");
             let found = if_none_match(&with(header::IF_NONE_MATCH, &[&line]), Some(&etag(&id)));
             prop_assert_eq!(found == Match::Listed, list.contains(&id));

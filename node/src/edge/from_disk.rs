@@ -12,6 +12,7 @@ use wcdn_types::{BlobId, ContentId};
 use super::{
     Edge,
     range::{self, Resolved},
+    read_ahead::ReadAhead,
     respond::{Found, Held},
     response::{About, CacheResult, Facts},
     serve::Asked,
@@ -80,13 +81,20 @@ pub(super) async fn find(edge: &Edge, fills: &Fills, request: &Asked, id: BlobId
         content: ContentId::Blob(id),
         facts: Facts::of_id(about, CacheResult::Hit(level), source),
         length: total,
-        held: Held::Large { fills, id, account, is_proved: true, is_sliced },
+        held: Held::Large {
+            fills,
+            id,
+            account,
+            is_proved: true,
+            is_sliced,
+            read_ahead: ReadAhead::default(),
+        },
     })
 }
 
 /// Returns the bytes that the response will have. `None` leaves the request to a cache fill: several ranges are only
 /// served from memory, and an invalid range is rejected there.
-fn requested_range(request: &Asked, total: u64, is_sliced: bool) -> Option<Range<u64>> {
+pub(super) fn requested_range(request: &Asked, total: u64, is_sliced: bool) -> Option<Range<u64>> {
     match (&request.byte_range, range::of(&request.headers).resolve(total)) {
         (Some(range), _) => (!range.is_empty() && range.end <= total).then(|| range.clone()),
         (None, Resolved::Single(range)) => Some(range),

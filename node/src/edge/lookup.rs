@@ -1,8 +1,9 @@
 //! Finding a body: with the viewer, in memory, by a fill, or slice by slice.
 
-use std::sync::Arc;
+use std::{future::pending, ops::Range, sync::Arc, time::Duration};
 
 use http::{HeaderValue, Response, StatusCode, header};
+use tokio::time::sleep;
 use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
@@ -17,6 +18,7 @@ use super::{
     respond::{Found, Held, Reply, respond},
     response::{self, About, CacheResult, Facts},
     serve::Asked,
+    slices::Reading,
 };
 use crate::{
     cache::{
@@ -29,8 +31,14 @@ use crate::{
     quilt::{self, File},
 };
 
-/// How far behind what is here a range begins that is worth a slice of its own: what is between, all origins together read within seconds.
+/// Offset from which a range is read in slices, instead of starting a fill of the whole blob.
 const FAR: u64 = 16 << 20;
+
+/// The length against which a range is resolved before the real one is known. It exceeds that of any blob.
+const UNKNOWN_LENGTH: u64 = 1 << 48;
+
+/// Time after which an origin without a response is probably reading a whole large blob.
+const LARGE_READ_DELAY: Duration = Duration::from_secs(3);
 
 /// What is answered without waiting for a body whose validator is in the URL: a viewer who has it needs none, wherever it
 /// is.
@@ -164,20 +172,38 @@ pub(super) async fn body(
         && total > fills.whole()
     {
         let result = CacheResult::Miss(level);
-        return Ok(Box::pin(sliced(edge, fills, asked, (id, total), result)).await);
+        return Box::pin(sliced(edge, fills, asked, (id, total), result)).await;
     }
     let in_part = asked.byte_range.is_some() || asked.headers.contains_key(header::RANGE);
+    let mut range = single_range(asked, UNKNOWN_LENGTH);
+    let may_probe =
+        (asked.is_head || in_part) && fills.probes() && !from_disk::has_small_blob(edge, id);
+    // A fill of the whole blob learns the length from storage nodes while its first request runs.
+    let starts_at_once = may_probe
+        && !asked.is_head
+        && range.as_ref().is_none_or(|range| range.start < FAR)
+        && fills.expects_hashes();
     // Whoever may begin no fill anyhow does not make Redis work either.
-    if (asked.is_head || in_part)
-        && fills.probes()
-        && !from_disk::has_small_blob(edge, id)
+    if may_probe
+        && !starts_at_once
         && !(asked.account().may_charge() && Box::pin(fills.region_holds(&id)).await)
-        && let Some(found) = Box::pin(probe(edge, fills, asked, id)).await?
     {
-        return Ok(found);
+        match Box::pin(probe(edge, fills, asked, id)).await? {
+            Probed::Found(found) => return Ok(*found),
+            Probed::Length(total) => range = single_range(asked, total),
+            Probed::Unknown => {}
+        }
     }
-    let had =
-        fills.obtain(blob_key(id), None, asked.account(), Want::Beginning, edge.patience).await;
+    let had = match range {
+        None => {
+            fills.obtain(blob_key(id), None, asked.account(), Want::Beginning, edge.patience).await
+        }
+        Some(range) => tokio::select! {
+            biased;
+            had = Box::pin(fills.obtain_range(blob_key(id), None, asked.account(), range, edge.patience)) => had,
+            found = Box::pin(slices_without_hashes(edge, fills, asked, id)), if starts_at_once => return found,
+        },
+    };
     let (ready, reader, collapsed) = match had.map_err(|error| ServeError::from(&*error))? {
         Obtained::Filled { ready, reader, collapsed } => (ready, reader, collapsed),
         Obtained::Hit(entry) => return Ok(Found::hit(content, entry)),
@@ -201,22 +227,76 @@ pub(super) async fn body(
         Ready::Large { total, .. } => {
             let level = length::cached(&edge.cache, id).map_or(Level::Origin, |(_, level)| level);
             let result = result(level, fills.source());
-            Ok(Box::pin(sliced(edge, fills, asked, (id, total), result)).await)
+            Box::pin(sliced(edge, fills, asked, (id, total), result)).await
         }
     }
 }
 
+/// Returns the range of a GET request for one range of a blob of `total` bytes.
+fn single_range(asked: &Asked, total: u64) -> Option<Range<u64>> {
+    match (&asked.byte_range, range::of(&asked.headers).resolve(total)) {
+        _ if asked.is_head => None,
+        (Some(range), _) => Some(range.clone()),
+        (None, Resolved::Single(range)) => Some(range),
+        (None, Resolved::Whole | Resolved::Multi(_) | Resolved::Unsatisfiable) => None,
+    }
+}
+
+/// Serves a large blob in slices if no storage node reported its length. The request for the whole blob would time out.
+/// Never completes otherwise.
+async fn slices_without_hashes(
+    edge: &Edge,
+    fills: &Fills,
+    asked: &Asked,
+    id: BlobId,
+) -> Result<Found, ServeError> {
+    sleep(LARGE_READ_DELAY).await;
+    if let Ok(None) = verified_length(fills, asked, id).await
+        && let Ok((total, level)) =
+            length::fetch(fills, &edge.cache, id, asked.account(), edge.patience).await
+        && total > fills.whole()
+    {
+        return sliced(edge, fills, asked, (id, total), CacheResult::Miss(level)).await;
+    }
+    pending().await
+}
+
+/// Returns a blob's length from storage nodes, which respond much sooner than an aggregator.
+async fn verified_length(
+    fills: &Fills,
+    asked: &Asked,
+    id: BlobId,
+) -> Result<Option<u64>, ServeError> {
+    if asked.is_head || !fills.expects_hashes() {
+        return Ok(None);
+    }
+    // Refunded, because no origin is contacted.
+    let _charge = fills.charge(asked.account()).map_err(|error| ServeError::from(&error))?;
+    let Some(pending_hashes) = fills.request_hashes(id) else { return Ok(None) };
+    pending_hashes.hedge_now();
+    Ok(pending_hashes.wait_until_overdue(Duration::ZERO).await.map(|hashes| hashes.length()))
+}
+
+/// The result of looking up a blob's length before fetching it.
+enum Probed {
+    /// The request is served without a fill of the whole blob.
+    Found(Box<Found>),
+    Length(u64),
+    Unknown,
+}
+
 /// Learns the length first, where fetching the whole might be a waste: for HEAD, which needs no
-/// more, and for ranges, which decides how they are fetched. `None` if the whole is to be fetched.
+/// more, and for ranges, which decides how they are fetched.
 async fn probe(
     edge: &Edge,
     fills: &Fills,
     asked: &Asked,
     id: BlobId,
-) -> Result<Option<Found>, ServeError> {
+) -> Result<Probed, ServeError> {
     let known = length::cached(&edge.cache, id);
     let (total, level) = match known {
         Some(known) => known,
+        None if let Some(total) = verified_length(fills, asked, id).await? => (total, Level::Full),
         None => {
             match length::fetch(fills, &edge.cache, id, asked.account(), edge.patience).await {
                 Ok(known) => known,
@@ -229,14 +309,17 @@ async fn probe(
                     }
                     // An empty blob has no first byte; and if origins are at fault, the fill of the
                     // whole tells it better.
-                    _ => return Ok(None),
+                    _ => return Ok(Probed::Unknown),
                 },
             }
         }
     };
     if total > fills.whole() || level.is_verified() && is_far(fills, asked, &id, total) {
         let result = CacheResult::Miss(level);
-        return Ok(Some(sliced(edge, fills, asked, (id, total), result).await));
+        return Ok(Probed::Found(Box::new(sliced(edge, fills, asked, (id, total), result).await?)));
+    }
+    if !asked.is_head {
+        return Ok(Probed::Length(total));
     }
     let (result, source) = match known {
         Some(_) => (CacheResult::Hit(level), Source::Memory),
@@ -244,23 +327,16 @@ async fn probe(
     };
     let facts = Facts { source, ..unseen(fills, (&id, total), None, result) };
     let content = ContentId::Blob(id);
-    Ok(asked.is_head.then_some(Found { content, facts, length: total, held: Held::Nothing }))
+    Ok(Probed::Found(Box::new(Found { content, facts, length: total, held: Held::Nothing })))
 }
 
 /// Whether a range is had sooner by itself than with all that is before it: readers of archives and tables begin at the end, and films
 /// are seeked in. Where the whole is on its way, whoever may begin no fill waits for that.
 fn is_far(fills: &Fills, asked: &Asked, id: &BlobId, total: u64) -> bool {
-    let start = match &asked.byte_range {
-        Some(range) => range.start,
-        None => match range::of(&asked.headers).resolve(total) {
-            Resolved::Single(range) => range.start,
-            Resolved::Whole | Resolved::Multi(_) | Resolved::Unsatisfiable => 0,
-        },
-    };
+    let start = single_range(asked, total).map_or(0, |range| range.start);
     let reached = fills.reached(id);
     let far = reached.unwrap_or(0).saturating_add(FAR);
-    !asked.is_head
-        && (far..total).contains(&start)
+    (far..total).contains(&start)
         && fills.proves_slices()
         && (reached.is_none() || asked.account().may_charge())
 }
@@ -304,15 +380,35 @@ async fn sliced(
     asked: &Asked,
     (id, total): (BlobId, u64),
     result: CacheResult,
-) -> Found {
+) -> Result<Found, ServeError> {
     let is_proved = fills.checks() && result.level().is_verified();
+    let (account, range) =
+        (asked.account().clone(), from_disk::requested_range(asked, total, true));
+    let range = range.filter(|_| !asked.is_head).unwrap_or_default();
+    let reading =
+        Reading::new(edge, fills.clone(), (id, account.clone()), (total, is_proved), true, range);
+    let mut read_ahead = reading.start();
     let key = Key { id, part: if is_proved { Part::Slice(0) } else { Part::Beginning } };
-    let media = match edge.cache.lookup(&key) {
-        Lookup::Hit(entry) => Some(entry.record().media.clone()),
+    let cached = |key| match edge.cache.lookup(&key) {
+        Lookup::Hit(entry) if !is_proved || entry.record().level.is_verified() => {
+            Some(entry.record().media.clone())
+        }
+        _ => None,
+    };
+    let media = match cached(key).or_else(|| cached(Key { id, part: Part::Beginning })) {
+        Some(media) => Some(media),
         // Without them it is of no known kind, and whoever asks gets it all the same: as such, or browsers would
         // look for themselves.
-        Lookup::Refused(_) | Lookup::Miss => beginning(edge, fills, asked, key, total).await.ok(),
+        None => beginning(edge, fills, asked, key, total).await.ok(),
     };
+    // Storage nodes know the length of a blob that origins do not serve. An error is better than a truncated body.
+    if media.is_none()
+        && is_proved
+        && let Some(error) =
+            read_ahead.first_error(edge.patience.saturating_sub(asked.began.elapsed())).await
+    {
+        return Err(ServeError::from(&*error));
+    }
     let is_seen = media.is_some();
     let media = media.unwrap_or(MediaType::OCTET_STREAM);
     let mut facts = unseen(fills, (&id, total), Some(media.clone()), result);
@@ -321,9 +417,9 @@ async fn sliced(
         facts.name_is_immutable = false;
         facts.about = About::Arriving { etag: etag::NONE, media: Some(media) };
     }
-    let (fills, account) = (fills.clone(), asked.account().clone());
-    let held = Held::Large { fills, id, account, is_proved, is_sliced: true };
-    Found { content: ContentId::Blob(id), facts, length: total, held }
+    let held =
+        Held::Large { fills: fills.clone(), id, account, is_proved, is_sliced: true, read_ahead };
+    Ok(Found { content: ContentId::Blob(id), facts, length: total, held })
 }
 
 async fn beginning(
@@ -333,7 +429,7 @@ async fn beginning(
     key: Key,
     total: u64,
 ) -> Result<MediaType, Arc<FillError>> {
-    match fills.obtain(key, Some(total), asked.account(), Want::Beginning, edge.patience).await? {
+    match fills.obtain_range(key, Some(total), asked.account(), 0..1, edge.patience).await? {
         Obtained::Hit(entry) => Ok(entry.record().media.clone()),
         Obtained::Filled { ready, .. } => match ready {
             Ready::Entry(entry, _) => Ok(entry.record().media.clone()),

@@ -6,6 +6,7 @@
 //! - `site`: vaults that are websites
 //! - `hosted`: sites on their own host names
 //! - `walrus`: Walrus Sites
+//! - `prefetch`: fetches a site's assets together with its page
 //! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `headers`: headers that a named response adds to the content's own
 //!
@@ -19,6 +20,7 @@ mod hit;
 mod hosted;
 mod overrides;
 mod path;
+mod prefetch;
 mod site;
 mod walrus;
 
@@ -127,7 +129,11 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
     let mut checked = None;
     let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
     for _ in 0..MAX_RESOLUTION_STEPS {
-        match named_request.next_step()? {
+        let step = named_request.next_step()?;
+        if matches!(step, ResolutionStep::Serve(_) | ResolutionStep::ServeWalrusFile(_)) {
+            prefetch::prefetch_assets(&named_request);
+        }
+        match step {
             ResolutionStep::Lookup(names_query) => {
                 if let Some(failure) = failure.take().filter(|_| edge.names.is_control_plane_down())
                 {
@@ -168,8 +174,14 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                     let site = walrus::checked_site(&named_request);
                     let found =
                         Box::pin(walrus::fetch_checked(edge, request, &site, &resolved.file)).await;
-                    let found = found.map_err(|error| resolved.explain(error))?;
-                    checked = Some((resolved.file, found));
+                    match found {
+                        Ok(found) => checked = Some((resolved.file, found)),
+                        Err(error) if resolved.may_be_outdated(&error) => {
+                            Box::pin(walrus::wait_for_update(&named_request, &resolved.file))
+                                .await?;
+                        }
+                        Err(error) => return Err(resolved.explain(error)),
+                    }
                 }
             },
             ResolutionStep::Serve(resolved) => match fetched.take() {

@@ -18,10 +18,11 @@ use super::{
     multipart,
     named::{NamedHeaders, ResolvedFile},
     range::{self, Resolved},
+    read_ahead::ReadAhead,
     response::{About, CacheResult, Facts},
     response_headers::Hit,
     serve::Asked,
-    slices,
+    slices::Reading,
 };
 use crate::{
     cache::{
@@ -114,6 +115,8 @@ pub(super) enum Held {
         is_proved: bool,
         /// Whether fills fetch slices. Otherwise the blob is on disk, and is fetched whole if a read fails.
         is_sliced: bool,
+        /// The first slices, if they were requested before the response began.
+        read_ahead: ReadAhead,
     },
     /// The same of a file of a quilt, to be had column by column.
     File(Box<LargeFile>),
@@ -313,8 +316,10 @@ pub(super) fn payload(edge: &Edge, held: Held, total: u64, range: Range<u64>) ->
     match held {
         Held::Entry(entry) => PayloadSource::Entry(entry, range),
         Held::Reader(reader) => PayloadSource::from_byte_stream(reader.stream(range)),
-        Held::Large { fills, id, account, is_proved, is_sliced } => {
-            slices::content(edge, fills, (id, account), (total, is_proved), is_sliced, range)
+        Held::Large { fills, id, account, is_proved, is_sliced, read_ahead } => {
+            let reading =
+                Reading::new(edge, fills, (id, account), (total, is_proved), is_sliced, range);
+            reading.into_payload(read_ahead)
         }
         Held::File(file) => file.stream_range(range),
         Held::StoredFile(file, account) => file.stream_range(range, account, edge.patience),

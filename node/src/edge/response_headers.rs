@@ -93,6 +93,7 @@ impl ResponseHeaders {
             others.iter().for_each(|(name, value)| line(&mut lines, name, value.as_bytes()));
             let before_last = lines.len();
             last.iter().for_each(|(name, value)| line(&mut lines, name, value.as_bytes()));
+            fields.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static(NOSNIFF));
             for name in [ETAG, CONTENT_TYPE, AGE, SERVER_TIMING, X_REQUEST_ID] {
                 fields.insert(name, HeaderValue::from_static(""));
             }
@@ -126,6 +127,9 @@ impl ResponseHeaders {
     pub(super) fn fields(&self, facts: &Facts, log: LogFreshness) -> HeaderMap {
         let mut headers = HeaderMap::with_capacity(24);
         common(&mut headers, self, facts.result, facts.served_from(), log);
+        if sends_nosniff(facts.terms.as_ref()) {
+            headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static(NOSNIFF));
+        }
         validators(&mut headers, None, facts.lasts());
         individual(&mut headers, &facts.about, facts.terms.as_ref());
         facts.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
@@ -135,6 +139,9 @@ impl ResponseHeaders {
     /// The fields of a hit. To copy them is a third of the work of building them.
     pub(super) fn fields_of(&self, hit: &Hit) -> HeaderMap {
         let mut headers = self.template(hit).fields.clone();
+        if !sends_nosniff(hit.terms.as_ref()) {
+            headers.remove(X_CONTENT_TYPE_OPTIONS);
+        }
         let about = About::Entry(Arc::clone(&hit.entry));
         individual(&mut headers, &about, hit.terms.as_ref());
         hit.terms.iter().for_each(|terms| terms.apply_overrides(&mut headers));
@@ -167,6 +174,9 @@ impl ResponseHeaders {
             line(to, "etag", etag.as_bytes());
         }
         line(to, "content-type", media.as_bytes());
+        if sends_nosniff(hit.terms.as_ref()) {
+            line(to, "x-content-type-options", NOSNIFF.as_bytes());
+        }
         if let Some(sandbox) = sandbox.filter(|_| media.is_active()) {
             line(to, &CONTENT_SECURITY_POLICY, sandbox.as_bytes());
         }
@@ -205,6 +215,14 @@ const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
 /// For what browsers may run: it acts in nobody's name.
 pub(super) const SANDBOX: &str = "sandbox";
 
+const NOSNIFF: &str = "nosniff";
+
+/// Returns whether the edge adds `X-Content-Type-Options`. A Walrus Site has its own origin, so its owner decides:
+/// `site-builder` gives scripts with unknown extensions a generic type, and browsers run those only without the header.
+fn sends_nosniff(terms: Option<&NamedHeaders>) -> bool {
+    !terms.is_some_and(NamedHeaders::is_walrus_file)
+}
+
 /// Headers on every response that has, or stands for, a body, whatever that is.
 fn common(
     headers: &mut HeaderMap,
@@ -214,7 +232,6 @@ fn common(
     log: LogFreshness,
 ) {
     headers.insert(ACCEPT_RANGES, HeaderValue::from_static("bytes"));
-    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(X_CACHE, HeaderValue::from_static(result.as_str()));
     headers.insert(X_SOURCE, HeaderValue::from_static(source.as_str()));
     headers.insert(CACHE_STATUS, response_headers.cache_status(result, log));
@@ -285,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hit_says_the_same_in_fields_and_lines_and_as_others_do() {
+    fn prebuilt_hit_headers_match_the_general_path() {
         let response_headers = response_headers();
         let svg = media_type::sniff(b"", Some("image/svg+xml"));
         let kinds = [MediaType::OCTET_STREAM, svg.clone(), svg];
@@ -330,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn cache_status_names_the_node_the_way_and_the_level() {
+    fn cache_status_has_the_node_result_and_verification_level() {
         let response_headers = response_headers();
         let status = |result| {
             let value = response_headers.cache_status(result, LogFreshness::Confirmed);

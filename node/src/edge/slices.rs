@@ -1,12 +1,13 @@
 //! Blobs too large to hold: read slice by slice, each slice a fill of its own.
 
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{mem, ops::Range, sync::Arc, time::Duration};
 
 use futures_util::stream;
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep};
 use wcdn_types::BlobId;
 
+use super::read_ahead::ReadAhead;
 use crate::{
     cache::{
         Cache, Lookup,
@@ -17,12 +18,13 @@ use crate::{
     clients::Account,
     edge::Edge,
     entry::{Key, Part},
+    event_log::metrics::Tier,
     overload::ShedReason,
 };
 
-/// A range of a large blob, read with one slice fetched ahead: memory stays at two slices a
-/// viewer, viewers who watch the same scene share them, and an origin that fails costs one slice.
-struct Reading {
+/// A range of a large blob, read with some slices fetched ahead. Viewers who watch the same scene share the slices, and
+/// an origin that fails costs one slice.
+pub(super) struct Reading {
     cache: Arc<Cache>,
     fills: Fills,
     patience: Duration,
@@ -36,41 +38,57 @@ struct Reading {
     range: Range<u64>,
     /// The rest of the current slice, if it streams from disk.
     from_disk: Option<DiskStream>,
-    ahead: Option<(u32, Joined)>,
+    ahead: ReadAhead,
 }
 
 /// What a wait for a fill is prolonged by: many may wait for the same room, which comes and goes
 /// within milliseconds.
 const RETRY_AFTER: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(100);
 
-/// The bytes of `range` of a blob of `total` bytes, which these fills get.
-pub(super) fn content(
-    edge: &Edge,
-    fills: Fills,
-    (id, account): (BlobId, Account),
-    (total, is_proved): (u64, bool),
-    is_sliced: bool,
-    range: Range<u64>,
-) -> PayloadSource {
-    let reading = Reading {
-        cache: Arc::clone(&edge.cache),
-        fills,
-        patience: edge.patience,
-        id,
-        account,
-        total,
-        is_proved,
-        is_sliced,
-        range,
-        from_disk: None,
-        ahead: None,
-    };
-    PayloadSource::from_payload_stream(stream::try_unfold(reading, |mut reading| async move {
-        Ok(reading.next().await?.map(|slice| (slice, reading)))
-    }))
-}
-
 impl Reading {
+    /// Creates a reader for `range` of a blob of `total` bytes.
+    pub(super) fn new(
+        edge: &Edge,
+        fills: Fills,
+        (id, account): (BlobId, Account),
+        (total, is_proved): (u64, bool),
+        is_sliced: bool,
+        range: Range<u64>,
+    ) -> Self {
+        Self {
+            cache: Arc::clone(&edge.cache),
+            fills,
+            patience: edge.patience,
+            id,
+            account,
+            total,
+            is_proved,
+            is_sliced,
+            range,
+            from_disk: None,
+            ahead: ReadAhead::default(),
+        }
+    }
+
+    /// Starts the fills of the first slices, so that they run while the response's headers are determined.
+    pub(super) fn start(mut self) -> ReadAhead {
+        if let Some((n, range)) = self.slice_at(self.range.start)
+            && let Some(joined) = self.join_unless_on_disk(range.start, true)
+        {
+            self.prefetch(range.end, &joined);
+            self.ahead.push_front(n, joined);
+        }
+        self.ahead
+    }
+
+    /// Returns the bytes, starting with the slices in `ahead`.
+    pub(super) fn into_payload(self, ahead: ReadAhead) -> PayloadSource {
+        let reading = Self { ahead, ..self };
+        PayloadSource::from_payload_stream(stream::try_unfold(reading, |mut reading| async move {
+            Ok(reading.next().await?.map(|slice| (slice, reading)))
+        }))
+    }
+
     /// The part of the next slice that is in the range.
     async fn next(&mut self) -> Result<Option<PayloadSource>, Arc<FillError>> {
         if let Some(bytes) = self.next_from_disk().await {
@@ -85,21 +103,42 @@ impl Reading {
         let within = self.range.start - base..(self.range.end - base).min(size);
         self.range.start = base + within.end;
         let n = u32::try_from(number).map_err(|_| Arc::new(FillError::Abandoned))?;
-        let joined = match self.ahead.take() {
-            Some((ready, joined)) if ready == n => joined,
-            _ => self.join_in_time(n).await?,
-        };
-        self.prefetch(self.range.start);
-        match joined {
-            Joined::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
-                Err(Arc::new(FillError::Unverifiable { total: self.total }))
+        let is_current = |joined: &Joined| match joined {
+            Joined::Hit(entry) => {
+                self.cache.log().admits(&self.id, entry.record().token, Tier::Memory)
             }
-            Joined::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
-            Joined::Reader { mut reader, .. } => match self.ready(&mut reader).await {
-                Ok(ready) => self.slice(ready, reader, within),
-                Err(error) if matches!(*error, FillError::Overtaken) => self.anew(n, within).await,
-                Err(error) => Err(error),
-            },
+            Joined::Reader { .. } => true,
+        };
+        let mut joined = match self.ahead.take(n).filter(is_current) {
+            Some(joined) => joined,
+            None => self.join_in_time(n, &within).await?,
+        };
+        self.prefetch(self.range.start, &joined);
+        let deadline = Instant::now() + self.patience;
+        loop {
+            let mut reader = match joined {
+                Joined::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
+                    return Err(Arc::new(FillError::Unverifiable { total: self.total }));
+                }
+                Joined::Hit(entry) => return Ok(Some(PayloadSource::Entry(entry, within))),
+                Joined::Reader { reader, .. } => reader,
+            };
+            reader.set_range(within.clone());
+            let error = match self.ready(&mut reader).await {
+                Ok(ready) => return self.slice(ready, reader, within),
+                Err(error) => error,
+            };
+            match *error {
+                FillError::Overtaken => return self.anew(n, within).await,
+                // Read-ahead, of this response or of others, releases memory as it is consumed.
+                FillError::Shed(ShedReason::Memory) if Instant::now() < deadline => {
+                    self.ahead = ReadAhead::default();
+                    let delay = rand::rng().random_range(RETRY_AFTER);
+                    sleep(delay).await;
+                }
+                _ => return Err(error),
+            }
+            joined = self.join_in_time(n, &within).await?;
         }
     }
 
@@ -128,19 +167,35 @@ impl Reading {
         {
             return None;
         }
-        self.prefetch(range.end);
+        self.extend_read_ahead(range.end, false);
         Some(DiskStream::new(Arc::clone(&self.cache), object, range))
     }
 
-    /// Starts the fill of the slice at `offset`, unless the response ends before it or it is on disk.
-    fn prefetch(&mut self, offset: u64) {
-        let is_on_disk = |range: &Range<u64>| {
-            self.cache
-                .disk()
-                .is_some_and(|disk| disk.contains(Object::blob(self.id), range.clone()))
-        };
-        let next = self.slice_at(offset).filter(|(_, range)| !is_on_disk(range));
-        self.ahead = next.and_then(|(n, _)| Some((n, self.join(n).ok()?)));
+    /// Starts the fills of the slices from `offset`, which follow the `current` one.
+    fn prefetch(&mut self, offset: u64, current: &Joined) {
+        self.extend_read_ahead(offset, matches!(current, Joined::Reader { .. }));
+    }
+
+    fn extend_read_ahead(&mut self, offset: u64, is_cold: bool) {
+        let (mut ahead, size) = (mem::take(&mut self.ahead), self.slice_size());
+        if let Some((first, _)) = self.slice_at(offset)
+            && let Some((last, _)) = self.slice_at(self.range.end - 1)
+        {
+            let join = |n| self.join_unless_on_disk(u64::from(n) * size, false);
+            ahead.extend((&self.fills, &self.account), (first..=last, size), is_cold, join);
+            self.ahead = ahead;
+        }
+    }
+
+    /// Joins the fill of the slice at `offset`. `is_needed` is whether the response is waiting for that offset.
+    fn join_unless_on_disk(&self, offset: u64, is_needed: bool) -> Option<Joined> {
+        let (n, range) = self.slice_at(offset)?;
+        if self.cache.disk().is_some_and(|disk| disk.contains(Object::blob(self.id), range.clone()))
+        {
+            return None;
+        }
+        let base = u64::from(n) * self.slice_size();
+        self.join(n, is_needed.then(|| range.start - base..range.end - base)).ok()
     }
 
     /// Returns the slice at `offset`, and the response's bytes from there to the end of that slice.
@@ -191,10 +246,10 @@ impl Reading {
     /// Joins the fill of a slice. Where the budget is spent, the viewer's or the node's, or too many
     /// fills are under way, it waits for more: the response has begun, and would else be cut for
     /// being fast.
-    async fn join_in_time(&self, n: u32) -> Result<Joined, Arc<FillError>> {
+    async fn join_in_time(&self, n: u32, within: &Range<u64>) -> Result<Joined, Arc<FillError>> {
         let end = Instant::now() + self.patience;
         loop {
-            let error = match self.join(n) {
+            let error = match self.join(n, Some(within.clone())) {
                 Ok(joined) => return Ok(joined),
                 Err(error) => error,
             };
@@ -211,7 +266,7 @@ impl Reading {
         }
     }
 
-    fn join(&self, n: u32) -> Result<Joined, Arc<FillError>> {
+    fn join(&self, n: u32, read: Option<Range<u64>>) -> Result<Joined, Arc<FillError>> {
         let key = self.key(n);
         match self.cache.lookup(&key) {
             // It came when nothing could prove it.
@@ -221,7 +276,9 @@ impl Reading {
             Lookup::Hit(entry) => return Ok(Joined::Hit(entry)),
             Lookup::Refused(_) | Lookup::Miss => {}
         }
-        self.fills.join(key, self.is_sliced.then_some(self.total), &self.account).map_err(Arc::new)
+        self.fills
+            .join_to_read(key, self.is_sliced.then_some(self.total), &self.account, read)
+            .map_err(Arc::new)
     }
 
     /// The part of a slice that is wanted.

@@ -98,7 +98,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_sum_never_passes_the_limit_and_all_comes_back(
+        fn reservations_never_exceed_the_limit_and_are_all_released(
             wishes in prop::collection::vec((0u64..200, any::<bool>()), 0..50)
         ) {
             let budget = Budget::new(500);
@@ -118,14 +118,14 @@ mod tests {
     }
 
     #[test]
-    fn a_wish_beyond_all_numbers_is_refused() {
+    fn overflowing_reservation_is_rejected() {
         let budget = Budget::new(u64::MAX);
         let _half = budget.reserve(u64::MAX / 2).unwrap();
         assert!(budget.reserve(u64::MAX).is_none());
     }
 
     #[test]
-    fn fair_wishes_leave_room_for_smaller_ones() {
+    fn fair_reservations_leave_space_for_smaller_ones() {
         let budget = Budget::new(100);
         let mut held: Vec<_> = (0..10).filter_map(|_| budget.reserve_fairly(25)).collect();
         assert_eq!(held.len(), 3);

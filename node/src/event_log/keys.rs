@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_good_by_any_of_its_texts_until_their_ends() {
+    fn each_secret_of_a_key_is_valid_until_its_expiry() {
         let keys = ApiKeys::default();
         keys.hear(&key(1, &[("new", 0), ("old", 100)]), at(1));
         assert_eq!(keys.find(b"new", 0), None, "nobody has told what texts are hashed with");
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_session_tells_does_not_undo_what_came_after_it() {
+    fn session_snapshot_does_not_undo_later_events() {
         let keys = ApiKeys::default();
         keys.hear(&key(1, &[]), at(9));
         keys.hear(&key(2, &[("two", 0)]), at(3));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_kept_of_texts_counts_until_a_session_has_told() {
+    fn persisted_state_applies_until_a_session_updates_it() {
         let keys = ApiKeys::default();
         keys.begin([1; 32]);
         assert_eq!((keys.pepper(), keys.are_told()), (Some([1; 32]), false));
@@ -175,7 +175,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_latest_word_counts_in_whatever_order_it_comes(
+        fn latest_event_wins_in_any_arrival_order(
             says in prop::collection::vec((0u8..3, any::<bool>()), 1..12),
             order in prop::collection::vec(any::<prop::sample::Index>(), 1..30),
         ) {

@@ -152,7 +152,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_latest_word_counts_in_whatever_order_it_comes(
+        fn latest_event_wins_in_any_arrival_order(
             says in prop::collection::vec((0u8..4, any::<bool>()), 1..20),
             order in prop::collection::vec(any::<prop::sample::Index>(), 1..40),
         ) {
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_tells_all_but_what_came_after_it() {
+    fn snapshot_replaces_all_but_later_events() {
         let pins = Pins::default();
         pins.hear(&[id(1), id(2)], word(3, true));
         pins.hear(&[id(3)], word(9, true));
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_in_doubt_is_looked_at_once() {
+    async fn uncertain_pins_are_checked_once() {
         let pins = Pins::default();
         pins.hear(&[id(1)], word(1, true));
         pins.doubt([id(1)]);

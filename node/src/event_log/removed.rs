@@ -23,7 +23,7 @@
 //! `Acquire`: if it saw anything that was cleared, it sees the new epoch.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeSet, HashMap, VecDeque},
     sync::{
         OnceLock,
         atomic::{
@@ -33,7 +33,7 @@ use std::{
     },
 };
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use wcdn_types::{BlobId, Position, REMOVAL_SLOTS, removal_slot};
 
 /// What was removed, by id.
@@ -46,8 +46,13 @@ pub struct Removed {
     floor: AtomicU64,
     /// Made with the first removal: most nodes of a small network never need them.
     slots: OnceLock<Box<[AtomicU64]>>,
+    /// The blocks that have a slot in use, so that a scan skips the others.
+    used_blocks: Mutex<BTreeSet<u32>>,
     recent: RwLock<Recent>,
 }
+
+/// Number of consecutive slots that are scanned together.
+const SLOTS_PER_BLOCK: u32 = 256;
 
 /// The latest removals by id, so that one of many ids does not hit those that share their slots.
 #[derive(Debug, Default)]
@@ -196,18 +201,23 @@ impl Removed {
     pub fn export(&self) -> Removals {
         // Keeps writers out, so that it is of one epoch.
         let _writer = self.recent.read();
-        let slots = (0..).zip(self.slots.get().into_iter().flatten());
-        let seqs = slots.map(|(slot, seq)| (slot, seq.load(Acquire)));
         Removals {
             epoch: self.epoch.load(Acquire),
             floor: self.floor.load(Acquire),
-            slots: seqs.filter(|(_, seq)| *seq > 0).collect(),
+            slots: self.used_slots().collect(),
         }
     }
 
     /// Slots in use.
     pub fn used(&self) -> usize {
-        self.slots.get().into_iter().flatten().filter(|slot| slot.load(Acquire) > 0).count()
+        self.used_slots().count()
+    }
+
+    /// Returns each slot that is not zero, in order, with its latest removal.
+    fn used_slots(&self) -> impl Iterator<Item = (u32, u64)> {
+        let blocks = self.used_blocks.lock().clone().into_iter();
+        let slots = blocks.flat_map(|block| block * SLOTS_PER_BLOCK..(block + 1) * SLOTS_PER_BLOCK);
+        slots.map(|slot| (slot, self.seq(slot))).filter(|(_, seq)| *seq > 0)
     }
 
     /// The latest removal in a slot.
@@ -219,8 +229,8 @@ impl Removed {
     fn raise(&self, slot: u32, seq: u64) {
         let slots =
             self.slots.get_or_init(|| (0..REMOVAL_SLOTS).map(|_| AtomicU64::new(0)).collect());
-        if let Some(slot) = slots.get(slot as usize) {
-            slot.fetch_max(seq, Release);
+        if slots.get(slot as usize).is_some_and(|latest| latest.fetch_max(seq, Release) == 0) {
+            self.used_blocks.lock().insert(slot / SLOTS_PER_BLOCK);
         }
     }
 
@@ -230,6 +240,7 @@ impl Removed {
         if epoch > current {
             self.epoch.store(epoch, Release);
             self.slots.get().into_iter().flatten().for_each(|slot| slot.store(0, Release));
+            self.used_blocks.lock().clear();
             self.floor.store(0, Release);
             self.latest.store(0, Release);
             *recent = Recent::default();

@@ -4,8 +4,9 @@ use std::fmt::Debug;
 
 use futures_util::future::BoxFuture;
 use wcdn_types::pb::edge::v1::{
-    FindChallengeRequest, FindChallengeResponse, GetCertificatesRequest, GetCertificatesResponse,
-    GetManifestRequest, GetManifestResponse, ListHostsRequest, ListHostsResponse,
+    CheckWalrusSiteRequest, CheckWalrusSiteResponse, FindChallengeRequest, FindChallengeResponse,
+    GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest, GetManifestResponse,
+    ListHostsRequest, ListHostsResponse,
 };
 
 /// The reason that no control plane completed a call.
@@ -14,7 +15,7 @@ pub(crate) enum CallError {
     /// No session is open.
     #[error("no control plane is connected")]
     NotConnected,
-    /// Every connected control plane is too old to host sites.
+    /// Every connected control plane is too old for the call.
     #[error("the control plane does not support site hosting")]
     Unimplemented,
     /// The call failed or timed out.
@@ -44,4 +45,10 @@ pub(crate) trait HostingApi: Debug + Send + Sync {
 
     /// Fetches a manifest, with all pages merged into one.
     fn get_manifest(&self, request: GetManifestRequest) -> CallFuture<'_, GetManifestResponse>;
+
+    /// Checks whether a version of a Walrus Site is the latest.
+    fn check_walrus_site(
+        &self,
+        request: CheckWalrusSiteRequest,
+    ) -> CallFuture<'_, CheckWalrusSiteResponse>;
 }

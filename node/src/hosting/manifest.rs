@@ -5,7 +5,7 @@ use std::{collections::HashMap, sync::Arc};
 use wcdn_site::Rules;
 use wcdn_types::{ContentId, NamedFile, pb::edge::v1::GetManifestResponse};
 
-use super::WalrusManifest;
+use super::{WalrusManifest, asset_quilts::AssetQuilts};
 use crate::names::FileVersion;
 
 /// Estimated bytes per file in addition to its path: the map entry, the version, its strings and its traffic counters.
@@ -22,6 +22,7 @@ pub(crate) struct Manifest {
     rules: Rules,
     /// The manifest of a Walrus Site. The fields above are then empty.
     walrus_site: Option<WalrusManifest>,
+    asset_quilts: AssetQuilts,
     size: u64,
 }
 
@@ -52,7 +53,17 @@ impl Manifest {
         };
         let walrus_bytes = walrus_site.as_ref().map_or(0, WalrusManifest::size);
         let size = (MANIFEST_OVERHEAD_BYTES + rules.size() + file_bytes + walrus_bytes) as u64;
-        Some(Self { files, rules, walrus_site, size })
+        let deployed =
+            wire.files.iter().filter_map(|it| Some((&*it.path, &it.file.as_ref()?.content[..])));
+        let resources = wire.walrus_site.iter().flat_map(|site| &site.resources);
+        let asset_quilts =
+            AssetQuilts::rank(deployed.chain(resources.map(|it| (&*it.path, &it.content[..]))));
+        Some(Self { files, rules, walrus_site, asset_quilts, size })
+    }
+
+    /// Returns the quilts to prefetch for the site's pages.
+    pub(crate) fn asset_quilts(&self) -> &AssetQuilts {
+        &self.asset_quilts
     }
 
     /// Returns the files and rules of a Walrus Site, if this is the manifest of one.

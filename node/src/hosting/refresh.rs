@@ -4,8 +4,11 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
 use wcdn_daemon::tls::parse_certified_key;
-use wcdn_types::pb::edge::v1::{
-    CustomHost, GetCertificatesRequest, HostCertificate, ListHostsRequest, ListHostsResponse,
+use wcdn_types::{
+    Backoff, Jitter,
+    pb::edge::v1::{
+        CustomHost, GetCertificatesRequest, HostCertificate, ListHostsRequest, ListHostsResponse,
+    },
 };
 
 use super::{
@@ -17,8 +20,9 @@ use super::{
 /// Interval between refreshes when no change is announced.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Delay before the first retry. It doubles up to [`REFRESH_INTERVAL`].
-const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
+/// Backoff after a failed refresh.
+const BACKOFF: Backoff =
+    Backoff::new(Duration::from_millis(250), REFRESH_INTERVAL).with_jitter(Jitter::Half);
 
 /// The control plane's limit for one `GetCertificates` call.
 const MAX_CERTIFICATES_PER_CALL: usize = 50;
@@ -29,20 +33,19 @@ const HOST_LIST_KEY: &str = "hosts";
 impl Hosting {
     /// Refreshes the host table periodically and whenever `changed` is notified. Never returns.
     pub(crate) async fn keep_hosts_fresh(&self, changed: &Notify) {
-        let (mut delay, mut retry_delay) = (REFRESH_INTERVAL, FIRST_RETRY_DELAY);
+        let (mut delay, mut backoff) = (REFRESH_INTERVAL, BACKOFF);
         loop {
             // The start of a session also notifies, which triggers the first refresh.
             let _was_notified = timeout(delay, changed.notified()).await.is_ok();
-            (delay, retry_delay) = match self.refresh_hosts().await {
+            (delay, backoff) = match self.refresh_hosts().await {
                 Ok(()) | Err(CallError::Unimplemented) => {
                     self.is_synced.send_replace(true);
-                    (REFRESH_INTERVAL, FIRST_RETRY_DELAY)
+                    (REFRESH_INTERVAL, BACKOFF)
                 }
-                Err(CallError::NotConnected) => (REFRESH_INTERVAL, FIRST_RETRY_DELAY),
+                Err(CallError::NotConnected) => (REFRESH_INTERVAL, BACKOFF),
                 Err(error @ CallError::Failed(_)) => {
                     tracing::warn!(%error, "cannot refresh the host names and certificates of sites; retrying");
-                    let jittered = retry_delay.mul_f64(rand::random_range(0.5..1.0));
-                    (jittered, (retry_delay * 2).min(REFRESH_INTERVAL))
+                    (backoff.next_delay(), backoff)
                 }
             };
         }

@@ -7,9 +7,10 @@ use wcdn_types::{
     BlobId, ContentId,
     pb::{
         edge::v1::{
-            CustomHost, FindChallengeResponse, GetCertificatesRequest, GetCertificatesResponse,
-            GetManifestRequest, GetManifestResponse, HostCertificate, ListHostsRequest,
-            ListHostsResponse, ManifestFile,
+            CheckWalrusSiteRequest, CheckWalrusSiteResponse, CustomHost, FindChallengeResponse,
+            GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest,
+            GetManifestResponse, HostCertificate, ListHostsRequest, ListHostsResponse,
+            ManifestFile,
         },
         event::v1::NamedFile,
     },
@@ -100,6 +101,13 @@ impl HostingApi for FakeControlPlane {
 
     fn get_manifest(&self, _: GetManifestRequest) -> CallFuture<'_, GetManifestResponse> {
         self.respond("manifest", wire_manifest(&["index.html"], ""))
+    }
+
+    fn check_walrus_site(
+        &self,
+        _: CheckWalrusSiteRequest,
+    ) -> CallFuture<'_, CheckWalrusSiteResponse> {
+        self.respond("check", CheckWalrusSiteResponse::default())
     }
 }
 

@@ -1,6 +1,12 @@
 //! One file of a Walrus Site, and the results of checking its SHA-256 digest.
 
-use std::{ops::Range, sync::OnceLock};
+use std::{
+    ops::Range,
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+};
 
 use wcdn_types::{ContentId, pb::edge::v1::WalrusResource};
 
@@ -23,6 +29,8 @@ pub(crate) struct WalrusFile {
     matching_digest: OnceLock<blake3::Hash>,
     /// Whether the content that Walrus stores under the ID passed the check.
     verified_content_matches: OnceLock<bool>,
+    /// Whether the blob was missing although the site had no newer version.
+    is_expired: AtomicBool,
 }
 
 /// The location of a file's bytes, and the digest that they must have.
@@ -81,6 +89,7 @@ impl WalrusFile {
             media: media.map_or_else(OnceLock::new, OnceLock::from),
             matching_digest: OnceLock::new(),
             verified_content_matches: OnceLock::new(),
+            is_expired: AtomicBool::new(false),
         })
     }
 
@@ -103,6 +112,15 @@ impl WalrusFile {
     /// Returns whether content that is verified against its ID passes the check, if that is known.
     pub(crate) fn verified_content_matches(&self) -> Option<bool> {
         self.verified_content_matches.get().copied()
+    }
+
+    /// Returns whether a missing blob is known not to be the result of an update.
+    pub(crate) fn is_expired(&self) -> bool {
+        self.is_expired.load(Relaxed)
+    }
+
+    pub(crate) fn set_expired(&self, is_expired: bool) {
+        self.is_expired.store(is_expired, Relaxed);
     }
 
     /// Remembers the result of a check. A mismatch of unverified content says nothing about the file.

@@ -119,7 +119,7 @@ impl NameCache {
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<LookupResponse>, E> {
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
-        let max_wait = lookup_timeout(&request) + RETRY_DELAY;
+        let max_wait = self.liveness.scale(lookup_timeout(&request)) + RETRY_DELAY;
         let mut response = self.lookups.join_or_enqueue(request, pay)?;
         let result = timeout(max_wait, response.wait_for(Option::is_some)).await;
         let response = result.ok().and_then(Result::ok).and_then(|response| response.clone());
@@ -167,7 +167,8 @@ impl NameCache {
     {
         let PendingLookup { request, answer: reply, charge } = lookup;
         let started_at = Instant::now();
-        let found = timeout(lookup_timeout(&request), self.lookup_until_current(&request, find))
+        let max_wait = self.liveness.scale(lookup_timeout(&request));
+        let found = timeout(max_wait, self.lookup_until_current(&request, find))
             .await
             .ok()
             .flatten()

@@ -129,7 +129,7 @@ async fn beside<T>(
 
 proptest! {
     #[test]
-    fn the_latest_word_on_a_name_counts_in_whatever_order_events_come(
+    fn latest_event_for_a_name_wins_in_any_arrival_order(
         says in prop::collection::vec((0u8..3, any::<bool>()), 1..12),
         order in prop::collection::vec(any::<prop::sample::Index>(), 1..30),
     ) {
@@ -151,7 +151,7 @@ proptest! {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_an_event_overtakes_on_its_way_is_neither_followed_nor_kept() {
+async fn lookup_response_older_than_an_event_is_not_used_or_cached() {
     let (names, asked) = (names(at(4)), AtomicU64::new(0));
     // The control plane reads its store; then the name moves, and the event is here before the answer.
     let find = |question: &FindNamesRequest| {
@@ -165,7 +165,7 @@ async fn an_answer_that_an_event_overtakes_on_its_way_is_neither_followed_nor_ke
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_followed_where_every_control_plane_is_behind() {
+async fn lookup_fails_if_every_control_plane_is_behind() {
     let names = names(at(4));
     names.apply_event(&[moved_somewhere("a")], at(6));
     let behind = |question: &FindNamesRequest| answer(question, at(5), 5);
@@ -176,7 +176,7 @@ async fn nothing_is_followed_where_every_control_plane_is_behind() {
 }
 
 #[tokio::test]
-async fn what_a_request_was_told_counts_until_an_event_passes() {
+async fn lookup_result_is_valid_until_the_next_event() {
     let names = names(at(4));
     let mut view = NameCacheView::new(&names);
     // As if there had been no room to keep it.
@@ -190,7 +190,7 @@ async fn what_a_request_was_told_counts_until_an_event_passes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_who_want_to_know_the_same_ask_once() {
+async fn concurrent_lookups_are_coalesced() {
     let (names, asked) = (names(at(4)), AtomicU64::new(0));
     let find = |question: &FindNamesRequest| {
         asked.fetch_add(1, SeqCst);
@@ -205,7 +205,7 @@ async fn many_who_want_to_know_the_same_ask_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn names_without_end_cost_whoever_asks_for_them_and_files_do_not() {
+async fn unbounded_name_lookups_are_charged_to_the_client_but_files_are_not() {
     let limits = Limits { miss_burst_per_client: 1, ..Limits::default() };
     let (names, account) = (names(at(4)), Clients::new(&limits).account([192, 0, 2, 1].into()));
     let pay = || account.charge().map_err(|_| LookupUnavailable);
@@ -221,7 +221,7 @@ async fn names_without_end_cost_whoever_asks_for_them_and_files_do_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers() {
+async fn snapshot_makes_names_stale_but_they_are_served_during_an_outage() {
     let (names, head) = (names(at(4)), AtomicU64::new(8));
     told(&names, &question("a"), at(5), 5);
     names.apply_event(&[moved("b", Some(file(6)))], at(6));
@@ -252,7 +252,7 @@ async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers(
 }
 
 #[tokio::test]
-async fn a_vault_that_changed_is_asked_for_again_by_whatever_it_is_called() {
+async fn vault_change_invalidates_it_by_name_and_by_id() {
     let names = names(at(4));
     for called in ["photos", VAULT] {
         told(&names, &FindNamesRequest { vault: called.to_owned(), ..question("a") }, at(5), 5);
@@ -295,7 +295,7 @@ async fn whether_a_key_reads_a_vault_is_asked_again_once_either_changed() {
 }
 
 #[tokio::test]
-async fn a_version_that_is_missing_may_appear_without_a_word() {
+async fn missing_version_is_not_cached() {
     let names = names(at(4));
     let question = FindNamesRequest { file: "fil_1".to_owned(), version: 3, ..question("a") };
     let key = NameKey::of_version("fil_1", 3);
@@ -322,7 +322,7 @@ async fn a_node_that_was_started_asks_until_it_has_caught_up() {
 }
 
 #[tokio::test]
-async fn names_outlast_a_restart_and_are_proven_if_the_log_goes_on_no_later() {
+async fn names_survive_a_restart_and_stay_fresh_if_the_log_has_no_gap() {
     let (dir, before) = (tempfile::tempdir().unwrap(), names(at(4)));
     assert_eq!(before.save(dir.path()).await, 0, "no session has ever told anything");
     before.log.keys.replace([7; 32], vec![], at(1));

@@ -12,8 +12,11 @@ use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::Code;
 use wcdn_gossip::driver::EdgePlane;
-use wcdn_types::pb::edge::v1::{
-    FindCopyRequest, FindCopyResponse, FindNamesRequest, FindNamesResponse, Register,
+use wcdn_types::{
+    Liveness,
+    pb::edge::v1::{
+        FindCopyRequest, FindCopyResponse, FindNamesRequest, FindNamesResponse, Register,
+    },
 };
 use wcdn_walrus::Resolver;
 
@@ -99,10 +102,9 @@ pub(super) fn log(config: &Config, kept: Option<&Kept>, metrics: &Metrics) -> Ar
 /// What is known of names at the start.
 pub(super) fn names(config: &Config, log: &Arc<Log>, metrics: &Metrics) -> Arc<NameCache> {
     let (is_told, log) = (config.control.is_given(), Arc::clone(log));
-    Arc::new(
-        NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names))
-            .with_site_routes(&config.sites),
-    )
+    let mut names = NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names));
+    names.liveness = config.liveness;
+    Arc::new(names.with_site_routes(&config.sites))
 }
 
 /// Begins to follow, if there is a control plane.
@@ -117,7 +119,7 @@ pub(super) fn start(
     let Some(key) = secrets.cluster_key.as_ref().filter(|_| config.control.is_given()) else {
         return Ok(None);
     };
-    let endpoints = endpoint::listed(&config.control, secrets, key.expose());
+    let endpoints = endpoint::listed(config, secrets, key.expose());
     let endpoints = endpoints.map_err(io::Error::other)?;
     let edge: &Edge = shared;
     let (log, cache) = (Arc::clone(&edge.log), Arc::clone(&edge.cache));
@@ -228,7 +230,9 @@ fn tell_names(
     shutdown: &CancellationToken,
 ) {
     let telling = async move {
-        names.serve_lookups(|question| find_names(open_sessions.clone(), question)).await;
+        names
+            .serve_lookups(|question| find_names(open_sessions.clone(), question, names.liveness))
+            .await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
 }
@@ -242,10 +246,11 @@ async fn reachable(open_sessions: &OpenSessions, patience: Duration) -> Vec<(u64
 async fn find_names(
     open_sessions: OpenSessions,
     question: FindNamesRequest,
+    liveness: Liveness,
 ) -> Option<FindNamesResponse> {
     let clients = reachable(&open_sessions, LEAST_PATIENCE).await;
     let count = u32::try_from(clients.len()).unwrap_or(u32::MAX).max(1);
-    let patience = names::attempt_timeout(&question, count).max(LEAST_PATIENCE);
+    let patience = liveness.scale(names::attempt_timeout(&question, count).max(LEAST_PATIENCE));
     for (number, mut client) in clients {
         if let Ok(Ok(answer)) = timeout(patience, client.find_names(question.clone())).await {
             open_sessions.prefer(number);

@@ -16,6 +16,7 @@ use super::{
     Origin, Permit,
     min_rate::{MinRate, Trickle},
     outlier_detection::Verdict,
+    speed::{SAMPLE_BYTES, Speed},
 };
 use crate::{config::Fetch, origin::metrics::Outcome, storage_nodes::PendingHashes};
 
@@ -161,6 +162,8 @@ pub struct Download {
     /// The requested bytes, relative to the unread rest of the body. Set only if the origin sends the
     /// whole blob instead of a part.
     window: Option<Range<u64>>,
+    /// Start time and bytes of the current rate sample.
+    sample: (Instant, u64),
 }
 
 impl Download {
@@ -240,7 +243,9 @@ impl Download {
     fn new(response: BlobResponse, permit: Permit, asked: Instant, fetch: &Fetch) -> Self {
         permit.origin().began(response.total(), asked.elapsed());
         let (idle, meter) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
-        Self { response, permit, idle, meter, window: None }
+        let (length, now) = (response.body_length(), Instant::now());
+        let reading = permit.origin().record.lock().speed.record_head(length, now - asked);
+        Self { response, permit, idle, meter, window: None, sample: (now - reading, 0) }
     }
 
     /// Asks for a file of a quilt, which has `most` bytes at most. The permit is held until the body has ended.
@@ -304,7 +309,13 @@ impl Download {
             .map_err(|_| AttemptError::Stalled(self.idle))??;
         let bytes = piece.as_ref().map_or(0, Bytes::len);
         self.origin().received(bytes);
-        self.meter.count(bytes, Instant::now())?;
+        let (now, (since, sampled)) = (Instant::now(), &mut self.sample);
+        *sampled += bytes as u64;
+        if *sampled >= SAMPLE_BYTES {
+            self.permit.origin().record.lock().speed.record_transfer(*sampled, now - *since);
+            self.sample = (now, 0);
+        }
+        self.meter.count(bytes, now)?;
         Ok(piece)
     }
 }
@@ -321,16 +332,8 @@ pub async fn in_time<T>(
     in_time_for(permit, fetch, || None, request).await
 }
 
-/// What an aggregator reads of a large blob in a second. Bytes.
-const READ: f64 = 4_194_304.0;
-
 /// How much longer one is waited for that reads a whole blob: it reads for others, too.
 const LEEWAY: f64 = 1.5;
-
-/// How long an aggregator reads so many bytes of a large blob.
-pub(crate) fn time_to_read(bytes: u64) -> Duration {
-    Duration::from_secs_f64(bytes as f64 / READ)
-}
 
 /// The same for a blob whose length may be known by the time the deadline ends: an aggregator sends no head
 /// before it has read the whole blob.
@@ -345,7 +348,8 @@ async fn in_time_for<T>(
     if let Ok(answer) = timeout(head, request.as_mut()).await {
         return Ok(answer?);
     }
-    let read = length().map_or(Duration::ZERO, |bytes| time_to_read(bytes).mul_f64(LEEWAY));
+    let read = length()
+        .map_or(Duration::ZERO, |bytes| Speed::ASSUMED.transfer_time(bytes).mul_f64(LEEWAY));
     // Some of the time that a viewer waits is for the body.
     let most = fetch.first_byte_timeout.duration().mul_f64(0.9);
     let all = read.min(most).max(head);

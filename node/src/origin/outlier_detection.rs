@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
+use wcdn_types::{Backoff, Breaker, BreakerPolicy};
 
 /// The record of one origin: pure, driven by whoever asks it.
 ///
@@ -19,33 +20,16 @@ use tokio::time::Instant;
 /// which is counted apart: it is no fault.
 #[derive(Debug, Default)]
 pub struct Health {
-    state: State,
-    /// Faults in a row.
-    strikes: u32,
+    breaker: Breaker<Instant>,
+    /// Whether the last ejection was for serving wrong bytes, which rules out an early probe.
+    lied: bool,
     recent: Recent,
-    /// How long the last ejection was meant to last, and when it was to end.
-    last: Option<(Duration, Instant)>,
     backoffs: u32,
     backoff: Option<Instant>,
     /// Whether it said itself when to come back.
     is_told: bool,
     /// The smallest blob it refused as too large, and until when that is remembered.
     refused: Option<(u64, Instant)>,
-}
-
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-enum State {
-    #[default]
-    Passing,
-    Ejected {
-        until: Instant,
-        lied: bool,
-    },
-    /// One request tries whether it is well. Without an answer it stays ejected until then.
-    Probing {
-        since: Instant,
-        until: Instant,
-    },
 }
 
 /// Whether an origin should be asked.
@@ -74,23 +58,21 @@ pub enum Verdict {
     Lie,
 }
 
-/// The first ejection; doubled by each further one.
-const FIRST_EJECTION: Duration = Duration::from_secs(1);
+/// The policy for ejections. Three consecutive faults eject an origin.
+const EJECTION: BreakerPolicy = BreakerPolicy {
+    threshold: 3,
+    open_for: Backoff::new(Duration::from_secs(1), LONGEST_EJECTION),
+    reset_after: Some(LONGEST_EJECTION),
+};
 
 /// The longest ejection, and that for a lie, which is no accident of load.
 pub const LONGEST_EJECTION: Duration = Duration::from_secs(60);
 
-/// The first back-off; doubled by each further one in a row.
-const FIRST_BACKOFF: Duration = Duration::from_millis(500);
-
-/// The longest back-off of an origin that does not say when to come back.
-const LONGEST_BACKOFF: Duration = Duration::from_secs(30);
+/// Backoff from a busy origin, unless its `Retry-After` is longer.
+const BUSY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
 /// The longest `Retry-After` that is honoured.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(300);
-
-/// Faults in a row that eject.
-const MAX_STRIKES: u32 = 3;
 
 /// How long it is remembered that a blob was too large: operators change their limits.
 const REFUSAL_TTL: Duration = Duration::from_secs(600);
@@ -99,10 +81,8 @@ impl Health {
     /// Whether it should be asked now. Where its time-out has ended it passes, until somebody
     /// [`admit`](Self::admit)s the request that tries it.
     pub fn availability(&self, now: Instant) -> Availability {
-        match self.state {
-            State::Ejected { until, .. } if now < until => return Availability::Ejected(until),
-            State::Probing { since, .. } => return Availability::Ejected(since),
-            State::Passing | State::Ejected { .. } => {}
+        if let Some(end) = self.breaker.open_until(now).or(self.breaker.probing_since()) {
+            return Availability::Ejected(end);
         }
         match self.backoff.filter(|end| now < *end) {
             Some(end) => Availability::BackingOff(end),
@@ -117,25 +97,18 @@ impl Health {
 
     /// Whether one request is trying if it is well again; others are to wait for that.
     pub fn is_probed(&self) -> bool {
-        matches!(self.state, State::Probing { .. })
+        self.breaker.probing_since().is_some()
     }
 
     /// Begins a request; `true` if it is the one that tries whether the origin is well again.
     pub fn admit(&mut self, now: Instant) -> bool {
-        match self.state {
-            State::Ejected { until, lied } if until <= now || !lied => {
-                self.state = State::Probing { since: now, until };
-                true
-            }
-            _ => false,
-        }
+        let is_barred = self.lied && self.breaker.open_until(now).is_some();
+        !is_barred && self.breaker.begin_probe(now)
     }
 
     /// The request that was to try it ended. Without a verdict the next one may try.
-    pub fn probe_ended(&mut self, now: Instant) {
-        if let State::Probing { until, .. } = self.state {
-            self.state = State::Ejected { until: until.max(now), lied: false };
-        }
+    pub fn probe_ended(&mut self, _now: Instant) {
+        self.breaker.cancel_probe();
     }
 
     /// Notes what came of a request.
@@ -150,17 +123,14 @@ impl Health {
                 self.back_off(now, retry_after);
             }
             Verdict::Fault => {
-                self.strikes = self.strikes.saturating_add(1);
                 self.recent.add(1.0);
-                if self.strikes >= MAX_STRIKES || self.recent.is_bad() || self.is_on_trial(now) {
-                    self.eject(now, None);
-                }
+                self.failed(self.recent.is_bad(), now);
             }
-            Verdict::Outage => {
-                self.strikes = self.strikes.saturating_add(1);
-                self.eject(now, None);
+            Verdict::Outage => self.failed(true, now),
+            Verdict::Lie => {
+                self.breaker.open_longest(&EJECTION, now);
+                (self.lied, self.recent) = (true, Recent::default());
             }
-            Verdict::Lie => self.eject(now, Some(LONGEST_EJECTION)),
         }
     }
 
@@ -182,53 +152,31 @@ impl Health {
 
     /// Faults in a row.
     pub fn strikes(&self) -> u32 {
-        self.strikes
+        self.breaker.failures()
     }
 
     /// Whether it is ejected, or was and has not proved to be well since.
     pub fn is_ejected(&self) -> bool {
-        self.state != State::Passing
+        !self.breaker.is_closed()
     }
 
     fn answered(&mut self, now: Instant) {
-        self.strikes = 0;
         self.recent.add(0.0);
-        if self.is_on_trial(now) {
-            self.state = State::Passing;
-        }
+        self.breaker.record_success(now);
     }
 
-    /// Whether the next verdict decides.
-    fn is_on_trial(&self, now: Instant) -> bool {
-        match self.state {
-            State::Passing => false,
-            State::Ejected { until, .. } => until <= now,
-            State::Probing { .. } => true,
+    /// Records a failure. A severe one ejects the origin without waiting for the threshold.
+    fn failed(&mut self, is_severe: bool, now: Instant) {
+        if self.breaker.record_failure(&EJECTION, now)
+            || (is_severe && self.breaker.trip(&EJECTION, now))
+        {
+            (self.lied, self.recent) = (false, Recent::default());
         }
-    }
-
-    /// Ejects it for `span` because it lied, or for twice as long as the last time. An ejection
-    /// long ago counts no more; one that is running is not made longer by further failures.
-    fn eject(&mut self, now: Instant, span: Option<Duration>) {
-        self.probe_ended(now);
-        if matches!(self.state, State::Ejected { until, .. } if now < until) && span.is_none() {
-            return;
-        }
-        let doubled = match self.last {
-            Some((last, end)) if now < end + LONGEST_EJECTION => last * 2,
-            _ => FIRST_EJECTION,
-        };
-        let lied = span.is_some();
-        let span = span.unwrap_or(doubled).min(LONGEST_EJECTION);
-        self.last = Some((span, now + span));
-        self.state = State::Ejected { until: now + span, lied };
-        self.recent = Recent::default();
     }
 
     fn back_off(&mut self, now: Instant, retry_after: Option<Duration>) {
-        let doubled = FIRST_BACKOFF.saturating_mul(1 << self.backoffs.min(10)).min(LONGEST_BACKOFF);
         let asked = retry_after.unwrap_or_default().min(LONGEST_RETRY_AFTER);
-        let end = now + doubled.max(asked);
+        let end = now + BUSY_BACKOFF.delay(self.backoffs).max(asked);
         // Requests that ran side by side are told the same once.
         if self.backoff.is_none_or(|running| running <= now) {
             self.backoffs = self.backoffs.saturating_add(1);

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    ops::RangeInclusive,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -22,6 +23,8 @@ use super::{
     hedge::Hedging,
     mismatches::Mismatches,
     outlier_detection::Availability,
+    speed::Speed,
+    speeds,
     traffic::Traffic,
 };
 use crate::{
@@ -50,6 +53,10 @@ struct Shared {
 
 /// Origins whose counts are kept after they left.
 const MAX_COUNTED: usize = 4_096;
+
+/// Upper bounds of a response's initial and largest read-ahead.
+const MAX_INITIAL_READ_AHEAD: u64 = 16 << 20;
+const MAX_READ_AHEAD: u64 = 64 << 20;
 
 /// How one origin is doing.
 #[derive(Debug)]
@@ -182,6 +189,31 @@ impl Pool {
     /// takes.
     pub fn patience(&self) -> Option<Duration> {
         self.shared.of_all.hedging.lock().patience()
+    }
+
+    /// Returns whether any origin has the `/byte-range` route.
+    pub(crate) fn serves_ranges(&self) -> bool {
+        self.shared.origins.load().iter().any(|origin| origin.aggregator().has_byte_range())
+    }
+
+    /// Returns the speed of the origin with the lowest latency.
+    pub(crate) fn fastest(&self) -> Speed {
+        let speeds = speeds(&self.shared.origins.load());
+        speeds.min_by_key(|speed| speed.latency).unwrap_or(Speed::ASSUMED)
+    }
+
+    /// Returns the bytes to read ahead of a viewer: from those that match the rate of one connection, to those that
+    /// keep all origins busy. The range is `0..=0` while no origin has spare capacity.
+    pub(crate) fn read_ahead_bytes(&self) -> RangeInclusive<u64> {
+        let mut origins = Vec::clone(&self.shared.origins.load());
+        if origins.iter().any(|origin| origin.is_healthy_for_ranges()) {
+            origins.retain(|origin| origin.is_healthy_for_ranges());
+        }
+        origins.retain(|origin| origin.load() < origin.limit / 2);
+        let max: u64 =
+            speeds(&origins).take(self.shared.fetch.spread).map(Speed::window_bytes).sum();
+        let min = self.fastest().bytes_per_round_trip().min(MAX_INITIAL_READ_AHEAD);
+        min.min(max)..=max.min(MAX_READ_AHEAD)
     }
 
     /// Takes one hedge from the budget; `false`, counted, if there is none left.

@@ -51,7 +51,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_window_passes_more_than_its_time_and_a_burst_allow(
+        fn allowed_requests_never_exceed_the_rate_plus_the_burst(
             rate in 1u32..500,
             gaps in prop::collection::vec(0u64..50, 1..400),
         ) {

@@ -11,6 +11,7 @@ use rustls::{ClientConfig, pki_types::ServerName};
 use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 use tokio_rustls::TlsConnector;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use wcdn_types::Liveness;
 
 use super::tls::NAME;
 use crate::peer::executor::TrackedExecutor;
@@ -23,6 +24,7 @@ pub(super) type Sender = http2::SendRequest<Empty<Bytes>>;
 pub(super) struct Dialer {
     pub(super) tls: Arc<ClientConfig>,
     pub(super) connect_timeout: Duration,
+    pub(super) liveness: Liveness,
     pub(super) tasks: TaskTracker,
     pub(super) shutdown: CancellationToken,
 }
@@ -112,6 +114,6 @@ fn builder(dialer: &Dialer) -> http2::Builder<TrackedExecutor> {
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
         .keep_alive_interval(PING_AFTER)
-        .keep_alive_timeout(PING_TIMEOUT);
+        .keep_alive_timeout(dialer.liveness.scale(PING_TIMEOUT));
     builder
 }

@@ -217,7 +217,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn however_it_is_told_all_of_it_is_known_in_the_end(
+        fn reports_converge_to_the_full_state(
             steps in prop::collection::vec((0u8..6, 0i32..5, 0usize..4), 0..60),
         ) {
             let (since, mut heard) = (Reports::default(), Heard::default());
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_was_told_before_ends_were_forgotten_is_told_everything_anew() {
+    fn reader_behind_pruned_removals_gets_a_full_resync() {
         let (since, mut heard) = (Reports::default(), Heard::default());
         since.tell(id(1), Keeping::Held, "");
         assert!(heard.hear(&since, 10));
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_in_pieces_after_ends_were_forgotten_has_an_end() {
+    fn paged_resync_after_pruning_terminates() {
         let since = Reports::default();
         (1..=5).for_each(|n| since.tell(id(n), Keeping::Held, ""));
         let numbered = |n: usize| BlobId::from_bytes(*blake3::hash(&n.to_le_bytes()).as_bytes());

@@ -2,8 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use rand::RngExt as _;
-use wcdn_types::{ByteSize, pb::edge::v1::Keeping};
+use wcdn_types::{Backoff, ByteSize, Jitter, pb::edge::v1::Keeping};
 
 use crate::cache::{
     Pinning,
@@ -36,9 +35,9 @@ const PATIENT_TRIES: u32 = 3;
 /// Between two attempts, if nothing is wrong or there was no room.
 const SOON: Duration = Duration::from_secs(2);
 
-/// After the first failure; three times as long after each.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
+/// Backoff after a failure.
+const BACKOFF: Backoff =
+    Backoff::new(Duration::from_secs(1), Duration::from_secs(5 * 60)).with_factor(3);
 
 /// Until what will never be had is tried all the same: a limit may have been raised.
 const HOPELESS_PAUSE: Duration = Duration::from_secs(30 * 60);
@@ -99,10 +98,7 @@ pub fn pause(attempt: &Attempt, failures: u32) -> Duration {
     let pause = match attempt {
         Attempt::Held | Attempt::OverBudget => Duration::ZERO,
         Attempt::Again(_) | Attempt::Busy(_) => SOON,
-        Attempt::Failed(_) => {
-            let longer = 3_u32.saturating_pow(failures.saturating_sub(1));
-            FIRST_PAUSE.saturating_mul(longer).min(LONGEST_PAUSE)
-        }
+        Attempt::Failed(_) => BACKOFF.delay(failures.saturating_sub(1)),
         Attempt::Hopeless(_) => HOPELESS_PAUSE,
     };
     jittered(pause)
@@ -110,7 +106,7 @@ pub fn pause(attempt: &Attempt, failures: u32) -> Duration {
 
 /// Anything from half of it on, so that nodes do not do the same at the same time.
 pub fn jittered(span: Duration) -> Duration {
-    span.mul_f64(rand::rng().random_range(0.5..1.0))
+    Jitter::Half.apply(span)
 }
 
 #[cfg(test)]
@@ -118,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failures_are_said_late_and_tried_less_and_less_often() {
+    fn failure_is_reported_after_three_attempts_and_retries_back_off() {
         assert_eq!(
             [1, 2, 3, 9].map(keeping),
             [Keeping::Filling, Keeping::Filling, Keeping::Failed, Keeping::Failed]
@@ -131,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_only_busy_is_no_failure_and_what_is_too_large_will_never_be_had() {
+    fn busy_is_not_a_failure_and_too_large_is_permanent() {
         let of = |error| Attempt::new(&Err(Arc::new(error)), None, 1 << 20);
         let tried = crate::cache::fill::error::Tried::default();
         let busy = FillError::Exhausted { tried: tried.clone(), kind: Exhaustion::Busy(None) };

@@ -165,23 +165,35 @@ impl Quilts {
         }
     }
 
-    /// Fetches one file by its columns.
+    /// Fetches one file by its columns. If the index is not cached, both are requested at the same time.
     pub(super) async fn fetch_file_by_columns(
         &self,
-        indexed: &CachedQuiltIndex,
+        layout: &QuiltLayout,
         id: QuiltPatchId,
         account: &Account,
         timeout: Duration,
     ) -> Result<File, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
-        let no_file = || QuiltServeError::NotAQuilt(QuiltError::Malformed { what: "file" });
-        let patch =
-            indexed.index.patches().iter().find(|patch| file_entry::matches_patch_id(patch, &id));
-        let (patch, layout) = patch.zip(indexed.layout.as_ref()).ok_or_else(no_file)?;
+        let find_patch = || async {
+            let Some(indexed) = self.index(layout, account, timeout).await? else {
+                return Ok(None);
+            };
+            let mut patches = indexed.index.patches().iter();
+            let patch = patches.find(|patch| file_entry::matches_patch_id(patch, &id)).cloned();
+            patch
+                .map(Some)
+                .ok_or(QuiltServeError::NotAQuilt(QuiltError::Malformed { what: "file" }))
+        };
         let max_bytes = u64::from(id.end() - id.start()) * layout.shape.column_len() as u64;
-        if max_bytes > fills.whole() {
-            let file = LargeFile::open(&self.context, layout, patch, account).await?;
-            return Ok(File::Large(Box::new(file)));
+        // Reject columns without a file before any memory is reserved for them, if that is possible.
+        if max_bytes > self.small() || self.kept(&layout.id).is_some() {
+            let Some(patch) = find_patch().await? else {
+                return self.cut_out(id, account, timeout).await.map(File::Entry);
+            };
+            if max_bytes > fills.whole() {
+                let file = LargeFile::open(&self.context, layout, &patch, account).await?;
+                return Ok(File::Large(Box::new(file)));
+            }
         }
         let permit = self.single_flight.acquire(key(id), timeout).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
@@ -193,25 +205,33 @@ impl Quilts {
         let token = cache.log().positions.known();
         let reservation = cache.reserve(entry::cost(max_bytes)).ok_or(QuiltServeError::NoRoom)?;
         let fits = layout.length <= fills.whole();
-        let (patch, level) = match self.fetch_from_origins(layout, patch, max_bytes).await {
-            Ok(FetchedFile::File(patch, level)) => (patch, level),
-            Ok(FetchedFile::Mismatched(origin, digest)) => {
-                drop((reservation, charge));
-                let authoritative = self.cut_out(id, account, timeout).await?;
-                if authoritative.record().level.is_verified()
-                    && authoritative.record().digest != digest
-                {
-                    origin.lied(&id.quilt());
-                }
-                return Ok(File::Entry(authoritative));
-            }
-            // A peer or Redis may have the whole quilt.
-            Err(_) if fits => {
-                drop((reservation, charge));
-                return self.cut_out(id, account, timeout).await.map(File::Entry);
-            }
-            Err(error) => return Err(error.into()),
+        let mut source = OriginFailover::new(fills.pool(), cache, &layout.id);
+        let download = async { Ok(self.download_file(&mut source, &id, max_bytes).await) };
+        let (patch, response) = tokio::try_join!(Box::pin(find_patch()), download)?;
+        let Some(patch) = patch else {
+            drop((response, reservation, charge));
+            return self.cut_out(id, account, timeout).await.map(File::Entry);
         };
+        let (patch, level) =
+            match self.verify_or_refetch(layout, &patch, max_bytes, source, response).await {
+                Ok(FetchedFile::File(patch, level)) => (patch, level),
+                Ok(FetchedFile::Mismatched(origin, digest)) => {
+                    drop((reservation, charge));
+                    let authoritative = self.cut_out(id, account, timeout).await?;
+                    if authoritative.record().level.is_verified()
+                        && authoritative.record().digest != digest
+                    {
+                        origin.lied(&id.quilt());
+                    }
+                    return Ok(File::Entry(authoritative));
+                }
+                // A peer or Redis may have the whole quilt.
+                Err(_) if fits => {
+                    drop((reservation, charge));
+                    return self.cut_out(id, account, timeout).await.map(File::Entry);
+                }
+                Err(error) => return Err(error.into()),
+            };
         if !level.is_verified() && !fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length }.into());
         }
@@ -223,22 +243,23 @@ impl Quilts {
         Ok(File::Entry(entry))
     }
 
-    async fn fetch_from_origins(
+    /// Verifies the first response for a file, and tries other sources until one is valid.
+    async fn verify_or_refetch(
         &self,
         layout: &QuiltLayout,
         patch: &QuiltPatch,
         max_bytes: u64,
+        mut source: OriginFailover,
+        mut response: Result<(Bytes, Arc<Origin>), FillError>,
     ) -> Result<FetchedFile, FillError> {
         let (context, quilt) = (&self.context, layout.id);
         let columns = patch.start..patch.end;
-        let mut source = OriginFailover::new(context.fills.pool(), &context.cache, &quilt);
         let mut suspects: Vec<(Arc<Origin>, blake3::Hash)> = Vec::new();
         let failure = loop {
-            let (data, origin) =
-                match self.download_file(&mut source, &patch.id(quilt), max_bytes).await {
-                    Ok(response) => response,
-                    Err(error) => break error,
-                };
+            let (data, origin) = match response {
+                Ok(response) => response,
+                Err(error) => break error,
+            };
             let QuiltPatch { identifier, tags, .. } = patch.clone();
             let file = Patch { identifier, tags, data: data.clone() };
             let Some(hashes) = &layout.hashes else {
@@ -273,6 +294,7 @@ impl Quilts {
             }
             source.skip_origin(&origin, &AttemptError::Lied);
             suspects.push((origin, digest));
+            response = self.download_file(&mut source, &patch.id(quilt), max_bytes).await;
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
         match context.file_from_storage_nodes(layout, columns).await {

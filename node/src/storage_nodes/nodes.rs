@@ -6,6 +6,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use rand::seq::SliceRandom as _;
 use tokio::time::Instant;
+use wcdn_types::{Backoff, Breaker, BreakerPolicy};
 use wcdn_walrus::StorageNode;
 
 use super::latency::LatencyEstimator;
@@ -34,20 +35,16 @@ pub struct Node {
 
 #[derive(Debug, Default)]
 struct NodeHealth {
-    /// Number of consecutive failures.
-    failures: u32,
-    backoff_until: Option<Instant>,
+    breaker: Breaker<Instant>,
     latency: LatencyEstimator,
 }
 
 /// Owners of one shard: the previous and the new one during an epoch change.
 const MAX_OWNERS_PER_SHARD: usize = 2;
 
-/// Backoff after the first failure. It doubles with each further one.
-const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
-
-/// Maximum backoff.
-const MAX_BACKOFF: Duration = Duration::from_secs(60);
+/// Backoff after a failure.
+const POLICY: BreakerPolicy =
+    BreakerPolicy::new(Backoff::new(Duration::from_secs(1), Duration::from_secs(60)));
 
 impl Nodes {
     pub(super) fn new(nodes: Vec<StorageNode>) -> Self {
@@ -78,12 +75,16 @@ impl Nodes {
         self.current.load().nodes.is_empty()
     }
 
+    pub(super) fn has_healthy_node(&self) -> bool {
+        self.current.load().nodes.iter().any(|node| !node.is_in_backoff())
+    }
+
     /// Returns up to `count` nodes: healthy ones in random order, then those whose backoff ends soonest.
     pub(super) fn pick_healthiest(&self, count: usize) -> Vec<Arc<Node>> {
         let now = Instant::now();
         let mut order = self.current.load().nodes.clone();
         order.shuffle(&mut rand::rng());
-        order.sort_by_cached_key(|it| it.health.lock().backoff_until.filter(|end| *end > now));
+        order.sort_by_cached_key(|it| it.health.lock().breaker.open_until(now));
         order.truncate(count);
         order
     }
@@ -122,7 +123,7 @@ impl Nodes {
 impl Node {
     /// Returns whether the node is in backoff after a failure.
     pub fn is_in_backoff(&self) -> bool {
-        self.health.lock().backoff_until.is_some_and(|end| end > Instant::now())
+        self.health.lock().breaker.open_until(Instant::now()).is_some()
     }
 
     #[doc(hidden)]
@@ -133,8 +134,7 @@ impl Node {
 
     /// Records a successful response, and clears the backoff.
     pub fn record_success(&self) {
-        let mut health = self.health.lock();
-        (health.failures, health.backoff_until) = (0, None);
+        self.health.lock().breaker.reset();
     }
 
     #[doc(hidden)]
@@ -145,10 +145,7 @@ impl Node {
 
     /// Records a failure, and starts or extends the backoff.
     pub fn failed(&self) {
-        let mut health = self.health.lock();
-        let backoff = INITIAL_BACKOFF.saturating_mul(1 << health.failures.min(6)).min(MAX_BACKOFF);
-        health.failures += 1;
-        health.backoff_until = Some(Instant::now() + backoff);
+        self.health.lock().breaker.open(&POLICY, Instant::now());
     }
 }
 
@@ -169,7 +166,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_that_fails_is_asked_last_for_a_while() {
+    async fn failing_node_is_tried_last_for_a_while() {
         let nodes = Nodes::new(clients(["http://a", "http://b", "http://c"]).to_vec());
         let present = nodes.current.load_full();
         let [a, b, _] = &present.nodes[..] else { panic!("there are three") };
@@ -179,16 +176,16 @@ mod tests {
         for _ in 0..20 {
             assert_eq!(hosts(&nodes.pick_healthiest(3)), "cba");
         }
-        advance(INITIAL_BACKOFF * 3).await;
+        advance(Duration::from_secs(3)).await;
         assert!((0..100).any(|_| hosts(&nodes.pick_healthiest(1)) == "a"), "it has another chance");
         a.record_success();
         a.failed();
-        advance(INITIAL_BACKOFF * 2).await;
+        advance(Duration::from_secs(2)).await;
         assert!((0..100).any(|_| hosts(&nodes.pick_healthiest(1)) == "a"), "an answer makes good");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn others_take_their_place_and_whoever_stays_is_known() {
+    async fn committee_change_replaces_nodes_and_keeps_state_of_remaining_ones() {
         let nodes = Nodes::new(clients(["http://a", "http://b"]).to_vec());
         assert!(nodes.of_shard(1).is_none());
         nodes.current.load().nodes[0].failed();

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_referrer_the_name_of_its_host_is_left_and_of_an_address_nothing() {
+    fn referrer_is_reduced_to_its_host_name_and_ip_hosts_are_dropped() {
         for by in ["https://A.example", "http://a.example:80/b?c", "https://u:p@a.example/x@b"] {
             assert_eq!(referred(by).as_deref(), Some("a.example"), "{by}");
         }
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_country_is_believed_from_a_proxy_alone() {
+    fn country_header_is_trusted_only_from_a_proxy() {
         let name = HeaderName::from_static("x-country");
         let samples = RequestSampler::new(Some(name.clone()));
         let headers = HeaderMap::from_iter([(name, HeaderValue::from_static("de"))]);
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn names_have_a_bound_and_none_is_lost() {
+    fn labels_are_capped_and_overflow_is_still_counted() {
         let mut names = RequestCountsByLabel::default();
         (0..2_000).for_each(|n| names.add(&format!("{n}.example"), 1));
         names.add("7.example", 1);
@@ -164,7 +164,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_a_viewer_writes_text_stays_text(by in "[ -~]{0,300}") {
+        fn referrer_host_is_bounded_and_has_only_safe_characters(by in "[ -~]{0,300}") {
             if let Some(host) = referred(&by) {
                 prop_assert!(host.len() <= MAX_HOST_LEN);
                 prop_assert!(!host.contains(|it: char| !it.is_ascii_alphanumeric() && !"-._".contains(it)));

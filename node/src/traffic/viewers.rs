@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_are_told_apart_and_whoever_comes_again_or_elsewhere_counts_once() {
+    fn adjacent_viewers_are_distinct_and_repeat_viewers_count_once() {
         let nodes = [&[7; 32], &[7; 32]].map(UniqueViewerCounter::new);
         for networks in [100_u32, 5_000, 100_000] {
             for (n, address) in (0..2 * networks).enumerate() {
@@ -169,7 +169,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_somebody_or_nobody(bytes: Vec<u8>) {
+        fn arbitrary_bytes_unpack_to_a_valid_sketch(bytes: Vec<u8>) {
             prop_assert_eq!(HyperLogLogSketch::unpack(&bytes).0.len() % HYPERLOGLOG_REGISTERS, 0);
         }
     }

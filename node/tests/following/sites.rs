@@ -10,11 +10,11 @@ use wcdn_types::{
     Change, ContentId, Name, NameKey, NameTarget,
     pb::{
         edge::v1::{
-            Access, ApiKeys, CustomHost, FindChallengeRequest, FindChallengeResponse,
-            GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest,
-            GetManifestResponse, ListHostsRequest, ListHostsResponse, ManifestFile, NamedVault,
-            SiteRoute, WalrusSiteProblem, hosting_service_server::HostingService,
-            session_response::Kind as Down,
+            Access, ApiKeys, CheckWalrusSiteRequest, CheckWalrusSiteResponse, CustomHost,
+            FindChallengeRequest, FindChallengeResponse, GetCertificatesRequest,
+            GetCertificatesResponse, GetManifestRequest, GetManifestResponse, ListHostsRequest,
+            ListHostsResponse, ManifestFile, NamedVault, SiteRoute, WalrusSiteProblem,
+            hosting_service_server::HostingService, session_response::Kind as Down,
         },
         event::v1::NamedFile,
     },
@@ -77,6 +77,14 @@ impl HostingService for ControlPlane {
             self.said(|said| said.sites.manifests.get(&request.get_ref().manifest).cloned());
         let pages = pages.ok_or_else(|| Status::not_found("no such manifest"))?;
         Ok(Response::new(Box::pin(stream::iter(pages.into_iter().map(Ok)))))
+    }
+
+    /// Responds like an older control plane.
+    async fn check_walrus_site(
+        &self,
+        _: Request<CheckWalrusSiteRequest>,
+    ) -> Result<Response<CheckWalrusSiteResponse>, Status> {
+        Err(Status::unimplemented(""))
     }
 }
 

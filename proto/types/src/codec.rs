@@ -6,7 +6,7 @@
 
 use std::{marker::PhantomData, sync::Arc};
 
-use bytes::Buf as _;
+use bytes::{Buf as _, Bytes};
 use prost::{
     Message, Name,
     encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field},
@@ -95,11 +95,7 @@ impl<U: Message + Default> Decoder for CountingDecoder<U> {
     type Error = Status;
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<U>, Status> {
-        let bytes = buffer.copy_to_bytes(buffer.remaining());
-        if !self.fields.is_empty() {
-            count(&bytes, self.fields, &mut 0)?;
-        }
-        U::decode(bytes).map(Some).map_err(malformed_status)
+        decode(buffer.copy_to_bytes(buffer.remaining()), self.fields).map(Some)
     }
 
     fn buffer_settings(&self) -> BufferSettings {
@@ -107,8 +103,18 @@ impl<U: Message + Default> Decoder for CountingDecoder<U> {
     }
 }
 
+/// Decodes a message after counting the entries of `fields`.
+#[doc(hidden)]
+pub fn decode<M: Message + Default>(bytes: Bytes, fields: &[Field]) -> Result<M, Status> {
+    if !fields.is_empty() {
+        count(&bytes, fields, &mut 0)?;
+    }
+    M::decode(bytes).map_err(malformed_status)
+}
+
 /// Returns the buffer sizes of a call. tonic allocates two buffers for every call, 8 KiB each by default, and grows them as needed.
-fn buffer_settings() -> BufferSettings {
+#[doc(hidden)]
+pub fn buffer_settings() -> BufferSettings {
     BufferSettings::new(512, 32 << 10)
 }
 

@@ -34,7 +34,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_quantile_is_the_end_of_the_class_of_the_true_one(
+        fn quantile_is_the_upper_bound_of_the_true_values_bucket(
             mut micros in prop::collection::vec(0_u64..9_000_000, 1..200),
             percent in 1_usize..=100,
         ) {
@@ -48,14 +48,14 @@ mod tests {
     }
 
     #[test]
-    fn a_share_that_no_float_has_asks_for_no_head_more() {
+    fn float_rounding_does_not_shift_the_quantile_rank() {
         let mut heads = [0; HEAD_CLASSES];
         (heads[0], heads[1]) = (14, 36);
         assert_eq!(head_quantile_ms(&heads, 0.28), Some(10));
     }
 
     #[test]
-    fn without_heads_there_is_no_quantile_and_the_longest_is_ten_seconds() {
+    fn empty_histogram_has_no_quantile_and_the_maximum_is_ten_seconds() {
         let mut heads = [0; HEAD_CLASSES];
         assert_eq!(head_quantile_ms(&heads, 0.5), None);
         heads[head_class(u64::MAX)] = 1;

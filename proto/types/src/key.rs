@@ -133,7 +133,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_an_id_or_none(text: String) {
+        fn any_accepted_id_round_trips(text: String) {
             if let Ok(id) = text.parse::<KeyId>() {
                 prop_assert_eq!(id.as_str(), text);
             }

@@ -17,12 +17,16 @@
 //! - [`head_class`]: how long origins let nodes wait, so that it can be added up
 //! - [`ByteSize`], [`Span`]: sizes and durations as people write them (`"2 GiB"`, `"30s"`)
 //! - [`written`], [`parse_time_ms`]: texts and times as people leave them
+//! - [`Backoff`], [`Jitter`], [`parse_retry_after`]: retry delays
+//! - [`Breaker`]: the circuit breaker state machine
 //! - [`pb`]: the edge, event and gossip protocols
 //! - [`codec`]: the limit on list entries in a request
 
 mod amount;
 pub mod audit;
+mod backoff;
 mod blob;
+mod breaker;
 mod certified;
 pub mod codec;
 mod content;
@@ -34,6 +38,7 @@ pub mod ipfs;
 mod key;
 pub mod latency;
 pub mod link;
+mod liveness;
 mod moment;
 mod name;
 mod named;
@@ -42,6 +47,7 @@ mod patch;
 pub mod pb;
 mod position;
 mod removable;
+mod retry_after;
 mod scope;
 pub mod site;
 mod size;
@@ -52,7 +58,9 @@ mod vault_url;
 pub mod walrus_site;
 pub mod written;
 
+pub use backoff::{Backoff, Jitter};
 pub use blob::{BlobId, InvalidBlobId};
+pub use breaker::{Breaker, BreakerPolicy};
 pub use certified::CertifiedBlob;
 pub use content::{ContentId, InvalidContentId, MAX_BLOCKS, MAX_PINS};
 pub use denylist::{
@@ -61,6 +69,8 @@ pub use denylist::{
 pub use event::{Change, Event, Events, InvalidEvents, Purge};
 pub use heads::{HEAD_BOUNDS_MS, HEAD_CLASSES, head_class, head_quantile_ms};
 pub use key::{InvalidKey, InvalidKeyId, KeyId, KeySecret, KeyState};
+#[doc(hidden)]
+pub use liveness::Liveness;
 pub use moment::{InvalidMoment, parse_time_ms};
 pub use name::{InvalidName, NodeId, OriginName, Region};
 #[allow(deprecated)]
@@ -72,6 +82,7 @@ pub use position::Position;
 #[allow(deprecated)]
 pub use removable::Removable;
 pub use removable::RemovalTarget;
+pub use retry_after::parse_retry_after;
 pub use scope::{InvalidScope, Scope, Scopes};
 pub use size::{ByteSize, InvalidByteSize};
 pub use slot::{REMOVAL_SLOTS, removal_slot};

@@ -161,7 +161,7 @@ mod tests {
         }
 
         #[test]
-        fn what_parses_prints_as_it_was_written(text in "[A-Za-z0-9_-]{43}B[A-Za-z0-9_-]{6}") {
+        fn parse_and_display_round_trip(text in "[A-Za-z0-9_-]{43}B[A-Za-z0-9_-]{6}") {
             if let Ok(id) = text.parse::<QuiltPatchId>() {
                 prop_assert_eq!(id.to_string(), text);
             }

@@ -256,7 +256,7 @@ mod tests {
         }
 
         #[test]
-        fn nobody_has_more_than_what_is_lacked_by_nobody(one in scopes(), other in scopes()) {
+        fn lacks_reports_a_scope_only_if_it_is_missing(one in scopes(), other in scopes()) {
             match one.lacks(other) {
                 None => Scope::ALL.into_iter().for_each(|it| assert!(one.has(it) || !other.has(it))),
                 Some("*") => assert!(other == Scopes::ALL && one != Scopes::ALL),
@@ -265,13 +265,13 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_scopes_or_none(text: String) {
+        fn scope_parser_never_panics(text: String) {
             let _some_or_none = text.parse::<Scopes>();
         }
     }
 
     #[test]
-    fn who_writes_reads_and_who_may_all_may_what_comes_later() {
+    fn write_implies_read_and_wildcard_covers_future_scopes() {
         let pins: Scopes = "pins:write".parse().unwrap();
         assert!(pins.has(Scope::PinsRead) && !pins.has(Scope::OriginsRead));
         assert_eq!(pins.lacks(Scopes::ALL), Some("*"));
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn who_writes_files_uploads_them_and_who_uploads_does_not_see_them() {
+    fn file_write_implies_upload_but_upload_does_not_imply_read() {
         let [write, upload] =
             ["files:write", "files:upload"].map(|it| it.parse::<Scopes>().unwrap());
         assert!(write.has(Scope::FilesUpload) && write.has(Scope::FilesRead));

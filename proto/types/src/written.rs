@@ -289,7 +289,7 @@ mod tests {
         }
 
         #[test]
-        fn what_was_kept_from_spreadsheets_is_had_again(text in "([=+@a;\t\n '\"-]|\\PC){0,12}") {
+        fn spreadsheet_formula_escaping_round_trips(text in "([=+@a;\t\n '\"-]|\\PC){0,12}") {
             let safe = escape_spreadsheet_formulas(&text);
             let is_formula = |cell: &str| cell.starts_with(['=', '+', '-', '@']);
             prop_assert!(!safe.split(';').any(is_formula), "{}", safe);
@@ -297,7 +297,7 @@ mod tests {
         }
 
         #[test]
-        fn pieces_say_what_the_whole_does(bytes: Vec<u8>, cut: prop::sample::Index) {
+        fn chunked_transcoding_matches_whole_input(bytes: Vec<u8>, cut: prop::sample::Index) {
             let mut whole = Utf8Transcoder::default();
             let mut expected = whole.push(&bytes).into_owned();
             expected.extend(whole.flush_remaining());
@@ -311,14 +311,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_told_with_its_line() {
+    fn invalid_text_is_reported_with_its_line() {
         assert_eq!(text(b"one\ntwo\nGrund: Verf\xfcgung"), Err(NotText { line: 3 }));
         assert_eq!(text(b"\xff\xfea\0\n\0\x00\xd8"), Err(NotText { line: 2 }), "half a character");
         assert_eq!(text(b"").as_deref(), Ok(""));
     }
 
     #[test]
-    fn json_says_the_same_and_commands_no_terminal() {
+    fn json_escapes_terminal_controls_and_round_trips() {
         let text = "a\u{9b}31m\u{202e}b\u{e0001}é日本";
         let json = visible_json(serde_json::to_string(text).unwrap());
         assert_eq!(json, r#""a\u009b31m\u202eb\udb40\udc01é日本""#);
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn quotes_and_blanks_around_are_not_meant() {
+    fn surrounding_quotes_and_whitespace_are_trimmed() {
         for written in ["a-b", " a-b\u{a0}", "\"a-b\"", "'a-b", "„a-b“", "\u{feff}<a-b>\u{200b}\t"]
         {
             assert_eq!(trim_pasted_text(written), "a-b", "{written:?}");

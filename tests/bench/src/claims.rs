@@ -13,6 +13,7 @@ pub(crate) mod herd;
 pub(crate) mod huge;
 pub(crate) mod id;
 pub(crate) mod instructions;
+pub(crate) mod mainnet;
 pub(crate) mod memory;
 pub(crate) mod names;
 mod pages;

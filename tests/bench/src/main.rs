@@ -23,9 +23,10 @@ use std::{panic::catch_unwind, path::PathBuf, time::Duration};
 use anyhow::{Context, anyhow, ensure};
 use clap::{Parser, Subcommand, ValueEnum};
 use tokio::time::Instant;
+use wcdn_proto::ByteSize;
 
 use crate::{
-    claims::{Claim, scale},
+    claims::{Claim, mainnet, scale},
     figures::Figures,
     hits::{Plan, row::Row},
     report::Report,
@@ -62,6 +63,9 @@ struct Args {
     /// Files in the larger store of `scale`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
     #[arg(long, value_name = "COUNT")]
     files: Option<u32>,
+    /// Blob sizes of the `cold-reads` scenario [default: 10KiB,1MiB,15MiB,20MiB,60MiB,200MiB; the first four with --quick].
+    #[arg(long, value_name = "SIZES", value_delimiter = ',')]
+    sizes: Option<Vec<ByteSize>>,
     /// Run one short round of each scenario, as a smoke test.
     #[arg(long)]
     quick: bool,
@@ -124,6 +128,12 @@ enum Scenario {
     Cold,
     /// Verified cache misses: many small blobs, and one large blob.
     Proof,
+    /// Cold reads with mainnet latency, compared with reading from an aggregator.
+    ColdReads,
+    /// A cold deployed site with mainnet latency, compared with reading its files from an aggregator.
+    ColdSite,
+    /// Start time, seek times and stalls of a cold video in Chromium, with mainnet latency.
+    ColdVideo,
     /// Hits by site host, compressed hits compared with nginx and Caddy, redeploys and rollbacks.
     Sites,
     /// Hits on a Walrus Site compared with a deployed site, and a cold page compared with the reference portal.
@@ -157,6 +167,16 @@ impl Scenario {
                 let default = if args.quick { scale::QUICK_FILES } else { scale::FILES };
                 return scale::measure(args.files.unwrap_or(default));
             }
+            Self::ColdReads => {
+                let all = &mainnet::reads::SIZES[..];
+                let default = if args.quick { &all[..4] } else { all };
+                return mainnet::reads::measure(
+                    args.sizes.as_deref().unwrap_or(default),
+                    args.quick,
+                );
+            }
+            Self::ColdSite => mainnet::site::measure,
+            Self::ColdVideo => mainnet::video::measure,
             Self::Disk => claims::disk::measure,
             Self::Id => claims::id::measure,
             Self::Memory => claims::memory::measure,
@@ -207,6 +227,7 @@ enum Role {
 }
 
 fn main() -> anyhow::Result<()> {
+    wcdn_dev::Topology::use_production_defaults();
     let args = Args::parse();
     match &args.role {
         Some(Role::Origin { port, sizes }) => server::origin(*port, sizes),

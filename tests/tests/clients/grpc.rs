@@ -5,7 +5,6 @@ use wcdn_tests::{Fleet, bytes, grpc_peer};
 #[tokio::test]
 async fn a_program_in_python_purges_without_generated_code() {
     let fleet = Fleet::with(|topology| topology.control_plane = true).await;
-    fleet.operator().sees(3).await;
     let id = fleet.store(bytes(22, 5_000)).await;
     fleet.everywhere(&format!("/cdn/{id}")).await;
     let control_plane = fleet.cluster.control_plane().unwrap();

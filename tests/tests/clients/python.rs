@@ -26,7 +26,7 @@ async fn with_client(home: &Path) -> Command {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn our_client_in_python() {
+async fn python_client_uploads_files_that_are_then_served() {
     let (desk, home) = (Desk::open().await, tempfile::tempdir().unwrap());
     let mut python = with_client(home.path()).await;
     python.arg(script("client.py"));
@@ -59,7 +59,6 @@ pub(crate) async fn wait_and_sign(script: &mut Command) {
         topology.control.storing.give_up_after = Span::secs(3);
     })
     .await;
-    fleet.operator().sees(3).await;
     let control_plane = fleet.cluster.control_plane().unwrap();
     let url = format!("http://{}", control_plane.http);
     printed(script.args([&url, &control_plane.key, &fleet.publisher()])).await;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use http::Method;
 use serde_json::json;
-use tokio::time::interval;
-use wcdn_tests::{Fleet, bytes, eventually, slack::Slack};
+use tokio::time::{Instant, interval};
+use wcdn_tests::{Fleet, bytes, eventually, slack::Slack, timed};
 
 use crate::uploads::{Uploader, fleet};
 
@@ -46,7 +46,7 @@ async fn tell_slack(uploader: &Uploader, slack: &Slack) {
 }
 
 #[tokio::test]
-async fn slack_hears_within_half_a_minute_that_an_origin_died_and_once_that_it_is_back() {
+async fn timed_slack_is_notified_once_when_an_origin_fails_and_once_when_it_recovers() {
     let ((fleet, uploader), mut slack) = (fleet(|_| {}).await, Slack::start().await);
     let operator = fleet.operator();
     tell_slack(&uploader, &slack).await;
@@ -63,8 +63,9 @@ async fn slack_hears_within_half_a_minute_that_an_origin_died_and_once_that_it_i
     meanwhile(&fleet, asked).await;
 
     fleet.fault(0, json!({"refuse": true})).await;
-    let told = meanwhile(&fleet, slack.hears(ILL, SOON)).await;
-    let told = told.expect("it is told within half a minute");
+    let failed_at = Instant::now();
+    let told = meanwhile(&fleet, slack.hears(ILL, CALM)).await.expect("the alert fires");
+    timed::assert_within(failed_at.elapsed(), SOON);
     assert!(told.starts_with("warning: unavailable origins (aggregator-1)"), "{told}");
     assert!(told.contains("Run `wcdn origins` to see why"), "it says what to do: {told}");
 
@@ -93,7 +94,7 @@ async fn a_default_alert_fires_for_files_that_are_about_to_expire() {
     fleet.cluster.stop_control_plane().await;
     let chain = &fleet.cluster.standin().unwrap().chain;
     chain.change(|state| state.epoch = u32::try_from(end).unwrap() - 1);
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
     let uploader = Uploader::of(&fleet);
     eventually("the alert fires", async || {
         let alerts = uploader.ask(Method::GET, "/alerts", "text/plain", "").await.json();

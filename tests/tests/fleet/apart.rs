@@ -53,9 +53,7 @@ async fn wait_until_ready(admin: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_edge_and_the_control_plane_are_killed_and_started_again_as_the_banner_says() {
     let data = tempfile::tempdir().unwrap();
-    let mut topology = topology(data.path());
-    // Warming would fetch the purged blob again for the restarted edge, which turns the expected miss into a hit.
-    topology.control.healing.warm = false;
+    let topology = topology(data.path());
     let apart = ProcessCluster::start(&topology).await.unwrap();
     let control_plane = apart.control_plane();
     let operator = Operator::new(control_plane.grpc, &control_plane.key);

@@ -33,8 +33,8 @@ fn said(reply: &Reply) -> [&str; 4] {
 }
 
 #[tokio::test]
-async fn a_blob_by_its_object_is_what_the_attributes_say() {
-    let fleet = Fleet::start().await;
+async fn object_attributes_set_the_response_headers() {
+    let fleet = Fleet::single(|_| {}).await;
     let (object, blob) = object(&fleet, PACKED).await;
     let attributes = json!({
         "Content-Type": "text/css", "content-encoding": "gzip", "CONTENT-LANGUAGE": "de",
@@ -72,7 +72,7 @@ async fn a_blob_by_its_object_is_what_the_attributes_say() {
 
 #[tokio::test]
 async fn an_edge_tells_another_which_blob_an_object_holds() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (object, blob) = object(&fleet, b"p {}").await;
     describe(&fleet, &object, json!({"content-type": "text/css"})).await;
     let edge = fleet.edge(0, "").parse().unwrap();
@@ -84,8 +84,8 @@ async fn an_edge_tells_another_which_blob_an_object_holds() {
 }
 
 #[tokio::test]
-async fn attributes_that_could_do_harm_are_none() {
-    let fleet = Fleet::start().await;
+async fn unsafe_attributes_are_ignored() {
+    let fleet = Fleet::single(|_| {}).await;
     let (object, blob) = object(&fleet, b"<script>alert(1)</script>").await;
     let attributes = json!({
         "content-type": "text/plain, text/html", "content-encoding": "chunked",
@@ -99,8 +99,8 @@ async fn attributes_that_could_do_harm_are_none() {
 }
 
 #[tokio::test]
-async fn a_file_of_a_quilt_is_what_its_tags_say_in_any_letter_case() {
-    let fleet = Fleet::start().await;
+async fn quilt_tags_set_the_response_headers_in_any_letter_case() {
+    let fleet = Fleet::single(|_| {}).await;
     let file = |name: &str, tags: &[(&str, &str)]| NewPatch {
         identifier: name.into(),
         tags: tags.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect(),

@@ -75,7 +75,7 @@ async fn over_http2_nobody_is_told_to_stop_before_they_could_hear_why() {
 
 #[tokio::test]
 async fn malformed_ids_are_told_what_an_id_is() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let right = "M4hsZGQ1oCktdzegB6HnI6Mi28S2nqOPHxK-W7_4BUk";
     for wrong in [
         "x",
@@ -95,7 +95,7 @@ async fn malformed_ids_are_told_what_an_id_is() {
 
 #[tokio::test]
 async fn heads_too_large_or_with_too_many_fields_are_refused() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let long = format!("GET / HTTP/1.1\r\nhost: x\r\nx: {}\r\n\r\n", "y".repeat(100_000));
     assert!(raw(&fleet, long.as_bytes()).await.starts_with("HTTP/1.1 431"));
     let many = format!("GET / HTTP/1.1\r\nhost: x\r\n{}\r\n", "a: b\r\n".repeat(500));
@@ -105,7 +105,7 @@ async fn heads_too_large_or_with_too_many_fields_are_refused() {
 
 #[tokio::test]
 async fn messages_with_two_lengths_are_refused() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for lengths in [
         "content-length: 5\r\ncontent-length: 6\r\n",
         "content-length: 5, 6\r\n",
@@ -120,7 +120,7 @@ async fn messages_with_two_lengths_are_refused() {
 
 #[tokio::test]
 async fn a_request_names_one_host() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for hosts in ["", "host: a\r\nhost: b\r\n"] {
         let request = format!("GET /status HTTP/1.1\r\n{hosts}connection: close\r\n\r\n");
         assert!(raw(&fleet, request.as_bytes()).await.starts_with("HTTP/1.1 400"), "{hosts}");
@@ -131,7 +131,7 @@ async fn a_request_names_one_host() {
 
 #[tokio::test]
 async fn a_body_that_nothing_wants_is_answered_and_never_taken_for_a_request() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let smuggled = "GET /cdn/smuggled HTTP/1.1\r\nhost: x\r\n\r\n";
     let request = format!(
         "GET /status HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n{smuggled}",
@@ -150,7 +150,7 @@ async fn a_body_that_nothing_wants_is_answered_and_never_taken_for_a_request() {
 
 #[tokio::test]
 async fn what_is_no_http_is_refused() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for nonsense in [&b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"[..], b"hello there\r\n\r\n"] {
         let answer = raw(&fleet, nonsense).await;
         assert!(answer.is_empty() || answer.starts_with("HTTP/1.1 400"), "{answer}");
@@ -169,7 +169,7 @@ fn quick(topology: &mut Topology) {
 
 #[tokio::test]
 async fn a_connection_that_says_nothing_or_too_slowly_is_closed() {
-    let fleet = Fleet::with(quick).await;
+    let fleet = Fleet::single(quick).await;
     assert_eq!(raw(&fleet, b"").await, "");
     let mut stream = connect(&fleet).await;
     let dripping = async {
@@ -186,14 +186,14 @@ async fn a_connection_that_says_nothing_or_too_slowly_is_closed() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed_after_its_answer() {
-    let fleet = Fleet::with(quick).await;
+    let fleet = Fleet::single(quick).await;
     let answer = raw(&fleet, b"GET /status HTTP/1.1\r\nhost: x\r\n\r\n").await;
     assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("OK"), "{answer}");
 }
 
 #[tokio::test]
 async fn a_viewer_that_reads_nothing_is_cut_and_its_memory_returned() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         quick(topology);
         topology.max_body = 64 << 20;
     })
@@ -211,7 +211,7 @@ async fn a_viewer_that_reads_nothing_is_cut_and_its_memory_returned() {
 
 #[tokio::test]
 async fn one_connection_too_many_is_told_when_to_come_back() {
-    let fleet = Fleet::with(|topology| topology.edge.limits.max_connections = 2).await;
+    let fleet = Fleet::single(|topology| topology.edge.limits.max_connections = 2).await;
     let mut held = Vec::new();
     for _ in 0..2 {
         let mut stream = connect(&fleet).await;
@@ -236,7 +236,7 @@ async fn one_connection_too_many_is_told_when_to_come_back() {
 
 #[tokio::test]
 async fn pipelined_requests_are_answered_in_order() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(1, 100);
     let id = fleet.store(body).await;
     let requests = format!(

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use wcdn_dev::Topology;
 use wcdn_proto::{BlobId, ByteSize, Span, pb::admin::v1::OriginState};
-use wcdn_tests::{Fleet, bytes, eventually, program::program};
+use wcdn_tests::{Fleet, bytes, program::program};
 use wcdn_walrus::{Encoding, blob_id};
 
 use crate::uploads;
@@ -95,12 +95,9 @@ async fn serve_through_nginx(has_storage_nodes: bool, largest: usize, change: fn
     .await;
     let _proxies = fleet.put_nginx_before_aggregators().await;
     fleet.cluster.standin().unwrap().set_storage_node_rtt(Duration::from_millis(200));
-    let storage_nodes = if has_storage_nodes { 3.0 } else { 0.0 };
     for edge in 0..3 {
-        eventually("the edge knows the committee", || async {
-            fleet.metric_of(edge, "wcdn_storage_nodes", "").await == storage_nodes
-        })
-        .await;
+        let known = fleet.metric_of(edge, "wcdn_storage_nodes", "").await;
+        assert_eq!(known, if has_storage_nodes { 3.0 } else { 0.0 });
     }
 
     for (seed, length) in (1..).zip([10 << 10, 20 * MIB, largest]) {
@@ -284,7 +281,7 @@ async fn a_large_blob_is_read_whole_from_aggregators_that_serve_no_parts() {
 
 #[tokio::test]
 async fn a_dropped_download_resumes_at_an_aggregator_that_ignores_range() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     // No aggregator sends the whole blob in one response.
     fleet.fault_all(json!({"ignore_ranges": true, "truncate_at": 2 * MIB})).await;
     let body = bytes(6, 3 * MIB);
@@ -308,7 +305,7 @@ async fn objects_resolve_although_proxies_weaken_or_drop_the_etag() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn slow_cold_reads_of_a_large_blob_trigger_no_recovery_from_storage_nodes() {
-    let fleet = Fleet::with(with_rows).await;
+    let fleet = Fleet::single(with_rows).await;
     fleet.fault_all(json!({"latency_ms": 2_300})).await;
     // An edge in service has measured its origins.
     let small = fleet.store(bytes(7, 100)).await;
@@ -316,7 +313,8 @@ async fn slow_cold_reads_of_a_large_blob_trigger_no_recovery_from_storage_nodes(
     let body = bytes(8, 17 * MIB);
     let id = fleet.store(body.clone()).await;
     check_get(&fleet, &fleet.edge(0, &format!("/cdn/{id}")), &body).await;
-    assert!(fleet.fetches(&id).await > 60, "the blob was fetched row by row");
+    let fetches = fleet.fetches(&id).await;
+    assert!((4..=12).contains(&fetches), "{fetches} requests; the blob is fetched in runs of rows");
     let nodes = &fleet.cluster.standin().unwrap().storage_node_urls;
     let requests = total(&fleet, nodes.iter().map(ToString::to_string), "requests").await;
     assert!(requests <= 6, "{requests} requests; the metadata of two blobs takes at most 6");

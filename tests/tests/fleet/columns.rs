@@ -46,8 +46,8 @@ fn is_proved(reply: &Reply) -> bool {
 }
 
 #[tokio::test]
-async fn a_small_file_costs_the_list_and_its_columns_and_the_next_one_its_columns() {
-    let fleet = Fleet::with(small_memory).await;
+async fn small_file_fetches_the_index_once_and_then_only_its_columns() {
+    let fleet = Fleet::single(small_memory).await;
     let (quilt, index) = stored(&fleet).await;
     let css = fleet.get(&format!("/cdn/{quilt}/app.css")).await;
     assert_eq!((css.status, &css.body), (StatusCode::OK, &bytes(1, SMALL)));
@@ -70,7 +70,7 @@ async fn a_small_file_costs_the_list_and_its_columns_and_the_next_one_its_column
 
 #[tokio::test]
 async fn names_and_columns_without_a_file_are_404() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let (quilt, index) = stored(&fleet).await;
     let nothing = fleet.get(&format!("/cdn/{quilt}/nothing")).await;
     assert_eq!(
@@ -90,7 +90,7 @@ async fn names_and_columns_without_a_file_are_404() {
 
 #[tokio::test]
 async fn a_large_file_is_a_large_body_in_bounded_memory() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let (quilt, _) = stored(&fleet).await;
     let url = fleet.edge(0, &format!("/cdn/{quilt}/film.mp4"));
     let film = bytes(2, LARGE);
@@ -120,7 +120,7 @@ async fn a_large_file_is_a_large_body_in_bounded_memory() {
 }
 
 #[tokio::test]
-async fn whoever_lies_or_breaks_off_costs_nobody_a_byte() {
+async fn corrupt_or_truncated_origin_responses_never_reach_the_viewer() {
     let fleet = Fleet::with(small_memory).await;
     let (quilt, _) = stored(&fleet).await;
     let (fine, lie) = (json!({}), json!({"corrupt": true}));
@@ -154,7 +154,7 @@ fn otherwise(fleet: &Fleet, blob: &mut [u8], index: &QuiltIndex, name: &str) {
 }
 
 #[tokio::test]
-async fn a_quilt_that_is_laid_out_otherwise_makes_nobody_a_liar() {
+async fn nonstandard_quilt_layout_is_not_reported_as_corruption() {
     let fleet = Fleet::with(small_memory).await;
     let change = |blob: &mut [u8], index: &QuiltIndex| {
         otherwise(&fleet, blob, index, "app.css");
@@ -185,8 +185,8 @@ async fn a_quilt_that_is_laid_out_otherwise_makes_nobody_a_liar() {
 }
 
 #[tokio::test]
-async fn where_the_whole_quilt_fits_it_tells_what_no_column_does() {
-    let fleet = Fleet::with(|topology| topology.max_body = 64 << 20).await;
+async fn whole_quilt_is_fetched_as_a_fallback_if_it_fits_in_memory() {
+    let fleet = Fleet::single(|topology| topology.max_body = 64 << 20).await;
     let change = |blob: &mut [u8], index: &QuiltIndex| otherwise(&fleet, blob, index, "app.css");
     let (quilt, _) = fleet.store_built(files(), change).await;
     fleet.fault_storage_nodes(json!({"without_slivers": true})).await;
@@ -199,8 +199,8 @@ async fn where_the_whole_quilt_fits_it_tells_what_no_column_does() {
 }
 
 #[tokio::test]
-async fn without_hashes_a_file_is_an_origins_word() {
-    let fleet = Fleet::with(small_memory).await;
+async fn file_is_served_unverified_when_hashes_are_unavailable() {
+    let fleet = Fleet::single(small_memory).await;
     let (quilt, index) = stored(&fleet).await;
     fleet.fault_storage_nodes(json!({"refuse": true})).await;
     for (name, seed, length) in [("app.css", 1, SMALL), ("film.mp4", 2, LARGE)] {
@@ -231,8 +231,8 @@ async fn an_edge_that_serves_only_what_is_verified_refuses_what_is_not() {
 }
 
 #[tokio::test]
-async fn a_herd_after_one_file_is_two_requests() {
-    let fleet = Fleet::with(small_memory).await;
+async fn concurrent_requests_for_one_file_cause_two_origin_requests() {
+    let fleet = Fleet::single(small_memory).await;
     let (quilt, _) = stored(&fleet).await;
     let url = fleet.edge(0, &format!("/cdn/{quilt}/app.css"));
     for reply in join_all((0..60).map(|_| fleet.client.get(&url))).await {
@@ -242,8 +242,8 @@ async fn a_herd_after_one_file_is_two_requests() {
 }
 
 #[tokio::test]
-async fn an_empty_file_is_one() {
-    let fleet = Fleet::with(small_memory).await;
+async fn empty_file_is_served_and_verified() {
+    let fleet = Fleet::single(small_memory).await;
     let mut files = files();
     files[0].data = Bytes::new();
     let (quilt, _) = fleet.store_built(files, |_, _| {}).await;

@@ -46,7 +46,7 @@ async fn read_again(fleet: &mut Fleet, change: impl FnOnce(&mut State)) {
 }
 
 #[tokio::test]
-async fn an_edge_proves_by_nodes_that_it_was_told_of_also_after_a_restart_without_control_plane() {
+async fn edge_verifies_with_the_saved_committee_after_an_offline_restart() {
     let mut fleet = fleet(|_| {}).await;
     knows(&fleet, 0, 3.0).await;
     fetch(&fleet, 0, 1).await;
@@ -64,7 +64,7 @@ async fn an_edge_proves_by_nodes_that_it_was_told_of_also_after_a_restart_withou
     })
     .await;
     fleet.stop_control_plane().await;
-    fleet.cluster.restart_edge(0, |_| {}).await.unwrap();
+    fleet.restart_edge(0, |_| {}).await;
     knows(&fleet, 0, 3.0).await;
     fetch(&fleet, 0, 2).await;
     assert_eq!((checks(&fleet, 0, "proof").await, checks(&fleet, 0, "id").await), (1.0, 0.0));
@@ -92,7 +92,7 @@ async fn when_the_epoch_changes_edges_ask_old_and_new_nodes_and_in_the_end_the_n
 }
 
 #[tokio::test]
-async fn a_chain_that_lies_costs_time_and_never_a_wrong_byte() {
+async fn wrong_chain_data_never_causes_wrong_bytes_to_be_served() {
     let mut fleet = fleet(|_| {}).await;
     knows(&fleet, 0, 3.0).await;
     // Each has the key of another, and one is no storage node at all.

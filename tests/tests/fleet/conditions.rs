@@ -11,7 +11,7 @@ async fn with(fleet: &Fleet, id: &BlobId, header: &str, value: &str) -> Reply {
 
 #[tokio::test]
 async fn a_viewer_that_has_the_blob_is_answered_from_the_url_alone() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(1, 5_000)).await;
     for etag in [format!("\"{id}\""), format!("W/\"{id}\""), format!("\"x\", \"{id}\"")] {
         let reply = with(&fleet, &id, "if-none-match", &etag).await;
@@ -29,7 +29,7 @@ async fn a_viewer_that_has_the_blob_is_answered_from_the_url_alone() {
 
 #[tokio::test]
 async fn a_star_matches_only_what_exists() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(2, 5_000)).await;
     assert_eq!(with(&fleet, &id, "if-none-match", "*").await.status, StatusCode::NOT_MODIFIED);
     assert_eq!(fleet.fetches(&id).await, 1, "it had to be looked up");
@@ -40,7 +40,7 @@ async fn a_star_matches_only_what_exists() {
 
 #[tokio::test]
 async fn another_etag_gets_the_blob() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(3, 5_000);
     let id = fleet.store(body.clone()).await;
     let reply = with(&fleet, &id, "if-none-match", "\"something-else\"").await;
@@ -49,7 +49,7 @@ async fn another_etag_gets_the_blob() {
 
 #[tokio::test]
 async fn what_is_known_to_be_gone_is_current_for_nobody() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = BlobId::from_bytes([9; 32]);
     assert_eq!(fleet.get(&format!("/cdn/{id}")).await.status, StatusCode::NOT_FOUND);
     let reply = with(&fleet, &id, "if-none-match", &format!("\"{id}\"")).await;
@@ -58,7 +58,7 @@ async fn what_is_known_to_be_gone_is_current_for_nobody() {
 
 #[tokio::test]
 async fn if_match_is_asked_before_if_none_match() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(8, 100)).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     let asking = fleet.client.request(Method::GET, &url).header("if-match", "\"other\"");
@@ -68,7 +68,7 @@ async fn if_match_is_asked_before_if_none_match() {
 
 #[tokio::test]
 async fn if_match_with_another_etag_fails() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(4, 5_000)).await;
     let wrong = with(&fleet, &id, "if-match", "\"something-else\"").await;
     assert_eq!(wrong.status, StatusCode::PRECONDITION_FAILED);
@@ -79,7 +79,7 @@ async fn if_match_with_another_etag_fails() {
 
 #[tokio::test]
 async fn a_download_is_resumed_only_if_it_is_the_same_body() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(5, 5_000)).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     for (validator, status) in [

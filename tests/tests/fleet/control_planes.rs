@@ -22,6 +22,7 @@ use wcdn_tests::{
     far::{CONTROL_PLANE, Far},
     operator::{Operator, line},
     relay::Relay,
+    timed,
     wan::Weather,
 };
 
@@ -65,7 +66,7 @@ async fn one_session_each(fleet: &Fleet, endpoint: &str) {
 async fn what_is_lost_with_a_session_is_told_in_the_next_and_counts_once() {
     let far = Far::start(Weather::fine(), 1, |_| {}).await;
     let (operator, way) = (far.fleet.operator(), far.way(LAST));
-    operator.sees(EDGES).await;
+    far.fleet.settle().await;
     let ids = far.fleet.held_everywhere(0..2).await;
     way.lose();
     let change = operator.begin_purge(&ids[..1]).await;
@@ -80,7 +81,7 @@ async fn what_is_lost_with_a_session_is_told_in_the_next_and_counts_once() {
     is_told_once(&operator, &change).await;
     // What was told before a session broke is not told again.
     far.way(0).sever();
-    operator.sees(EDGES).await;
+    far.fleet.settle().await;
     let next = operator.begin_purge(&ids[1..]).await;
     is_told_once(&operator, &next).await;
     is_told_once(&operator, &change).await;
@@ -98,7 +99,7 @@ async fn an_endpoint_that_is_dead_costs_nothing_and_is_taken_when_it_comes_up() 
     })
     .await;
     let operator = fleet.operator();
-    operator.sees(EDGES).await;
+    fleet.settle().await;
     one_session_each(&fleet, &alive).await;
     let ids = fleet.held_everywhere(0..3).await;
     is_told_once(&operator, &operator.begin_purge(&ids[..1]).await).await;
@@ -114,7 +115,7 @@ async fn an_endpoint_that_is_dead_costs_nothing_and_is_taken_when_it_comes_up() 
         eventually("the session is over", async || sessions(&fleet, edge, "").await == 0.0).await;
     }
     fleet.start_control_plane().await;
-    operator.sees(EDGES).await;
+    fleet.settle().await;
     one_session_each(&fleet, "").await;
     is_told_once(&operator, &operator.begin_purge(&ids[2..]).await).await;
 }
@@ -136,7 +137,7 @@ async fn a_name_leads_to_all_of_its_addresses_and_is_looked_up_again() {
     })
     .await;
     let operator = fleet.operator();
-    operator.sees(EDGES).await;
+    fleet.settle().await;
     one_session_each(&fleet, &endpoint).await;
     assert!(others.iter().all(|other| other.clients() == 0));
 
@@ -148,14 +149,14 @@ async fn a_name_leads_to_all_of_its_addresses_and_is_looked_up_again() {
     }
     fleet.start_control_plane().await;
     others.iter().for_each(|other| other.lead_to(at(1)));
-    operator.sees(EDGES).await;
+    fleet.settle().await;
     one_session_each(&fleet, &endpoint).await;
     let ids = fleet.held_everywhere(0..1).await;
     is_told_once(&operator, &operator.begin_purge(&ids).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_reaches_every_edge_soon_after_the_control_plane_moves() {
+async fn timed_a_block_reaches_every_edge_soon_after_the_control_plane_moves() {
     let (grpc, admin) = quiet_ports();
     let at = |last| SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, last)), grpc);
     let [old, new] = [Relay::bind_at(at(2)).await.unwrap(), Relay::bind_at(at(3)).await.unwrap()];
@@ -186,7 +187,7 @@ async fn a_block_reaches_every_edge_soon_after_the_control_plane_moves() {
     let change = operator.begin_block(&ids).await;
     eventually("every edge applies it", async || operator.receipt(&change).await.complete).await;
     // It takes about 2 s. The limit is the documented one.
-    assert!(moved.elapsed() < Duration::from_secs(5), "{:?}", moved.elapsed());
+    timed::assert_within(moved.elapsed(), Duration::from_secs(5));
     for edge in 0..EDGES {
         let reply = fleet.client.get(&fleet.edge(edge, &format!("/cdn/{}", ids[0]))).await;
         assert_eq!(reply.status, StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS);

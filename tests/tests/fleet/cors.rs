@@ -22,7 +22,7 @@ fn named(headers: &HeaderMap) -> Option<&str> {
 
 #[tokio::test]
 async fn only_listed_pages_may_read_whatever_the_answer_is() {
-    let fleet = Fleet::with(listed).await;
+    let fleet = Fleet::single(listed).await;
     let id = fleet.store(bytes(1, 10)).await;
     let (blob, etag, none) = (format!("/cdn/{id}"), format!("\"{id}\""), "A".repeat(43));
     fleet.get(&blob).await;
@@ -67,7 +67,7 @@ async fn only_listed_pages_may_read_whatever_the_answer_is() {
 
 #[tokio::test]
 async fn credentials_are_for_listed_pages() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         listed(topology);
         topology.edge.cors.credentials = true;
     })

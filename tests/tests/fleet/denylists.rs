@@ -8,7 +8,6 @@ use wcdn_tests::{Fleet, bytes, eventually};
 async fn what_a_list_names_is_451_everywhere_and_its_neighbours_are_served() {
     let fleet = Fleet::with(|topology| topology.control_plane = true).await;
     let operator = fleet.operator();
-    operator.sees(3).await;
     let (one, two) = (fleet.store(bytes(1, 9_000)).await, fleet.store(bytes(2, 9_000)).await);
     let bystander = fleet.store(bytes(3, 9_000)).await;
     let list = format!(

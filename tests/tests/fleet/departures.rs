@@ -24,6 +24,7 @@ async fn start(control_planes: u16, drain_delay: Span) -> (Fleet, EdgeProcess, T
     let fleet = Fleet::with(|topology| {
         topology.control_plane = true;
         topology.control_planes = control_planes;
+        topology.use_production_liveness();
         topology.data = Some(data.path().to_owned());
     })
     .await;

@@ -59,8 +59,6 @@ impl DiskFleet {
         let fleet = Fleet::with(|topology| {
             topology.control_plane = true;
             topology.max_body = 64 << 20;
-            // Warming would move content from disk into memory after each restart.
-            topology.control.healing.warm = false;
             enable_disk(&mut topology.edge, data.path());
             change(topology);
         })
@@ -76,7 +74,7 @@ impl DiskFleet {
 
     /// Restarts an edge gracefully, which empties its memory, and waits until it uses its disk again.
     async fn restart(&mut self, edge: usize, change: impl FnOnce(&mut Config)) {
-        Box::pin(self.cluster.restart_edge(edge, change)).await.unwrap();
+        self.restart_edge(edge, change).await;
         self.wait_until_ready(edge).await;
     }
 

@@ -9,7 +9,6 @@ use wcdn_proto::BlobId;
 use wcdn_tests::{
     Fleet, bytes,
     control_plane::{Seat, quiet_ports},
-    eventually,
     operator::Operator,
     program::program,
 };
@@ -86,13 +85,6 @@ async fn start(change: impl FnOnce(&mut Topology)) -> (Fleet, BlobId) {
     })
     .await;
     let id = fleet.store(body).await;
-    fleet.operator().sees(3).await;
-    for edge in 0..3 {
-        eventually("the edge knows the storage nodes", || async {
-            fleet.metric_of(edge, "wcdn_storage_nodes", "").await > 0.0
-        })
-        .await;
-    }
     (fleet, id)
 }
 
@@ -197,8 +189,8 @@ async fn an_expired_certificate_fails_on_the_edge_and_at_its_public_url() {
     })
     .await;
     let url = fleet.tls("").parse().unwrap();
-    fleet.cluster.restart_edge(1, |config| config.node.url = Some(url)).await.unwrap();
-    fleet.operator().sees(3).await;
+    fleet.restart_edge(1, |config| config.node.url = Some(url)).await;
+    fleet.settle().await;
     let report = doctor(&fleet, &[]).await;
     report.assert("fail", "certificate", "us-west", "expired at 2020-01-02T00:00:00Z");
     report.assert("fail", "certificate", "public URL", "expired at 2020-01-02T00:00:00Z");
@@ -222,7 +214,7 @@ async fn a_stopped_region_a_dead_redis_and_an_unreachable_full_node_are_reported
         config.node.id = "eu-west-2".parse().unwrap();
         (config.node.region, config.node.state_dir) = ("eu-west".parse().unwrap(), None);
     };
-    fleet.cluster.restart_edge(0, elsewhere).await.unwrap();
+    fleet.restart_edge(0, elsewhere).await;
     fleet.operator().sees(3).await;
     doctor(&fleet, &[]).await.assert("fail", "nodes", "us-west", "us-west-1 has stopped");
 }

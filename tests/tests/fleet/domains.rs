@@ -192,14 +192,14 @@ async fn pebble_issues_certificates_through_any_edge_despite_failures() {
     eventually("Pebble requests the challenge", async || port_80.lost() > 0).await;
     process.kill().await;
     port_80.sever();
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
     for host in hosts {
         wait_for_https(&fleet, host, &root).await;
     }
     assert_not_stored(data.path(), "PRIVATE KEY");
 
     fleet.cluster.stop_control_plane().await;
-    fleet.cluster.restart_edge(2, |_| {}).await.unwrap();
+    fleet.restart_edge(2, |_| {}).await;
     wait_for_https(&fleet, hosts[2], &root).await;
     fleet.stop().await;
 }
@@ -309,7 +309,7 @@ async fn certificates_are_renewed_on_request_and_survive_a_cluster_key_rotation(
     for previous in [Some(previous), None] {
         fleet.cluster.stop_control_plane().await;
         fleet.cluster.reconfigure_control_plane(|it| it.cluster.previous_key_file = previous);
-        fleet.cluster.start_control_plane(None).await.unwrap();
+        fleet.start_control_plane().await;
         let before = api.domain("blog", HOST).await;
         eventually("the job checks the domain", async || api.domain("blog", HOST).await != before)
             .await;

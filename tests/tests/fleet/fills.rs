@@ -12,7 +12,7 @@ use wcdn_walrus::Encoding;
 
 #[tokio::test]
 async fn a_herd_after_one_blob_costs_one_fetch() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(1, 200_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"latency_ms": 200})).await;
@@ -47,7 +47,7 @@ async fn a_large_blob_streams_before_it_is_complete_and_its_end_waits_for_the_ch
 
 #[tokio::test]
 async fn a_small_fill_survives_its_first_viewer() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(3, 100_000)).await;
     fleet.fault_all(json!({"latency_ms": 300})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -82,7 +82,7 @@ async fn a_large_fill_that_nobody_waits_for_is_given_up() {
 #[tokio::test]
 async fn a_cold_blob_that_is_read_range_by_range_is_fetched_once() {
     // What is proved as it comes leaves before its end.
-    let fleet = Fleet::with(|topology| topology.encoding = Encoding::PUBLIC).await;
+    let fleet = Fleet::single(|topology| topology.encoding = Encoding::PUBLIC).await;
     let body = bytes(16, 6_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"stall_at": 3_000_000})).await;
@@ -96,7 +96,7 @@ async fn a_cold_blob_that_is_read_range_by_range_is_fetched_once() {
 
 #[tokio::test]
 async fn a_large_fill_whose_viewer_left_before_it_began_is_given_up() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(14, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 1_500_000})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -110,7 +110,8 @@ async fn a_large_fill_whose_viewer_left_before_it_began_is_given_up() {
 
 #[tokio::test]
 async fn a_look_at_the_length_of_a_large_blob_is_not_given_up() {
-    let fleet = Fleet::with(|topology| topology.edge.fetch.idle_timeout = Span::millis(500)).await;
+    let fleet =
+        Fleet::single(|topology| topology.edge.fetch.idle_timeout = Span::millis(500)).await;
     let id = fleet.store(bytes(15, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 0})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -154,7 +155,7 @@ async fn a_client_that_asks_for_much_and_leaves_does_not_empty_the_cache() {
 
 #[tokio::test]
 async fn a_client_that_reads_a_little_of_many_blobs_does_not_empty_the_cache() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.encoding = Encoding::PUBLIC;
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
@@ -197,7 +198,7 @@ async fn a_viewer_that_leaves_does_not_hurt_the_others() {
 #[tokio::test]
 async fn memory_stays_within_its_budget_in_a_storm_of_new_blobs() {
     const BUDGET: u64 = 16 << 20;
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.cache.memory = ByteSize::new(BUDGET);
         topology.edge.fetch.slice = ByteSize::mib(1);
         topology.edge.verify.wait = Span::secs(20);

@@ -74,7 +74,10 @@ async fn beside_an_old_one<T>(fleet: &Fleet, doing: impl Future<Output = T>) -> 
 #[tokio::test]
 async fn the_first_viewers_of_a_node_that_joins_get_hits() {
     let data = tempfile::tempdir().unwrap();
-    let kept = |topology: &mut wcdn_dev::Topology| topology.data = Some(data.path().to_owned());
+    let kept = |topology: &mut wcdn_dev::Topology| {
+        topology.data = Some(data.path().to_owned());
+        topology.control.healing.warm = true;
+    };
     let (fleet, uploader) = fleet(kept).await;
     let hot = busy(&fleet, &uploader).await;
     let joining = EdgeProcess::of(&fleet, data.path(), "new", |config| {

@@ -10,6 +10,7 @@ use wcdn_tests::{
     Fleet, bytes, eventually,
     origins::named,
     script::{self, ScriptedOrigin},
+    timed,
 };
 
 /// Rounds as fast as a test wants them, and deadlines that a busy machine meets.
@@ -30,13 +31,11 @@ pub(crate) fn impatient(topology: &mut Topology) {
 
 /// A fleet all of whose edges have a session.
 pub(crate) async fn fleet(change: impl FnOnce(&mut Topology)) -> Fleet {
-    let fleet = Fleet::with(|topology| {
+    Fleet::with(|topology| {
         watched(topology);
         change(topology);
     })
-    .await;
-    fleet.operator().sees(3).await;
-    fleet
+    .await
 }
 
 #[tokio::test]
@@ -170,7 +169,7 @@ async fn a_known_blob_is_read_from_everybody_and_who_lacks_it_is_told_apart() {
 }
 
 #[tokio::test]
-async fn who_is_ejected_by_hand_is_asked_by_no_edge_until_it_is_returned_by_hand() {
+async fn timed_who_is_ejected_by_hand_is_asked_by_no_edge_until_it_is_returned_by_hand() {
     let fleet = fleet(|topology| topology.control.health.return_after = 1).await;
     let operator = fleet.operator();
     let began = tokio::time::Instant::now();
@@ -186,8 +185,7 @@ async fn who_is_ejected_by_hand_is_asked_by_no_edge_until_it_is_returned_by_hand
         })
         .await;
     }
-    let took = began.elapsed();
-    assert!(took < std::time::Duration::from_secs(10), "it took {took:?}");
+    timed::assert_within(began.elapsed(), std::time::Duration::from_secs(10));
     operator.sees_origin("aggregator-1", OriginState::Ejected).await;
     let health = operator.health_of("aggregator-1").await;
     assert_eq!(health.reason, "it is moving");

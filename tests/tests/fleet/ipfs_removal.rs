@@ -11,7 +11,6 @@ const WITHHELD: StatusCode = StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS;
 async fn fleet() -> (Fleet, Operator) {
     let fleet = Fleet::with_ipfs(|topology| topology.control_plane = true).await;
     let operator = fleet.operator();
-    operator.sees(3).await;
     (fleet, operator)
 }
 
@@ -29,7 +28,7 @@ async fn asked(fleet: &Fleet, method: Method, path: &str, body: Value) -> (Statu
 }
 
 #[tokio::test]
-async fn a_cid_is_purged_with_a_receipt_and_asked_of_gateways_again() {
+async fn purged_cid_gets_a_receipt_and_is_refetched_from_gateways() {
     let (fleet, operator) = fleet().await;
     let (body, other) = (bytes(1, 600_000), bytes(2, 50_000));
     let (cid, bystander) = (fleet.ipfs().add_file(&body), fleet.ipfs().add_file(&other));
@@ -98,7 +97,7 @@ async fn a_blocked_cid_is_451_by_every_spelling_until_it_is_unblocked() {
 }
 
 #[tokio::test]
-async fn a_denylist_withholds_the_cids_that_it_names() {
+async fn denylist_blocks_its_cids() {
     let (fleet, operator) = fleet().await;
     let cid = fleet.ipfs().add_file(&bytes(4, 9_000));
     let list = format!(
@@ -115,7 +114,7 @@ async fn a_denylist_withholds_the_cids_that_it_names() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_done_to_a_cid_is_refused_with_the_remedy() {
+async fn unsupported_cid_operations_are_rejected_with_the_remedy() {
     let (fleet, _) = fleet().await;
     let cid = fleet.ipfs().add_file(&bytes(5, 9_000));
     let below = json!({"ids": [format!("/ipfs/{cid}/a.txt")]});

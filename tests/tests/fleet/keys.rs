@@ -34,7 +34,6 @@ fn by_key(topology: &mut Topology) {
 async fn start() -> (Fleet, Operator) {
     let fleet = Fleet::with(by_key).await;
     let operator = fleet.operator();
-    operator.sees(EDGES).await;
     (fleet, operator)
 }
 
@@ -138,7 +137,6 @@ async fn viewers_with_keys_behind_one_address_have_misses_of_their_own() {
     })
     .await;
     let operator = fleet.operator();
-    operator.sees(EDGES).await;
     let keys = [operator.create_key("one", 0).await, operator.create_key("two", 0).await];
     let mut paths = Vec::new();
     for seed in 0..5 {
@@ -183,7 +181,6 @@ async fn a_key_is_neither_passed_on_nor_written_down_nor_part_of_what_is_cached(
     })
     .await;
     let operator = fleet.operator();
-    operator.sees(EDGES).await;
     let key = operator.create_key("secret", 0).await;
     let bearer = format!("Bearer {key}");
     let path_of_blob = format!("/cdn/{id}");
@@ -215,7 +212,7 @@ async fn a_key_is_neither_passed_on_nor_written_down_nor_part_of_what_is_cached(
 #[tokio::test]
 async fn pages_may_send_a_key_only_where_it_counts_for_something() {
     for (per_key, expected) in [(0, false), (10, true)] {
-        let fleet = Fleet::with(|topology| {
+        let fleet = Fleet::single(|topology| {
             topology.edge.limits.requests_per_minute_per_key = per_key;
         })
         .await;

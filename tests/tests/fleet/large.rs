@@ -18,7 +18,7 @@ fn small_memory(topology: &mut Topology) {
 
 #[tokio::test]
 async fn they_are_streamed_right_in_bounded_memory() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     for (n, length) in LENGTHS.into_iter().enumerate() {
         let body = bytes(n as u64, length);
         let id = fleet.store(body.clone()).await;
@@ -34,7 +34,7 @@ async fn they_are_streamed_right_in_bounded_memory() {
 
 #[tokio::test]
 async fn a_range_of_one_costs_the_slices_it_lies_in() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let body = bytes(7, LENGTHS[1]);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -51,7 +51,7 @@ async fn a_range_of_one_costs_the_slices_it_lies_in() {
 
 #[tokio::test]
 async fn viewers_of_the_same_scene_share_its_slices() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let body = bytes(8, LENGTHS[1]);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -74,7 +74,7 @@ async fn viewers_of_the_same_scene_share_its_slices() {
 
 #[tokio::test]
 async fn what_it_is_is_told_by_its_beginning_wherever_the_range_lies() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let body = [&b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR"[..], &bytes(11, LENGTHS[0])].concat();
     let id = fleet.store(body.into()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -129,7 +129,7 @@ async fn one_whose_beginning_is_not_to_be_had_is_of_no_kind_that_browsers_would_
 
 #[tokio::test]
 async fn a_second_viewer_of_the_whole_is_not_a_second_look_at_its_length() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let id = fleet.store(bytes(10, LENGTHS[0])).await;
     fleet.get(&format!("/cdn/{id}")).await;
     let before = fleet.fetches(&id).await;
@@ -139,7 +139,7 @@ async fn a_second_viewer_of_the_whole_is_not_a_second_look_at_its_length() {
 
 #[tokio::test]
 async fn an_origin_that_breaks_off_costs_nobody_a_byte() {
-    let fleet = Fleet::with(small_memory).await;
+    let fleet = Fleet::single(small_memory).await;
     let body = bytes(9, LENGTHS[0]);
     let id = fleet.store(body.clone()).await;
     fleet.fault(0, serde_json::json!({"truncate_at": 300_000})).await;

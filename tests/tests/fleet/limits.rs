@@ -19,7 +19,7 @@ use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{
     Fleet, bytes,
     client::{Client, Protocol},
-    eventually,
+    eventually, timed,
 };
 
 /// Another address of this machine.
@@ -132,7 +132,7 @@ async fn a_balancer_says_whom_it_carries_before_anything_else() {
 
 #[tokio::test]
 async fn one_client_cannot_have_all_connections() {
-    let fleet = Fleet::with(|topology| topology.edge.limits.max_connections_per_client = 2).await;
+    let fleet = Fleet::single(|topology| topology.edge.limits.max_connections_per_client = 2).await;
     let request = request("");
     let mut held = Vec::new();
     for _ in 0..2 {
@@ -154,7 +154,7 @@ async fn one_client_cannot_have_all_connections() {
 
 #[tokio::test]
 async fn connections_of_a_proxy_are_not_one_clients() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         behind_proxies(topology);
         topology.edge.limits.max_connections_per_client = 1;
     })
@@ -180,7 +180,7 @@ async fn an_http2_client_turned_away_is_told_so_in_its_own_words() {
 
 #[tokio::test]
 async fn requests_under_way_of_one_client_have_a_limit_over_http2() {
-    let fleet = Fleet::with(|topology| topology.edge.limits.max_streams_per_client = 2).await;
+    let fleet = Fleet::single(|topology| topology.edge.limits.max_streams_per_client = 2).await;
     let id = fleet.store(bytes(1, 1_000)).await;
     fleet.fault_all(json!({"latency_ms": 500})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -205,7 +205,7 @@ async fn requests_under_way_of_one_client_have_a_limit_over_http2() {
 #[tokio::test]
 async fn the_rate_of_requests_is_limited_and_a_reload_changes_it() {
     let fleet =
-        Fleet::with(|topology| topology.edge.limits.requests_per_second_per_client = 1).await;
+        Fleet::single(|topology| topology.edge.limits.requests_per_second_per_client = 1).await;
     for _ in 0..2 {
         assert_eq!(fleet.get("/status").await.status, StatusCode::OK);
     }
@@ -229,27 +229,28 @@ async fn the_rate_of_requests_is_limited_and_a_reload_changes_it() {
 }
 
 #[tokio::test]
-async fn the_body_of_a_request_is_not_waited_for_within_a_limit_or_beyond_it() {
+async fn timed_the_body_of_a_request_is_not_waited_for_within_a_limit_or_beyond_it() {
     let fleet =
-        Fleet::with(|topology| topology.edge.limits.requests_per_second_per_client = 1).await;
+        Fleet::single(|topology| topology.edge.limits.requests_per_second_per_client = 1).await;
     let upload = request("content-length: 100000\r\n");
-    let mut took = Vec::new();
+    let mut served = Vec::new();
     for _ in 0..2 {
         let began = Instant::now();
         let answer = raw(&fleet, neighbour(1), &upload).await;
-        took.push((answer.starts_with("HTTP/1.1 200"), began.elapsed().as_secs() < 2));
+        timed::assert_within(began.elapsed(), std::time::Duration::from_secs(2));
+        served.push(answer.starts_with("HTTP/1.1 200"));
         raw(&fleet, neighbour(1), &request("")).await;
         raw(&fleet, neighbour(1), &request("")).await;
     }
-    assert_eq!(took, [(true, true), (false, true)]);
+    assert_eq!(served, [true, false]);
 }
 
 #[tokio::test]
-async fn twenty_thousand_random_ids_from_one_address_reach_no_origin_beyond_its_budget() {
-    const ASKED: u32 = 20_000;
+async fn timed_random_ids_from_one_address_reach_no_origin_beyond_its_budget() {
     const BURST: u32 = 200;
     const RATE: u32 = 50;
-    let fleet = Fleet::with(|topology| {
+    let requests: u32 = timed::size(3_000, 20_000);
+    let fleet = Fleet::single(|topology| {
         let limits = &mut topology.edge.limits;
         (limits.misses_per_client, limits.miss_burst_per_client) = (RATE, BURST);
     })
@@ -261,7 +262,7 @@ async fn twenty_thousand_random_ids_from_one_address_reach_no_origin_beyond_its_
     assert_eq!(attacker.get(&urls[0]).await.body, body);
     let began = Instant::now();
     let mut statuses = HashSet::new();
-    let asked = stream::iter(0..ASKED).map(|n| {
+    let asked = stream::iter(0..requests).map(|n| {
         let id = BlobId::from_bytes(*blake_like(n).first_chunk().unwrap());
         let (attacker, url) = (&attacker, fleet.edge(0, &format!("/cdn/{id}")));
         async move { attacker.get(&url).await.status }
@@ -271,7 +272,7 @@ async fn twenty_thousand_random_ids_from_one_address_reach_no_origin_beyond_its_
     while let Some(status) = asked.next().await {
         statuses.insert(status);
         count += 1;
-        if count == ASKED / 2 {
+        if count == requests / 2 {
             assert_eq!(attacker.get(&urls[0]).await.header("x-cache"), "HIT", "hits go on");
             let other = fleet.client.get(&urls[1]).await;
             assert_eq!((other.status, other.header("x-cache")), (StatusCode::OK, "MISS"));
@@ -283,7 +284,7 @@ async fn twenty_thousand_random_ids_from_one_address_reach_no_origin_beyond_its_
     let expected = [StatusCode::NOT_FOUND, StatusCode::TOO_MANY_REQUESTS];
     assert_eq!(statuses, HashSet::from(expected));
     let shed = fleet.metric("wcdn_shed_total", "misses_per_client").await;
-    assert!(shed >= f64::from(ASKED) - most, "{shed} were shed");
+    assert!(shed >= f64::from(requests) - most, "{shed} were shed");
 }
 
 /// Bytes that differ for each `n`.
@@ -293,7 +294,7 @@ fn blake_like(n: u32) -> Vec<u8> {
 
 #[tokio::test]
 async fn a_herd_after_one_blob_is_charged_once_and_hits_are_free() {
-    let fleet = Fleet::with(|topology| topology.edge.limits.miss_burst_per_client = 1).await;
+    let fleet = Fleet::single(|topology| topology.edge.limits.miss_burst_per_client = 1).await;
     let body = bytes(3, 50_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"latency_ms": 200})).await;
@@ -308,7 +309,7 @@ async fn a_herd_after_one_blob_is_charged_once_and_hits_are_free() {
 
 #[tokio::test]
 async fn a_large_blob_slows_down_with_its_viewers_budget_but_is_not_cut() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
         let limits = &mut topology.edge.limits;
@@ -324,7 +325,7 @@ async fn a_large_blob_slows_down_with_its_viewers_budget_but_is_not_cut() {
 
 #[tokio::test]
 async fn a_large_blob_waits_for_the_budget_of_the_node_and_is_not_cut() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::new(64 << 10);
         let limits = &mut topology.edge.limits;
@@ -340,7 +341,7 @@ async fn a_large_blob_waits_for_the_budget_of_the_node_and_is_not_cut() {
 
 #[tokio::test]
 async fn a_client_with_many_fills_under_way_leaves_room_for_others() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         (topology.edge.fetch.max_fills, topology.edge.limits.fills_per_client) = (8, 2);
     })
     .await;
@@ -371,7 +372,7 @@ async fn a_client_with_many_fills_under_way_leaves_room_for_others() {
 
 #[tokio::test]
 async fn all_clients_together_have_a_budget_of_the_node() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         let limits = &mut topology.edge.limits;
         (limits.misses_per_client, limits.misses_per_second) = (0, 1);
     })

@@ -13,12 +13,10 @@ use crate::uploads::{self, fault};
 const FILES: usize = 30;
 
 async fn fleet() -> Fleet {
-    let fleet = Fleet::with(|topology| {
+    Fleet::with(|topology| {
         (topology.control_plane, topology.tusky, topology.tusky_files) = (true, true, FILES);
     })
-    .await;
-    fleet.operator().sees(3).await;
-    fleet
+    .await
 }
 
 /// Runs the command line; what it printed, once it succeeded.
@@ -34,7 +32,7 @@ async fn wcdn(fleet: &Fleet, home: &Path, line: &str) -> Value {
 }
 
 #[tokio::test]
-async fn an_account_at_tusky_is_served_in_every_region_and_leaves_again_as_files() {
+async fn tusky_account_is_imported_served_in_every_region_and_exported() {
     let (fleet, home) = (fleet().await, tempfile::tempdir().unwrap());
     let run = async |line: &str| wcdn(&fleet, home.path(), line).await;
     let import = run("import tusky tusky-v1").await["import"].clone();
@@ -83,7 +81,7 @@ async fn an_account_at_tusky_is_served_in_every_region_and_leaves_again_as_files
 }
 
 #[tokio::test]
-async fn an_account_that_says_nothing_is_asked_again_and_that_is_told() {
+async fn unresponsive_account_is_retried_and_reported() {
     let with_files = |topology: &mut wcdn_dev::Topology| {
         (topology.tusky, topology.tusky_files) = (true, 3);
     };

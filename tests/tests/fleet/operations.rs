@@ -28,7 +28,7 @@ async fn a_ready_edge_says_so_and_tells_its_metrics() {
 
 #[tokio::test]
 async fn draining_finishes_what_runs_and_refuses_what_is_new() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(1, 60_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"latency_ms": 400})).await;
@@ -72,7 +72,7 @@ async fn a_drain_ends_at_its_deadline_even_if_a_viewer_does_not() {
 
 #[tokio::test]
 async fn a_head_is_no_response_cut_short() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for path in ["/status", "/cdn/nonsense"] {
         let reply = fleet.client.head(&fleet.edge(0, path)).await;
         assert_ne!(reply.header("content-length"), "0", "{path}");
@@ -84,7 +84,7 @@ async fn a_head_is_no_response_cut_short() {
 async fn every_request_leaves_a_line_in_the_access_log() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("access.log");
-    let fleet = Fleet::with(|topology| topology.edge.access_log.to = path.clone()).await;
+    let fleet = Fleet::single(|topology| topology.edge.access_log.to = path.clone()).await;
     let id = fleet.store(bytes(3, 1_234)).await;
     fleet.get(&format!("/cdn/{id}")).await;
     fleet.get(&format!("/cdn/{id}")).await;

@@ -108,7 +108,7 @@ async fn a_large_blob_from_bad_origins_is_right_or_cut_but_never_ended_wrong() {
 
 #[tokio::test]
 async fn a_blob_continues_at_the_byte_reached() {
-    let fleet = Fleet::with(impatient).await;
+    let fleet = Fleet::single(impatient).await;
     let body = bytes(1, 4_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"truncate_at": 3_000_000})).await;
@@ -119,7 +119,7 @@ async fn a_blob_continues_at_the_byte_reached() {
 
 #[tokio::test]
 async fn where_every_origin_breaks_off_again_and_again_a_blob_still_gets_done() {
-    let fleet = Fleet::with(impatient).await;
+    let fleet = Fleet::single(impatient).await;
     let body = bytes(3, 7_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"truncate_at": 1_000_000})).await;
@@ -130,7 +130,7 @@ async fn where_every_origin_breaks_off_again_and_again_a_blob_still_gets_done() 
 
 #[tokio::test]
 async fn all_origins_down_serves_what_is_cached_and_names_those_tried_otherwise() {
-    let fleet = Fleet::with(impatient).await;
+    let fleet = Fleet::single(impatient).await;
     let (cached, uncached) = (bytes(1, 9_000), bytes(2, 9_000));
     let known = fleet.store(cached.clone()).await;
     let unknown = fleet.store(uncached.clone()).await;
@@ -179,7 +179,7 @@ async fn one_origin_alone_is_not_believed_that_a_blob_is_gone() {
 
 #[tokio::test]
 async fn two_origins_that_withhold_a_blob_make_it_451() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(1, 3_000)).await;
     fleet.fault_all(json!({"status": 451})).await;
     let reply = fleet.get(&format!("/cdn/{id}")).await;
@@ -189,7 +189,7 @@ async fn two_origins_that_withhold_a_blob_make_it_451() {
 
 #[tokio::test]
 async fn a_liar_is_named_in_the_metrics_and_asked_last() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     fleet.fault(1, json!({"corrupt": true})).await;
     for n in 0..30 {
         let body = bytes(n, 60_000);

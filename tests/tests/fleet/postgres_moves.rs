@@ -25,7 +25,7 @@ const SETTINGS: [(&str, &str); 1] = [("fsync", "off")];
 
 /// Returns the epoch in which every edge has confirmed a new event.
 async fn epoch(fleet: &Fleet) -> u64 {
-    fleet.operator().sees(3).await;
+    fleet.settle().await;
     fleet.operator().barrier().await.change.unwrap().last.unwrap().epoch
 }
 
@@ -88,7 +88,7 @@ async fn a_migrated_store_keeps_names_signed_urls_keys_uploads_audit_log_and_cac
     std::fs::remove_dir_all(seat.store().with_extension("db.spool")).unwrap();
     fault(&fleet.publisher(), json!({})).await;
     fleet.cluster.reconfigure_control_plane(|config| config.store.url = url.parse().ok());
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
 
     assert_eq!(epoch(&fleet).await, before);
     assert_held(&fleet, &held).await;
@@ -139,10 +139,7 @@ impl Replicated {
             topology.control_ports = Some(quiet_ports());
             topology.control.store.url = url.parse().ok();
             topology.control.store.keep_epoch_on_failover = true;
-            // A restarted control plane would preload the blobs for which the tests expect a cache miss.
-            topology.control.healing.warm = false;
-            topology.control.receipts.lease = Span::secs(30);
-            topology.control.receipts.lost_after = Span::secs(60);
+            topology.control.store.acquire_timeout = Span::secs(5);
         })
         .await;
         let held = fleet.held_everywhere(0..4).await;
@@ -173,7 +170,7 @@ impl Replicated {
                 != lost.to_string()
         })
         .await;
-        operator.sees(3).await;
+        self.fleet.settle().await;
         assert!(operator.barrier().await.change.unwrap().last.unwrap().epoch > lost);
         assert_fetched_again(&self.fleet, &self.held).await;
     }
@@ -217,7 +214,7 @@ async fn a_running_control_plane_detects_a_lossy_failover() {
 async fn edges_reveal_a_lossy_failover_to_a_restarted_control_plane() {
     let mut system = Replicated::start().await;
     let (lost, _) = system.lose_a_purge(true).await;
-    system.fleet.cluster.start_control_plane(None).await.unwrap();
+    system.fleet.start_control_plane().await;
     let operator = system.fleet.operator();
     system.assert_new_epoch(lost, &operator).await;
 }

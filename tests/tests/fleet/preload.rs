@@ -130,7 +130,8 @@ async fn preloaded_edges(fleet: &Fleet, uploader: &Uploader, vault: &str, seed: 
 #[tokio::test]
 async fn uploads_beyond_an_owners_budget_are_served_on_demand() {
     let (fleet, uploader) = uploads::fleet(|topology| {
-        topology.control.storing.preload_per_hour = ByteSize::new(100_000)
+        topology.control.storing.preload = true;
+        topology.control.storing.preload_per_hour = ByteSize::new(100_000);
     })
     .await;
     for (name, owner) in [("bulk", "ann"), ("more", "ann"), ("site", "ben")] {

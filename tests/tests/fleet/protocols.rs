@@ -19,7 +19,7 @@ use wcdn_tests::{
 
 #[tokio::test]
 async fn one_port_speaks_http1_and_http2() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(1, 100_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -46,7 +46,7 @@ fn lasting(reply: Reply) -> (StatusCode, HeaderMap, Bytes) {
 
 #[tokio::test]
 async fn http2_answers_as_http1_does() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(2, 300_000)).await;
     let blob = format!("/cdn/{id}");
     fleet.get(&blob).await;
@@ -88,7 +88,7 @@ async fn http2_answers_as_http1_does() {
 
 #[tokio::test]
 async fn an_uncached_blob_streams_over_http2_to_many_at_once() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(3, 3_000_000);
     let id = fleet.store(body.clone()).await;
     let (client, url) = (Client::http2(), fleet.edge(0, &format!("/cdn/{id}")));
@@ -100,7 +100,7 @@ async fn an_uncached_blob_streams_over_http2_to_many_at_once() {
 
 #[tokio::test]
 async fn an_upload_over_http2_is_refused_and_the_connection_lives_on() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let client = Client::http2();
     let url = fleet.edge(0, "/v1/blobs");
     let refused = client.request(Method::PUT, &url).body(bytes(1, 500_000)).send().await;
@@ -139,7 +139,7 @@ async fn a_request_over_http2_names_one_host() {
 async fn tls_speaks_both_versions_and_the_protocol_that_was_agreed() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
-    let fleet = Fleet::with(|topology| deployed.serve(topology)).await;
+    let fleet = Fleet::single(|topology| deployed.serve(topology)).await;
     let body = bytes(4, 200_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.tls(&format!("/cdn/{id}"));
@@ -159,7 +159,7 @@ async fn tls_speaks_both_versions_and_the_protocol_that_was_agreed() {
 async fn browsers_are_told_over_tls_alone_to_come_by_it() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         deployed.serve(topology);
         topology.edge.tls.hsts =
             Some(wcdn_node::config::Hsts { include_subdomains: true, ..Default::default() });
@@ -224,7 +224,7 @@ async fn a_certificate_is_exchanged_under_load_and_nothing_is_dropped() {
 async fn a_certificate_that_cannot_be_used_leaves_the_old_one() {
     let first = Issued::new();
     let deployed = Deployed::new(&first);
-    let fleet = Fleet::with(|topology| deployed.serve(topology)).await;
+    let fleet = Fleet::single(|topology| deployed.serve(topology)).await;
     deployed.spoil();
     let node = fleet.cluster.edges()[0].node();
     let told = node.reload(node.config()).unwrap_err().to_string();
@@ -245,7 +245,7 @@ fn quick(topology: &mut wcdn_dev::Topology) {
 #[tokio::test]
 async fn a_handshake_or_a_preface_that_does_not_end_is_cut() {
     let deployed = Deployed::new(&Issued::new());
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         quick(topology);
         deployed.serve(topology);
     })
@@ -290,7 +290,7 @@ async fn shaken(
 async fn a_viewer_that_says_nothing_after_its_handshake_is_cut() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         quick(topology);
         // What would end it if silence did not.
         topology.edge.limits.idle_timeout = Span::secs(600);
@@ -310,7 +310,7 @@ async fn a_viewer_that_says_nothing_after_its_handshake_is_cut() {
 async fn a_drain_answers_who_has_just_connected_over_tls() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.limits.drain_delay = Span::millis(0);
         deployed.serve(topology);
     })
@@ -373,7 +373,7 @@ async fn an_idle_http2_connection_is_told_to_go() {
 
 #[tokio::test]
 async fn a_drain_lets_http2_requests_finish_and_begins_none() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(6, 60_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(serde_json::json!({"latency_ms": 400})).await;

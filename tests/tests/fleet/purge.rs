@@ -31,7 +31,6 @@ async fn nine() -> (Fleet, Operator) {
     })
     .await;
     let operator = fleet.operator();
-    operator.sees(9).await;
     (fleet, operator)
 }
 
@@ -39,7 +38,6 @@ async fn nine() -> (Fleet, Operator) {
 async fn three() -> (Fleet, Operator) {
     let fleet = Fleet::with(|topology| topology.control_plane = true).await;
     let operator = fleet.operator();
-    operator.sees(3).await;
     (fleet, operator)
 }
 

@@ -43,6 +43,9 @@ async fn a_tenant_cannot_evict_content_that_another_tenant_has() {
     let import = json!({"vault": "ann", "files": [{"name": "b", "blobId": bens}]});
     let imported = ann.ask(Method::POST, "/imports/files", JSON, import.to_string()).await;
     assert!(imported.status.is_success(), "{imported:?}");
+    for id in [common, bens, anns] {
+        fleet.everywhere(&format!("/cdn/{id}")).await;
+    }
 
     for id in [bens, "/cdn/n/ann/b", "/cdn/n/ben/b"] {
         let request = json!({"ids": [id], "force": true}).to_string();

@@ -15,7 +15,7 @@ fn files() -> Vec<(&'static str, Bytes, &'static str)> {
 
 #[tokio::test]
 async fn a_file_is_served_by_name_and_by_id_from_both_families() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, stored) = fleet.store_quilt(&files()).await;
     let id = stored["storedQuiltBlobs"][1]["quiltPatchId"].as_str().unwrap();
     assert_eq!(stored["storedQuiltBlobs"][1]["identifier"], "data.bin");
@@ -37,7 +37,7 @@ async fn a_file_is_served_by_name_and_by_id_from_both_families() {
 
 #[tokio::test]
 async fn names_with_slashes_and_spaces_lead_to_their_files() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, _) = fleet.store_quilt(&files()).await;
     for path in [
         format!("/cdn/{quilt}/pictures/wal%20rus.svg"),
@@ -52,7 +52,7 @@ async fn names_with_slashes_and_spaces_lead_to_their_files() {
 
 #[tokio::test]
 async fn a_file_has_ranges_and_conditions_like_a_blob() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, stored) = fleet.store_quilt(&files()).await;
     let url = fleet.edge(0, &format!("/cdn/{quilt}/data.bin"));
     let part = fleet.client.range(&url, "bytes=-10").await;
@@ -66,7 +66,7 @@ async fn a_file_has_ranges_and_conditions_like_a_blob() {
 
 #[tokio::test]
 async fn the_list_of_files_is_the_aggregators() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, _) = fleet.store_quilt(&files()).await;
     let ours = fleet.get(&format!("/v1/quilts/{quilt}/patches")).await;
     let url = format!("{}/v1/quilts/{quilt}/patches", fleet.aggregator(0));
@@ -88,7 +88,7 @@ async fn a_name_that_is_not_there_is_404_without_asking_again() {
 
 #[tokio::test]
 async fn a_blob_that_is_no_quilt_has_no_files() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(1, 777)).await;
     let named = fleet.get(&format!("/cdn/{id}/index.html")).await;
     assert_eq!((named.status, named.code().as_str()), (StatusCode::NOT_FOUND, "NOT_A_QUILT"));
@@ -99,7 +99,7 @@ async fn a_blob_that_is_no_quilt_has_no_files() {
 
 #[tokio::test]
 async fn a_forged_patch_id_gives_no_file() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, _) = fleet.store_quilt(&files()).await;
     let forged = QuiltPatchId::new(quilt, 60, 66).unwrap();
     let reply = fleet.get(&format!("/cdn/{forged}")).await;
@@ -108,7 +108,7 @@ async fn a_forged_patch_id_gives_no_file() {
 
 #[tokio::test]
 async fn a_herd_after_one_file_costs_one_fetch() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let (quilt, _) = fleet.store_quilt(&files()).await;
     let url = fleet.edge(0, &format!("/cdn/{quilt}/data.bin"));
     let herd = (0..60).map(|_| fleet.client.get(&url));

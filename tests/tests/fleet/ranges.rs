@@ -5,7 +5,7 @@ use wcdn_tests::{Fleet, bytes};
 
 #[tokio::test]
 async fn every_form_of_range_gives_its_bytes_cached_or_not() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for (n, (range, expected)) in [
         ("bytes=0-0", 0..1),
         ("bytes=100-199", 100..200),
@@ -32,7 +32,7 @@ async fn every_form_of_range_gives_its_bytes_cached_or_not() {
 
 #[tokio::test]
 async fn several_ranges_come_as_parts_with_their_places() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(2, 10_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -56,7 +56,7 @@ async fn several_ranges_come_as_parts_with_their_places() {
 
 #[tokio::test]
 async fn ranges_outside_the_body_tell_how_long_it_is() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(3, 1_000)).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     for range in ["bytes=1000-", "bytes=-0", "bytes=5000-6000,7000-"] {
@@ -69,7 +69,7 @@ async fn ranges_outside_the_body_tell_how_long_it_is() {
 
 #[tokio::test]
 async fn two_thousand_or_overlapping_ranges_get_the_body_once() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(4, 100_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -83,7 +83,7 @@ async fn two_thousand_or_overlapping_ranges_get_the_body_once() {
 
 #[tokio::test]
 async fn a_malformed_range_is_no_range() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(5, 1_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -95,7 +95,7 @@ async fn a_malformed_range_is_no_range() {
 
 #[tokio::test]
 async fn a_range_means_nothing_to_head() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(6, 1_000)).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     fleet.client.get(&url).await;

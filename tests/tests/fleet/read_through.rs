@@ -121,7 +121,6 @@ async fn a_purge_while_nodes_read_through_each_other_leaves_nothing_old() {
     let fleet = peered(|_| {}).await;
     let (seed, length) = (8, 3_000_000);
     let operator = fleet.operator();
-    operator.sees(9).await;
     let id = fleet.store(bytes(seed, length)).await;
     let third = owners(&id)[2];
     fleet.fault_all(json!({"stall_at": 2_000_000})).await;
@@ -145,7 +144,6 @@ async fn a_purge_while_nodes_read_through_each_other_leaves_nothing_old() {
 async fn a_block_while_nodes_read_through_each_other_ends_it_everywhere() {
     let fleet = peered(|_| {}).await;
     let operator = fleet.operator();
-    operator.sees(9).await;
     let id = fleet.store(bytes(9, 3_000_000)).await;
     let third = owners(&id)[2];
     fleet.fault_all(json!({"stall_at": 2_000_000})).await;

@@ -23,6 +23,7 @@ use wcdn_tests::{
     operator::Operator,
     relay::Relay,
     storm::{Caller, Storm},
+    timed,
 };
 
 use crate::{
@@ -79,7 +80,7 @@ async fn assert_store_failed(control_plane: &ControlPlane) {
     let reason = refused.get_error_details().error_info().unwrap().reason.clone();
     assert_eq!((refused.code(), reason), (Code::Unavailable, "STORE_FAILED".to_owned()));
     assert!(refused.message().contains("the database request failed"), "{refused}");
-    assert!(began.elapsed() < Duration::from_secs(25), "it took {:?}", began.elapsed());
+    timed::assert_within(began.elapsed(), Duration::from_secs(25));
 }
 
 async fn eventually_writes(fleet: &Fleet) {
@@ -170,7 +171,8 @@ async fn purges_through_two_hold_when_one_is_killed_among_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn edges_serve_on_while_no_control_plane_reaches_the_database_and_all_goes_on_after_it() {
+async fn timed_edges_serve_on_while_no_control_plane_reaches_the_database_and_all_goes_on_after_it()
+{
     let mut server = Postgres::temporary().await.unwrap();
     server.listen(&[("fsync", "off")]).await.unwrap();
     let way = Relay::bind().await.unwrap();

@@ -61,7 +61,7 @@ impl Rotation {
     /// A purge is confirmed by all, what one node vouches for all believe, and nobody is sent what it
     /// cannot open.
     async fn works(&mut self, step: &str) {
-        self.operator.sees(EDGES).await;
+        self.fleet.settle().await;
         let purged = self.fresh().await;
         for edge in 0..EDGES {
             self.source(edge, &purged).await;
@@ -102,10 +102,10 @@ impl Rotation {
                 self.works(&format!("{name}: the control plane")).await;
             }
             let previous = previous.clone();
-            let restarting = self.fleet.cluster.restart_edge(edge, |config| {
+            let restarting = self.fleet.restart_edge(edge, |config| {
                 config.cluster.previous_key_file = previous;
             });
-            restarting.await.unwrap();
+            restarting.await;
             self.works(&format!("{name}: edge {edge}")).await;
         }
     }

@@ -24,7 +24,7 @@ async fn a_stored_blob_is_served_by_every_region_to_the_byte() {
 
 #[tokio::test]
 async fn the_second_request_is_a_hit_from_memory() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(2, 1_000)).await;
     let first = fleet.get(&format!("/cdn/{id}")).await;
     assert_eq!((first.header("x-cache"), first.header("x-source")), ("MISS", "walrus"));
@@ -39,7 +39,7 @@ async fn the_second_request_is_a_hit_from_memory() {
 
 #[tokio::test]
 async fn what_is_sent_often_is_the_same_from_a_file() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(9, 3_500_000);
     let id = fleet.store(body.clone()).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -58,7 +58,7 @@ async fn what_is_sent_often_is_the_same_from_a_file() {
 
 #[tokio::test]
 async fn an_edge_is_a_drop_in_aggregator() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(3, 5_000);
     let id = fleet.store(body.clone()).await;
     let blob = fleet.get(&format!("/v1/blobs/{id}?strict_consistency_check=true&cb=1")).await;
@@ -79,7 +79,7 @@ async fn an_edge_is_a_drop_in_aggregator() {
 
 #[tokio::test]
 async fn a_blob_is_found_by_the_object_that_holds_it() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(4, 3_000);
     let url = format!("{}/v1/blobs", fleet.publisher());
     let stored = fleet.client.request(Method::PUT, &url).body(body.clone()).send().await.json();
@@ -95,7 +95,7 @@ async fn a_blob_is_found_by_the_object_that_holds_it() {
 
 #[tokio::test]
 async fn an_empty_blob_is_a_blob() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(0, 0)).await;
     for asked in [Method::GET, Method::HEAD, Method::GET] {
         let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -107,7 +107,7 @@ async fn an_empty_blob_is_a_blob() {
 
 #[tokio::test]
 async fn a_head_tells_what_a_get_would() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(5, 40_000)).await;
     let get = fleet.get(&format!("/cdn/{id}")).await;
     let head = fleet.client.head(&fleet.edge(0, &format!("/cdn/{id}"))).await;
@@ -120,7 +120,7 @@ async fn a_head_tells_what_a_get_would() {
 
 #[tokio::test]
 async fn an_uncached_head_costs_an_origin_one_byte() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(6, 900_000)).await;
     let head = fleet.client.head(&fleet.edge(0, &format!("/cdn/{id}"))).await;
     assert_eq!((head.status, head.header("content-length")), (StatusCode::OK, "900000"));
@@ -138,7 +138,7 @@ async fn an_uncached_head_costs_an_origin_one_byte() {
 
 #[tokio::test]
 async fn a_missing_blob_is_404_and_origins_are_asked_twice_at_most_for_it() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = BlobId::from_bytes([7; 32]);
     for _ in 0..20 {
         let reply = fleet.get(&format!("/cdn/{id}")).await;
@@ -156,7 +156,7 @@ async fn a_missing_blob_is_404_and_origins_are_asked_twice_at_most_for_it() {
 #[tokio::test]
 async fn a_blob_asked_for_too_early_is_served_soon_after_it_appears() {
     let window = std::time::Duration::from_millis(300);
-    let fleet = Fleet::with(|topology| topology.visible_after = window).await;
+    let fleet = Fleet::single(|topology| topology.visible_after = window).await;
     let body = bytes(8, 500);
     let id = fleet.store(body.clone()).await;
     assert_eq!(fleet.get(&format!("/cdn/{id}")).await.status, StatusCode::NOT_FOUND);
@@ -169,7 +169,7 @@ async fn a_blob_asked_for_too_early_is_served_soon_after_it_appears() {
 
 #[tokio::test]
 async fn what_a_viewer_accepts_changes_nothing() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(Bytes::from("just words")).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     for accept in ["text/html", "image/png", "*/*"] {
@@ -181,7 +181,7 @@ async fn what_a_viewer_accepts_changes_nothing() {
 
 #[tokio::test]
 async fn markup_is_served_in_a_sandbox() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     for page in ["<!doctype html><script>alert(1)</script>", "<svg onload='alert(1)'/>"] {
         let id = fleet.store(Bytes::from(page)).await;
         let reply = fleet.get(&format!("/cdn/{id}")).await;
@@ -192,7 +192,7 @@ async fn markup_is_served_in_a_sandbox() {
 
 #[tokio::test]
 async fn a_stored_type_cannot_hide_another() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let page = Bytes::from_static(b"<script>alert(1)</script>");
     for hidden in ["text/plain; x=x, text/html", "text/plain, text/html", "text/xsl"] {
         let (quilt, _) = fleet.store_quilt(&[("page", page.clone(), hidden)]).await;
@@ -205,7 +205,7 @@ async fn a_stored_type_cannot_hide_another() {
 
 #[tokio::test]
 async fn every_page_may_read_responses_and_errors_alike() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(9, 10)).await;
     for path in [format!("/cdn/{id}"), "/cdn/x".into(), "/nothing".into()] {
         let reply = fleet.get(&path).await;
@@ -229,7 +229,7 @@ async fn every_page_may_read_responses_and_errors_alike() {
 
 #[tokio::test]
 async fn a_request_keeps_the_id_its_viewer_gave_it() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let url = fleet.edge(0, "/cdn/nonsense");
     let asking = fleet.client.request(Method::GET, &url).header("x-request-id", "mine-1");
     let reply = asking.send().await;
@@ -240,7 +240,7 @@ async fn a_request_keeps_the_id_its_viewer_gave_it() {
 
 #[tokio::test]
 async fn other_methods_are_refused_with_those_there_are() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let url = fleet.edge(0, "/cdn/x");
     for method in [Method::POST, Method::PUT, Method::DELETE] {
         let reply = fleet.client.request(method, &url).body("x").send().await;

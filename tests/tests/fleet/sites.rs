@@ -271,9 +271,7 @@ async fn traffic_counts_under_the_vault_and_an_edge_restarts_without_a_control_p
     assert_eq!(total["bytes"], 3 * ("second page".len() + "first script".len()), "{total}");
 
     fleet.stop_control_plane().await;
-    fleet.cluster.restart_edge(0, |_| {}).await.unwrap();
-    let ready = format!("{}/readyz", fleet.cluster.edges()[0].admin_url);
-    eventually("the edge is ready", async || fleet.client.get(&ready).await.status == 200).await;
+    fleet.restart_edge(0, |_| {}).await;
     assert_served(&fleet).await;
     assert_serves(&fleet, HOST, "/app-2.js", "second script").await;
 }

@@ -71,7 +71,7 @@ async fn are_answered(fleet: &Fleet, probes: &[(&str, &[u16])]) {
 
 #[tokio::test]
 async fn a_length_is_one_number_or_the_request_is_refused() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let lengths = [
         "+5",
         "-5",
@@ -121,7 +121,7 @@ async fn a_length_is_one_number_or_the_request_is_refused() {
 
 #[tokio::test]
 async fn a_coding_that_is_not_plainly_chunked_is_refused_or_the_last() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let refused = [
         "transfer-encoding : chunked",
         "transfer-encoding\t: chunked",
@@ -164,7 +164,7 @@ async fn a_coding_that_is_not_plainly_chunked_is_refused_or_the_last() {
 
 #[tokio::test]
 async fn a_line_ends_with_both_of_its_bytes_or_the_request_is_refused() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     are_refused(
         &fleet,
         [
@@ -203,7 +203,7 @@ async fn a_line_ends_with_both_of_its_bytes_or_the_request_is_refused() {
 
 #[tokio::test]
 async fn names_and_values_have_no_bytes_that_others_read_differently() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let mut lines: Vec<Vec<u8>> = Vec::new();
     for byte in (0..=31u8).chain([127]) {
         lines.push([b"a", &[byte][..], b"b: c"].concat());
@@ -231,7 +231,7 @@ async fn names_and_values_have_no_bytes_that_others_read_differently() {
 
 #[tokio::test]
 async fn a_request_line_is_three_words_of_this_version() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let lines: [&[u8]; 22] = [
         b"GET  /status HTTP/1.1",
         b"GET /status  HTTP/1.1",
@@ -275,7 +275,7 @@ async fn a_request_line_is_three_words_of_this_version() {
 
 #[tokio::test]
 async fn one_host_is_named_and_the_answer_does_not_depend_on_it() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let home = "GET http://a.example/status HTTP/1.1\r\nhost: b.example\r\n\r\n";
     are_answered(
         &fleet,
@@ -301,7 +301,7 @@ async fn one_host_is_named_and_the_answer_does_not_depend_on_it() {
 
 #[tokio::test]
 async fn a_body_is_never_taken_for_a_request() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let length =
         |expect: &str| with(&format!("{expect}content-length: {}\r\n", HIDDEN.len()), HIDDEN);
     let chunked = |body: &str| with("transfer-encoding: chunked\r\n", body);
@@ -355,7 +355,7 @@ async fn a_body_is_never_taken_for_a_request() {
 
 #[tokio::test]
 async fn requests_on_one_connection_are_answered_in_their_order() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     fleet.fault_all(json!({"latency_ms": 100})).await;
     let id = fleet.store(wcdn_tests::bytes(1, 100)).await;
     let requests = format!(

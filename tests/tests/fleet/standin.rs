@@ -15,7 +15,7 @@ async fn get(fleet: &Fleet, path: &str) -> Reply {
 
 #[tokio::test]
 async fn a_blob_comes_with_the_headers_of_the_real_daemon() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(1, 100)).await;
     let reply = get(&fleet, &format!("/v1/blobs/{id}")).await;
     assert_eq!(reply.header("etag"), id.to_string(), "bare, against RFC 9110");
@@ -36,7 +36,7 @@ async fn a_blob_comes_with_the_headers_of_the_real_daemon() {
 
 #[tokio::test]
 async fn only_ranges_with_both_ends_are_served() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(2, 1_000);
     let id = fleet.store(body.clone()).await;
     let path = format!("/v1/blobs/{id}");
@@ -54,7 +54,7 @@ async fn only_ranges_with_both_ends_are_served() {
 
 #[tokio::test]
 async fn refusals_have_the_words_of_the_real_daemon() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(3, 10)).await;
     for (path, status, words) in [
         (
@@ -100,7 +100,7 @@ async fn refusals_have_the_words_of_the_real_daemon() {
 
 #[tokio::test]
 async fn the_publisher_answers_as_the_real_one_does() {
-    let fleet = Fleet::with(|topology| topology.max_body = 5_000).await;
+    let fleet = Fleet::single(|topology| topology.max_body = 5_000).await;
     let url = format!("{}/v1/blobs", fleet.publisher());
     let put = |query: &str, length| {
         let url = format!("{url}{query}");
@@ -130,7 +130,7 @@ async fn the_publisher_answers_as_the_real_one_does() {
 
 #[tokio::test]
 async fn faults_are_set_shown_and_cleared_and_misspelt_ones_refused() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(5, 100)).await;
     fleet.fault(0, json!({"status": 429})).await;
     let busy = get(&fleet, &format!("/v1/blobs/{id}")).await;
@@ -154,10 +154,10 @@ async fn faults_are_set_shown_and_cleared_and_misspelt_ones_refused() {
 async fn blobs_outlive_the_process_if_they_have_a_folder() {
     let home = tempfile::tempdir().unwrap();
     let kept = |topology: &mut wcdn_dev::Topology| topology.data = Some(home.path().to_owned());
-    let fleet = Fleet::with(kept).await;
+    let fleet = Fleet::single(kept).await;
     let body = bytes(6, 5_000);
     let id = fleet.store(body.clone()).await;
     fleet.stop().await;
-    let fleet = Fleet::with(kept).await;
+    let fleet = Fleet::single(kept).await;
     assert_eq!(fleet.get(&format!("/cdn/{id}")).await.body, body);
 }

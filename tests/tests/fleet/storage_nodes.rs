@@ -11,7 +11,7 @@ use wcdn_node::{
     storage_nodes::{Membership, StorageNodes},
 };
 use wcdn_proto::BlobId;
-use wcdn_tests::{Fleet, bytes, eventually};
+use wcdn_tests::{Fleet, bytes};
 use wcdn_walrus::{Encoding, FullNode, Headers, HttpClient, HttpOptions, SliverHashes};
 
 const RTT: Duration = Duration::from_millis(200);
@@ -66,10 +66,6 @@ async fn distant_nodes_verify_a_streamed_blob_and_supply_missing_rows_without_a_
         topology.control_plane = true;
         topology.encoding = Encoding::PUBLIC;
         topology.max_body = 64 << 20;
-    })
-    .await;
-    eventually("the edge knows the committee", || async {
-        fleet.metric("wcdn_storage_nodes", "").await == 3.0
     })
     .await;
     walrus(&fleet).set_storage_node_rtt(RTT);

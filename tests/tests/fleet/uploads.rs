@@ -29,7 +29,7 @@ pub(crate) async fn purchases(publisher: &str, id: &BlobId) -> u64 {
 
 #[tokio::test]
 async fn a_file_is_in_every_region_a_moment_after_it_was_uploaded() {
-    let (fleet, uploader) = fleet(|_| {}).await;
+    let (fleet, uploader) = fleet(|topology| topology.control.storing.preload = true).await;
     uploader.has_vault(json!({"name": "photos"})).await;
     let content = bytes(1, 70_000);
     let id = id_of(fleet.encoding, &content);
@@ -58,7 +58,7 @@ async fn a_file_is_in_every_region_a_moment_after_it_was_uploaded() {
 }
 
 #[tokio::test]
-async fn small_files_share_a_blob_and_each_is_served_as_what_it_is() {
+async fn small_files_share_a_quilt_and_keep_their_content_types() {
     // Long enough for all of them to come, on a machine that is busy.
     let delay = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::secs(3);
     let (fleet, uploader) = fleet(delay).await;
@@ -113,7 +113,7 @@ async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once
 }
 
 #[tokio::test]
-async fn whoever_wants_bytes_for_longer_has_them_for_longer_under_the_id_that_they_have() {
+async fn longer_storage_term_extends_the_blob_and_keeps_its_id() {
     let (_fleet, uploader) = fleet(|topology| {
         topology.control.storing.quilt_delay = Span::millis(50);
         // Which epoch it is, it knows all the same.
@@ -138,7 +138,7 @@ async fn whoever_wants_bytes_for_longer_has_them_for_longer_under_the_id_that_th
 }
 
 #[tokio::test]
-async fn what_no_publisher_takes_fails_in_the_end_and_is_tried_anew_when_it_comes_again() {
+async fn file_rejected_by_all_publishers_fails_and_is_retried_on_reupload() {
     let soon = |topology: &mut Topology| topology.control.storing.give_up_after = Span::secs(1);
     let (fleet, uploader) = fleet(soon).await;
     uploader.has_vault(json!({"name": "photos"})).await;
@@ -160,7 +160,7 @@ async fn what_no_publisher_takes_fails_in_the_end_and_is_tried_anew_when_it_come
 }
 
 #[tokio::test]
-async fn a_day_costs_no_more_than_it_may() {
+async fn daily_spending_stays_within_the_budget() {
     let (fleet, uploader) = fleet(|topology| {
         // One file, and not two, at what they may cost.
         topology.control.storing.epochs = 1;
@@ -181,7 +181,7 @@ async fn a_day_costs_no_more_than_it_may() {
 }
 
 #[tokio::test]
-async fn what_is_to_be_renewed_is_stored_again_before_its_end_once_and_within_the_budget() {
+async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
     let (fleet, uploader) = fleet(|topology| {
         // So that it is looked often which one it is.
         topology.epoch_duration = Duration::from_millis(500);
@@ -224,7 +224,7 @@ async fn what_is_to_be_renewed_is_stored_again_before_its_end_once_and_within_th
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_control_plane_that_is_killed_while_a_file_is_certified_goes_on_and_pays_nothing_twice() {
+async fn publishing_resumes_after_a_control_plane_kill_without_paying_twice() {
     let data = tempfile::tempdir().unwrap();
     let mut topology = Topology::for_tests();
     short_timeouts(&mut topology);

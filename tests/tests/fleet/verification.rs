@@ -8,7 +8,7 @@ use wcdn_tests::{Fleet, bytes, eventually};
 
 #[tokio::test]
 async fn without_checking_a_blob_is_served_as_its_origin_sends_it_and_says_so() {
-    let fleet = Fleet::with(|topology| topology.edge.verify.mode = Mode::Off).await;
+    let fleet = Fleet::single(|topology| topology.edge.verify.mode = Mode::Off).await;
     let id = fleet.store(bytes(1, 9_000)).await;
     fleet.fault_all(json!({"corrupt": true})).await;
     for cache in ["MISS", "HIT"] {
@@ -21,7 +21,7 @@ async fn without_checking_a_blob_is_served_as_its_origin_sends_it_and_says_so() 
 
 #[tokio::test]
 async fn a_lie_that_was_cut_is_never_completed_with_the_truth() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(3, 2_500_000)).await;
     fleet.fault_all(json!({"corrupt": true})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
@@ -40,7 +40,7 @@ async fn a_lie_that_was_cut_is_never_completed_with_the_truth() {
 
 #[tokio::test]
 async fn strict_serves_nothing_that_it_cannot_check() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.verify.mode = Mode::Strict;
         topology.edge.verify.max = ByteSize::mib(1);
     })
@@ -59,7 +59,7 @@ async fn strict_serves_nothing_that_it_cannot_check() {
 
 #[tokio::test]
 async fn when_workers_are_busy_auto_serves_with_a_label_and_checks_later() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.encoding = wcdn_walrus::Encoding::PUBLIC;
         topology.edge.verify.workers = 1;
         topology.edge.verify.wait = Span::millis(1);
@@ -100,7 +100,7 @@ async fn when_workers_are_busy_auto_serves_with_a_label_and_checks_later() {
 
 #[tokio::test]
 async fn a_late_check_that_fails_takes_the_blob_away_and_accuses_its_origin() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.encoding = wcdn_walrus::Encoding::PUBLIC;
         topology.edge.verify.workers = 1;
         topology.edge.verify.wait = Span::millis(1);

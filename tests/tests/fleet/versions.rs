@@ -94,7 +94,6 @@ async fn an_event_of_a_newer_version_is_passed_over_or_taken_for_a_purge_of_ever
     })
     .await;
     let operator = fleet.operator();
-    operator.sees(3).await;
     let id = fleet.store(bytes(1, 10_000)).await;
     for edge in 0..3 {
         get(&fleet, edge, &id).await;

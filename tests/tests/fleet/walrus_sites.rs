@@ -2,6 +2,8 @@
 
 #[path = "walrus_sites/content.rs"]
 mod content;
+#[path = "walrus_sites/deleted_blobs.rs"]
+mod deleted_blobs;
 #[path = "walrus_sites/full_nodes.rs"]
 mod full_nodes;
 #[path = "walrus_sites/limits.rs"]
@@ -10,10 +12,14 @@ mod limits;
 mod names;
 #[path = "walrus_sites/operations.rs"]
 mod operations;
+#[path = "walrus_sites/replicas.rs"]
+mod replicas;
 #[path = "walrus_sites/routing.rs"]
 mod routing;
 #[path = "walrus_sites/updates.rs"]
 mod updates;
+
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use http::StatusCode;
@@ -45,6 +51,12 @@ fn full_node(fleet: &Fleet, n: usize) -> &FullNode {
 /// Returns the faults of a full node whose proxy fails every call with `status`.
 fn failing_with(status: StatusCode) -> FullNodeFaults {
     FullNodeFaults { status: Some(status), ..FullNodeFaults::default() }
+}
+
+/// Returns the faults of a load balancer whose replicas are this many milliseconds behind.
+fn lagging_by(lags_ms: &[u64]) -> FullNodeFaults {
+    let replica_lags = lags_ms.iter().copied().map(Duration::from_millis).collect();
+    FullNodeFaults { replica_lags, ..FullNodeFaults::default() }
 }
 
 /// Waits until a full node has received `count` more calls to `method`.

@@ -15,12 +15,13 @@ use wcdn_tests::{
     operator::Operator,
     program::EdgeProcess,
     storm::{Caller, Storm, any_blob},
+    timed,
 };
 
 const EDGES: usize = 3;
 
-/// How long what takes milliseconds may take on a machine that compiles meanwhile. Microseconds.
-const QUICKLY_US: u64 = 5_000_000;
+/// Time limit for an edge to apply a purge.
+const QUICKLY: Duration = Duration::from_secs(5);
 
 /// A system that keeps everything in a folder.
 async fn fleet() -> (Fleet, TempDir) {
@@ -34,7 +35,6 @@ async fn fleet() -> (Fleet, TempDir) {
         topology.control.receipts.lost_after = Span::secs(60);
     })
     .await;
-    fleet.operator().sees(EDGES).await;
     (fleet, data)
 }
 
@@ -142,7 +142,7 @@ async fn purges_that_were_acknowledged_hold_when_the_control_plane_restarts_amon
     let caller = Caller::new(control_plane.grpc, &control_plane.key);
     let operator = fleet.operator();
     let down = async |fleet: &mut Fleet| fleet.cluster.stop_control_plane().await;
-    let up = async |fleet: &mut Fleet| fleet.cluster.start_control_plane(None).await.unwrap();
+    let up = async |fleet: &mut Fleet| fleet.start_control_plane().await;
     survive(&mut fleet, &caller, &operator, down, up).await;
 }
 
@@ -177,7 +177,7 @@ fn put_back_by_hand(copy: &Path, store: &Path) {
 async fn assert_begins_anew(fleet: &Fleet, before: u64, blocked: &[BlobId]) -> u64 {
     let operator = fleet.operator();
     eventually("a new log begins", || async { operator.head().await.epoch > before }).await;
-    operator.sees(EDGES).await;
+    fleet.settle().await;
     let held = fleet.held_everywhere(0..3).await;
     operator.purge(&held).await;
     assert_fetched_again(fleet, &held).await;
@@ -189,7 +189,7 @@ async fn assert_begins_anew(fleet: &Fleet, before: u64, blocked: &[BlobId]) -> u
 }
 
 #[tokio::test]
-async fn a_control_plane_that_was_set_back_purges_everywhere_and_no_block_is_lost() {
+async fn restored_control_plane_purges_all_edges_and_loses_no_block() {
     let (mut fleet, data) = fleet().await;
     let (store, copy) = (store(&data), data.path().join("copy.db"));
     let blocked = fleet.held_everywhere(200..202).await;
@@ -204,20 +204,20 @@ async fn a_control_plane_that_was_set_back_purges_everywhere_and_no_block_is_los
 
     fleet.cluster.stop_control_plane().await;
     put_back_by_hand(&copy, &store);
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
     let epoch = assert_begins_anew(&fleet, epoch, &blocked).await;
 
     fleet.cluster.stop_control_plane().await;
     commands::restore(&copy, &kept_in(&store)).await.unwrap();
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
     assert_begins_anew(&fleet, epoch, &blocked).await;
     assert_eq!(fleet.operator().blocks().await, [blocked[0].to_string()]);
 }
 
 #[tokio::test]
-async fn a_purge_of_a_hundred_thousand_ids_is_complete_and_hits_nobody_else() {
-    const COUNT: usize = 100_000;
+async fn timed_a_large_purge_completes_and_removes_nothing_else() {
     const MIB: u64 = 1 << 20;
+    let count: usize = timed::size(10_000, 100_000);
     let (mut fleet, data) = fleet().await;
     let edge = EdgeProcess::of(&fleet, data.path(), "us-west-9", |_| {}).await;
     let seat = Seat::of(fleet.cluster.control_plane().unwrap(), data.path());
@@ -228,7 +228,7 @@ async fn a_purge_of_a_hundred_thousand_ids_is_complete_and_hits_nobody_else() {
     let bystanders = fleet.held_everywhere(0..40).await;
     let purged = fleet.held_everywhere(300..310).await;
     let mut ids = purged.clone();
-    ids.resize_with(COUNT, any_blob);
+    ids.resize_with(count, any_blob);
     for id in &ids[..purged.len()] {
         // A node by itself, of which it can be told how much memory it takes.
         fleet.client.get_into_memory(&format!("{}/cdn/{id}", edge.url)).await;
@@ -236,7 +236,7 @@ async fn a_purge_of_a_hundred_thousand_ids_is_complete_and_hits_nobody_else() {
     let before = [process.peak_memory(), edge.peak_memory()];
 
     let change = operator.begin_purge(&ids).await;
-    assert_eq!(change.ids, COUNT as u64);
+    assert_eq!(change.ids, count as u64);
     // It is asked again and again: a machine that compiles may be too slow for a stream's pings.
     eventually("every node applied it, and told what it removed", || async {
         let receipt = operator.receipt(&change).await;
@@ -249,7 +249,7 @@ async fn a_purge_of_a_hundred_thousand_ids_is_complete_and_hits_nobody_else() {
     assert_fetched_again(&fleet, &purged).await;
     for edge in 0..EDGES {
         let slots = fleet.metric_of(edge, "wcdn_events_removed_slots", "").await;
-        assert!(slots > 90_000.0 && slots <= COUNT as f64, "{slots}");
+        assert!(slots > 0.9 * count as f64 && slots <= count as f64, "{slots}");
     }
     // The node's table of removals alone has 8 MiB, and 100,000 that are known by id some 6.
     let after = [process.peak_memory(), edge.peak_memory()];
@@ -258,7 +258,7 @@ async fn a_purge_of_a_hundred_thousand_ids_is_complete_and_hits_nobody_else() {
 }
 
 #[tokio::test]
-async fn nothing_hangs_on_the_control_planes_clock() {
+async fn timed_purges_do_not_depend_on_the_control_plane_clock() {
     const HOUR: u64 = 3_600;
     let (fleet, mut seat, _data) = fleet_and_seat().await;
     let ids = fleet.held_everywhere(0..3).await;
@@ -285,7 +285,9 @@ async fn assert_purges(fleet: &Fleet, operator: &Operator, ids: &[BlobId], by_it
         let committed = receipt.change.as_ref().unwrap().committed_at_ms / 1_000;
         assert!(committed.abs_diff(by_its_clock) < 60, "{committed} is not {by_its_clock}");
         for line in &receipt.nodes {
-            assert!(line.applied_after_us < QUICKLY_US, "{line:?}");
+            // A clock that is an hour off must not show here.
+            assert!(line.applied_after_us < 600_000_000, "{line:?}");
+            timed::assert_within(Duration::from_micros(line.applied_after_us), QUICKLY);
         }
         assert_fetched_again(fleet, ids).await;
         for edge in 0..EDGES {
@@ -309,7 +311,11 @@ async fn pinged(line: &mut Line) -> Option<Vec<u8>> {
 
 #[tokio::test]
 async fn a_peer_that_answers_late_is_kept_and_one_that_does_not_is_cut() {
-    let (fleet, _data) = fleet().await;
+    let fleet = Fleet::single(|topology| {
+        topology.control_plane = true;
+        topology.use_production_liveness();
+    })
+    .await;
     let address = fleet.cluster.control_plane().unwrap().grpc;
     let late = async {
         let mut line = Line::open(address, &[]).await;

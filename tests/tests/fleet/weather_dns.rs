@@ -15,6 +15,7 @@ use wcdn_tests::{
     dns::NameServer,
     eventually,
     script::{self, ScriptedOrigin},
+    timed,
 };
 use wcdn_walrus::blob_id;
 
@@ -65,7 +66,7 @@ impl Named {
 }
 
 #[tokio::test]
-async fn a_silent_dns_fails_misses_in_time_by_name_and_heals() {
+async fn timed_a_silent_dns_fails_misses_in_time_by_name_and_heals() {
     let named = Named::start().await;
     named.dns.name("origin.test", &["127.0.0.1"]);
     named.dns.silent(true);
@@ -73,7 +74,7 @@ async fn a_silent_dns_fails_misses_in_time_by_name_and_heals() {
     let path = format!("/cdn/{}", named.id);
     let start = Instant::now();
     let reply = fleet.get(&path).await;
-    assert!(start.elapsed() < Duration::from_secs(5), "its deadline is 300 ms");
+    timed::assert_within(start.elapsed(), Duration::from_secs(5));
     assert_eq!((reply.status, reply.code().as_str()), (StatusCode::BAD_GATEWAY, "ORIGINS_FAILED"));
     let message = reply.json()["error"]["message"].as_str().unwrap().to_owned();
     let why = "named: cannot resolve origin.test: DNS lookup timed out after 300ms";

@@ -18,7 +18,9 @@ use wcdn_proto::{
         edge::v1::{Lie, OriginTraffic, Report},
     },
 };
-use wcdn_tests::{Fleet, bytes, eventually, forged::ForgedNode, operator::Operator, relay::Relay};
+use wcdn_tests::{
+    Fleet, bytes, eventually, forged::ForgedNode, operator::Operator, relay::Relay, timed,
+};
 
 use crate::health::{fleet, impatient};
 
@@ -230,7 +232,7 @@ async fn a_node_with_bad_memory_that_accuses_everybody_ejects_nobody() {
 }
 
 #[tokio::test]
-async fn who_lies_to_an_edge_is_ejected_for_all_and_returns_when_it_is_honest_again() {
+async fn timed_who_lies_to_an_edge_is_ejected_for_all_and_returns_when_it_is_honest_again() {
     let fleet = fleet(|topology| topology.control.health.return_after = 2).await;
     let operator = fleet.operator();
     fleet.fault(2, json!({"corrupt": true})).await;
@@ -243,8 +245,7 @@ async fn who_lies_to_an_edge_is_ejected_for_all_and_returns_when_it_is_honest_ag
         })
         .await;
     }
-    let took = met.elapsed();
-    assert!(took < Duration::from_secs(15), "it took {took:?}");
+    timed::assert_within(met.elapsed(), Duration::from_secs(15));
     operator.sees_origin("aggregator-3", OriginState::Ejected).await;
     let health = operator.health_of("aggregator-3").await;
     assert_eq!(health.reason, "returned data that does not match the blob ID");

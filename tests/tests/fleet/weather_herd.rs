@@ -10,7 +10,7 @@ use wcdn_tests::{Fleet, bytes, eventually};
 async fn five_hundred_viewers_of_a_cold_blob_do_not_notice_that_its_origin_dies_halfway() {
     // The same blob with another origin dying each time: once it is the one that is asked.
     for (bad, length) in [(0, 900_000), (1, 900_000), (2, 900_000), (0, 3_000_000)] {
-        let fleet = Fleet::with(|topology| {
+        let fleet = Fleet::single(|topology| {
             topology.edge.limits.max_connections_per_client = 1_000;
         })
         .await;
@@ -34,7 +34,7 @@ async fn five_hundred_viewers_of_a_cold_blob_do_not_notice_that_its_origin_dies_
 
 #[tokio::test]
 async fn a_full_disk_costs_lines_of_the_log_and_nothing_else() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         topology.edge.access_log.to = PathBuf::from("/dev/full");
     })
     .await;

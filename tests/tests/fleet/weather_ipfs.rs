@@ -11,7 +11,7 @@ use wcdn_proto::{BlobId, Span};
 use wcdn_tests::{
     Fleet, bytes,
     client::{Client, Reply},
-    eventually,
+    eventually, timed,
 };
 
 use crate::{
@@ -40,7 +40,7 @@ async fn all_served(fleet: &Fleet, seeds: std::ops::Range<u64>, length: usize, w
 }
 
 #[tokio::test]
-async fn one_gateway_lies_one_is_dead_and_one_is_slow_and_viewers_get_what_is_right() {
+async fn viewers_get_correct_bytes_with_corrupt_dead_and_slow_gateways() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     fleet.fault_gateway(0, json!({"corrupt": true})).await;
     fleet.fault_gateway(1, json!({"refuse": true})).await;
@@ -112,7 +112,7 @@ async fn where_every_gateway_lies_nothing_wrong_is_sent() {
 }
 
 #[tokio::test]
-async fn when_gateways_are_busy_viewers_are_told_when_to_come_again_and_hits_go_on() {
+async fn busy_gateways_give_503_with_retry_after_and_hits_are_still_served() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let known = format!("/ipfs/{}", fleet.ipfs().add_file(&bytes(1, 5_000)));
     fleet.client.get_into_memory(&fleet.edge(0, &known)).await;
@@ -157,7 +157,7 @@ async fn an_upload_has_the_cid_that_ipfs_gives_it() {
 }
 
 #[tokio::test]
-async fn a_blob_that_no_aggregator_gives_comes_from_ipfs_and_is_checked() {
+async fn blob_missing_from_aggregators_is_fetched_from_ipfs_and_verified() {
     let (fleet, uploader) = with_uploads(|_| {}).await;
     let content = bytes(1, 600_000);
     let file = uploaded(&fleet, &uploader, "a", &content).await;
@@ -175,7 +175,7 @@ async fn a_blob_that_no_aggregator_gives_comes_from_ipfs_and_is_checked() {
 }
 
 #[tokio::test]
-async fn a_cid_that_no_gateway_gives_comes_from_walrus() {
+async fn timed_a_cid_that_no_gateway_gives_comes_from_walrus() {
     let (fleet, uploader) = with_uploads(|_| {}).await;
     for (name, length, faults) in [
         ("one block", 70_000, json!({})),
@@ -190,7 +190,7 @@ async fn a_cid_that_no_gateway_gives_comes_from_walrus() {
         let reply = fleet.get(&url).await;
         assert!(is_right(&reply, &content), "{name}: {reply:?}");
         assert_eq!(reply.header("x-source"), "walrus", "{name}");
-        assert!(began.elapsed() < Duration::from_secs(8), "{name}: {:?}", began.elapsed());
+        timed::assert_within(began.elapsed(), Duration::from_secs(8));
         // It is only the control plane's word.
         assert_eq!(reply.header("cache-control"), "public, max-age=60", "{name}");
         assert!(is_right(&fleet.get(&url).await, &content), "{name}, again");
@@ -198,7 +198,7 @@ async fn a_cid_that_no_gateway_gives_comes_from_walrus() {
 }
 
 #[tokio::test]
-async fn what_is_withheld_does_not_come_back_by_its_other_name() {
+async fn blocked_blob_is_also_blocked_by_its_cid() {
     let (fleet, uploader) = with_uploads(|_| {}).await;
     let content = bytes(1, 70_000);
     let file = uploaded(&fleet, &uploader, "a", &content).await;
@@ -212,7 +212,7 @@ async fn what_is_withheld_does_not_come_back_by_its_other_name() {
 }
 
 #[tokio::test]
-async fn a_cid_that_is_withheld_does_not_come_from_walrus() {
+async fn blocked_cid_is_not_served_from_walrus() {
     let (fleet, uploader) = with_uploads(|_| {}).await;
     let content = bytes(1, 70_000);
     let file = uploaded(&fleet, &uploader, "a", &content).await;
@@ -252,7 +252,7 @@ async fn an_upload_is_withheld_under_every_address_whichever_of_its_names_is_blo
 }
 
 #[tokio::test]
-async fn what_runs_from_walrus_is_cut_by_the_cid_that_was_asked_for() {
+async fn blocking_a_cid_aborts_its_in_flight_responses_from_walrus() {
     // More than the sockets and windows between the two hold.
     const LENGTH: usize = 24 << 20;
     let (fleet, uploader) = with_uploads(|topology| topology.max_body = LENGTH).await;

@@ -17,7 +17,7 @@ use crate::{
 };
 
 #[tokio::test]
-async fn without_a_control_plane_names_lead_on_also_after_a_restart() {
+async fn names_resolve_without_a_control_plane_even_after_a_restart() {
     let (mut fleet, owner) = uploads::fleet(|_| {}).await;
     for (name, access) in [("notes", "public"), ("photos", "private")] {
         owner.has_vault(json!({"name": name, "access": access})).await;
@@ -34,12 +34,7 @@ async fn without_a_control_plane_names_lead_on_also_after_a_restart() {
     fleet.stop_control_plane().await;
     for is_restarted in [false, true] {
         if is_restarted {
-            fleet.cluster.restart_edge(0, |_| {}).await.unwrap();
-            let ready = format!("{}/readyz", fleet.cluster.edges()[0].admin_url);
-            eventually("the edge is ready", async || {
-                fleet.client.get(&ready).await.status == StatusCode::OK
-            })
-            .await;
+            fleet.restart_edge(0, |_| {}).await;
         }
         assert_leads(&fleet, "/cdn/n/notes/c.txt", "first").await;
         assert_leads(&fleet, "/cdn/n/notes/b.txt", "second").await;
@@ -101,7 +96,7 @@ async fn a_name_that_moves_a_thousand_times_ends_everywhere_where_it_was_moved_l
 }
 
 #[tokio::test]
-async fn whoever_guesses_names_is_slowed_down_and_the_control_plane_hears_little_of_it() {
+async fn name_guessing_is_rate_limited_and_spares_the_control_plane() {
     const GUESSES: usize = 300;
     let (fleet, owner) = uploads::fleet(|topology| {
         topology.edge.limits.misses_per_client = 1;

@@ -12,6 +12,7 @@ use wcdn_tests::{
     bytes, eventually,
     far::{CONTROL_PLANE, Far, in_wan},
     operator::{Operator, line},
+    timed,
     wan::Weather,
 };
 
@@ -85,7 +86,7 @@ async fn with_a_fifth_lost_and_a_tenth_of_a_second_away_every_purge_is_complete(
 }
 
 #[tokio::test]
-async fn a_region_that_is_cut_off_serves_with_a_label_and_purges_when_it_is_healed() {
+async fn timed_a_region_that_is_cut_off_serves_with_a_label_and_purges_when_it_is_healed() {
     let far = with_a_short_lease(false).await;
     let (operator, id) = (far.fleet.operator(), far.fleet.held_everywhere(0..1).await[0]);
     let unseen = far.fleet.store(bytes(9, 500)).await;
@@ -115,9 +116,13 @@ async fn a_region_that_is_cut_off_serves_with_a_label_and_purges_when_it_is_heal
 }
 
 #[tokio::test]
-async fn a_region_that_is_cut_off_for_half_a_minute_is_lost_and_misses_nothing_in_the_end() {
+async fn timed_a_region_that_is_cut_off_for_half_a_minute_is_lost_and_misses_nothing_in_the_end() {
     const CUT: Duration = Duration::from_secs(30);
-    let far = Far::start(all_ways(Duration::from_millis(5)), 1, |_| {}).await;
+    let far = Far::start(all_ways(Duration::from_millis(5)), 1, |topology| {
+        // The sessions must end, and the edge must be lost, within the cut.
+        topology.use_production_liveness();
+    })
+    .await;
     let (operator, ids) = (far.fleet.operator(), far.fleet.held_everywhere(0..20).await);
     far.cut_off(LAST);
     let healed_at = Instant::now() + CUT;
@@ -162,11 +167,12 @@ async fn assert_converges(far: &Far, operator: &Operator, id: &BlobId, change: &
     })
     .await;
     eventually("the receipt says so", || async { operator.receipt(change).await.complete }).await;
-    assert!(applied < QUICKLY && healed.elapsed() < 2 * QUICKLY, "{applied:?}");
+    timed::assert_within(applied, QUICKLY);
+    timed::assert_within(healed.elapsed(), 2 * QUICKLY);
 }
 
 #[tokio::test]
-async fn a_strict_region_that_is_cut_off_serves_nothing_and_is_fenced_in_receipts() {
+async fn timed_a_strict_region_that_is_cut_off_serves_nothing_and_is_fenced_in_receipts() {
     let far = with_a_short_lease(true).await;
     let (operator, id) = (far.fleet.operator(), far.fleet.held_everywhere(0..1).await[0]);
     far.cut_off(LAST);

@@ -54,7 +54,7 @@ async fn all_served(fleet: &Fleet, seeds: std::ops::Range<u64>) {
 
 #[tokio::test]
 async fn a_slow_origin_costs_a_hedge_or_a_few_and_then_is_asked_last() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     all_served(&fleet, 0..30).await;
     let before = requests(&fleet, 0).await;
     assert!(before > 0, "it was asked as any other");
@@ -68,7 +68,7 @@ async fn a_slow_origin_costs_a_hedge_or_a_few_and_then_is_asked_last() {
 
 #[tokio::test]
 async fn an_origin_slow_now_and_then_is_hedged_within_the_budget() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     all_served(&fleet, 0..30).await;
     fleet.fault(1, json!({"latency_ms": 3_600_000, "latency_share": 0.1})).await;
     all_served(&fleet, 100..220).await;
@@ -88,7 +88,7 @@ async fn an_origin_that_fails_is_soon_left_alone() {
         (json!({"status": 500}), "refused", 5.0),
         (json!({"status": 429}), "busy", 3.0),
     ] {
-        let fleet = Fleet::start().await;
+        let fleet = Fleet::single(|_| {}).await;
         fleet.fault(2, fault.clone()).await;
         all_served(&fleet, 0..40).await;
         let labels = format!("origin=\"aggregator-3\",outcome=\"{outcome}\"");
@@ -100,7 +100,7 @@ async fn an_origin_that_fails_is_soon_left_alone() {
 
 #[tokio::test]
 async fn a_flapping_origin_is_never_seen_by_viewers() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single(|_| {}).await;
     fleet.fault(0, json!({"error_rate": 0.5})).await;
     all_served(&fleet, 0..60).await;
     for seeds in [100..110, 110..120, 120..130] {
@@ -164,7 +164,7 @@ async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
 
 #[tokio::test]
 async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
-    let fleet = Fleet::with(|topology| topology.edge.fetch.hedge = 0.0).await;
+    let fleet = Fleet::single(|topology| topology.edge.fetch.hedge = 0.0).await;
     fleet.fault(0, json!({"refuse": true})).await;
     all_served(&fleet, 0..10).await;
     assert_eq!(state(&fleet, 0).await, "ejected");
@@ -182,7 +182,7 @@ async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
 
 #[tokio::test]
 async fn no_origin_is_asked_more_at_once_than_it_may_be() {
-    let fleet = Fleet::with(|topology| topology.edge.fetch.max_per_origin = 2).await;
+    let fleet = Fleet::single(|topology| topology.edge.fetch.max_per_origin = 2).await;
     let blobs = store(&fleet, 0..12).await;
     fleet.fault_all(json!({"latency_ms": 500})).await;
     let paths: Vec<_> = blobs.iter().map(|(id, _)| format!("/cdn/{id}")).collect();

@@ -17,6 +17,7 @@ use wcdn_tests::{
     region::{NODES, get, know_each_other, owners, peered, reading_through_each_other},
     relay::Relay,
     signal::Signal,
+    timed,
     wan::Weather,
 };
 
@@ -69,11 +70,14 @@ impl Trio {
     /// Two hundred viewers at the two nodes that do not own a blob; when what they read comes through
     /// the owner, and origins stand still, `befall` befalls it.
     async fn while_two_hundred_read(&self, id: &BlobId, seed: u64, befall: impl FnOnce(usize)) {
-        // Whoever is asked to go on takes its time, too.
         self.fleet.fault_all(json!({"stall_at": MIDDLE, "latency_ms": 5_000})).await;
         let [owner, second, third] = owners(id)[..] else { panic!("three nodes") };
         let viewers = (0..200).map(|n| self.get([second, third][n % 2], id, seed));
         let befalling = async {
+            // The owner's first request stalls, and it must not be able to resume the blob elsewhere.
+            eventually("the owner fetches the blob", async || self.fleet.fetches(id).await > 0)
+                .await;
+            self.fleet.fault_all(json!({"latency_ms": 3_600_000})).await;
             for edge in [second, third] {
                 eventually("bytes come through the owner", || async {
                     let read = self.edges[edge].metric("wcdn_peer_bytes_total", "").await;
@@ -82,8 +86,8 @@ impl Trio {
                 })
                 .await;
             }
-            self.fleet.fault_all(json!({})).await;
             befall(owner);
+            self.fleet.fault_all(json!({})).await;
         };
         join(join_all(viewers), befalling).await;
         // The second may go to origins even sooner, when the third asks it.
@@ -138,7 +142,7 @@ async fn an_owner_that_hangs_under_two_hundred_viewers_is_missed_by_none() {
 }
 
 #[tokio::test]
-async fn an_owner_that_hangs_before_it_answers_costs_seconds_once() {
+async fn timed_an_owner_that_hangs_before_it_answers_costs_seconds_once() {
     let trio = Trio::start().await;
     let (seed, id) = owned_by(&trio.fleet, 0, 200..230).await;
     const MORE: u64 = 6;
@@ -149,7 +153,7 @@ async fn an_owner_that_hangs_before_it_answers_costs_seconds_once() {
     trio.edges[0].signal(Signal::Stop);
     let began = Instant::now();
     join(trio.get(1, &id, seed), trio.get(2, &id, seed)).await;
-    assert!(began.elapsed() < Duration::from_secs(15), "{:?}", began.elapsed());
+    timed::assert_within(began.elapsed(), Duration::from_secs(15));
     let asked = async || {
         trio.edges[1].metric("wcdn_peer_requests_total", "").await
             - trio.edges[1].metric("wcdn_peer_requests_total", "found").await
@@ -194,6 +198,7 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
     let fleet = peered(|topology| {
         topology.peer_ways = ways.iter().map(Relay::address).collect();
         topology.edge.peer.connect_timeout = Span::secs(1);
+        topology.edge.liveness = wcdn_proto::Liveness::Production;
     })
     .await;
     for (way, edge) in ways.iter().zip(fleet.cluster.edges()) {

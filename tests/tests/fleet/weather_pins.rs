@@ -10,7 +10,7 @@ use wcdn_dev::Topology;
 use wcdn_proto::{BlobId, ByteSize, Span, pb::admin::v1::PinState};
 use wcdn_tests::{
     Fleet, bytes, client::Client, eventually, operator::Operator, program::EdgeProcess,
-    redis::Redis,
+    redis::Redis, timed,
 };
 use wcdn_walrus::{Encoding, blob_id};
 
@@ -134,7 +134,6 @@ async fn pins_outlast_a_restart_of_everything() {
         })
         .await;
         let operator = fleet.operator();
-        operator.sees(3).await;
         (fleet, operator)
     };
     let (before, operator) = start().await;
@@ -208,12 +207,12 @@ fn stored(data: &Path, count: u32, encoding: Encoding) -> Vec<BlobId> {
 }
 
 #[tokio::test]
-async fn ten_thousand_pins_are_held_in_bounded_time_and_memory() {
-    const PINS: u32 = 10_000;
+async fn timed_many_pins_are_held_in_bounded_memory_while_viewers_are_served() {
+    let pins: u32 = timed::size(1_000, 10_000);
     let data = tempfile::tempdir().unwrap();
     // Checks are not the question: a code of a hundred shards would take most of the time.
     let encoding = Encoding::new(10).unwrap();
-    let ids = stored(data.path(), PINS, encoding);
+    let ids = stored(data.path(), pins, encoding);
     let fleet = Fleet::with(|topology| {
         topology.edges_per_region = 0;
         topology.control_plane = true;
@@ -240,7 +239,7 @@ async fn ten_thousand_pins_are_held_in_bounded_time_and_memory() {
         loop {
             let asked = Instant::now();
             assert_eq!(client.get(&url).await.status, StatusCode::OK);
-            assert!(asked.elapsed() < Duration::from_secs(5), "viewers come first");
+            timed::assert_within(asked.elapsed(), Duration::from_secs(5));
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
@@ -248,14 +247,14 @@ async fn ten_thousand_pins_are_held_in_bounded_time_and_memory() {
         told = operator.settled_pins(&ids) => told,
         () = serving => unreachable!("it goes on"),
     };
-    assert_eq!(told.held, PINS, "{told:?}");
+    assert_eq!(told.held, pins, "{told:?}");
     println!(
-        "{PINS} pins held after {:?}, {} MiB at most",
+        "{pins} pins held after {:?}, {} MiB at most",
         begun.elapsed(),
         edge.peak_memory() >> 20
     );
     assert!(edge.peak_memory() < 256 << 20, "{} bytes", edge.peak_memory());
-    for id in ids.iter().step_by(997) {
+    for id in ids.iter().step_by(timed::size(97, 997)) {
         assert_ready(&edge, id).await;
     }
     operator.unpin(&ids).await;

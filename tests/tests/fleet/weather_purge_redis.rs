@@ -47,7 +47,6 @@ impl Scene {
         })
         .await;
         let operator = fleet.operator();
-        operator.sees(6).await;
         let [purged, bystander] =
             [shared(&fleet, redis, PURGED).await, shared(&fleet, redis, BYSTANDER).await];
         let (before, fetched) = (redis.copy().await, fleet.fetches(&bystander).await);
@@ -216,7 +215,6 @@ async fn a_fresh_log_believes_nothing_that_an_old_redis_holds() {
         redis.serve(topology);
     })
     .await;
-    fleet.operator().sees(3).await;
     for (id, (seed, length)) in [(scene.purged, PURGED), (scene.bystander, BYSTANDER)] {
         assert_eq!(fleet.store(bytes(seed, length)).await, id);
         let first = get(&fleet, 0, &id).await;

@@ -189,7 +189,6 @@ async fn who_stole_the_clusters_key_cannot_make_anything_true() {
         topology.edge.cluster.strict = true;
     })
     .await;
-    fleet.operator().sees(EDGES).await;
     let first = fleet.store(bytes(1_000, 9)).await;
     for edge in 0..EDGES {
         eventually("the head is confirmed", || async {

@@ -152,7 +152,7 @@ async fn a_frame_that_does_not_end_ends_the_connection() {
 
 #[tokio::test]
 async fn a_viewer_that_waits_for_an_origin_is_not_cut_for_it() {
-    let fleet = Fleet::with(quick).await;
+    let fleet = Fleet::single(quick).await;
     let body = bytes(2, 50_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"latency_ms": 2_000})).await;
@@ -297,7 +297,7 @@ async fn window_updates_do_not_truncate_the_last_response_of_a_drain() {
 
 #[tokio::test]
 async fn a_listener_that_takes_what_it_plays_is_served_to_the_end() {
-    let fleet = Fleet::with(|topology| {
+    let fleet = Fleet::single(|topology| {
         quick(topology);
         topology.edge.limits.send_timeout = Span::secs(2);
         topology.edge.limits.min_send_rate = ByteSize::new(128 << 10);

@@ -46,8 +46,11 @@ type Uses = BTreeMap<String, BTreeSet<String>>;
 /// A path from the root of a crate.
 type ItemPath = Vec<String>;
 
+/// The paths that each file names.
+type Imports = BTreeMap<ItemPath, BTreeSet<ItemPath>>;
+
 /// Returns the paths within the crate that each of its files names.
-fn imports(krate: &str) -> BTreeMap<ItemPath, BTreeSet<ItemPath>> {
+fn imports(krate: &str) -> Imports {
     let source = Path::new(ROOT).join(krate).join("src");
     let (mut imports, mut folders) = (BTreeMap::new(), vec![source.clone()]);
     while let Some(folder) = folders.pop() {
@@ -82,14 +85,29 @@ fn uses(krate: &str) -> Uses {
 }
 
 /// Returns the dependencies between files, except those of a file on the modules that contain it.
-fn file_uses(krate: &str) -> Uses {
-    let imports = imports(krate);
-    let file_of = |path: &ItemPath| imports.keys().rfind(|file| path.starts_with(file));
+fn file_uses(imports: &Imports) -> Uses {
     let uses = imports.iter().map(|(module, paths)| {
-        let files = paths.iter().filter_map(file_of).filter(|file| !module.starts_with(file));
+        let files = paths.iter().filter_map(|path| file_of(imports, path));
+        let files = files.filter(|file| !module.starts_with(file));
         (module.join("::"), files.map(|file| file.join("::")).collect())
     });
     uses.collect()
+}
+
+fn file_of<'a>(imports: &'a Imports, path: &ItemPath) -> Option<&'a ItemPath> {
+    imports.keys().rfind(|file| path.starts_with(file))
+}
+
+/// Resolves each item that a module re-exports from a submodule, so that a cycle cannot hide behind `super::Item`.
+fn resolve_reexports(imports: &Imports) -> Imports {
+    let original = |path: &ItemPath| {
+        let file = file_of(imports, path)?;
+        imports[file].iter().find(|it| it.starts_with(file) && it.last() == path.get(file.len()))
+    };
+    let resolved = imports.iter().map(|(module, paths)| {
+        (module.clone(), paths.iter().map(|path| original(path).unwrap_or(path).clone()).collect())
+    });
+    resolved.collect()
 }
 
 fn module(file: &Path) -> Vec<String> {
@@ -183,7 +201,7 @@ fn circles(mut uses: Uses) -> Uses {
 }
 
 #[test]
-fn modules_do_not_go_in_circles() {
+fn modules_have_no_import_cycles() {
     for krate in CRATES {
         let uses = uses(krate);
         assert!(uses.len() > 2, "{krate}: {uses:?}");
@@ -193,14 +211,31 @@ fn modules_do_not_go_in_circles() {
     }
 }
 
+fn assert_no_file_cycles(krate: &str, uses: Uses) {
+    assert!(uses.len() > 2, "{krate}: {uses:?}");
+    if let Err(cycles) = ordered(uses) {
+        panic!("these files of {krate} are in an import cycle: {cycles:#?}");
+    }
+}
+
 #[test]
 fn files_of_the_control_plane_have_no_import_cycles() {
     for krate in LAYERS {
-        let uses = file_uses(krate);
-        assert!(uses.len() > 2, "{krate}: {uses:?}");
-        if let Err(cycles) = ordered(uses) {
-            panic!("these files of {krate} are in an import cycle: {cycles:#?}");
-        }
+        assert_no_file_cycles(krate, file_uses(&imports(krate)));
+    }
+}
+
+#[test]
+fn files_of_the_cli_have_no_import_cycles() {
+    assert_no_file_cycles("cli", file_uses(&resolve_reexports(&imports("cli"))));
+}
+
+#[test]
+fn files_of_the_tusky_and_ipfs_simulators_have_no_import_cycles() {
+    for simulator in ["tusky", "ipfs"] {
+        let mut uses = file_uses(&resolve_reexports(&imports("dev")));
+        uses.retain(|file, _| file.split("::").next() == Some(simulator));
+        assert_no_file_cycles("dev", uses);
     }
 }
 

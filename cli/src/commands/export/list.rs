@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_has_a_line_for_each_version_and_names_in_quotes() {
+    fn csv_has_one_row_per_version_and_quotes_names() {
         let text = written("photos.csv");
         let lines: Vec<&str> = text.lines().collect();
         assert!(lines[0].starts_with("vault,name,version,current,status,blobId,size,"), "{text}");
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_no_formula_in_a_table() {
+    fn csv_escapes_names_that_look_like_formulas() {
         let folder = tempfile::tempdir().unwrap();
         let file = admin::File { name: "=1+1;@a".to_owned(), ..admin::File::default() };
         for (name, expected) in [("a.csv", ",'=1+1;'@a,"), ("a.json", "\"=1+1;@a\"")] {
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn json_is_json() {
+    fn json_manifest_parses_and_lists_every_version() {
         let list: serde_json::Value = serde_json::from_str(&written("photos.json")).unwrap();
         assert_eq!(list["versions"][1]["name"], "a, \"b\".txt");
         assert_eq!(list["versions"][1]["current"], false);

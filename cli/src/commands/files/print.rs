@@ -6,7 +6,6 @@ use serde::Serialize;
 use wcdn_json::files as json;
 use wcdn_proto::pb::admin::v1::{Change, File, Version, VersionState};
 
-use super::signed::BLOB_URLS;
 use crate::{
     outcome::CommandOutcome,
     output::Output,
@@ -14,6 +13,9 @@ use crate::{
     table::{Cell, Table, Tone},
     text::{self, NOTHING},
 };
+
+/// The label of blob-ID URLs.
+pub(in crate::commands) const BLOB_URLS: &str = "public and permanent on Walrus: anyone can use them; `wcdn block` stops them on your edges only";
 
 #[derive(Debug, Serialize)]
 struct FileListJson {

@@ -9,9 +9,6 @@ use crate::{
     text,
 };
 
-/// The label of blob-ID URLs.
-pub(in crate::commands) const BLOB_URLS: &str = "public and permanent on Walrus: anyone can use them; `wcdn block` stops them on your edges only";
-
 pub(in crate::commands) async fn vault(client: &mut Client, vault: &str) -> Result<Vault, Failure> {
     const CALL_LABEL: &str = "the vault";
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;

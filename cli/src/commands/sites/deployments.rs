@@ -10,7 +10,7 @@ use super::{
     PAGE_SIZE, confirm_deletion,
     deploy::{DEPLOY_LABEL, MIN_CALL_TIMEOUT},
     fetch_pages, fetch_site, or_dash,
-    published::Published,
+    published::{Published, state_label},
     report_deletion, time_or_dash,
 };
 use crate::{
@@ -19,7 +19,7 @@ use crate::{
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
-    table::{Cell, Table, Tone},
+    table::{Cell, Table},
     text::quoted,
 };
 
@@ -110,17 +110,4 @@ pub(super) async fn roll_back(
     let deploy = client.present(ROLLBACK_LABEL, response.deploy, "no deploy")?;
     let published = Published { site, deploy, change: response.change, upload: None };
     published.report(client, output, &args.wait).await
-}
-
-pub(super) fn state_label(state: DeployState) -> (&'static str, Tone) {
-    match state {
-        DeployState::Unspecified => ("unknown", Tone::Plain),
-        DeployState::Uploading => ("uploading", Tone::Doubtful),
-        DeployState::Ready => ("ready", Tone::Plain),
-        DeployState::Failed => ("failed", Tone::Bad),
-        DeployState::Live => ("live", Tone::Good),
-        DeployState::Superseded => ("superseded", Tone::Plain),
-        DeployState::Preview => ("preview", Tone::Plain),
-        DeployState::Expired => ("expired", Tone::Bad),
-    }
 }

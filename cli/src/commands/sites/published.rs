@@ -15,6 +15,7 @@ use crate::{
     outcome::CommandOutcome,
     output::{Output, complain},
     receipt::{self, ChangeDocument, ReceiptDocument},
+    table::Tone,
     text::{self, bytes, wal},
 };
 
@@ -113,7 +114,7 @@ impl Published {
                     deploy.site, deploy.id
                 )
             }
-            state => super::deployments::state_label(state).0.to_owned(),
+            state => state_label(state).0.to_owned(),
         };
         let mut fields = vec![("deploy", format!("{} ({state})", deploy.id))];
         if let Some(UploadSummary { uploaded, unchanged, uploaded_bytes, .. }) = upload {
@@ -127,6 +128,20 @@ impl Published {
         fields.push(("expires", format!("{expiry}{renewal}")));
         fields.push(("URL", self.url().to_owned()));
         print_fields(output, fields)
+    }
+}
+
+/// Returns the name and color of a deploy's state.
+pub(super) fn state_label(state: DeployState) -> (&'static str, Tone) {
+    match state {
+        DeployState::Unspecified => ("unknown", Tone::Plain),
+        DeployState::Uploading => ("uploading", Tone::Doubtful),
+        DeployState::Ready => ("ready", Tone::Plain),
+        DeployState::Failed => ("failed", Tone::Bad),
+        DeployState::Live => ("live", Tone::Good),
+        DeployState::Superseded => ("superseded", Tone::Plain),
+        DeployState::Preview => ("preview", Tone::Plain),
+        DeployState::Expired => ("expired", Tone::Bad),
     }
 }
 

@@ -59,7 +59,7 @@ mod tests {
     use crate::text::bytes;
 
     #[test]
-    fn amounts_are_as_long_as_people_read_them() {
+    fn amounts_are_formatted_for_humans() {
         for (count, text) in [
             (0, "0 B"),
             (1_023, "1023 B"),
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_of_blocks_is_as_high_as_its_parts() {
+    fn sparkline_heights_are_proportional_to_the_values() {
         assert_eq!(sparkline(&[0, 1, 50, 100], 10), "·▁▄█");
         assert_eq!(sparkline(&[1, 1, 2, 2, 0, 0], 3), "▄█·");
         assert_eq!((sparkline(&[], 10), sparkline(&[0, 0], 10)), (String::new(), "··".to_owned()));
@@ -98,7 +98,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_the_counts_a_line_has_its_room(counts: Vec<u64>, most in 1..100_usize) {
+        fn sparkline_never_exceeds_its_width(counts: Vec<u64>, most in 1..100_usize) {
             prop_assert!(sparkline(&counts, most).chars().count() <= most);
         }
 

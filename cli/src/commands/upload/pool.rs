@@ -13,10 +13,9 @@ use super::{
     UploadResults,
     scan::LocalFile,
     sending::{AcceptedUpload, UploadWorker},
-    source::EncryptionKeys,
+    source::UploadSettings,
 };
 use crate::{
-    args::UploadArgs,
     client::Client,
     failure::Failure,
     progress::Progress,
@@ -26,14 +25,10 @@ use crate::{
 /// Interval between updates of the progress line on a terminal.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The settings that all uploads of a command share.
+/// The settings and the progress line that all uploads of a command share.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct UploadPool<'a> {
-    pub(super) args: &'a UploadArgs,
-    /// The keys to encrypt for, if the vault is encrypted.
-    pub(super) keys: Option<&'a EncryptionKeys>,
-    /// Whether small files get an upload token too.
-    pub(super) needs_tokens: bool,
+    pub(super) settings: UploadSettings<'a>,
     pub(super) progress: &'a Progress,
     /// Number and size of all files of the command.
     pub(super) total: (usize, u64),
@@ -67,7 +62,7 @@ impl UploadPool<'_> {
             remaining: RefCell::new(files.iter()),
             results: RefCell::new(results),
             fatal: RefCell::default(),
-            sent_bytes: vec![Cell::new(0); files.len().min(self.args.jobs.into())],
+            sent_bytes: vec![Cell::new(0); files.len().min(self.settings.args.jobs.into())],
         };
         tokio::select! {
             _all = join_all(shared.sent_bytes.iter().map(|sent_bytes| self.run_worker(client, &shared, sent_bytes))) => {}
@@ -80,7 +75,7 @@ impl UploadPool<'_> {
     /// Runs one job, which takes the next file until none is left.
     async fn run_worker(&self, client: &Client, shared: &UploadQueue<'_>, sent_bytes: &Cell<u64>) {
         let mut job = match client.another().await {
-            Ok(client) => UploadWorker { client, pool: *self, sent_bytes },
+            Ok(client) => UploadWorker { client, settings: self.settings, sent_bytes },
             Err(failure) => return shared.abort(failure),
         };
         while let Some(local_file) = shared.next() {

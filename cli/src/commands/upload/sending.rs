@@ -12,7 +12,10 @@ use wcdn_proto::pb::admin::v1::{
     File, GetUploadRequest, UploadFileRequest, UploadHead, UploadTerms, upload_file_request::Part,
 };
 
-use super::{pool::UploadPool, scan::LocalFile, source::UploadSource};
+use super::{
+    scan::LocalFile,
+    source::{UploadSettings, UploadSource},
+};
 use crate::{
     client::{Admin, Client, RateLimitRetries},
     failure::{Failure, UploadError},
@@ -39,7 +42,7 @@ const MAX_RETRY_TIME_WITHOUT_PROGRESS: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(super) struct UploadWorker<'a> {
     pub(super) client: Client,
-    pub(super) pool: UploadPool<'a>,
+    pub(super) settings: UploadSettings<'a>,
     /// Bytes sent of the current file, for the progress line.
     pub(super) sent_bytes: &'a Cell<u64>,
 }
@@ -107,7 +110,7 @@ impl UploadWorker<'_> {
         let is_first = source.is_none();
         let prepared = match source.take() {
             Some(prepared) => prepared,
-            None => UploadSource::new(&mut self.client, local_file, &self.pool).await?,
+            None => UploadSource::new(&mut self.client, local_file, self.settings).await?,
         };
         let source = &*source.insert(prepared);
         let token = if is_first && local_file.should_skip_resume() { "" } else { &source.token };
@@ -125,11 +128,11 @@ impl UploadWorker<'_> {
             (*max_offset, *failing_since) = (offset, None);
         }
         let head = UploadHead {
-            vault: self.pool.args.vault.clone(),
+            vault: self.settings.args.vault.clone(),
             name: source.local_file.name.clone(),
             size: source.size(),
-            tags: self.pool.args.tags.clone(),
-            epochs: self.pool.args.epochs,
+            tags: self.settings.args.tags.clone(),
+            epochs: self.settings.args.epochs,
             token: source.token.clone(),
             offset,
             ..UploadHead::default()

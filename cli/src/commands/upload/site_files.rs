@@ -9,7 +9,7 @@ use wcdn_proto::Span;
 
 use super::{
     LocalFile, UploadResults, exclude::ExclusionRules, inspect, pool::UploadPool,
-    print_sensitive_files,
+    print_sensitive_files, source::UploadSettings,
 };
 use crate::{
     args::UploadArgs,
@@ -60,7 +60,8 @@ pub(crate) async fn upload(
 ) -> Result<Vec<(String, Failure)>, Failure> {
     let args = UploadArgs { vault: vault.to_owned(), jobs, ..default_args() };
     let total = (files.len(), files.iter().map(LocalFile::size).sum());
-    let pool = UploadPool { args: &args, keys: None, needs_tokens: false, progress, total };
+    let settings = UploadSettings { args: &args, keys: None, needs_tokens: false };
+    let pool = UploadPool { settings, progress, total };
     let mut results = UploadResults::default();
     pool.upload_files(client, files, &mut results).await?;
     Ok(results.failed)

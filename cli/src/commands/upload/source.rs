@@ -10,7 +10,7 @@ use std::{
 use blake3::{Hash, Hasher};
 use tokio::task::spawn_blocking;
 
-use super::{pool::UploadPool, scan::LocalFile};
+use super::scan::LocalFile;
 use crate::{
     args::UploadArgs,
     client::Client,
@@ -23,6 +23,16 @@ pub(super) struct EncryptionKeys {
     recipients: Recipients,
     /// The secret from which per-file seeds are derived.
     seed_root: [u8; 32],
+}
+
+/// The settings that determine how each file is sent.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct UploadSettings<'a> {
+    pub(super) args: &'a UploadArgs,
+    /// The keys to encrypt for, if the vault is encrypted.
+    pub(super) keys: Option<&'a EncryptionKeys>,
+    /// Whether small files get an upload token too.
+    pub(super) needs_tokens: bool,
 }
 
 /// A file with its upload token and encryption state.
@@ -111,9 +121,9 @@ impl<'a> UploadSource<'a> {
     pub(super) async fn new(
         client: &mut Client,
         local_file: &'a LocalFile,
-        pool: &UploadPool<'_>,
+        settings: UploadSettings<'_>,
     ) -> Result<Self, Failure> {
-        let UploadPool { keys, args, needs_tokens, .. } = *pool;
+        let UploadSettings { args, keys, needs_tokens } = settings;
         let is_small =
             local_file.should_skip_resume() && (!needs_tokens || local_file.stamp.is_none());
         let Some(keys) = keys else {
@@ -228,7 +238,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_changed_unseen_is_not_read_to_its_end() {
+    fn file_modified_after_hashing_fails_the_read() {
         let read = |file: &'static str| {
             let (path, content) = (Path::new("film"), blake3::hash(b"the same words"));
             let file = Box::new(file.as_bytes());

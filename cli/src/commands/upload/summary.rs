@@ -4,10 +4,7 @@ use wcdn_proto::pb::admin::v1::{File, VersionState};
 
 use super::{UploadResults, cost::StoragePurchases, waiting};
 use crate::{
-    commands::files::{
-        print::{path, url_by_name},
-        signed,
-    },
+    commands::files::print::{BLOB_URLS, path, url_by_name},
     output::{Output, complain},
     text::{self, bytes, count, wal},
 };
@@ -22,7 +19,7 @@ pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
         if !output.is_interactive() {
             complain(&format!("{} is not public; share by signed URL: {url_or_hint}", first.vault));
         }
-        complain(&format!("blob URLs (/cdn/ID) are {}", signed::BLOB_URLS));
+        complain(&format!("blob URLs (/cdn/ID) are {}", BLOB_URLS));
     }
 }
 

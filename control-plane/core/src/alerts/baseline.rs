@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_odd_week_changes_little() {
+    fn baseline_is_robust_to_one_outlier_week() {
         let weeks = [vec![100.0, 104.0], vec![98.0], vec![102.0, 900.0]];
         let usual = Baseline::from_weeks(&weeks, 1.0).unwrap();
         assert!((usual.median, usual.deviations_above(102.0)) == (102.0, 0.0));
@@ -64,21 +64,21 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_usual_until_there_are_two_weeks() {
+    fn baseline_requires_two_weeks_of_history() {
         assert_eq!(Baseline::from_weeks(&[vec![1.0, 2.0, 3.0], vec![], vec![]], 1.0), None);
         assert!(Baseline::from_weeks(&[vec![1.0], vec![], vec![2.0]], 1.0).is_some());
     }
 
     proptest! {
         #[test]
-        fn what_was_seen_in_each_week_is_never_odd(value in 1.0_f64..1e9, weeks in 2_usize..5) {
+        fn value_seen_every_week_is_never_anomalous(value in 1.0_f64..1e9, weeks in 2_usize..5) {
             let usual = Baseline::from_weeks(&vec![vec![value; 3]; weeks], 1e-9).unwrap();
             prop_assert!(usual.deviations_above(value).abs() < 1e-6);
             prop_assert!(usual.deviations_above(value * 2.0) > 4.0);
         }
 
         #[test]
-        fn any_numbers_have_a_median_or_none(weeks in prop::collection::vec(
+        fn baseline_never_panics_on_arbitrary_values(weeks in prop::collection::vec(
             prop::collection::vec(any::<f64>(), 0..5), 0..5,
         )) {
             let _usual_or_none = Baseline::from_weeks(&weeks, 1.0).is_some();

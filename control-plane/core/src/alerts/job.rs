@@ -115,7 +115,7 @@ impl AlertJob {
                     "alert"
                 );
             }
-            store.in_time(store.save_alert_changes(&evaluation.changes, times, self.fence)).await?;
+            store.save_alert_changes(&evaluation.changes, times, self.fence).await?;
         }
         evaluator.commit(evaluation);
         Ok(())
@@ -158,8 +158,7 @@ impl AlertJob {
             }
             let retention = u64::try_from(self.alerting.0.retention.as_millis());
             let before_ms = now_ms().saturating_sub(retention.unwrap_or(u64::MAX));
-            let pruning = self.store().prune_alerts(before_ms, self.fence);
-            if let Err(error) = self.store().in_time(pruning).await {
+            if let Err(error) = self.store().prune_alerts(before_ms, self.fence).await {
                 log_store_error("forget", &error);
             }
         }
@@ -172,7 +171,7 @@ impl AlertJob {
             let opened = sealer.open(&channel.name, &channel.settings);
             if let Some(opened) = opened.filter(|opened| opened.needs_reseal) {
                 let sealed = sealer.seal(&channel.name, &opened.bytes);
-                store.in_time(store.reseal_channel(&channel, &sealed)).await?;
+                store.reseal_channel(&channel, &sealed).await?;
             }
         }
         Ok(())

@@ -65,7 +65,7 @@ impl Alerting {
             // The channel was deleted or disabled after the notifications were queued.
             let dropped: Vec<_> =
                 notices.into_iter().map(|it| (it, NotificationNextStep::Done)).collect();
-            return store.in_time(store.delete_or_reschedule_notices(&name, &dropped, fence)).await;
+            return store.delete_or_reschedule_notices(&name, &dropped, fence).await;
         };
         let notifier = self.build_notifier(channel);
         let recipients =
@@ -75,11 +75,11 @@ impl Alerting {
         let problems = self.send_due_requests(&name, &notifier, &mut outbox, fence).await?;
         self.update_channel_status(channel, problems, &outbox).await?;
         store
-            .in_time(store.delete_or_reschedule_notices(
+            .delete_or_reschedule_notices(
                 &name,
                 &outbox.notices_to_remove_or_postpone(now_ms()),
                 fence,
-            ))
+            )
             .await
     }
 
@@ -134,7 +134,7 @@ impl Alerting {
                 }
                 deliveries.extend(recorded);
             }
-            store.in_time(store.record_alert_deliveries(name, &deliveries, times, fence)).await?;
+            store.record_alert_deliveries(name, &deliveries, times, fence).await?;
             if let Ok(notifier) = notifier {
                 sleep(notifier.request_interval()).await;
             }
@@ -172,6 +172,6 @@ impl Alerting {
             return Ok(());
         }
         let store = &self.0.records.store;
-        store.in_time(store.set_channel_health(&channel.name, since_ms, &problem)).await
+        store.set_channel_health(&channel.name, since_ms, &problem).await
     }
 }

@@ -87,7 +87,7 @@ pub async fn set_rule(
         return Err(Refusal::Invalid { violations });
     }
     let (rule, author) = (rule.to_wire(false), caller.author());
-    let set = store.in_time(store.set_alert_rule(&rule, &author)).await?;
+    let set = store.set_alert_rule(&rule, &author).await?;
     set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
         what: "alert rules",
         most: limit,
@@ -102,7 +102,7 @@ pub async fn delete_rule(
     request: admin::DeleteRuleRequest,
 ) -> Result<admin::DeleteRuleResponse, Refusal> {
     let (store, author) = (&records.store, caller.author());
-    if store.in_time(store.remove_alert_rule(&request.name, &author)).await? {
+    if store.remove_alert_rule(&request.name, &author).await? {
         return Ok(admin::DeleteRuleResponse {});
     }
     if Alerting::is_built_in_rule(&request.name) {
@@ -141,7 +141,7 @@ pub async fn create_silence(
         created_by: caller.key.name.clone(),
     };
     let (store, author) = (&records.store, caller.author());
-    let added = store.in_time(store.add_silence(&silence, &author)).await?;
+    let added = store.add_silence(&silence, &author).await?;
     added.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
         what: "silences",
         most: limit,
@@ -164,7 +164,7 @@ pub async fn delete_silence(
     request: admin::DeleteSilenceRequest,
 ) -> Result<admin::DeleteSilenceResponse, Refusal> {
     let (store, author) = (&records.store, caller.author());
-    match store.in_time(store.remove_silence(&request.id, &author)).await? {
+    match store.remove_silence(&request.id, &author).await? {
         true => Ok(admin::DeleteSilenceResponse {}),
         false => Err(Refusal::NoSilence),
     }

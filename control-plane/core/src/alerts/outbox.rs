@@ -2,8 +2,9 @@
 //!
 //! An alert is always sent in its current state, so a retried trigger can never follow its resolve.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
+use wcdn_proto::Backoff;
 use wcdn_store::alerts::model::{
     AlertDeliveryAttempt, AlertDeliveryOutcome, NotificationNextStep, QueuedNotification,
 };
@@ -16,12 +17,12 @@ use super::{
 /// Time after queuing at which a failure becomes permanent. It also caps `Retry-After`.
 const RETRY_WINDOW_MS: u64 = 3_600_000;
 
-/// First backoff. It doubles with each attempt, up to [`MAX_BACKOFF_MS`].
-const FIRST_BACKOFF_MS: u64 = 30_000;
-const MAX_BACKOFF_MS: u64 = 900_000;
+/// Backoff after a transient failure.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(30), MAX_BACKOFF);
+const MAX_BACKOFF: Duration = Duration::from_secs(900);
 
-/// First backoff when the provider sent `Retry-After`. It keeps `Retry-After: 0` from causing a busy loop.
-const FIRST_RETRY_AFTER_BACKOFF_MS: u64 = 1_000;
+/// Minimum backoff when the provider sent `Retry-After`. It keeps `Retry-After: 0` from causing a busy loop.
+const RETRY_AFTER_BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), MAX_BACKOFF);
 
 /// The alerts queued for one channel, and the delivery state of each recipient.
 #[derive(Debug)]
@@ -199,19 +200,17 @@ fn outcome_after_failure(
     earlier_attempts: u32,
     now_ms: u64,
 ) -> AlertDeliveryOutcome {
-    let backoff = |first_ms: u64| (first_ms << earlier_attempts.min(10)).min(MAX_BACKOFF_MS);
+    let delay = match retry {
+        RetryDecision::Throttled(Some(delay)) => {
+            delay.max(RETRY_AFTER_BACKOFF.delay(earlier_attempts))
+        }
+        _ => BACKOFF.delay(earlier_attempts),
+    };
+    let at_ms = now_ms + u64::try_from(delay.as_millis()).unwrap_or(u64::MAX).min(RETRY_WINDOW_MS);
     match retry {
         RetryDecision::Never => AlertDeliveryOutcome::Failed,
-        RetryDecision::Backoff => AlertDeliveryOutcome::RetryAt(now_ms + backoff(FIRST_BACKOFF_MS)),
-        RetryDecision::Throttled(None) => {
-            AlertDeliveryOutcome::ThrottledUntil(now_ms + backoff(FIRST_BACKOFF_MS))
-        }
-        RetryDecision::Throttled(Some(delay)) => {
-            let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
-            AlertDeliveryOutcome::ThrottledUntil(
-                now_ms + delay_ms.clamp(backoff(FIRST_RETRY_AFTER_BACKOFF_MS), RETRY_WINDOW_MS),
-            )
-        }
+        RetryDecision::Backoff => AlertDeliveryOutcome::RetryAt(at_ms),
+        RetryDecision::Throttled(_) => AlertDeliveryOutcome::ThrottledUntil(at_ms),
     }
 }
 

@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_is_told_as_it_was_read() {
+    fn rule_round_trips() {
         let pattern = admin::AlertRule {
             kind: RuleKind::Pattern.into(),
             figure: "key.refused".to_owned(),
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn every_field_that_is_wrong_is_named() {
+    fn every_invalid_field_is_reported() {
         let wrong = |change: fn(&mut admin::AlertRule)| {
             let mut rule = rule();
             change(&mut rule);

@@ -150,7 +150,7 @@ mod tests {
     const ENDS: AlertTransition = AlertTransition::Resolves(ResolveReason::Recovered);
 
     #[test]
-    fn an_alert_begins_and_ends_after_as_long_a_time() {
+    fn alert_fires_and_resolves_only_after_the_configured_duration() {
         let sights = [Breached, Breached, Breached, Breached, Healthy, Healthy, Healthy, Healthy];
         assert_eq!(turns(sights), [(2, BEGINS), (6, ENDS)]);
         let brief = [Breached, Breached, Healthy, Breached, Breached, Healthy];
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_and_goes_is_told_as_such_once_and_ends_after_an_hour_of_calm() {
+    fn flapping_alert_notifies_once_and_resolves_after_a_calm_hour() {
         let rhythm = [[Breached; 3], [Healthy; 3]].concat();
         let sights = rhythm.into_iter().cycle().take(60).chain([Healthy; 90]);
         let turns = turns(sights);
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alert_goes_on_while_nothing_is_known_and_is_forgotten_after_an_hour() {
+    fn alert_without_data_keeps_firing_and_expires_after_an_hour() {
         let seen = [Breached, Breached, Breached].into_iter();
         assert_eq!(turns(seen.clone().chain([Unknown; 59])), [(2, BEGINS)]);
         let turns = turns(seen.chain([Unknown; 70]));
@@ -190,7 +190,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn however_it_goes_turns_alternate_and_are_few(
+        fn transitions_alternate_and_are_bounded(
             sights in prop::collection::vec(
                 prop::sample::select(vec![Breached, Breached, WithinMargin, Healthy, Healthy, Unknown]), 0..1_440,
             ),
@@ -207,7 +207,7 @@ mod tests {
         }
 
         #[test]
-        fn what_is_stored_is_what_was(began in prop::collection::vec(0_u64..9, 0..3), alert: Option<String>) {
+        fn stored_state_round_trips(began in prop::collection::vec(0_u64..9, 0..3), alert: Option<String>) {
             let standing = AlertState { alert, began_ms: began, ..AlertState::default() };
             let text = serde_json::to_string(&standing).unwrap();
             prop_assert_eq!(serde_json::from_str::<AlertState>(&text).unwrap(), standing);

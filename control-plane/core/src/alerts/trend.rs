@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_grows_by_ten_an_hour_is_full_in_time() {
+    fn linear_growth_predicts_time_to_threshold() {
         let disk = trend((0..60).map(|minute| 50.0 + f64::from(minute) / 6.0));
         let soon = disk.time_to_threshold(95.0, false).unwrap().unwrap();
         assert!(soon > 3 * HOUR && soon < 4 * HOUR, "{soon:?}");
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_older_than_an_hour_does_not_count() {
+    fn samples_older_than_an_hour_are_ignored() {
         let disk = trend((0..200).map(|minute| f64::from(minute.min(100))));
         assert_eq!(
             disk.time_to_threshold(110.0, false),
@@ -112,13 +112,15 @@ mod tests {
 
     proptest! {
         #[test]
-        fn noise_goes_nowhere_soon(noise in prop::collection::vec(49.0_f64..51.0, 60)) {
+        fn noise_predicts_no_imminent_breach(noise in prop::collection::vec(49.0_f64..51.0, 60)) {
             let soon = trend(noise).time_to_threshold(95.0, false).unwrap();
             prop_assert!(soon.is_none_or(|soon| soon > 6 * HOUR), "{soon:?}");
         }
 
         #[test]
-        fn any_numbers_give_a_time_or_none(values in prop::collection::vec(any::<f64>(), 0..70), bound: f64) {
+        fn time_to_threshold_never_panics_on_arbitrary_values(
+            values in prop::collection::vec(any::<f64>(), 0..70), bound: f64,
+        ) {
             let _time_or_none = trend(values).time_to_threshold(bound, true).is_some();
         }
     }

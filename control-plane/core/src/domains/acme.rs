@@ -200,7 +200,7 @@ impl AcmeClient {
         let DomainManager { store, sealer, config, .. } = &self.manager;
         let directory = &config.acme.directory;
         let sealed = json.map(|json| sealer.seal(directory, json));
-        store.in_time(store.save_acme_account(directory, sealed.as_deref(), self.fence)).await
+        store.save_acme_account(directory, sealed.as_deref(), self.fence).await
     }
 
     async fn update(

@@ -50,7 +50,7 @@ pub async fn add(
     let (now, limit, author) = (now_ms(), domains.config.max_domains, caller.author());
     let times = (now, now + MIN_RECHECK_MS);
     let insert = records.store.add_domain(&site, &host, times, limit, &author);
-    let domain = records.store.in_time(insert).await?.map_err(|refused| match refused {
+    let domain = insert.await?.map_err(|refused| match refused {
         DomainRefused::NoSite => Refusal::NoSite { site: request.site },
         DomainRefused::LimitReached => {
             Refusal::LimitReached { what: "domains per site", most: limit.into() }
@@ -146,7 +146,7 @@ pub async fn remove(
 ) -> Result<admin::RemoveDomainResponse, Refusal> {
     let Domain { vault, host, .. } = find(records, caller, &request.site, &request.host).await?;
     let (store, author) = (&records.store, caller.author());
-    let removed = store.in_time(store.remove_domain(&vault, &host, &author)).await?;
+    let removed = store.remove_domain(&vault, &host, &author).await?;
     let change = match removed.ok_or(Refusal::NoDomain { host })?.is_verified {
         true => try_notify_edges(records, caller).await,
         false => None,

@@ -109,8 +109,7 @@ pub async fn update(
     let change =
         FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
     let author = caller.author();
-    let update = records.store.update_file(&before.id, request.revision, change, &author);
-    let file = records.store.in_time(update).await??;
+    let file = records.store.update_file(&before.id, request.revision, change, &author).await??;
     let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name);
     let change =
         notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
@@ -196,8 +195,7 @@ pub async fn set_current_version(
 ) -> Result<admin::UseVersionResponse, Refusal> {
     let before = find(records, caller, &request.file).await?;
     let author = caller.author();
-    let rollback = records.store.set_current_version(&before.id, request.number, &author);
-    let file = records.store.in_time(rollback).await??;
+    let file = records.store.set_current_version(&before.id, request.number, &author).await??;
     let is_moved = file.current.number != before.current.number;
     let change =
         notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
@@ -298,7 +296,7 @@ async fn trash_or_restore_files(
         let outcome = match find(records, caller, &id_or_path).await {
             Ok(file) => {
                 let update = records.store.set_trashed(&file.id, is_trashed, &author);
-                let set: Result<_, StoreError> = records.store.in_time(update).await;
+                let set: Result<_, StoreError> = update.await;
                 let set = set?.map_err(|error: FileRefused| error.into());
                 is_moved |= set.is_ok() && (file.trashed_at_ms > 0) != is_trashed;
                 set.map(|()| file.id)

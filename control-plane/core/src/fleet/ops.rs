@@ -70,9 +70,9 @@ pub async fn cordon(
         let (node, by_name) = (id.clone(), caller.key.name.clone());
         let cause = CordonCause::Manual;
         let cordon = Cordon { node, cause, reason, created_by: by_name, since_ms: now_ms() };
-        store.in_time(store.set_cordon(&cordon, &by, None)).await?;
+        store.set_cordon(&cordon, &by, None).await?;
     } else {
-        store.in_time(store.lift_cordon(&id, &reason, &by, None)).await?;
+        store.lift_cordon(&id, &reason, &by, None).await?;
     }
     cordons.refresh().await?;
     Ok(admin::CordonNodeResponse { node: Some(to_wire(known, cordons, &loads(live))) })
@@ -90,7 +90,7 @@ pub async fn forget(
         return Err(Refusal::NodeNotLost { node: who.node.to_string(), state: state.as_str() });
     }
     let (store, by) = (&records.store, caller.author());
-    store.in_time(store.forget_node(&who, &by)).await?;
+    store.forget_node(&who, &by).await?;
     nodes.tracker.lock().forget(&who.node, Instant::now());
     Ok(admin::ForgetNodeResponse {})
 }

@@ -141,8 +141,7 @@ impl ImporterInner {
             },
             author: spec.author.clone(),
         };
-        let insert = self.store.add_version_from_link(&version, &link, spec.fence);
-        Ok(self.store.in_time(insert).await??.file)
+        Ok(self.store.add_version_from_link(&version, &link, spec.fence).await??.file)
     }
 }
 

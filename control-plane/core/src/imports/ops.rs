@@ -59,7 +59,7 @@ pub async fn begin(
         author: caller.author(),
         counts: ImportCounts::default(),
     };
-    let begun = records.store.in_time(records.store.begin_import(&import)).await?;
+    let begun = records.store.begin_import(&import).await?;
     importing.wake();
     Ok(admin::BeginImportResponse { import: Some(begun.to_wire()) })
 }
@@ -107,7 +107,7 @@ pub async fn stop(
 ) -> Result<admin::StopImportResponse, Refusal> {
     let id = find(records, &request.id).await?.id;
     let by = caller.author();
-    let stopped = records.store.in_time(records.store.stop_import(&id, &by)).await?;
+    let stopped = records.store.stop_import(&id, &by).await?;
     let import = stopped.ok_or_else(|| Refusal::NoImport { id: id.to_string() })?;
     Ok(admin::StopImportResponse { import: Some(import.to_wire()) })
 }

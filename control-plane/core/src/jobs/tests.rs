@@ -10,14 +10,14 @@ use tokio::sync::mpsc;
 use super::*;
 use crate::testing::{Backend, TestStore, on_both};
 
-on_both!(a_turn_that_was_taken_over_writes_nothing_more);
+on_both!(superseded_lease_cannot_write);
 
 const SHORT: Duration = Duration::from_millis(200);
 
 /// Longer than anything takes that is to happen.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-async fn a_turn_that_was_taken_over_writes_nothing_more(on: Backend) {
+async fn superseded_lease_cannot_write(on: Backend) {
     let (_fresh, store) = on.store().await;
     let first = store.take_job("a", "one", Duration::ZERO).await.unwrap().unwrap();
     let second = store.take_job("a", "two", PATIENCE).await.unwrap().unwrap();
@@ -90,7 +90,7 @@ impl Replica {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn one_works_and_when_it_leaves_another_does() {
+async fn standby_takes_over_when_the_leader_stops() {
     let (fresh, working) = (Backend::Postgres.fresh().await, Arc::default());
     let mut first = Replica::start(&fresh, &working).await;
     let before = first.has_a_turn().await;
@@ -105,7 +105,7 @@ async fn one_works_and_when_it_leaves_another_does() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn one_that_cannot_renew_stops_before_another_begins() {
+async fn leader_that_cannot_renew_stops_before_the_next_starts() {
     let (fresh, working) = (Backend::Postgres.fresh().await, Arc::default());
     let mut first = Replica::start(&fresh, &working).await;
     let before = first.has_a_turn().await;

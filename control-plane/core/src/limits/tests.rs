@@ -28,7 +28,7 @@ fn passes(decision: &Option<Decision>) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_address_has_a_hundred_a_minute_and_a_key_a_thousand_or_its_own_number() {
+async fn default_limits_are_100_per_address_and_1000_per_key_unless_overridden() {
     let limiter = Limiter::new(&config::Limits::default(), &Credentials::default()).unwrap();
     let address = "192.0.2.1".parse().ok();
     for left in (0..100).rev() {
@@ -54,7 +54,7 @@ async fn an_address_has_a_hundred_a_minute_and_a_key_a_thousand_or_its_own_numbe
 }
 
 #[tokio::test(start_paused = true)]
-async fn addresses_of_one_ipv6_network_share_a_budget_and_no_limit_is_none() {
+async fn ipv6_network_shares_one_budget_and_zero_disables_the_limit() {
     let limiter = Limiter::new(&limits(2, 0, 1), &Credentials::default()).unwrap();
     for (address, expected) in [
         ("2001:db8::1", true),
@@ -71,7 +71,7 @@ async fn addresses_of_one_ipv6_network_share_a_budget_and_no_limit_is_none() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn several_control_planes_that_do_not_count_together_give_their_part_each() {
+async fn control_planes_without_shared_counters_split_the_limit_evenly() {
     let limiter = Limiter::new(&limits(100, 1_000, 4), &Credentials::default()).unwrap();
     let mut passed = 0;
     while passes(&limiter.key(&key(1), 0).await) {
@@ -81,7 +81,7 @@ async fn several_control_planes_that_do_not_count_together_give_their_part_each(
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_that_are_none_are_tried_some_times_and_then_seldom() {
+async fn invalid_key_attempts_are_throttled() {
     let limiter = Limiter::new(&config::Limits::default(), &Credentials::default()).unwrap();
     let (address, other) = ("192.0.2.1".parse().ok(), "192.0.2.2".parse().ok());
     for _ in 0..10 {
@@ -100,7 +100,7 @@ async fn keys_that_are_none_are_tried_some_times_and_then_seldom() {
 
 proptest! {
     #[test]
-    fn never_more_than_a_minutes_worth_and_what_was_earned_since_pass(
+    fn allowed_requests_never_exceed_the_burst_plus_the_refill(
         quota in 1u32..500,
         pauses in prop::collection::vec(0u64..2_000, 1..300),
     ) {
@@ -177,7 +177,7 @@ async fn is_up(limiter: &Limiter, expected: bool) {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn two_that_count_in_one_redis_give_one_budget_together() {
+async fn control_planes_sharing_redis_enforce_one_limit() {
     let folder = tempfile::tempdir().unwrap();
     let _redis = Redis::start(folder.path());
     let (one, other) = (counting(folder.path(), 60), counting(folder.path(), 60));
@@ -196,15 +196,17 @@ async fn two_that_count_in_one_redis_give_one_budget_together() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn a_redis_that_hangs_or_dies_costs_one_deadline_and_each_gives_its_part() {
+async fn redis_outage_costs_one_timeout_and_falls_back_to_local_limits() {
     let folder = tempfile::tempdir().unwrap();
     let redis = Redis::start(folder.path());
     let limiter = counting(folder.path(), 100);
     is_up(&limiter, true).await;
     redis.signal("-STOP");
-    let begin = Instant::now();
+    tokio::time::pause();
+    let begin = tokio::time::Instant::now();
     assert!(passes(&limiter.key(&key(1), 0).await), "it is counted here");
-    assert!(begin.elapsed() < Duration::from_secs(1), "{:?}", begin.elapsed());
+    assert!(begin.elapsed() < Duration::from_millis(100), "{:?}", begin.elapsed());
+    tokio::time::resume();
     is_up(&limiter, false).await;
     let mut passed = 1;
     while passes(&limiter.key(&key(1), 0).await) {
@@ -223,7 +225,7 @@ async fn a_redis_that_hangs_or_dies_costs_one_deadline_and_each_gives_its_part()
 
 #[tokio::test]
 #[ignore = "needs Redis"]
-async fn what_lies_in_redis_wrongly_costs_a_budget_at_most_and_nobody_else_anything() {
+async fn corrupt_redis_entry_affects_only_its_own_budget() {
     let folder = tempfile::tempdir().unwrap();
     let _redis = Redis::start(folder.path());
     let limiter = counting(folder.path(), 60);

@@ -96,7 +96,7 @@ impl Log {
         store: &Store,
         job: BulkJob,
     ) -> Result<String, LogError> {
-        match store.in_time(store.submit_job(job)).await?.map_err(LogError::Refused)? {
+        match store.submit_job(job).await?.map_err(LogError::Refused)? {
             SubmitJobOutcome::Running(id) => Ok(id),
             SubmitJobOutcome::Leased(job) => {
                 let id = job.lease.job.clone();
@@ -119,7 +119,7 @@ impl Log {
             if claim_at <= Instant::now() {
                 let leases =
                     Vec::from_iter(self.queue.runs.lock().iter().map(|run| run.job.lease.clone()));
-                if let Err(error) = store.in_time(store.renew_leases(&leases)).await {
+                if let Err(error) = store.renew_leases(&leases).await {
                     tracing::debug!(%error, "cannot renew the leases of bulk jobs");
                 }
                 match store.in_time(store.claim_jobs(claim_all)).await {
@@ -147,7 +147,7 @@ impl Log {
     /// Reads one page, deletes one batch or publishes one batch. Returns whether the job continues here.
     async fn run_job_step(&self, store: &Store, run: &mut RunningJob) -> Result<bool, LogError> {
         if run.saved_at.elapsed() >= PROGRESS_SAVE_INTERVAL {
-            if !store.in_time(store.save_job(&run.job)).await? {
+            if !store.save_job(&run.job).await? {
                 return Ok(false);
             }
             run.saved_at = Instant::now();
@@ -176,7 +176,7 @@ impl Log {
             }
             RemainingWork::Delete { .. } => {
                 run.saved_at = Instant::now();
-                Ok(store.in_time(store.delete_batch(job)).await?)
+                Ok(store.delete_batch(job).await?)
             }
             RemainingWork::Flush if job.removes.is_some() => {
                 self.delete_emptied_vault(store, run).await

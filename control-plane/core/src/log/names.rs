@@ -86,12 +86,12 @@ mod tests {
         testing::{Backend, StoreExt as _, on_both},
     };
 
-    on_both!(what_nobody_told_of_is_told_without_a_change_that_is_kept);
+    on_both!(unannounced_name_changes_are_published_without_a_stored_change);
 
     const MOVED: &str =
         "INSERT INTO moved_names (id, vault, name) VALUES ('1', 'photos', CAST('' AS BLOB))";
 
-    async fn what_nobody_told_of_is_told_without_a_change_that_is_kept(on: Backend) {
+    async fn unannounced_name_changes_are_published_without_a_stored_change(on: Backend) {
         let (_fresh, store) = on.store().await;
         let (metrics, _) = Metrics::new();
         let (tasks, shutdown) = (TaskTracker::new(), CancellationToken::new());

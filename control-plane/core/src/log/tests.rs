@@ -14,15 +14,15 @@ use crate::testing::{Backend, StoreExt as _, TestStore, on_both};
 
 on_both!(
     changes_of_many_callers_are_in_the_log_once_each_without_a_gap,
-    what_waits_at_shutdown_is_written_and_what_comes_later_is_refused,
+    shutdown_flushes_queued_changes_and_rejects_new_ones,
     a_hundred_thousand_ids_are_one_transaction_and_one_change,
-    a_token_makes_two_requests_one_and_is_not_for_another,
-    of_two_that_replace_the_same_pool_one_is_told_the_other_was_first,
+    idempotency_token_deduplicates_and_rejects_a_different_request,
+    concurrent_pool_replacement_returns_a_conflict,
     a_queue_that_is_full_refuses_at_once,
-    a_new_log_begins_above_what_is_asked_for_and_keeps_what_is_withheld_or_pinned,
-    of_blocks_that_are_asked_for_at_once_those_beyond_the_room_are_refused,
-    of_pins_that_are_asked_for_at_once_those_beyond_the_room_are_refused,
-    what_is_pinned_is_purged_by_force_alone_and_stays_pinned,
+    new_epoch_exceeds_the_known_position_and_keeps_blocks_and_pins,
+    concurrent_blocks_beyond_the_limit_are_rejected,
+    concurrent_pins_beyond_the_limit_are_rejected,
+    pinned_content_needs_a_forced_purge_and_stays_pinned,
     after_a_write_that_may_be_lost_nothing_is_written_until_the_log_is_known,
     a_log_that_ends_before_its_head_or_has_a_gap_is_not_served,
 );
@@ -139,7 +139,7 @@ async fn changes_of_many_callers_are_in_the_log_once_each_without_a_gap(on: Back
 }
 
 #[tokio::test]
-async fn what_was_acknowledged_is_in_the_file_when_the_process_is_gone() {
+async fn acknowledged_changes_survive_process_exit() {
     let bench = bench(Backend::Sqlite).await;
     let change = bench.log.append(purge(1)).await.unwrap();
     let copy = bench.fresh.folder.path().join("crashed.db");
@@ -153,7 +153,7 @@ async fn what_was_acknowledged_is_in_the_file_when_the_process_is_gone() {
     assert!(reopened.change(&change.id).await.unwrap().is_some());
 }
 
-async fn what_waits_at_shutdown_is_written_and_what_comes_later_is_refused(on: Backend) {
+async fn shutdown_flushes_queued_changes_and_rejects_new_ones(on: Backend) {
     let bench = bench(on).await;
     let waiting: Vec<_> = (0..50)
         .map(|n| {
@@ -183,7 +183,7 @@ async fn a_hundred_thousand_ids_are_one_transaction_and_one_change(on: Backend) 
     assert_eq!(events(&bench.store).await.len(), 4_167);
 }
 
-async fn a_token_makes_two_requests_one_and_is_not_for_another(on: Backend) {
+async fn idempotency_token_deduplicates_and_rejects_a_different_request(on: Backend) {
     let bench = bench(on).await;
     let with_token = |n| Request { token: Some("once".to_owned()), ..purge(n) };
     let (first, same) = (bench.log.append(with_token(1)), bench.log.append(with_token(1)));
@@ -199,7 +199,7 @@ async fn a_token_makes_two_requests_one_and_is_not_for_another(on: Backend) {
     assert_eq!(bench.log.append(of_another).await.unwrap().first.seq, 2);
 }
 
-async fn of_two_that_replace_the_same_pool_one_is_told_the_other_was_first(on: Backend) {
+async fn concurrent_pool_replacement_returns_a_conflict(on: Backend) {
     let bench = bench(on).await;
     let pool = |name: &str| {
         let origin = Origin { name: name.into(), url: "http://a".into(), ..Origin::default() };
@@ -230,9 +230,7 @@ async fn a_queue_that_is_full_refuses_at_once(on: Backend) {
     assert!(matches!(second, Err(LogError::Full)));
 }
 
-async fn a_new_log_begins_above_what_is_asked_for_and_keeps_what_is_withheld_or_pinned(
-    on: Backend,
-) {
+async fn new_epoch_exceeds_the_known_position_and_keeps_blocks_and_pins(on: Backend) {
     let bench = bench(on).await;
     let id = ContentId::Blob(blob(9));
     let block = Action::block(vec![(id, "law".into())]);
@@ -257,7 +255,7 @@ fn blocks(ids: impl IntoIterator<Item = u32>) -> Request {
     request(Action::block(ids))
 }
 
-async fn of_blocks_that_are_asked_for_at_once_those_beyond_the_room_are_refused(on: Backend) {
+async fn concurrent_blocks_beyond_the_limit_are_rejected(on: Backend) {
     let bench = bench(on).await;
     let (two, same, two_more, one) = tokio::join!(
         bench.log.append(blocks([1, 2])),
@@ -282,7 +280,7 @@ fn unpins(ids: impl IntoIterator<Item = u32>) -> Request {
     request(Action::Unpin(ids.into_iter().map(blob).collect()))
 }
 
-async fn of_pins_that_are_asked_for_at_once_those_beyond_the_room_are_refused(on: Backend) {
+async fn concurrent_pins_beyond_the_limit_are_rejected(on: Backend) {
     let bench = bench(on).await;
     let (two, same, two_more, one) = tokio::join!(
         bench.log.append(pins([1, 2])),
@@ -299,7 +297,7 @@ async fn of_pins_that_are_asked_for_at_once_those_beyond_the_room_are_refused(on
     assert_eq!(bench.log.state().read().pins().len(), 3);
 }
 
-async fn what_is_pinned_is_purged_by_force_alone_and_stays_pinned(on: Backend) {
+async fn pinned_content_needs_a_forced_purge_and_stays_pinned(on: Backend) {
     let bench = bench(on).await;
     let purges = |action: fn(Purge) -> Action, ids: &[u32]| {
         request(action(Purge::Ids(ids.iter().map(|n| blob(*n)).collect())))

@@ -19,7 +19,6 @@ use wcdn_gossip::frame::SigningKey;
 use wcdn_proto::{Position, pb::edge::v1::OriginPool};
 use wcdn_store::{
     Store, StoreError,
-    db::transaction::retry_deadlocks,
     log::{
         Committed, LogRequestRefused, Most,
         model::{CommittedChange, Request},
@@ -102,7 +101,7 @@ impl Writer {
                 }
                 Job::Prune(retention, fence, answer) => {
                     let pruned = match self.be_sure().await {
-                        Ok(()) => self.store.in_time(self.store.prune(retention, fence)).await,
+                        Ok(()) => self.store.prune(retention, fence).await,
                         Err(error) => Err(error),
                     };
                     drop(answer.send(pruned.map_err(failed)));
@@ -231,9 +230,7 @@ impl Writer {
     async fn write(&mut self, requests: &[Request]) -> Result<Committed, StoreError> {
         let begun = Instant::now();
         self.is_unsure = true;
-        let (store, key, most) = (&self.store, &self.key, self.most);
-        let committed =
-            retry_deadlocks(|| store.in_time(store.append(key, most, requests))).await?;
+        let committed = self.store.append(&self.key, self.most, requests).await?;
         self.subscribers.metrics.committed(begun.elapsed(), &committed);
         Ok(committed)
     }
@@ -311,7 +308,7 @@ mod tests {
 
     #[tokio::test]
     #[ignore = "needs PostgreSQL"]
-    async fn what_the_database_undoes_since_two_wait_for_each_other_is_written_all_the_same() {
+    async fn deadlocked_transaction_is_retried() {
         let (fresh, store) = Backend::Postgres.store().await;
         let watching = fresh.open().await;
         let (metrics, _) = Metrics::new();

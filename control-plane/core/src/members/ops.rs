@@ -86,8 +86,7 @@ pub async fn set(
         created_by: caller.key.name.clone(),
     };
     let author = caller.author();
-    let member =
-        records.store.in_time(records.store.set_member(&vault.id, &member, &author)).await??;
+    let member = records.store.set_member(&vault.id, &member, &author).await??;
     // Edges also cache whether a member may read the vault.
     try_notify_edges(records, caller).await;
     Ok(admin::SetMemberResponse {
@@ -109,8 +108,7 @@ pub async fn remove(
         }
     };
     let author = caller.author();
-    let removal = records.store.remove_member(&vault.id, &key, &author);
-    if !records.store.in_time(removal).await? {
+    if !records.store.remove_member(&vault.id, &key, &author).await? {
         return Err(Refusal::NoMember { key: request.key });
     }
     try_notify_edges(records, caller).await;
@@ -143,8 +141,7 @@ pub async fn invite(
         created_by: caller.key.name.clone(),
     };
     let hashed = hash_invitation_code(&code);
-    let insert = records.store.add_invitation(&invitation, &hashed, &author);
-    records.store.in_time(insert).await??;
+    records.store.add_invitation(&invitation, &hashed, &author).await??;
     Ok(admin::CreateInvitationResponse { invitation: Some(invitation.to_wire()), code })
 }
 
@@ -167,8 +164,7 @@ pub async fn delete_invitation(
     let vault = find(records, caller, &request.vault).await?;
     let id: InvitationId = request.invitation.parse().map_err(|()| Refusal::NoInvitation)?;
     let author = caller.author();
-    let removal = records.store.remove_invitation(&vault.id, &id, &author);
-    match records.store.in_time(removal).await? {
+    match records.store.remove_invitation(&vault.id, &id, &author).await? {
         true => Ok(admin::DeleteInvitationResponse {}),
         false => Err(Refusal::NoInvitation),
     }
@@ -183,7 +179,7 @@ pub async fn redeem_invitation(
     let (hash, author) = (hash_invitation_code(&request.code), caller.author());
     let invitee = (&caller.key.id, recipient.as_str());
     let acceptance = records.store.accept_invitation(&hash, invitee, &author);
-    let accepted = records.store.in_time(acceptance).await?.map_err(Refusal::from);
+    let accepted = acceptance.await?.map_err(Refusal::from);
     // Audit failures so that code guessing is visible.
     let (vault, member) = accepted.inspect_err(|refusal| {
         note_refused(
@@ -320,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_code_is_known_however_it_was_copied() {
+    fn invitation_code_ignores_case_and_surrounding_whitespace() {
         assert_eq!(hash_invitation_code(" 4F8K2M\n"), hash_invitation_code("4f8k2m"));
         assert_ne!(hash_invitation_code("4f8k2m"), hash_invitation_code("4f8k2n"));
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::sleep;
-use wcdn_proto::pb::edge::v1::OriginPool;
+use wcdn_proto::{Backoff, pb::edge::v1::OriginPool};
 use wcdn_store::{audit::author::Author, log::model::CommittedChange};
 
 use super::{BY, Monitor, operators::ListError};
@@ -20,9 +20,8 @@ pub(crate) enum RefreshError {
     Log(#[from] LogError),
 }
 
-/// After a failure it is tried again so soon, then after twice as long each time.
-const FIRST_RETRY: Duration = Duration::from_secs(60);
-const MOST_DOUBLINGS: u32 = 10;
+/// Backoff after a failed refresh. The refresh interval also caps it.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(60), Duration::from_secs(1_024 * 60));
 
 impl Monitor {
     /// Brings the pool up to date with a list, if there is one, again and again.
@@ -32,9 +31,9 @@ impl Monitor {
             let done = self.refresh_once(from).await;
             let pause = match &done {
                 Ok(_) => every,
-                Err(_) => every.min(FIRST_RETRY * (1 << failures)),
+                Err(_) => every.min(BACKOFF.delay(failures)),
             };
-            failures = if done.is_ok() { 0 } else { MOST_DOUBLINGS.min(failures + 1) };
+            failures = if done.is_ok() { 0 } else { failures.saturating_add(1) };
             match done {
                 Ok(None) => {}
                 Ok(Some(change)) => {

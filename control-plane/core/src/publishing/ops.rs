@@ -25,8 +25,7 @@ pub async fn requeue_retained_uploads(
         }
     };
     let (store, author) = (&records.store, caller.author());
-    let queued =
-        store.in_time(store.retry_uploads(&vault, file.as_ref().map(|it| &it.id), &author)).await?;
+    let queued = store.retry_uploads(&vault, file.as_ref().map(|it| &it.id), &author).await?;
     match file {
         Some(file) if queued == 0 && file.current.stored.state == VersionState::Failed => {
             Err(Refusal::NotRetained { name: file.name.to_string() })

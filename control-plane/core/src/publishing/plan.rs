@@ -244,7 +244,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_long_file_is_not_among_so_many_short_ones_that_two_quilts_cost_less() {
+    fn large_file_is_split_from_small_ones_when_two_quilts_cost_less() {
         let batching = BatchingLimits { max_bytes: 16 << 20, max_files: 600, ..BATCHING };
         let quilts = |short: u32, long: u64| {
             let short = (1..=short).map(|n| blob(n, 1_000, true));
@@ -257,7 +257,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_is_large_or_wants_to_be_alone_goes_alone_at_once() {
+    fn large_or_unbatched_files_are_published_alone_immediately() {
         let due = vec![blob(1, 1_001, true), blob(2, 50, false)];
         assert_eq!(
             plan(due.clone(), 0),
@@ -288,14 +288,14 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_tusky_is_to_store_is_in_no_quilt_of_ours() {
+    fn tusky_files_are_excluded_from_local_quilts() {
         let theirs = |n| PendingBlob { backend: "tusky".to_owned(), ..blob(n, 50, true) };
         let jobs = plan(vec![theirs(1), theirs(2)], 0);
         assert_eq!(jobs, [theirs(1), theirs(2)].map(PublishJob::Tusky));
     }
 
     #[test]
-    fn a_quilt_that_was_made_is_stored_as_it_is_unless_somebody_is_at_it() {
+    fn planned_quilt_is_published_unchanged_unless_already_in_flight() {
         let quilt = BlobId::from_bytes([7; 32]);
         let of = |n| PendingBlob { quilt: Some(quilt), ..blob(n, 50, true) };
         assert_eq!(plan(vec![of(1), of(2)], 0), [PublishJob::PlannedQuilt(quilt)]);
@@ -304,7 +304,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_is_in_a_quilt_on_walrus_is_stored_again_with_it_and_once() {
+    fn quilted_files_are_renewed_once_with_their_quilt() {
         let quilt = BlobId::from_bytes([7; 32]);
         let of = |n| PendingBlob { quilt: Some(quilt), end_epoch: Some(35), ..blob(n, 50, true) };
         let jobs = plan(vec![of(1), of(2)], 0);
@@ -313,7 +313,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn bytes_are_paid_for_again_once_a_quarter_of_their_time_is_over() {
+    fn storage_is_bought_again_once_a_quarter_of_the_term_has_passed() {
         assert!(
             covers_requested_epochs(60, 34, 26)
                 && covers_requested_epochs(54, 34, 26)
@@ -328,7 +328,7 @@ pub(super) mod tests {
 
     proptest! {
         #[test]
-        fn every_file_is_in_one_job_and_none_has_more_than_it_may(
+        fn every_file_is_in_exactly_one_job_and_jobs_respect_batch_limits(
             files in prop::collection::vec((0_u64..1_200, any::<bool>()), 0..60),
         ) {
             let files = (0..).zip(files).map(|(n, (length, batches))| blob(n, length, batches));

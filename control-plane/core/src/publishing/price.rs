@@ -68,7 +68,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_costs_more_than_was_reckoned_while_prices_stay(
+        fn estimate_is_an_upper_bound_at_constant_prices(
             (storage, write) in (1_u64..10_000_000, 0_u64..10_000_000),
             (first, then) in ((1_u64..1 << 34, 1_u32..54), (1_u64..1 << 34, 1_u32..54)),
         ) {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn until_something_was_paid_the_last_known_prices_count_double() {
+    fn estimate_doubles_the_default_prices_before_the_first_purchase() {
         // 17 bytes for a year on mainnet.
         assert_eq!(PriceModel::default().max_cost(66_034_000, 26), 2 * 63 * 2_620_000);
     }

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::Instant;
 use wcdn_config::Config;
-use wcdn_proto::OriginName;
+use wcdn_proto::{Backoff, Breaker, BreakerPolicy, OriginName};
 use wcdn_store::{
     audit::model::{AuditAction, AuditDraft},
     origins::model::{
@@ -58,10 +58,7 @@ pub(super) struct PublisherCandidate {
 /// A publisher's failures since its last success.
 #[derive(Debug, Clone, Copy, Default)]
 struct FailureHistory {
-    /// The time of the last failure.
-    last_failure_at: Option<Instant>,
-    /// The number of failures, excluding overload.
-    failures: u32,
+    breaker: Breaker<Instant>,
     /// The number of consecutive failures that suggest an empty wallet.
     payment_failures: u32,
     /// The time of the last alert about the wallet.
@@ -91,8 +88,9 @@ struct PublisherRank {
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time for which a publisher ranks lower after one failure, and after repeated failures.
-const FIRST_FAILURE_BACKOFF: Duration = Duration::from_secs(30);
-const REPEATED_FAILURE_BACKOFF: Duration = Duration::from_secs(600);
+const DEMOTION: BreakerPolicy = BreakerPolicy::new(
+    Backoff::new(Duration::from_secs(30), Duration::from_secs(600)).with_factor(20),
+);
 
 /// TTL of the cached health levels.
 const HEALTH_CACHE_TTL: Duration = Duration::from_secs(10);
@@ -253,8 +251,11 @@ impl Publishers {
 impl FailureHistory {
     /// Records a failure. Returns the number of consecutive payment failures if an alert is due.
     fn add_failure(&mut self, reason: &str, now: Instant) -> Option<u32> {
-        self.last_failure_at = Some(now);
-        self.failures += u32::from(reason != REASON_BUSY);
+        if reason == REASON_BUSY {
+            self.breaker.reopen(&DEMOTION, now);
+        } else {
+            self.breaker.open(&DEMOTION, now);
+        }
         let is_payment_failure = [REASON_INTERNAL, REASON_QUOTA].contains(&reason);
         self.payment_failures = if is_payment_failure { self.payment_failures + 1 } else { 0 };
         let is_due = self.payment_failures == EMPTY_WALLET_THRESHOLD
@@ -269,9 +270,7 @@ impl FailureHistory {
 
     /// Returns whether the publisher is backing off, so that others are tried first.
     fn is_backing_off(&self, now: Instant) -> bool {
-        let backoff =
-            if self.failures > 1 { REPEATED_FAILURE_BACKOFF } else { FIRST_FAILURE_BACKOFF };
-        self.last_failure_at.is_some_and(|failed_at| now < failed_at + backoff)
+        self.breaker.open_until(now).is_some()
     }
 }
 
@@ -280,14 +279,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_that_failed_is_asked_once_more_before_others_are_for_long() {
+    fn failed_publisher_is_retried_once_before_failover() {
         let failed = Instant::now();
         let rests = |failures, seconds| {
-            let record = FailureHistory {
-                last_failure_at: Some(failed),
-                failures,
-                ..FailureHistory::default()
-            };
+            let mut record = FailureHistory::default();
+            for _ in 0..failures {
+                record.add_failure(REASON_INTERNAL, failed);
+            }
+            // Overload does not count as a repeated failure.
+            record.add_failure(REASON_BUSY, failed);
             record.is_backing_off(failed + Duration::from_secs(seconds))
         };
         assert!(rests(1, 29) && !rests(1, 31) && rests(2, 31) && !rests(2, 601));
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_wallet_is_told_of_again_for_as_long_as_it_is_empty() {
+    fn empty_wallet_is_reported_repeatedly_until_funded() {
         let (mut record, began) = (FailureHistory::default(), Instant::now());
         let mut fail = |reason, minute: u64| {
             record.add_failure(reason, began + Duration::from_secs(60 * minute))
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_was_asked_before_comes_first_and_one_that_is_ejected_last() {
+    fn previous_publisher_comes_first_and_ejected_ones_last() {
         let best = PublisherRank {
             is_ejected: false,
             is_not_sticky: true,

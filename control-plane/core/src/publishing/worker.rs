@@ -3,7 +3,7 @@
 use std::{future::pending, time::Duration};
 
 use tokio::time::sleep;
-use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
+use wcdn_proto::{Backoff, BlobId, CertifiedBlob, ContentId, Jitter};
 use wcdn_store::{
     audit::author::Author,
     base32,
@@ -318,8 +318,7 @@ impl PublishingLeader {
 
 /// Returns the exponential backoff after `rounds` failed rounds, with 10% jitter.
 fn backoff_delay(initial: Duration, rounds: u32) -> Duration {
-    let delay = initial.saturating_mul(1 << rounds.min(16)).min(MAX_BACKOFF);
-    delay.mul_f64(rand::random_range(0.9..1.1))
+    Backoff::new(initial, MAX_BACKOFF).with_jitter(Jitter::Tenth).delay(rounds)
 }
 
 fn log_append_error(blob: &BlobId, error: &LogError) {
@@ -332,7 +331,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_to_half_an_hour() {
+    fn backoff_grows_to_half_an_hour() {
         for (rounds, seconds) in [(0, 5.0), (1, 10.0), (5, 160.0), (9, 1_800.0), (999, 1_800.0)] {
             let found = backoff_delay(Duration::from_secs(5), rounds).as_secs_f64() / seconds;
             assert!((0.9..1.1).contains(&found), "{rounds}");

@@ -125,7 +125,7 @@ pub async fn set_cors_rules(
     rules: Vec<CorsRule>,
 ) -> S3Result<()> {
     let (store, author) = (&s3.records.store, caller.author());
-    let exists = store.in_time(store.set_bucket_cors(&vault.id, &rules, &author)).await?;
+    let exists = store.set_bucket_cors(&vault.id, &rules, &author).await?;
     if exists { Ok(()) } else { Err(not_found(&vault.name)) }
 }
 

@@ -58,8 +58,7 @@ pub async fn create(
         completion: None,
     };
     let (store, expires_at_ms) = (&s3.records.store, s3.intake.next_expiry_ms());
-    let add = store.add_multipart_upload(&vault.id, &upload, expires_at_ms, MAX_OPEN_UPLOADS);
-    if !store.in_time(add).await? {
+    if !store.add_multipart_upload(&vault.id, &upload, expires_at_ms, MAX_OPEN_UPLOADS).await? {
         return Err(S3Code::SlowDown.error(format!(
             "this API key has {MAX_OPEN_UPLOADS} open multipart uploads, which is the limit; complete or abort some"
         )));
@@ -90,7 +89,7 @@ pub async fn abort(s3: &S3Api, upload: MultipartUpload) -> S3Result<()> {
     let shared = s3.clone();
     let work = async move {
         let store = &shared.records.store;
-        let entries = store.in_time(store.abort_multipart_upload(&upload.id)).await??;
+        let entries = store.abort_multipart_upload(&upload.id).await??;
         remove_entries(&shared, entries).await;
         Ok(())
     };

@@ -82,7 +82,7 @@ pub async fn delete(
         }
     }
     let (store, author) = (&s3.records.store, caller.author());
-    let deleted = store.in_time(store.delete_objects(&vault.id, &keys, &author)).await?;
+    let deleted = store.delete_objects(&vault.id, &keys, &author).await?;
     release_spool_entries(s3, &deleted.released_spool).await;
     let mut results = vec![Ok(()); objects.len()];
     for (position, result) in positions.into_iter().zip(deleted.results) {

@@ -88,8 +88,7 @@ pub async fn rotate_signing_key(
     // No signed URL is valid for longer.
     let grace_ms = request.grace_s.saturating_mul(1_000).min(millis(MAX_TTL));
     let author = caller.author();
-    let rotation = records.store.rotate_url_signing_key(&vault.id, grace_ms, &author);
-    let rotated = records.store.in_time(rotation).await?;
+    let rotated = records.store.rotate_url_signing_key(&vault.id, grace_ms, &author).await?;
     let number = rotated.map_err(|error| match error {
         // The vault was deleted concurrently.
         SigningKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },

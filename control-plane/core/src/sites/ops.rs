@@ -111,7 +111,7 @@ pub async fn delete(
     request: admin::DeleteSiteRequest,
 ) -> Result<admin::DeleteSiteResponse, Refusal> {
     let site = find(records, caller, &request.site).await?;
-    records.store.in_time(records.store.remove_site(&site, &caller.author())).await??;
+    records.store.remove_site(&site, &caller.author()).await??;
     // The takedown has its own receipt, which does not wait for a large vault to be emptied.
     let change = try_notify_edges(records, caller).await;
     let vault = admin::DeleteVaultRequest { vault: site.vault.id.to_string(), files: true };

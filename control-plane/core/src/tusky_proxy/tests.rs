@@ -23,7 +23,7 @@ fn led(dialect: Dialect, path: &str, query: Option<&str>) -> Option<String> {
 }
 
 #[test]
-fn paths_lead_to_the_api_or_to_contents_and_those_about_keys_to_nothing() {
+fn paths_map_to_the_api_or_cdn_and_key_endpoints_are_rejected() {
     use Dialect::{V1, V2};
     let is = |led: Option<String>, to: &str| assert_eq!(led.as_deref(), Some(to));
     is(led(V1, "vaults", Some("limit=9")), "https://api.example/vaults?limit=9");
@@ -68,7 +68,7 @@ fn the_endpoint_gets_its_own_key_and_nothing_of_ours() {
 }
 
 #[test]
-fn whoever_begins_an_upload_goes_on_with_it_here() {
+fn upload_started_through_the_proxy_continues_through_it() {
     let location = |dialect, status, location: &str| {
         let headers = HeaderMap::from_iter([(LOCATION, location.parse().unwrap())]);
         let status = StatusCode::from_u16(status).unwrap();
@@ -87,7 +87,9 @@ fn whoever_begins_an_upload_goes_on_with_it_here() {
 
 proptest! {
     #[test]
-    fn no_path_leads_to_keys(path in "(files|cdn|me|\\.\\.|%2e|api-keys|/|\\\\|;){1,6}") {
+    fn no_path_reaches_the_api_key_endpoints(
+        path in "(files|cdn|me|\\.\\.|%2e|api-keys|/|\\\\|;){1,6}",
+    ) {
         for dialect in [Dialect::V1, Dialect::V2] {
             if let Some(uri) = upstream_uri(&endpoint(dialect), &path, None) {
                 let mut parts = uri.path().split('/');

@@ -40,11 +40,9 @@ impl UploadPipeline {
         let version = self.inspect_spooled_file(spec, name, length, hash_task).await?;
         let store = &self.0.store;
         let added = match (lease, spec.fence) {
-            (Some(lease), _) => {
-                store.in_time(store.add_version_from_upload(&version, lease)).await?
-            }
-            (None, Some(fence)) => store.in_time(store.add_version_fenced(&version, fence)).await?,
-            (None, None) => store.in_time(store.add_version(&version)).await?,
+            (Some(lease), _) => store.add_version_from_upload(&version, lease).await?,
+            (None, Some(fence)) => store.add_version_fenced(&version, fence).await?,
+            (None, None) => store.add_version(&version).await?,
         };
         let AddedVersion { file, needs_spool: is_kept } = added?;
         self.publish_or_remove(&version.vault, &version.blob, is_kept).await?;

@@ -63,7 +63,7 @@ impl UploadPipeline {
                 return Ok(());
             }
             for id in expired {
-                for name in store.in_time(store.expire_multipart_upload(&id, now_ms)).await? {
+                for name in store.expire_multipart_upload(&id, now_ms).await? {
                     self.remove_spooled(&name).await;
                 }
             }

@@ -100,7 +100,7 @@ impl UploadPipeline {
             max_upload_bytes: self.size_limit(max_file),
             idle_cutoff_ms: upload.expires_at_ms.saturating_sub(SPOOL_RESERVATION_TTL_MS),
         };
-        match self.0.store.in_time(self.0.store.add_upload(&upload, Some(space))).await? {
+        match self.0.store.add_upload(&upload, Some(space)).await? {
             CreateUploadOutcome::Created(lease) => {
                 self.open_writer(lease, upload, max_file).await.map(Some)
             }
@@ -115,7 +115,7 @@ impl UploadPipeline {
     /// [`Refusal::UploadBusy`] if another live writer holds the lease.
     pub async fn resume_upload(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
         let acquire = self.0.store.acquire_upload_lease(id, self.next_expiry_ms());
-        let (lease, upload) = self.0.store.in_time(acquire).await?.ok_or(Refusal::UploadBusy)?;
+        let (lease, upload) = acquire.await?.ok_or(Refusal::UploadBusy)?;
         let mut writer = self.open_writer(lease, upload, max_file).await?;
         let Upload { spool, received, version: became, .. } = &writer.upload;
         if became.is_none() {
@@ -160,7 +160,7 @@ impl UploadPipeline {
     /// Records an upload that was concatenated from partial uploads and is already a file.
     pub(crate) async fn record_concatenated(&self, upload: Upload) -> Result<Upload, Refusal> {
         let upload = Upload { expires_at_ms: self.next_expiry_ms(), ..upload };
-        self.0.store.in_time(self.0.store.add_upload(&upload, None)).await?;
+        self.0.store.add_upload(&upload, None).await?;
         Ok(upload)
     }
 
@@ -180,7 +180,7 @@ impl UploadPipeline {
         id: &str,
         lease: Option<&UploadLease>,
     ) -> Result<(), Refusal> {
-        if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, lease)).await? {
+        if let Some(name) = self.0.store.remove_upload(id, lease).await? {
             self.remove_spooled(&name).await;
         }
         Ok(())
@@ -356,7 +356,7 @@ impl UploadWriter {
         let store = &self.intake.0.store;
         let upload = Upload { expires_at_ms: self.intake.next_expiry_ms(), ..self.upload.clone() };
         // Errors are ignored: a writer that has taken over reaches the same result.
-        drop(store.in_time(store.save_upload_progress(&self.lease, &upload, true)).await);
+        drop(store.save_upload_progress(&self.lease, &upload, true).await);
     }
 
     /// Validates and records the total length, if the request declares one.
@@ -395,7 +395,7 @@ impl UploadWriter {
         let store = &self.intake.0.store;
         self.upload.expires_at_ms = self.intake.next_expiry_ms();
         let save = store.save_upload_progress(&self.lease, &self.upload, keep_lease);
-        if store.in_time(save).await? { Ok(()) } else { Err(Refusal::UploadBusy) }
+        if save.await? { Ok(()) } else { Err(Refusal::UploadBusy) }
     }
 }
 

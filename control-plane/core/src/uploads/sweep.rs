@@ -33,7 +33,7 @@ impl UploadPipeline {
     async fn sweep_once(&self, now_ms: u64) -> Result<(), SpoolError> {
         let (store, spool) = (&self.0.store, &self.0.spool);
         loop {
-            let expired = store.in_time(store.expire_uploads(now_ms)).await?;
+            let expired = store.expire_uploads(now_ms).await?;
             for name in expired.iter().filter(|name| !name.is_empty()) {
                 spool.remove(name).await?;
             }
@@ -42,7 +42,7 @@ impl UploadPipeline {
             }
         }
         self.expire_multipart_uploads().await?;
-        for name in store.in_time(store.release_retained_uploads()).await? {
+        for name in store.release_retained_uploads().await? {
             spool.remove(&name).await?;
         }
         for name in spool.list_orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await? {

@@ -16,7 +16,7 @@ use tokio::{
     sync::OnceCell,
     time::{Instant, sleep, timeout},
 };
-use wcdn_proto::{BlobId, ContentId, ObjectId};
+use wcdn_proto::{Backoff, BlobId, ContentId, ObjectId};
 use wcdn_store::{
     Store, StoreError, now_ms,
     origins::model::target::{Kind, Target},
@@ -44,7 +44,7 @@ struct Retries(HashMap<ObjectId, Retry>);
 
 struct Retry {
     version: u64,
-    delay: Duration,
+    backoff: Backoff,
     at: Instant,
 }
 
@@ -53,8 +53,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 /// Interval between queries for sites that are due.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Delay after an incomplete check. It doubles up to [`CHECK_INTERVAL`].
-const FIRST_RETRY_DELAY: Duration = Duration::from_secs(2);
+/// Backoff after an incomplete check.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), CHECK_INTERVAL);
 
 const CONCURRENT_SITES: usize = 4;
 
@@ -149,7 +149,7 @@ impl ExpiryJob {
         let (id, manifest_id) = (&site.id, &site.manifest_id);
         let update =
             self.store.set_walrus_site_expiry(id, manifest_id, bytes, expires_at_ms, checked_at_ms);
-        self.store.in_time(update).await?;
+        update.await?;
         Ok(is_complete)
     }
 
@@ -161,9 +161,9 @@ impl ExpiryJob {
     ) -> Result<bool, PoolError> {
         let Some(owner) = owner.filter(|_| !blobs.is_empty()) else { return Ok(true) };
         let Some(package) = self.walrus_package().await? else { return Ok(true) };
-        let mut page_token = None;
+        let (since, mut page_token) = (self.pool.known_checkpoint(), None);
         for _ in 0..MAX_OWNED_PAGES {
-            let response = self.pool.call(Priority::Background, |client| {
+            let response = self.pool.call_since(Priority::Background, since, |client| {
                 let page_token = page_token.clone();
                 async move { client.owned_blobs(&package, &owner, page_token).await }
             });
@@ -256,9 +256,9 @@ impl Retries {
         if is_complete {
             self.0.remove(&site.id);
         } else {
-            let delay = self.get(site).map_or(FIRST_RETRY_DELAY, |retry| retry.delay * 2);
-            let delay = delay.min(CHECK_INTERVAL);
-            self.0.insert(site.id, Retry { version: site.version, delay, at: now + delay });
+            let mut backoff = self.get(site).map_or(BACKOFF, |retry| retry.backoff);
+            let at = now + backoff.next_delay();
+            self.0.insert(site.id, Retry { version: site.version, backoff, at });
         }
     }
 

@@ -7,6 +7,7 @@ mod budget;
 mod health;
 mod inspect;
 mod metrics;
+mod replicas;
 #[cfg(test)]
 mod tests;
 
@@ -95,7 +96,7 @@ impl FullNodePool {
         let nodes: Vec<Node> =
             config.walrus_sites.full_nodes(&config.walrus).into_iter().map(build_node).collect();
         problems.into_result()?;
-        let states = Mutex::new(vec![NodeState::new(network, now); nodes.len()]);
+        let states = Mutex::new(vec![NodeState::new(network); nodes.len()]);
         Ok(Self(Arc::new(PoolInner { nodes, states, network, metrics: PoolMetrics::default() })))
     }
 
@@ -258,10 +259,17 @@ impl FullNodePool {
         }
     }
 
+    /// Checks one node. One replica that lags neither makes the node unhealthy nor lowers its known height.
     async fn check_health(&self, index: usize) {
-        if let Some(result) = self.probe(index, self.0.nodes[index].client.service_info()).await {
-            self.update(index, |state| state.record_check(&result, Instant::now(), now_ms()));
-        }
+        let known = self.0.states.lock()[index].checkpoint;
+        let probe = || self.probe(index, self.0.nodes[index].client.service_info());
+        let Some(result) = replicas::best_probe(known, probe).await else { return };
+        let went_back = result.as_ref().is_ok_and(|info| Some(info.checkpoint) < known);
+        self.update(index, |state| {
+            let highest = state.checkpoint.filter(|_| !went_back);
+            state.record_check(&result, Instant::now(), now_ms());
+            state.checkpoint = state.checkpoint.max(highest);
+        });
     }
 
     fn is_check_due(&self, index: usize, checked_at: Instant) -> bool {

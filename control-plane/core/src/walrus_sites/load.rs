@@ -16,7 +16,6 @@ use wcdn_store::{
     now_ms,
     walrus_sites::model::{
         Capacity, Dependencies, Dependency, EncodedManifest, NameMapping, Saved, SiteVersion,
-        is_behind,
     },
 };
 use wcdn_walrus::sites::{NameLookup, ObjectKind, Observed};
@@ -55,6 +54,8 @@ pub(super) struct Load {
     pub(super) priority: Priority,
     /// Whether to read the site even if it is stored.
     pub(super) rereads_site: bool,
+    /// Whether the result must include every transaction that finished before the load. That takes more calls.
+    pub(super) needs_latest: bool,
     /// The version that has stopped changing. If it is set, no other version is read.
     pub(super) settled_version: Option<u64>,
     /// Whether the field index has had time to reach `settled_version`, so that no second read is needed.
@@ -70,6 +71,8 @@ struct Attempt<'a> {
     load: &'a Load,
     dependencies: Dependencies,
     expires_at_ms: Option<u64>,
+    /// The oldest checkpoint that a response may have.
+    since: Option<u64>,
     /// The checkpoint of the first response.
     checkpoint: Option<u64>,
     /// Permits that are held until the result is stored.
@@ -79,8 +82,8 @@ struct Attempt<'a> {
 
 /// Why an attempt found no site.
 enum Failure {
-    /// Another attempt may succeed.
-    Inconsistent,
+    /// The site changed during the read. Another attempt may succeed.
+    Changed,
     /// The site does not have the settled version.
     Unsettled,
     /// The name does not lead to a site that is served.
@@ -101,11 +104,17 @@ impl Load {
             allow_list,
             priority,
             rereads_site: false,
+            needs_latest: false,
             settled_version: None,
             is_indexed: false,
             polled_record: None,
             fence: None,
         }
+    }
+
+    /// Creates the load for an operator's request, which often follows a transaction immediately.
+    pub(super) fn for_operator(name: WalrusSiteName, allow_list: AllowList) -> Self {
+        Self { needs_latest: true, ..Self::new(name, allow_list, Priority::Sync) }
     }
 }
 
@@ -125,7 +134,12 @@ impl WalrusSites {
     }
 
     async fn load_with_retries(&self, load: &Load) -> Result<Saved, SiteError> {
-        let (store, fence) = (&self.store, load.fence);
+        let (store, fence, pool) = (&self.store, load.fence, &self.chain()?.pool);
+        if load.needs_latest {
+            pool.catch_up(load.priority).await?;
+        }
+        // The polled version of the record is stored with the name, so the name must not be read from an older state.
+        let polled_at = load.polled_record.as_ref().and_then(|record| record.checkpoint);
         for _ in 0..MAX_ATTEMPTS {
             let dependencies = Dependencies::default();
             let mut attempt = Attempt {
@@ -133,29 +147,27 @@ impl WalrusSites {
                 load,
                 dependencies,
                 expires_at_ms: None,
+                since: pool.known_checkpoint().max(polled_at),
                 checkpoint: None,
                 site_permit: None,
                 large_read_permit: None,
             };
             let problem = match Box::pin(attempt.resolve()).await {
                 Ok((id, site)) => return Ok(attempt.save(id, site).await?),
-                Err(Failure::Inconsistent) => continue,
+                Err(Failure::Changed) => continue,
                 Err(Failure::Unsettled) => return Ok(Saved::Stale),
                 Err(Failure::Error(error)) => return Err(error),
                 Err(Failure::Name(problem)) => problem,
                 Err(Failure::Object(Observed { value: id, checkpoint }, problem)) => {
                     if self.is_stored_site(id).await? {
-                        let remove = store.remove_walrus_site(&id, checkpoint, fence, now_ms());
-                        store.in_time(remove).await?;
+                        store.remove_walrus_site(&id, checkpoint, fence, now_ms()).await?;
                     }
                     problem
                 }
                 Err(Failure::TooLarge { id, version }) if self.is_stored_site(id).await? => {
                     let error = SiteError::Problem(Problem::TooLarge);
                     let text = format!("version {version} is not served because {error}");
-                    store
-                        .in_time(store.reject_walrus_site_version(&id, version, &text, fence))
-                        .await?;
+                    store.reject_walrus_site_version(&id, version, &text, fence).await?;
                     // The name keeps leading to the stored version.
                     attempt.save(id, None).await?;
                     return Err(error);
@@ -168,9 +180,7 @@ impl WalrusSites {
             attempt.remove_name().await?;
             return Err(SiteError::Problem(problem));
         }
-        Err(SiteError::unavailable(
-            "the site kept changing, or the full node's responses went back in time",
-        ))
+        Err(SiteError::unavailable("the site kept changing while it was being read"))
     }
 
     pub(super) fn capacity(&self) -> Capacity<'_> {
@@ -206,14 +216,11 @@ impl Attempt<'_> {
             if !load.rereads_site && self.wait_for_other_reads(id).await? {
                 return Ok((id, None));
             }
-            let Observed { value, checkpoint } = chain.object(load.priority, id).await?;
+            // A replica behind the one that resolved the name may not know the object yet.
+            let since = self.since.max(self.checkpoint);
+            let Observed { value, checkpoint } = chain.object(load.priority, since, id).await?;
             self.checkpoint = self.checkpoint.or(checkpoint);
-            // A node that is behind may not know the object yet.
-            let is_lagging = is_behind(checkpoint, self.checkpoint);
-            let no_site = |problem| match is_lagging {
-                true => Failure::Inconsistent,
-                false => Failure::Object(Observed { value: id, checkpoint }, problem),
-            };
+            let no_site = |problem| Failure::Object(Observed { value: id, checkpoint }, problem);
             let object = value.ok_or_else(|| no_site(Problem::ObjectNotFound))?;
             let (version, pointers) = (object.version, &mut self.dependencies.pointers);
             let name = match object.kind {
@@ -241,7 +248,7 @@ impl Attempt<'_> {
             );
             let Observed { value: fields, checkpoint } =
                 fields.await.map_err(|error| match error {
-                    ReadError::Inconsistent => Failure::Inconsistent,
+                    ReadError::Changed => Failure::Changed,
                     ReadError::TooLarge => Failure::TooLarge { id, version },
                     ReadError::Chain(error) => error.into(),
                 })?;
@@ -282,15 +289,12 @@ impl Attempt<'_> {
     /// Returns the object that a SuiNS name links to.
     async fn lookup_name(&mut self, name: &str) -> Result<ObjectId, Failure> {
         let pool = &self.sites.chain()?.pool;
-        let lookup =
-            pool.call(self.load.priority, |node| async move { node.lookup_name(name).await });
+        let lookup = pool.call_since(self.load.priority, self.since, |node| async move {
+            node.lookup_name(name).await
+        });
         let Observed { value, checkpoint } = lookup.await?;
         self.checkpoint = checkpoint;
         let polled = self.load.polled_record.as_ref();
-        // The polled version is stored with this response, so the response must not be older.
-        if polled.is_some_and(|polled| is_behind(checkpoint, polled.checkpoint)) {
-            return Err(Failure::Inconsistent);
-        }
         let record = match value {
             NameLookup::NotFound => return Err(Failure::Name(Problem::NameNotFound)),
             NameLookup::Expired => return Err(Failure::Name(Problem::NameExpired)),
@@ -321,8 +325,7 @@ impl Attempt<'_> {
             checked_at_ms: now_ms,
         });
         let fence = self.load.fence;
-        let save = store.save_walrus_site(site.as_ref(), name.as_ref(), capacity, fence, now_ms);
-        store.in_time(save).await
+        store.save_walrus_site(site.as_ref(), name.as_ref(), capacity, fence, now_ms).await
     }
 
     /// Removes the name if it is stored. Unknown names, which anyone can request, cause no write.
@@ -332,14 +335,10 @@ impl Attempt<'_> {
             return Ok(());
         };
         if *name != WalrusSiteName::Object(route.site) {
-            store
-                .in_time(store.remove_walrus_site_name(name, self.checkpoint, *fence, now_ms()))
-                .await?;
+            store.remove_walrus_site_name(name, self.checkpoint, *fence, now_ms()).await?;
         } else if !self.dependencies.pointers.is_empty() {
             // The site has become a pointer that leads nowhere.
-            store
-                .in_time(store.remove_walrus_site(&route.site, self.checkpoint, *fence, now_ms()))
-                .await?;
+            store.remove_walrus_site(&route.site, self.checkpoint, *fence, now_ms()).await?;
         }
         Ok(())
     }

@@ -161,7 +161,7 @@ impl WalrusSites {
     fn touch(&self, site: ObjectId) {
         let store = self.store.clone();
         self.jobs.spawn(async move {
-            if let Err(error) = store.in_time(store.touch_walrus_site(&site, now_ms())).await {
+            if let Err(error) = store.touch_walrus_site(&site, now_ms()).await {
                 let error = &error as &dyn Error;
                 tracing::warn!(%site, error, "cannot record the lookup of a Walrus Site");
             }

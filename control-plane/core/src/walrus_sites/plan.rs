@@ -6,7 +6,9 @@ use std::{
 };
 
 use tokio::time::Instant;
-use wcdn_proto::{ObjectId, walrus_site::WalrusSiteName};
+use wcdn_proto::{
+    ObjectId, pb::edge::v1::WalrusSiteFreshness as Freshness, walrus_site::WalrusSiteName,
+};
 use wcdn_store::walrus_sites::model::{Dependency, NameMapping, WatchedSite, is_behind};
 use wcdn_walrus::sites::Observed;
 
@@ -102,14 +104,27 @@ impl Snapshot {
         Vec::from_iter(ids.collect::<BTreeSet<_>>())
     }
 
+    /// Returns the sites that were updated or deleted on the chain.
+    pub(super) fn changed_sites(&self) -> impl Iterator<Item = &WatchedSite> {
+        self.sites.iter().filter(|site| {
+            matches!(self.compare_site(site), Comparison::Newer(_) | Comparison::Deleted)
+        })
+    }
+
+    /// Returns whether `version` is the latest version of a site that can be served.
+    pub(super) fn freshness(&self, id: &ObjectId, version: u64) -> Freshness {
+        let stored = self.sites.iter().find(|site| site.id == *id && site.version <= version);
+        match stored.map(|site| self.compare_site(site)) {
+            Some(Comparison::Same) => Freshness::Current,
+            Some(Comparison::Unknown) => Freshness::Unspecified,
+            Some(Comparison::Newer(_) | Comparison::Deleted) | None => Freshness::Outdated,
+        }
+    }
+
     /// Returns the loads for everything that has changed, without waiting for sites to settle.
     pub(super) fn changed(&self, now_ms: u64) -> Vec<Load> {
-        let has_changed = |site: &&WatchedSite| {
-            matches!(self.compare_site(site), Comparison::Newer(_) | Comparison::Deleted)
-        };
-        let sites = self.sites.iter().filter(has_changed);
         let names = self.due_names(now_ms).filter(|(reason, _)| *reason == Reason::Update);
-        let sites = sites.map(|site| site_load(site, Reason::Update, None));
+        let sites = self.changed_sites().map(|site| site_load(site, Reason::Update, None));
         let loads = sites.chain(names.map(|(_, load)| load));
         let mut loads: Vec<_> =
             loads.map(|load| Load { priority: Priority::Sync, ..load }).collect();

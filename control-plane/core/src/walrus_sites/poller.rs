@@ -12,7 +12,7 @@ use tokio::{
     task::{self, JoinSet},
     time::{Instant, sleep, sleep_until},
 };
-use wcdn_proto::{ObjectId, pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
+use wcdn_proto::{Backoff, ObjectId, pb::edge::v1::WalrusSiteProblem, walrus_site::WalrusSiteName};
 use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms, walrus_sites::model::Saved};
 use wcdn_walrus::sites::{MAX_BATCH_OBJECTS, Observed};
 
@@ -61,7 +61,7 @@ pub(super) async fn run(sites: WalrusSites, fence: FencingToken) {
     let prune = async {
         loop {
             sleep(PRUNE_INTERVAL).await;
-            retry(|| store.in_time(store.prune_walrus_sites(Some(fence), now_ms()))).await;
+            retry(|| store.prune_walrus_sites(Some(fence), now_ms())).await;
         }
     };
     tokio::join!(Box::pin(poll_forever(&sites, fence)), prune, check_idle_sites(&sites, fence));
@@ -73,9 +73,7 @@ async fn check_idle_sites(sites: &WalrusSites, fence: FencingToken) {
     let store = &sites.store;
     loop {
         sleep(PRUNE_INTERVAL).await;
-        let invalidate =
-            store.invalidate_idle_walrus_sites(sites.capacity(), Some(fence), now_ms());
-        match store.in_time(invalidate).await {
+        match store.invalidate_idle_walrus_sites(sites.capacity(), Some(fence), now_ms()).await {
             Ok(0) => {}
             Ok(_) => sleep(IDLE_CHECK_INTERVAL).await,
             Err(error) => {
@@ -88,7 +86,7 @@ async fn check_idle_sites(sites: &WalrusSites, fence: FencingToken) {
 /// Makes edges repeat their lookups. In a rolling restart, the previous process may have answered with an old
 /// configuration after the job last started.
 pub(super) async fn invalidate_all(store: Store) {
-    retry(|| store.in_time(store.invalidate_walrus_sites(None))).await;
+    retry(|| store.invalidate_walrus_sites(None)).await;
 }
 
 /// Removes all sites from the database and the edges, because the feature is disabled.
@@ -96,11 +94,11 @@ pub(super) async fn remove_all(store: Store) {
     retry(|| async {
         let (sites, _) = store.in_time(store.watched_walrus_sites()).await?;
         for site in &sites {
-            store.in_time(store.remove_walrus_site(&site.id, None, None, now_ms())).await?;
+            store.remove_walrus_site(&site.id, None, None, now_ms()).await?;
         }
         if !sites.is_empty() {
             // No job will prune later, so everything expires now.
-            store.in_time(store.prune_walrus_sites(None, u64::MAX)).await?;
+            store.prune_walrus_sites(None, u64::MAX).await?;
         }
         Ok(())
     })
@@ -112,6 +110,7 @@ pub(super) async fn remove_all(store: Store) {
 /// With `only_sites`, polls just those sites and omits all names.
 pub(super) async fn poll(
     sites: &WalrusSites,
+    priority: Priority,
     only_sites: Option<Vec<ObjectId>>,
 ) -> Result<Snapshot, SiteError> {
     let pool = &sites.chain()?.pool;
@@ -120,8 +119,10 @@ pub(super) async fn poll(
     if only_sites.is_some() {
         snapshot.names.clear();
     }
+    let since = pool.known_checkpoint();
     for ids in only_sites.unwrap_or_else(|| snapshot.watched_objects()).chunks(MAX_BATCH_OBJECTS) {
-        let versions = pool.call(Priority::Sync, |node| async move { node.versions(ids).await });
+        let versions =
+            pool.call_since(priority, since, |node| async move { node.versions(ids).await });
         let Observed { value: versions, checkpoint } = versions.await?;
         let versions = versions.into_iter().map(|value| Observed { value, checkpoint });
         snapshot.versions.extend(ids.iter().copied().zip(versions));
@@ -138,13 +139,13 @@ async fn stored_state(store: &Store) -> Result<Snapshot, StoreError> {
 /// Invalidates all routes, because the configuration may have changed, and removes what the policy excludes.
 async fn apply_configuration(sites: &WalrusSites, fence: FencingToken) -> Result<(), StoreError> {
     let (store, fence) = (&sites.store, Some(fence));
-    store.in_time(store.invalidate_walrus_sites(fence)).await?;
+    store.invalidate_walrus_sites(fence).await?;
     let (ids, names) = stored_state(store).await?.excluded(&sites.policy);
     for name in &names {
-        store.in_time(store.remove_walrus_site_name(name, None, fence, now_ms())).await?;
+        store.remove_walrus_site_name(name, None, fence, now_ms()).await?;
     }
     for id in &ids {
-        store.in_time(store.remove_walrus_site(id, None, fence, now_ms())).await?;
+        store.remove_walrus_site(id, None, fence, now_ms()).await?;
     }
     Ok(())
 }
@@ -154,15 +155,20 @@ async fn poll_forever(sites: &WalrusSites, fence: FencingToken) {
     let mut planner = Planner::new(config.settle_time.duration());
     let (mut loads, mut is_failing) = (Loads::new(sites.clone(), fence), false);
     let mut next_poll = Instant::now();
+    let mut changed = sites.checks.changed.subscribe();
     loop {
-        // Between full polls, the loop wakes up only to see whether pending updates have settled.
+        // Between full polls, the loop wakes up only for pending updates, and for changes that an edge's check found.
         let is_full_poll = Instant::now() >= next_poll;
         if is_full_poll {
             next_poll = Instant::now() + config.poll_interval.duration();
         }
         // This precedes the poll, so that a load that finishes during the poll is not started again.
         loads.collect_finished();
-        let polled = poll(sites, (!is_full_poll).then(|| planner.pending_sites())).await;
+        let mut pending = planner.pending_sites();
+        pending.extend(changed.borrow_and_update().iter());
+        pending.sort_unstable();
+        pending.dedup();
+        let polled = poll(sites, Priority::Sync, (!is_full_poll).then_some(pending)).await;
         let now = Instant::now();
         match &polled {
             Ok(snapshot) => {
@@ -181,7 +187,10 @@ async fn poll_forever(sites: &WalrusSites, fence: FencingToken) {
         }
         is_failing = polled.is_err();
         drop(polled);
-        sleep_until(planner.next_due(now).map_or(next_poll, |due| due.min(next_poll))).await;
+        tokio::select! {
+            () = sleep_until(planner.next_due(now).map_or(next_poll, |due| due.min(next_poll))) => {}
+            Ok(()) = changed.changed() => {}
+        }
     }
 }
 
@@ -260,8 +269,9 @@ fn backoff(
         (Reason::Preload | Reason::Revalidate, _) => 60,
         (Reason::Pinned | Reason::Update | Reason::Recheck, _) => 15,
     };
-    let polls = 2_u32.saturating_pow(previous_failures) - 1;
-    poll_interval.saturating_mul(polls).min(Duration::from_secs(max_seconds))
+    // Subtracting one interval makes the first delay zero.
+    let max = Duration::from_secs(max_seconds).saturating_add(poll_interval);
+    Backoff::new(poll_interval, max).delay(previous_failures) - poll_interval
 }
 
 /// Repeats a database operation until it succeeds.

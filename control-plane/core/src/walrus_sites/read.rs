@@ -11,7 +11,6 @@ use wcdn_proto::{
     walrus_site::{MAX_FILES, MAX_MANIFEST_BYTES},
 };
 use wcdn_site::walrus::MAX_HEADERS;
-use wcdn_store::walrus_sites::model::is_behind;
 use wcdn_walrus::sites::{FieldsPage, Observed, SiteObject};
 
 use super::{
@@ -43,8 +42,8 @@ const RATE_LIMIT_BACKOFF: Duration = Duration::from_secs(1);
 /// Why a read produced no manifest.
 #[derive(Debug)]
 pub(super) enum ReadError {
-    /// The site changed, or the responses came from different states of the chain.
-    Inconsistent,
+    /// The site changed during the read.
+    Changed,
     TooLarge,
     Chain(PoolError),
 }
@@ -68,16 +67,27 @@ impl From<PoolError> for ReadError {
 }
 
 impl Chain {
+    /// Reads an object at checkpoint `since` or later.
     pub(super) async fn object(
         &self,
         priority: Priority,
+        since: Option<u64>,
         id: ObjectId,
     ) -> Result<Observed<Option<SiteObject>>, PoolError> {
         let package = self.package;
-        self.pool.call(priority, |node| async move { node.site_object(&package, &id).await }).await
+        self.pool
+            .call_since(
+                priority,
+                since,
+                |node| async move { node.site_object(&package, &id).await },
+            )
+            .await
     }
 
     /// Reads the fields of a site whose object was just read, and then verifies that it still has that version.
+    ///
+    /// No page may be older than the first read of the object, and the second read may not be older than any page. All
+    /// pages then belong to that version, in whatever order replicas served them.
     ///
     /// A large read sets `permit`, which the caller keeps until the manifest is stored.
     pub(super) async fn fields(
@@ -92,12 +102,14 @@ impl Chain {
         loop {
             let page = retry_rate_limited(|| {
                 let token = token.clone();
-                self.pool.call(priority, move |node| {
+                self.pool.call_since(priority, version.checkpoint, move |node| {
                     let token = token.clone();
                     async move { node.site_fields(&package, &id, token).await }
                 })
             });
-            token = fields.add(advance(&mut checkpoint, page.await?)?)?;
+            let page = page.await?;
+            checkpoint = checkpoint.max(page.checkpoint);
+            token = fields.add(page.value)?;
             if token.is_none() {
                 break;
             }
@@ -105,13 +117,11 @@ impl Chain {
                 *permit = Some(self.limits.acquire(Scope::LargeRead(priority)).await);
             }
         }
-        let object = retry_rate_limited(|| self.object(priority, id)).await?;
-        match advance(&mut checkpoint, object)? {
-            Some(object) if object.version == version.value => {
-                Ok(Observed { value: fields, checkpoint })
-            }
-            _ => Err(ReadError::Inconsistent),
+        let object = retry_rate_limited(|| self.object(priority, checkpoint, id)).await?;
+        if object.value.is_none_or(|object| object.version != version.value) {
+            return Err(ReadError::Changed);
         }
+        Ok(Observed { value: fields, checkpoint: checkpoint.max(object.checkpoint) })
     }
 }
 
@@ -167,15 +177,6 @@ impl Fields {
 pub(super) fn field_len(message: &impl Message) -> usize {
     let length = message.encoded_len();
     1 + prost::length_delimiter_len(length) + length
-}
-
-/// Unwraps a response and raises `checkpoint` to its checkpoint. Fails if the checkpoint went down.
-fn advance<T>(checkpoint: &mut Option<u64>, response: Observed<T>) -> Result<T, ReadError> {
-    if is_behind(response.checkpoint, *checkpoint) {
-        return Err(ReadError::Inconsistent);
-    }
-    *checkpoint = response.checkpoint.max(*checkpoint);
-    Ok(response.value)
 }
 
 async fn retry_rate_limited<T, F>(call: impl Fn() -> F) -> Result<T, PoolError>
@@ -259,13 +260,5 @@ mod tests {
         let mut fields = Fields::default();
         let last = (1..9_999).find(|n| fields.add(page([], Some(*n))).is_err());
         assert_eq!(last, Some(MAX_PAGES));
-    }
-
-    #[test]
-    fn a_checkpoint_that_goes_down_fails_the_read() {
-        let mut highest = None;
-        let accepted = [Some(5), None, Some(5), Some(7), Some(6)]
-            .map(|checkpoint| advance(&mut highest, Observed { value: (), checkpoint }).is_ok());
-        assert_eq!(accepted, [true, true, true, true, false]);
     }
 }

@@ -4,18 +4,18 @@
 //! services. The host is therefore resolved once, and only its public addresses are used
 //! ([`HttpOptions::public_only`]). Redirects are not followed.
 
-use std::{net::IpAddr, time::Duration};
+use std::{
+    net::IpAddr,
+    time::{Duration, SystemTime},
+};
 
 use bytes::Bytes;
-use http::{
-    HeaderMap, Method, Request, StatusCode,
-    header::{LOCATION, RETRY_AFTER},
-};
+use http::{HeaderMap, Method, Request, StatusCode, header::LOCATION};
 use http_body_util::{BodyExt as _, Full};
-use jiff::fmt::rfc2822;
 use tokio::time::{Instant, timeout_at};
 use wcdn_config::Outgoing;
-use wcdn_store::{now_ms, webhooks::model::Url};
+use wcdn_proto::parse_retry_after;
+use wcdn_store::webhooks::model::Url;
 use wcdn_walrus::{Body, HttpClient, HttpOptions, Outage, Unanswered, is_public};
 
 /// A client that posts to third-party URLs. Cheap to clone; clones share their connections.
@@ -149,7 +149,7 @@ impl OutboundClient {
             status: head.status,
             body: read_body_prefix(body, deadline).await,
             latency,
-            retry_after: parse_retry_after(&head.headers, now_ms()),
+            retry_after: parse_retry_after(&head.headers, SystemTime::now()),
             location: location.map(str::to_owned),
         })
     }
@@ -178,17 +178,6 @@ async fn read_body_prefix(mut body: Body, deadline: Instant) -> String {
     let mut text = String::from_utf8_lossy(&buffer).replace('\0', "\u{fffd}");
     text.truncate(text.floor_char_boundary(MAX_RESPONSE_BYTES));
     text
-}
-
-/// Parses `Retry-After`, which is in seconds or a date (RFC 9110 §10.2.3).
-fn parse_retry_after(headers: &HeaderMap, now_ms: u64) -> Option<Duration> {
-    let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
-    if let Ok(seconds) = text.parse() {
-        return Some(Duration::from_secs(seconds));
-    }
-    let date = rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?;
-    let at_ms = u64::try_from(date.as_millisecond()).ok()?;
-    Some(Duration::from_millis(at_ms.saturating_sub(now_ms)))
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ async fn run_event_writer(store: Store, mut receiver: mpsc::Receiver<PendingEven
         // A caller that stopped waiting has already been given an error.
         let live = batch.drain(..).filter(|it| !it.reply.is_closed());
         let (events, callers): (Vec<Event>, Vec<_>) = live.map(|it| (it.event, it.reply)).unzip();
-        match store.in_time(store.enqueue_unaudited_events(events)).await {
+        match store.enqueue_unaudited_events(events).await {
             Ok(counts) => {
                 for (caller, count) in callers.into_iter().zip(counts) {
                     let _is_closed = caller.send(count).is_err();

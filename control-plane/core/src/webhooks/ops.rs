@@ -65,7 +65,7 @@ pub async fn create(
         previous_secret_until_ms: 0,
     };
     let author = caller.author();
-    let inserted = records.store.in_time(records.store.add_webhook(&webhook, &author)).await?;
+    let inserted = records.store.add_webhook(&webhook, &author).await?;
     inserted.map_err(|error| to_refusal(error, &webhook))?;
     let secret = sender.signing_secret(&webhook);
     Ok(admin::CreateWebhookResponse { webhook: Some(webhook.to_wire()), secret })
@@ -113,8 +113,7 @@ pub async fn update(
     };
     let requested = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
     let author = caller.author();
-    let update = records.store.update_webhook(&requested.id, change, &author);
-    let updated = records.store.in_time(update).await?;
+    let updated = records.store.update_webhook(&requested.id, change, &author).await?;
     let webhook = updated.map_err(|error| to_refusal(error, &requested))?;
     Ok(admin::UpdateWebhookResponse { webhook: Some(webhook.to_wire()) })
 }
@@ -126,8 +125,7 @@ pub async fn delete(
 ) -> Result<admin::DeleteWebhookResponse, Refusal> {
     let webhook = find(records, caller, &request.webhook).await?;
     let author = caller.author();
-    let removal = records.store.remove_webhook(&webhook.id, &author);
-    match records.store.in_time(removal).await? {
+    match records.store.remove_webhook(&webhook.id, &author).await? {
         true => Ok(admin::DeleteWebhookResponse {}),
         false => Err(not_found(&request.webhook)),
     }
@@ -151,7 +149,7 @@ pub async fn rotate_secret(
     let previous_secret_until_ms = now_ms().saturating_add(grace_ms);
     let rotation =
         records.store.rotate_webhook_secret(&webhook.id, previous_secret_until_ms, &author);
-    let rotated = records.store.in_time(rotation).await?;
+    let rotated = rotation.await?;
     let webhook = rotated.ok_or_else(|| not_found(&request.webhook))?;
     Ok(admin::RotateWebhookSecretResponse { secret: sender.signing_secret(&webhook) })
 }

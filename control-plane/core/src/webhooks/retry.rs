@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use http::StatusCode;
+use wcdn_proto::Jitter;
 use wcdn_store::webhooks::{
     deliveries::DeliveryOutcome,
     model::{AttemptRecord, Webhook},
@@ -77,8 +78,8 @@ pub(super) fn retry_decision(
         .and_then(|prior_attempts| BACKOFF_SCHEDULE.get(prior_attempts));
     match backoff {
         Some(backoff) if attempt.status != StatusCode::GONE.as_u16() => {
-            let backoff = backoff
-                .mul_f64(0.9 + 0.2 * jitter)
+            let backoff = Jitter::Tenth
+                .scale(*backoff, jitter)
                 .max(requested_delay(response).unwrap_or_default());
             DeliveryOutcome::Retry { at_ms: attempt.at_ms.saturating_add(millis(backoff)) }
         }
@@ -161,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn who_says_when_is_not_asked_before() {
+    fn retry_after_is_respected() {
         assert_eq!(judged(429, 0, Some(60)), DeliveryOutcome::Retry { at_ms: 61_000 });
         assert_eq!(judged(503, 0, Some(1)), DeliveryOutcome::Retry { at_ms: 6_000 });
         assert_eq!(

@@ -63,4 +63,13 @@ impl HostingService for GrpcHandlers {
         });
         to_grpc_response(&self.0.metrics, pages)
     }
+
+    async fn check_walrus_site(
+        &self,
+        request: Request<edge::CheckWalrusSiteRequest>,
+    ) -> GrpcResult<edge::CheckWalrusSiteResponse> {
+        admit::edge(&request)?;
+        let checked = self.0.walrus_sites.check_freshness(request.into_inner());
+        to_grpc_response(&self.0.metrics, checked.await)
+    }
 }

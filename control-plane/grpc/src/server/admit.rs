@@ -97,7 +97,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_a_timeout_or_none(text: String) {
+        fn timeout_parser_never_panics(text: String) {
             let _some_or_none = timeout(&text);
         }
     }

@@ -14,26 +14,14 @@ use tower::Service;
 use wcdn_core::{
     auth::Caller, limits::Decision, ops::parse::entries, refusal::Refusal, services::Services,
 };
-use wcdn_proto::pb::{
-    admin::v1::{
-        admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
-        analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
-        doctor_service_server::DoctorServiceServer, domain_service_server::DomainServiceServer,
-        file_service_server::FileServiceServer, hook_service_server::HookServiceServer,
-        import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
-        link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
-        site_service_server::SiteServiceServer, vault_service_server::VaultServiceServer,
-        walrus_site_service_server::WalrusSiteServiceServer,
-        webhook_service_server::WebhookServiceServer,
-    },
-    edge::v1::{
-        edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
-    },
+use wcdn_proto::pb::edge::v1::{
+    edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
 };
 
 use super::{admit, handlers::GrpcHandlers, response::refusal_to_status};
+use crate::operator;
 
-/// Stands before every service of the port.
+/// Authenticates every call, and routes it to the operator services or to `S`.
 #[derive(Debug, Clone)]
 pub(crate) struct Gate<S> {
     services: Arc<Services>,
@@ -73,6 +61,9 @@ where
                 Err(_) => None,
             };
             let mut response = match passed {
+                Ok(()) if head.extensions.get::<Caller>().is_some() => {
+                    operator::call(&services, Request::from_parts(head, body)).await
+                }
                 Ok(()) => inner.call(Request::from_parts(head, body)).await?,
                 Err(refusal) => refusal_to_status(&services.metrics, refusal).into_http(),
             };
@@ -89,35 +80,12 @@ where
     }
 }
 
-/// Whether a service needs an API key.
-fn is_of_operators(service: &str) -> bool {
-    let services = [
-        AdminServiceServer::<GrpcHandlers>::NAME,
-        AlertServiceServer::<GrpcHandlers>::NAME,
-        AnalyticsServiceServer::<GrpcHandlers>::NAME,
-        DoctorServiceServer::<GrpcHandlers>::NAME,
-        KeyServiceServer::<GrpcHandlers>::NAME,
-        LinkServiceServer::<GrpcHandlers>::NAME,
-        AuditServiceServer::<GrpcHandlers>::NAME,
-        HookServiceServer::<GrpcHandlers>::NAME,
-        WebhookServiceServer::<GrpcHandlers>::NAME,
-        ImportServiceServer::<GrpcHandlers>::NAME,
-        VaultServiceServer::<GrpcHandlers>::NAME,
-        MemberServiceServer::<GrpcHandlers>::NAME,
-        FileServiceServer::<GrpcHandlers>::NAME,
-        SiteServiceServer::<GrpcHandlers>::NAME,
-        WalrusSiteServiceServer::<GrpcHandlers>::NAME,
-        DomainServiceServer::<GrpcHandlers>::NAME,
-    ];
-    services.contains(&service)
-}
-
 /// Notes who calls, for those who answer. Health and reflection are for everybody, as often as an address may.
 async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
     let service = head.uri.path().split('/').nth(1).unwrap_or_default();
-    if is_of_operators(service) {
-        let operator = admit::recognise_operator(services, head).await?;
-        head.extensions.insert(operator);
+    if operator::has_service(service) {
+        let caller = admit::recognise_operator(services, head).await?;
+        head.extensions.insert(caller);
     } else if service == EdgeServiceServer::<GrpcHandlers>::NAME
         || service == HostingServiceServer::<GrpcHandlers>::NAME
     {

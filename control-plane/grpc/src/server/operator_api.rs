@@ -10,7 +10,6 @@ use wcdn_core::services::Services;
 
 use super::{
     admit::deadline, call_timeout::CallTimeoutMiddleware, connections::ConnectionInfo, gate::Gate,
-    operator_routes,
 };
 
 /// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
@@ -19,7 +18,7 @@ pub struct OperatorApi(CallTimeoutMiddleware<Gate<Routes>>);
 
 impl OperatorApi {
     pub fn new(services: &Arc<Services>) -> Self {
-        let gate = Gate::new(Arc::clone(services), operator_routes(services).prepare());
+        let gate = Gate::new(Arc::clone(services), Routes::default().prepare());
         Self(CallTimeoutMiddleware::new(services.limits.call_timeout.duration(), gate))
     }
 

@@ -26,31 +26,3 @@ pub(crate) fn refusal_to_status(metrics: &Metrics, refusal: Refusal) -> Status {
 pub(crate) fn to_grpc_stream<T>(responses: ResponseReceiver<T>) -> ResponseStream<T> {
     responses.map(|message| message.map_err(Status::from))
 }
-
-/// Implements an operator call with a function from an `ops` module, passing it the named fields of the services. `now` marks a
-/// synchronous function, and `stream` one that returns a stream.
-macro_rules! answer {
-    ($self:ident, $request:ident, stream now $call:path, $($part:ident),+) => {{
-        let (caller, request) = $crate::server::admit::operator($request)?;
-        let outcome = $call($(&$self.0.$part,)+ &caller, request);
-        let outcome = outcome.map($crate::server::response::to_grpc_stream);
-        $crate::server::response::to_grpc_response(&$self.0.metrics, outcome)
-    }};
-    ($self:ident, $request:ident, stream $call:path, $($part:ident),+) => {{
-        let (caller, request) = $crate::server::admit::operator($request)?;
-        let outcome = $call($(&$self.0.$part,)+ &caller, request).await;
-        let outcome = outcome.map($crate::server::response::to_grpc_stream);
-        $crate::server::response::to_grpc_response(&$self.0.metrics, outcome)
-    }};
-    ($self:ident, $request:ident, now $call:path, $($part:ident),+) => {{
-        let (caller, request) = $crate::server::admit::operator($request)?;
-        let outcome = $call($(&$self.0.$part,)+ &caller, request);
-        $crate::server::response::to_grpc_response(&$self.0.metrics, outcome)
-    }};
-    ($self:ident, $request:ident, $call:path, $($part:ident),+) => {{
-        let (caller, request) = $crate::server::admit::operator($request)?;
-        let outcome = $call($(&$self.0.$part,)+ &caller, request).await;
-        $crate::server::response::to_grpc_response(&$self.0.metrics, outcome)
-    }};
-}
-pub(crate) use answer;

@@ -1,7 +1,7 @@
 //! What is pinned.
 
 use axum::{Json, body::Body, response::Response};
-use wcdn_core::{auth::Operation, fleet::ops::pins, purge::ops, refusal::Refusal};
+use wcdn_core::{auth::Operation, fleet::ops::pins, refusal::Refusal};
 use wcdn_json::{
     Page,
     fleet::pins::{NewPin, Pin},
@@ -47,7 +47,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Pin>>, Problem> {
         page_token: query.cursor,
         state: state.into(),
     };
-    let list = pins::list(&call.services.records, &call.services.nodes, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.pins, list.next_page_token)))
 }
 
@@ -65,7 +65,7 @@ pub(crate) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
     let NewPin { note } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::PinRequest { ids: vec![id], note, idempotency_token };
-    let done = ops::pin(&call.services.records, &call.services.nodes, &caller, request).await?;
+    let done = call.services.run(&caller, request).await?;
     Ok(accepted_change_response(done.change))
 }
 
@@ -93,6 +93,6 @@ pub(crate) async fn unpin(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let id = id.read()?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnpinRequest { ids: vec![id], idempotency_token };
-    let done = ops::unpin(&call.services.records, &call.services.nodes, &caller, request).await?;
+    let done = call.services.run(&caller, request).await?;
     Ok(accepted_change_response(done.change))
 }

@@ -22,13 +22,7 @@ use crate::server::{error::Problem, id::Id, paths::HOME, read, request::ApiCall}
 pub(crate) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Preload).await?;
     let NewPreload { ids, regions } = read::json(&call.head, body, read::BODY).await?;
-    let begun = preloads::begin(
-        &call.services.records,
-        &call.services.nodes,
-        &caller,
-        admin::PreloadRequest { ids, regions },
-    )
-    .await?;
+    let begun = call.services.run(&caller, admin::PreloadRequest { ids, regions }).await?;
     let job = begun.job.unwrap_or_default();
     let location = format!("{HOME}/preload/{}", job.id);
     Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(Preload::from(job))).into_response())

@@ -8,10 +8,7 @@ use axum::{
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::IntoParams;
-use wcdn_core::{
-    auth::Operation,
-    purge::{ops, ops::blocks},
-};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     purge::{
@@ -37,7 +34,7 @@ use crate::server::{
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
     let (caller, Cursor { cursor, limit }) = call.admit_asking(Operation::ListBlocks).await?;
     let request = admin::ListBlocksRequest { page_size: limit.0, page_token: cursor };
-    let list = blocks::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.blocks, list.next_page_token)))
 }
 
@@ -55,14 +52,7 @@ pub(crate) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
     let NewBlock { reason } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::BlockRequest { ids: vec![id], reason, idempotency_token };
-    let response = ops::block(
-        &call.services.records,
-        &call.services.nodes,
-        &call.services.walrus_sites,
-        &caller,
-        request,
-    )
-    .await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(accepted_change_response(response.change))
 }
 
@@ -76,14 +66,7 @@ pub(crate) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
     let id = id.read()?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnblockRequest { ids: vec![id], idempotency_token };
-    let response = ops::unblock(
-        &call.services.records,
-        &call.services.nodes,
-        &call.services.walrus_sites,
-        &caller,
-        request,
-    )
-    .await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(accepted_change_response(response.change))
 }
 
@@ -121,8 +104,7 @@ pub(crate) async fn import(call: ApiCall, body: Body) -> Result<Response, Proble
     let ImportBlocksQuery { reason, dry_run, lenient } = query;
     let list = read::text(&call.head.headers, body, LARGE_BODY).await?;
     let request = admin::ImportBlocksRequest { list, reason, dry_run, lenient };
-    let imported =
-        blocks::import(&call.services.records, &call.services.nodes, &caller, request).await?;
+    let imported = call.services.run(&caller, request).await?;
     let status = if imported.changes.is_empty() { StatusCode::OK } else { StatusCode::ACCEPTED };
     Ok((status, Json(Imported::from(imported))).into_response())
 }

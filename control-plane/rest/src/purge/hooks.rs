@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::StatusCode;
-use wcdn_core::{auth::Operation, purge::ops::hooks};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     purge::hooks::{Hook, MadeHook, NewHook},
@@ -20,7 +20,7 @@ use crate::server::{error::Problem, id::Id, read, request::ApiCall};
     responses((status = 200, body = Page<Hook>)))]
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Hook>>, Problem> {
     let caller = call.admit(Operation::ListHooks).await?;
-    let list = hooks::list(&call.services.records, &caller, admin::ListHooksRequest {}).await?;
+    let list = call.services.run(&caller, admin::ListHooksRequest {}).await?;
     Ok(Json(Page::new(list.hooks, String::new())))
 }
 
@@ -37,8 +37,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     let caller = call.admit(Operation::CreateHook).await?;
     let NewHook { name, all, force } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::CreateHookRequest { name, all, force };
-    let made =
-        hooks::create(&call.services.records, &call.services.access, &caller, request).await?;
+    let made = call.services.run(&caller, request).await?;
     let hook = made.hook.map(Hook::from);
     let response = MadeHook { hook, path: made.path, secret: made.secret };
     Ok((StatusCode::CREATED, Json(response)).into_response())
@@ -51,6 +50,6 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 pub(crate) async fn delete(call: ApiCall, id: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteHook).await?;
     let id = id.read()?;
-    hooks::delete(&call.services.records, &caller, admin::DeleteHookRequest { id }).await?;
+    call.services.run(&caller, admin::DeleteHookRequest { id }).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_revision_comes_as_it_was_told() {
+    fn revision_round_trips_through_the_etag() {
         let these = |revisions: &[u64]| RevisionPrecondition::OneOf(revisions.to_vec());
         assert_eq!(allows(&tag(7)).unwrap(), these(&[7]));
         assert_eq!(allows("\"r0\"").unwrap(), these(&[0]), "it is a revision as others are");
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_it_is_told_so() {
+    fn matching_etag_is_not_modified() {
         let status =
             |text: &str| unless_known(&headers(IF_NONE_MATCH, text), 7, "it").status().as_u16();
         for known in ["\"r7\"", "W/\"r7\"", "\"r1\", \"r7\"", "*"] {
@@ -171,7 +171,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_listed_is_read(
+        fn etag_list_is_parsed(
             tags in prop::collection::vec((any::<bool>(), "[!#-~]{0,8}"), 1..6),
             between in "[ \t]{0,2},[ \t,]{0,2}",
         ) {
@@ -185,7 +185,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_read_or_refused(text in "[ -~\t]{0,60}", revision: u64) {
+        fn etag_parsing_never_panics(text in "[ -~\t]{0,60}", revision: u64) {
             let _read_or_refused = allows(&text).is_ok();
             let _known_or_not = is_known(&headers(IF_NONE_MATCH, &text), revision);
         }

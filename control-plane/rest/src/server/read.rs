@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_is_none_is_told_in_words() {
+    fn invalid_number_gets_a_readable_error() {
         let Problem::Refused(refusal) = parsed::<Asked>(b"{\"limit\":\"1 GiB\"}").unwrap_err()
         else {
             panic!("it is refused");
@@ -307,7 +307,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "[ -~]{0,60}", body: Vec<u8>) {
+        fn request_parsing_never_panics(text in "[ -~]{0,60}", body: Vec<u8>) {
             let mut headers = HeaderMap::new();
             headers.insert("idempotency-key", text.parse().unwrap());
             let _read_or_refused = idempotency_key(&headers).is_ok();

@@ -169,7 +169,7 @@ mod tests {
     const PATIENCE: Duration = Duration::from_secs(30);
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_says_what_is_spoken_byte_by_byte_has_no_longer_for_it_than_others() {
+    async fn trickled_protocol_preface_does_not_extend_the_timeout() {
         let (mut client, server) = duplex(64);
         let mut timed = TimedStream::new(server, PATIENCE, UnderWay::default());
         for byte in &PREFACE[..9] {
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn from_then_on_only_silence_ends_it() {
+    async fn after_the_preface_only_the_idle_timeout_applies() {
         for said in [PREFACE, b"GET /"] {
             let (mut client, server) = duplex(64);
             let mut timed = TimedStream::new(server, PATIENCE, UnderWay::default());
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_waits_for_an_answer_is_not_idle() {
+    async fn connection_awaiting_a_response_is_not_idle() {
         let (mut client, server) = duplex(64);
         let under_way = UnderWay::default();
         let mut timed = TimedStream::new(server, PATIENCE, under_way.clone());
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_sent_must_be_taken() {
+    async fn write_times_out_when_the_client_stops_reading() {
         let (mut client, server) = duplex(8);
         let mut timed = TimedStream::new(server, PATIENCE, UnderWay::default());
         timed.write_all(&[0; 8]).await.unwrap();
@@ -236,7 +236,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn anything_is_the_preface_or_another_beginning(
+        fn preface_timer_runs_only_while_the_input_is_a_partial_preface(
             kept in 0..=PREFACE.len(), rest: Vec<u8>, cuts: Vec<u8>,
         ) {
             let mut said = PREFACE[..kept].to_vec();

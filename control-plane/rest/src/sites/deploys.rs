@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use wcdn_core::{auth::Operation, services::Services, sites::ops::deploys as ops};
+use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     sites::{ChangedDeploy, CreatedDeploy, Deploy, NewDeploy, Removal, RollbackTarget},
@@ -33,8 +33,7 @@ pub(crate) async fn list(
         page_size: query.limit.0,
         page_token: query.cursor,
     };
-    let Services { records, sites, .. } = &*call.services;
-    let list = ops::list(records, sites, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.deploys, list.next_page_token)))
 }
 
@@ -55,8 +54,7 @@ pub(crate) async fn create(
     let caller = call.admit(Operation::CreateDeploy).await?;
     let site = site.read()?;
     let params: NewDeploy = read::manifest(&call.head, body).await?;
-    let Services { records, sites, .. } = &*call.services;
-    let created = ops::create(records, sites, &caller, params.into_request(site)?).await?;
+    let created = call.services.run(&caller, params.into_request(site)?).await?;
     let created = CreatedDeploy::from(created);
     let Deploy { site, id, .. } = &created.deploy;
     let location = [(LOCATION, format!("{HOME}/sites/{site}/deploys/{id}"))];
@@ -73,9 +71,7 @@ pub(crate) async fn get(
 ) -> Result<Json<Deploy>, Problem> {
     let caller = call.admit(Operation::GetDeploy).await?;
     let (site, deploy) = path.read()?;
-    let Services { records, sites, .. } = &*call.services;
-    let response =
-        ops::get(records, sites, &caller, admin::GetDeployRequest { site, deploy }).await?;
+    let response = call.services.run(&caller, admin::GetDeployRequest { site, deploy }).await?;
     Ok(Json(response.deploy.unwrap_or_default().into()))
 }
 
@@ -93,9 +89,7 @@ pub(crate) async fn publish(
 ) -> Result<Json<ChangedDeploy>, Problem> {
     let caller = call.admit(Operation::PublishDeploy).await?;
     let (site, deploy) = path.read()?;
-    let Services { records, sites, .. } = &*call.services;
-    let response =
-        ops::publish(records, sites, &caller, admin::PublishDeployRequest { site, deploy }).await?;
+    let response = call.services.run(&caller, admin::PublishDeployRequest { site, deploy }).await?;
     Ok(Json(ChangedDeploy::new(response.deploy, response.change)))
 }
 
@@ -116,8 +110,7 @@ pub(crate) async fn roll_back(
     let site = site.read()?;
     let RollbackTarget { deploy } = read::json_or_nothing(&call.head, body).await?;
     let request = admin::RollBackSiteRequest { site, deploy: deploy.unwrap_or_default() };
-    let Services { records, sites, .. } = &*call.services;
-    let response = ops::roll_back(records, sites, &caller, request).await?;
+    let response = call.services.run(&caller, request).await?;
     Ok(Json(ChangedDeploy::new(response.deploy, response.change)))
 }
 
@@ -133,8 +126,6 @@ pub(crate) async fn delete(
 ) -> Result<Json<Removal>, Problem> {
     let caller = call.admit(Operation::DeleteDeploy).await?;
     let (site, deploy) = path.read()?;
-    let Services { records, sites, .. } = &*call.services;
-    let response =
-        ops::delete(records, sites, &caller, admin::DeleteDeployRequest { site, deploy }).await?;
+    let response = call.services.run(&caller, admin::DeleteDeployRequest { site, deploy }).await?;
     Ok(Json(response.change.into()))
 }

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_clients_call_differently_is_the_same() {
+    fn client_metadata_aliases_are_equivalent() {
         let head = |pairs: &[(&str, &str)]| parse_upload_metadata(&written(pairs)).unwrap();
         let of_tusky =
             head(&[("vaultId", "photos"), ("filename", "a.png"), ("filetype", "image/png")]);
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_metadata_is_refused() {
+    fn invalid_metadata_is_rejected() {
         for wrong in ["name !", "name YQ==,name YQ==", "name /w=="] {
             assert!(parse_upload_metadata(wrong).is_err(), "{wrong}");
         }
@@ -160,7 +160,9 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_read_or_refused(text in "[ -~]{0,80}", pair in "([a-z]{1,8} [A-Za-z0-9+/=]{0,9},?)*") {
+        fn metadata_parser_never_panics(
+            text in "[ -~]{0,80}", pair in "([a-z]{1,8} [A-Za-z0-9+/=]{0,9},?)*",
+        ) {
             let _read_or_refused = (parse_upload_metadata(&text).is_ok(), parse_upload_metadata(&pair).is_ok());
         }
     }

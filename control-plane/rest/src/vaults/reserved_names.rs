@@ -4,7 +4,7 @@ use axum::Json;
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use wcdn_core::{auth::Operation, vaults::ops::reserved_names};
+use wcdn_core::auth::Operation;
 use wcdn_json::{Page, time};
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -45,7 +45,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<ReservedName>>, Prob
     let (caller, ReservedNamesQuery { cursor, limit, owner }) =
         call.admit_asking(Operation::ListReservedNames).await?;
     let request = admin::ListReservedNamesRequest { page_size: limit.0, page_token: cursor, owner };
-    let list = reserved_names::list(&call.services.records, &caller, request).await?;
+    let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.names, list.next_page_token)))
 }
 
@@ -59,7 +59,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<ReservedName>>, Prob
 pub(crate) async fn release(call: ApiCall, name: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::ReleaseReservedName).await?;
     let request = admin::ReleaseReservedNameRequest { name: name.read()? };
-    reserved_names::release(&call.services.records, &caller, request).await?;
+    call.services.run(&caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -5,7 +5,7 @@ use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
 
 use super::{RowLimitReached, append_audit, deliveries::OUTCOME_DELIVERED};
 use crate::{
-    Store, StoreError,
+    Commit, Rollback, Store, StoreError,
     audit::{author::Author, model::AuditAction},
     db::row::from_row,
     number, sql,
@@ -83,41 +83,43 @@ impl Store {
         channel: &StoredAlertChannel,
         author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "INSERT INTO alert_channels (name, kind, settings, least, enabled, created_by, \
-             failing_since_ms, problem) VALUES ($1, $2, $3, $4, $5, $6, 0, '') \
-             ON CONFLICT (name) DO UPDATE SET kind = excluded.kind, settings = excluded.settings, \
-             least = excluded.least, enabled = excluded.enabled, created_by = excluded.created_by, \
-             failing_since_ms = 0, problem = ''",
-        )
-        .bind(&channel.name)
-        .bind(i64::from(i32::from(channel.kind)))
-        .bind(&channel.settings[..])
-        .bind(i64::from(i32::from(channel.min_severity)))
-        .bind(i64::from(channel.enabled))
-        .bind(&channel.created_by)
-        .execute(&mut *tx)
-        .await?;
-        let count: i64 =
-            sqlx::query_scalar("SELECT COUNT(*) FROM alert_channels").fetch_one(&mut *tx).await?;
-        if count > MAX_CHANNELS {
-            return Ok(Err(RowLimitReached(MAX_CHANNELS)));
-        }
-        // Rejections and throttling applied to the old settings.
-        sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")
+        self.transaction(None, |mut tx| async {
+            sqlx::query(
+                "INSERT INTO alert_channels (name, kind, settings, least, enabled, created_by, \
+                 failing_since_ms, problem) VALUES ($1, $2, $3, $4, $5, $6, 0, '') \
+                 ON CONFLICT (name) DO UPDATE SET kind = excluded.kind, \
+                 settings = excluded.settings, least = excluded.least, enabled = excluded.enabled, \
+                 created_by = excluded.created_by, failing_since_ms = 0, problem = ''",
+            )
             .bind(&channel.name)
-            .bind(OUTCOME_DELIVERED)
+            .bind(i64::from(i32::from(channel.kind)))
+            .bind(&channel.settings[..])
+            .bind(i64::from(i32::from(channel.min_severity)))
+            .bind(i64::from(channel.enabled))
+            .bind(&channel.created_by)
             .execute(&mut *tx)
             .await?;
-        let detail = json!({
-            "kind": channel.kind.as_str_name(), "least": channel.min_severity.as_str_name(),
-            "enabled": channel.enabled,
-        });
-        append_audit(&mut tx, AuditAction::ALERT_CHANNEL_SET, &channel.name, detail, author)
-            .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+            let count: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM alert_channels")
+                .fetch_one(&mut *tx)
+                .await?;
+            if count > MAX_CHANNELS {
+                return Ok(Rollback(Err(RowLimitReached(MAX_CHANNELS))));
+            }
+            // Rejections and throttling applied to the old settings.
+            sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")
+                .bind(&channel.name)
+                .bind(OUTCOME_DELIVERED)
+                .execute(&mut *tx)
+                .await?;
+            let detail = json!({
+                "kind": channel.kind.as_str_name(), "least": channel.min_severity.as_str_name(),
+                "enabled": channel.enabled,
+            });
+            append_audit(&mut tx, AuditAction::ALERT_CHANNEL_SET, &channel.name, detail, author)
+                .await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Stores re-encrypted settings, unless the channel's settings have changed since `before` was read.
@@ -126,33 +128,35 @@ impl Store {
         before: &StoredAlertChannel,
         settings: &[u8],
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query("UPDATE alert_channels SET settings = $1 WHERE name = $2 AND settings = $3")
-            .bind(settings)
-            .bind(&before.name)
-            .bind(&before.settings[..])
-            .execute(&mut *tx)
-            .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query("UPDATE alert_channels SET settings = $1 WHERE name = $2 AND settings = $3")
+                .bind(settings)
+                .bind(&before.name)
+                .bind(&before.settings[..])
+        })
+        .await
+        .map(drop)
     }
 
     /// Deletes a channel and its queued notifications. Returns false if the name is unknown.
     pub async fn remove_channel(&self, name: &str, author: &Author) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let removed = sqlx::query("DELETE FROM alert_channels WHERE name = $1")
-            .bind(name)
-            .execute(&mut *tx)
-            .await?;
-        if removed.rows_affected() == 0 {
-            return Ok(false);
-        }
-        sqlx::query("DELETE FROM alert_notices WHERE channel = $1")
-            .bind(name)
-            .execute(&mut *tx)
-            .await?;
-        append_audit(&mut tx, AuditAction::ALERT_CHANNEL_DELETE, name, json!({}), author).await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(None, |mut tx| async {
+            let removed = sqlx::query("DELETE FROM alert_channels WHERE name = $1")
+                .bind(name)
+                .execute(&mut *tx)
+                .await?;
+            if removed.rows_affected() == 0 {
+                return Ok(Rollback(false));
+            }
+            sqlx::query("DELETE FROM alert_notices WHERE channel = $1")
+                .bind(name)
+                .execute(&mut *tx)
+                .await?;
+            append_audit(&mut tx, AuditAction::ALERT_CHANNEL_DELETE, name, json!({}), author)
+                .await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Records since when and why a channel is failing. A time of 0 marks it healthy.
@@ -162,15 +166,15 @@ impl Store {
         failing_since_ms: u64,
         problem: &str,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "UPDATE alert_channels SET failing_since_ms = $1, problem = $2 WHERE name = $3",
-        )
-        .bind(sql(failing_since_ms))
-        .bind(problem)
-        .bind(name)
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query(
+                "UPDATE alert_channels SET failing_since_ms = $1, problem = $2 WHERE name = $3",
+            )
+            .bind(sql(failing_since_ms))
+            .bind(problem)
+            .bind(name)
+        })
+        .await
+        .map(drop)
     }
 }

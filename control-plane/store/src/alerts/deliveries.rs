@@ -6,7 +6,7 @@ use super::{
     model::{AlertDeliveryAttempt, AlertDeliveryOutcome, AlertWriteTimestamps},
     notices::enqueue_notice,
 };
-use crate::{Store, StoreError, Tx, db::row::from_row, jobs::FencingToken, number, sql};
+use crate::{Commit, Store, StoreError, Tx, db::row::from_row, jobs::FencingToken, number, sql};
 
 /// Values of the `outcome` column.
 pub(crate) const OUTCOME_DELIVERED: i64 = 1;
@@ -67,39 +67,40 @@ impl Store {
         times: AlertWriteTimestamps,
         fence: FencingToken,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        for delivery in deliveries {
-            let (outcome, retry_at_ms) = match delivery.outcome {
-                AlertDeliveryOutcome::Delivered => (OUTCOME_DELIVERED, 0),
-                AlertDeliveryOutcome::Failed => (OUTCOME_FAILED, 0),
-                AlertDeliveryOutcome::RetryAt(at_ms) => (OUTCOME_RETRY, at_ms),
-                AlertDeliveryOutcome::ThrottledUntil(at_ms) => (OUTCOME_THROTTLED, at_ms),
-            };
-            sqlx::query(
-                "INSERT INTO alert_deliveries (channel, alert, recipient, resolved, outcome, attempts, \
-                 retry_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7) \
-                 ON CONFLICT (channel, alert, recipient) DO UPDATE SET resolved = excluded.resolved, \
-                 outcome = excluded.outcome, attempts = excluded.attempts, \
-                 retry_at_ms = excluded.retry_at_ms",
-            )
-            .bind(channel)
-            .bind(&delivery.alert)
-            .bind(&delivery.recipient)
-            .bind(i64::from(delivery.is_resolved))
-            .bind(outcome)
-            .bind(i64::from(delivery.attempts))
-            .bind(sql(retry_at_ms))
-            .execute(&mut *tx)
-            .await?;
-        }
-        let delivered =
-            deliveries.iter().filter(|it| it.outcome == AlertDeliveryOutcome::Delivered);
-        let alerts: BTreeMap<_, _> = delivered.map(|it| (&it.alert, it.is_resolved)).collect();
-        for (alert, is_resolved) in alerts {
-            mark_notified(&mut tx, channel, alert, is_resolved, times).await?;
-        }
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            for delivery in deliveries {
+                let (outcome, retry_at_ms) = match delivery.outcome {
+                    AlertDeliveryOutcome::Delivered => (OUTCOME_DELIVERED, 0),
+                    AlertDeliveryOutcome::Failed => (OUTCOME_FAILED, 0),
+                    AlertDeliveryOutcome::RetryAt(at_ms) => (OUTCOME_RETRY, at_ms),
+                    AlertDeliveryOutcome::ThrottledUntil(at_ms) => (OUTCOME_THROTTLED, at_ms),
+                };
+                sqlx::query(
+                    "INSERT INTO alert_deliveries (channel, alert, recipient, resolved, outcome, \
+                     attempts, retry_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7) \
+                     ON CONFLICT (channel, alert, recipient) DO UPDATE SET \
+                     resolved = excluded.resolved, outcome = excluded.outcome, \
+                     attempts = excluded.attempts, retry_at_ms = excluded.retry_at_ms",
+                )
+                .bind(channel)
+                .bind(&delivery.alert)
+                .bind(&delivery.recipient)
+                .bind(i64::from(delivery.is_resolved))
+                .bind(outcome)
+                .bind(i64::from(delivery.attempts))
+                .bind(sql(retry_at_ms))
+                .execute(&mut *tx)
+                .await?;
+            }
+            let delivered =
+                deliveries.iter().filter(|it| it.outcome == AlertDeliveryOutcome::Delivered);
+            let alerts: BTreeMap<_, _> = delivered.map(|it| (&it.alert, it.is_resolved)).collect();
+            for (alert, is_resolved) in alerts {
+                mark_notified(&mut tx, channel, alert, is_resolved, times).await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Store, StoreError, number, sql};
+use crate::{Store, StoreError, db::states::with_states, number, sql};
 
 /// A snapshot of the metrics computed from the database.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -25,18 +25,20 @@ const DAY_MS: u64 = 86_400_000;
 impl Store {
     pub async fn alert_metrics(&self, now_ms: u64) -> Result<AlertMetricsSnapshot, StoreError> {
         let day_ago = sql(now_ms.saturating_sub(DAY_MS));
-        let (waiting, retained, failed, spent): (i64, i64, i64, i64) = sqlx::query_as(
-            "SELECT (SELECT COUNT(*) FROM blobs b LEFT JOIN vaults v ON v.id = b.vault \
-               WHERE b.spool <> '' AND (b.problem <> '' OR COALESCE(v.batch_delay_s, 0) * b.batches = 0 \
-               OR b.received_at_ms + v.batch_delay_s * 1000 <= $2)), \
-             (SELECT COUNT(*) FROM blobs WHERE retained <> '' AND state <> 1), \
-             (SELECT COUNT(*) FROM blobs WHERE state = 4 AND received_at_ms > $1), \
-             (SELECT CAST(COALESCE(SUM(frost), 0) AS BIGINT) FROM spent WHERE at_ms > $1)",
-        )
-        .bind(day_ago)
-        .bind(sql(now_ms))
-        .fetch_one(&self.readers)
-        .await?;
+        let (waiting, retained, failed, spent): (i64, i64, i64, i64) =
+            sqlx::query_as(with_states!(
+                "SELECT (SELECT COUNT(*) FROM blobs b LEFT JOIN vaults v ON v.id = b.vault \
+                 WHERE b.spool <> '' \
+                 AND (b.problem <> '' OR COALESCE(v.batch_delay_s, 0) * b.batches = 0 \
+                 OR b.received_at_ms + v.batch_delay_s * 1000 <= $2)), \
+                 (SELECT COUNT(*) FROM blobs WHERE retained <> '' AND state <> {blob.received}), \
+                 (SELECT COUNT(*) FROM blobs WHERE state = {blob.failed} AND received_at_ms > $1), \
+                 (SELECT CAST(COALESCE(SUM(frost), 0) AS BIGINT) FROM spent WHERE at_ms > $1)"
+            ))
+            .bind(day_ago)
+            .bind(sql(now_ms))
+            .fetch_one(&self.readers)
+            .await?;
         let channels: Vec<(String, i64)> = sqlx::query_as(
             "SELECT name, failing_since_ms FROM alert_channels WHERE enabled = 1 ORDER BY name",
         )

@@ -16,7 +16,7 @@ use super::{
     },
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
     db::row::from_row,
     jobs::FencingToken,
@@ -55,45 +55,50 @@ impl Store {
         times: AlertWriteTimestamps,
         fence: FencingToken,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        for (watched, state) in &changes.states {
-            save_rule_state(&mut tx, watched, state.as_deref()).await?;
-        }
-        let mut drafts = Vec::new();
-        for alert in &changes.fired {
-            sqlx::query("INSERT INTO alerts (id, alert, ended_at_ms, told) VALUES ($1, $2, 0, '')")
+        self.transaction(fence, |mut tx| async {
+            for (watched, state) in &changes.states {
+                save_rule_state(&mut tx, watched, state.as_deref()).await?;
+            }
+            let mut drafts = Vec::new();
+            for alert in &changes.fired {
+                sqlx::query(
+                    "INSERT INTO alerts (id, alert, ended_at_ms, told) VALUES ($1, $2, 0, '')",
+                )
                 .bind(&alert.id)
                 .bind(alert.encode_to_vec())
                 .execute(&mut *tx)
                 .await?;
-            let severity = alert.severity().as_str_name();
-            let detail = json!({
-                "rule": alert.rule, "subject": alert.subject, "severity": severity, "summary": alert.summary,
-            });
-            drafts.push(AuditDraft::system(AuditAction::ALERT_BEGIN, alert.id.clone(), detail));
-        }
-        for ResolvedAlert { id, rule_subject: watched, reason: why } in &changes.resolved {
-            let notified: Option<String> = sqlx::query_scalar(
-                "UPDATE alerts SET ended_at_ms = $1 WHERE id = $2 AND ended_at_ms = 0 RETURNING told",
-            )
-            .bind(sql(times.now_ms))
-            .bind(id)
-            .fetch_optional(&mut *tx)
-            .await?;
-            for channel in notified.iter().flat_map(|notified| notified.lines()) {
-                enqueue_notice(&mut tx, channel, id, true, times).await?;
+                let severity = alert.severity().as_str_name();
+                let detail = json!({
+                    "rule": alert.rule, "subject": alert.subject, "severity": severity,
+                    "summary": alert.summary,
+                });
+                drafts.push(AuditDraft::system(AuditAction::ALERT_BEGIN, alert.id.clone(), detail));
             }
-            let detail = json!({"rule": watched.rule, "subject": watched.subject, "why": why});
-            drafts.push(AuditDraft::system(AuditAction::ALERT_END, id.clone(), detail));
-        }
-        for (alert, channels) in &changes.channels {
-            for channel in channels {
-                enqueue_notice(&mut tx, channel, alert, false, times).await?;
+            for ResolvedAlert { id, rule_subject: watched, reason: why } in &changes.resolved {
+                let notified: Option<String> = sqlx::query_scalar(
+                    "UPDATE alerts SET ended_at_ms = $1 WHERE id = $2 AND ended_at_ms = 0 \
+                     RETURNING told",
+                )
+                .bind(sql(times.now_ms))
+                .bind(id)
+                .fetch_optional(&mut *tx)
+                .await?;
+                for channel in notified.iter().flat_map(|notified| notified.lines()) {
+                    enqueue_notice(&mut tx, channel, id, true, times).await?;
+                }
+                let detail = json!({"rule": watched.rule, "subject": watched.subject, "why": why});
+                drafts.push(AuditDraft::system(AuditAction::ALERT_END, id.clone(), detail));
             }
-        }
-        audit::append(&mut tx, &drafts).await?;
-        Ok(tx.commit().await?)
+            for (alert, channels) in &changes.channels {
+                for channel in channels {
+                    enqueue_notice(&mut tx, channel, alert, false, times).await?;
+                }
+            }
+            audit::append(&mut tx, &drafts).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Returns all queued notifications of each channel that has at least one due.
@@ -130,24 +135,25 @@ impl Store {
         notices: &[(QueuedNotification, NotificationNextStep)],
         fence: FencingToken,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        for (notice, disposition) in notices {
-            if let NotificationNextStep::RetryAt(next_at_ms) = disposition {
-                reschedule_notice(&mut tx, channel, notice, *next_at_ms).await?;
-                continue;
+        self.transaction(fence, |mut tx| async {
+            for (notice, disposition) in notices {
+                if let NotificationNextStep::RetryAt(next_at_ms) = disposition {
+                    reschedule_notice(&mut tx, channel, notice, *next_at_ms).await?;
+                    continue;
+                }
+                sqlx::query(
+                    "DELETE FROM alert_notices WHERE channel = $1 AND alert = $2 AND ended = $3",
+                )
+                .bind(channel)
+                .bind(&notice.alert.id)
+                .bind(i64::from(notice.is_resolved))
+                .execute(&mut *tx)
+                .await?;
             }
-            sqlx::query(
-                "DELETE FROM alert_notices WHERE channel = $1 AND alert = $2 AND ended = $3",
-            )
-            .bind(channel)
-            .bind(&notice.alert.id)
-            .bind(i64::from(notice.is_resolved))
-            .execute(&mut *tx)
-            .await?;
-        }
-        prune_deliveries(&mut tx).await?;
-        Ok(tx.commit().await?)
+            prune_deliveries(&mut tx).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Deletes alerts that resolved before `before_ms`.
@@ -156,17 +162,18 @@ impl Store {
         before_ms: u64,
         fence: FencingToken,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        sqlx::query("DELETE FROM alerts WHERE ended_at_ms > 0 AND ended_at_ms < $1")
-            .bind(sql(before_ms))
-            .execute(&mut *tx)
-            .await?;
-        sqlx::query("DELETE FROM alert_notices WHERE alert NOT IN (SELECT id FROM alerts)")
-            .execute(&mut *tx)
-            .await?;
-        prune_deliveries(&mut tx).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            sqlx::query("DELETE FROM alerts WHERE ended_at_ms > 0 AND ended_at_ms < $1")
+                .bind(sql(before_ms))
+                .execute(&mut *tx)
+                .await?;
+            sqlx::query("DELETE FROM alert_notices WHERE alert NOT IN (SELECT id FROM alerts)")
+                .execute(&mut *tx)
+                .await?;
+            prune_deliveries(&mut tx).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 

@@ -18,12 +18,12 @@ use crate::{
 };
 
 on_both!(
-    each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended,
-    an_end_is_told_even_if_it_came_while_the_beginning_was_sent,
+    each_channel_is_notified_once_on_firing_and_once_on_resolve,
+    resolve_during_firing_delivery_is_still_sent,
     a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolution,
-    whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on,
-    a_node_that_somebody_cordoned_is_not_returned_by_itself,
-    what_was_set_is_listed_until_it_is_removed,
+    only_the_current_lease_holder_can_write,
+    manually_cordoned_node_is_not_restored_automatically,
+    settings_are_listed_until_removed,
 );
 
 async fn turn(store: &Store) -> FencingToken {
@@ -127,7 +127,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
     assert_eq!(store.query_alerts(true, "", 9).await.unwrap()[0].told, ["sms"]);
 }
 
-async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(backend: Backend) {
+async fn each_channel_is_notified_once_on_firing_and_once_on_resolve(backend: Backend) {
     let (_folder, store) = backend.store().await;
     let fence = turn(&store).await;
     begin(&store, fence, 1_000, &["mail", "pager"]).await;
@@ -150,7 +150,7 @@ async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(ba
     assert!(store.query_alerts(true, "", 9).await.unwrap().is_empty());
 }
 
-async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Backend) {
+async fn resolve_during_firing_delivery_is_still_sent(backend: Backend) {
     let (_folder, store) = backend.store().await;
     let fence = turn(&store).await;
     begin(&store, fence, 0, &["mail"]).await;
@@ -164,7 +164,7 @@ async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Ba
     assert_eq!(due(&store, 62_000).await, [("mail".to_owned(), true)]);
 }
 
-async fn whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on(backend: Backend) {
+async fn only_the_current_lease_holder_can_write(backend: Backend) {
     let (_folder, store) = backend.store().await;
     let one = turn(&store).await;
     begin(&store, one, 0, &["mail"]).await;
@@ -180,7 +180,7 @@ async fn whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on(backend:
     assert!(store.alert_rule_states().await.unwrap().is_empty());
 }
 
-async fn a_node_that_somebody_cordoned_is_not_returned_by_itself(backend: Backend) {
+async fn manually_cordoned_node_is_not_restored_automatically(backend: Backend) {
     let (_folder, store) = backend.store().await;
     let (fence, ann) = (turn(&store).await, Author::internal("ann"));
     let node: wcdn_proto::NodeId = "eu-1".parse().unwrap();
@@ -209,7 +209,7 @@ async fn a_node_that_somebody_cordoned_is_not_returned_by_itself(backend: Backen
     assert_eq!(none.0, 0);
 }
 
-async fn what_was_set_is_listed_until_it_is_removed(backend: Backend) {
+async fn settings_are_listed_until_removed(backend: Backend) {
     let (_folder, store) = backend.store().await;
     let ann = Author::internal("ann");
     let rule = AlertRule { name: "errors".to_owned(), bound: 5.0, ..AlertRule::default() };

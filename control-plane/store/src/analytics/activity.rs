@@ -6,9 +6,12 @@
 use prost::Message as _;
 use wcdn_proto::KeyId;
 
-use super::{buckets::TrafficDimension, rows::PendingBucketIncrements, tally::BucketCounters};
+use super::{
+    TrafficWatermarks, buckets::TrafficDimension, rows::PendingBucketIncrements,
+    tally::BucketCounters,
+};
 use crate::{
-    ROWS, Store, StoreError, Tx, base32,
+    Commit, ROWS, Store, StoreError, Tx, base32,
     db::{row::from_row, statement::Statement},
     files::log_change::Certification,
     jobs::FencingToken,
@@ -147,29 +150,33 @@ impl Store {
             return Ok(false);
         }
         let _guard = self.traffic.write_lock.lock().await;
-        self.in_time(self.aggregate_activity_batch(fence)).await
+        self.aggregate_activity_batch(fence).await
     }
 
     async fn aggregate_activity_batch(&self, fence: FencingToken) -> Result<bool, StoreError> {
-        let (mut tx, _) = self.begin_traffic_write().await?;
-        fence.hold(&mut tx).await?;
-        let rows: Vec<Row> = sqlx::query_as(
-            "DELETE FROM traffic_news WHERE id IN (SELECT id FROM traffic_news LIMIT $1) \
-             RETURNING at_ms, subject, name, owner, figures",
-        )
-        .bind(AGGREGATION_BATCH_SIZE)
-        .fetch_all(&mut *tx)
-        .await?;
-        let mut increments = PendingBucketIncrements::default();
-        for Row { at_ms, subject, name, owner, figures } in &rows {
-            let subject = TrafficDimension::from_db_code(*subject).ok_or(CORRUPT_ACTIVITY_ERROR)?;
-            let tally = BucketCounters::decode(&figures[..]).map_err(|_| CORRUPT_ACTIVITY_ERROR)?;
-            increments.add_activity(subject, (name, owner), number(*at_ms), &tally);
-            let all = BucketCounters { label: String::new(), ..tally };
-            increments.add_activity(TrafficDimension::Region, ("", ""), number(*at_ms), &all);
-        }
-        increments.apply_to_store(&mut tx).await?;
-        tx.commit().await?;
-        Ok(number(AGGREGATION_BATCH_SIZE) == rows.len() as u64)
+        self.transaction(None, |mut tx| async {
+            TrafficWatermarks::lock(&mut tx).await?;
+            fence.hold(&mut tx).await?;
+            let rows: Vec<Row> = sqlx::query_as(
+                "DELETE FROM traffic_news WHERE id IN (SELECT id FROM traffic_news LIMIT $1) \
+                 RETURNING at_ms, subject, name, owner, figures",
+            )
+            .bind(AGGREGATION_BATCH_SIZE)
+            .fetch_all(&mut *tx)
+            .await?;
+            let mut increments = PendingBucketIncrements::default();
+            for Row { at_ms, subject, name, owner, figures } in &rows {
+                let subject =
+                    TrafficDimension::from_db_code(*subject).ok_or(CORRUPT_ACTIVITY_ERROR)?;
+                let tally =
+                    BucketCounters::decode(&figures[..]).map_err(|_| CORRUPT_ACTIVITY_ERROR)?;
+                increments.add_activity(subject, (name, owner), number(*at_ms), &tally);
+                let all = BucketCounters { label: String::new(), ..tally };
+                increments.add_activity(TrafficDimension::Region, ("", ""), number(*at_ms), &all);
+            }
+            increments.apply_to_store(&mut tx).await?;
+            Ok(Commit(tx, number(AGGREGATION_BATCH_SIZE) == rows.len() as u64))
+        })
+        .await
     }
 }

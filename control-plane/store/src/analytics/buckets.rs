@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_lies_in_a_minute_an_hour_a_day_and_a_month() {
+    fn timestamps_round_down_to_the_minute_hour_day_and_month() {
         let at = |text: &str| parse_time_ms(text).unwrap();
         let moment = at("2028-02-29T13:14:15Z");
         for (step, begin) in [
@@ -202,7 +202,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_moment_has_a_beginning_before_it(at_ms: u64) {
+        fn bucket_start_is_never_after_the_timestamp(at_ms: u64) {
             for step in [BucketSize::Minute, BucketSize::Hour, BucketSize::Day, BucketSize::Month] {
                 prop_assert!(step.bucket_start(at_ms) <= at_ms);
             }

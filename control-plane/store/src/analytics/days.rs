@@ -4,11 +4,12 @@ use serde_json::Value;
 use wcdn_config as config;
 
 use super::{
+    TrafficWatermarks,
     buckets::{BucketSize, TrafficDimension},
     contents::trim_finished_day,
 };
 use crate::{
-    Store, StoreError, audit,
+    Commit, Rollback, Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft},
     jobs::FencingToken,
     number, sql,
@@ -58,20 +59,20 @@ impl Store {
         fence: FencingToken,
     ) -> Result<(), StoreError> {
         let _guard = self.traffic.write_lock.lock().await;
-        self.in_time(async {
-            let (mut tx, head) = self.begin_traffic_write().await?;
+        self.transaction(None, |mut tx| async {
+            let head = TrafficWatermarks::lock(&mut tx).await?;
             fence.hold(&mut tx).await?;
             if head.day_ms >= day_ms {
-                return Ok(());
+                return Ok(Rollback(()));
             }
             trim_finished_day(&mut tx, day_ms).await?;
             sqlx::query("UPDATE traffic_head SET day_ms = $1")
                 .bind(sql(day_ms))
                 .execute(&mut *tx)
                 .await?;
-            audit::append(&mut tx, &[AuditDraft::system(AuditAction::REPORT_DAILY, day, detail)])
-                .await?;
-            Ok(tx.commit().await?)
+            let report = AuditDraft::system(AuditAction::REPORT_DAILY, day, detail.clone());
+            audit::append(&mut tx, &[report]).await?;
+            Ok(Commit(tx, ()))
         })
         .await
     }
@@ -83,33 +84,33 @@ impl Store {
         now_ms: u64,
         fence: FencingToken,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let mut has_more = false;
-        for subject in TrafficDimension::ALL {
-            for step in subject.bucket_sizes().iter().copied() {
-                let Some(keep_ms) = retention_ms(retention, step, subject) else { continue };
-                // A bucket that is partly within the retention period is kept.
-                let before_ms = now_ms.saturating_sub(keep_ms).saturating_sub(step.length_ms());
-                let deleted = sqlx::query(
-                    "DELETE FROM traffic WHERE step = $1 AND subject = $2 AND at_ms < $3 \
-                     AND at_ms <= COALESCE((SELECT at_ms FROM traffic WHERE step = $1 \
-                     AND subject = $2 AND at_ms < $3 ORDER BY at_ms LIMIT 1 OFFSET $4), $3)",
-                )
-                .bind(step.db_code())
-                .bind(subject.db_code())
-                .bind(sql(before_ms))
-                .bind(PRUNE_BATCH_SIZE)
+        self.transaction(fence, |mut tx| async {
+            let mut has_more = false;
+            for subject in TrafficDimension::ALL {
+                for step in subject.bucket_sizes().iter().copied() {
+                    let Some(keep_ms) = retention_ms(retention, step, subject) else { continue };
+                    // A bucket that is partly within the retention period is kept.
+                    let before_ms = now_ms.saturating_sub(keep_ms).saturating_sub(step.length_ms());
+                    let deleted = sqlx::query(
+                        "DELETE FROM traffic WHERE step = $1 AND subject = $2 AND at_ms < $3 \
+                         AND at_ms <= COALESCE((SELECT at_ms FROM traffic WHERE step = $1 \
+                         AND subject = $2 AND at_ms < $3 ORDER BY at_ms LIMIT 1 OFFSET $4), $3)",
+                    )
+                    .bind(step.db_code())
+                    .bind(subject.db_code())
+                    .bind(sql(before_ms))
+                    .bind(PRUNE_BATCH_SIZE)
+                    .execute(&mut *tx)
+                    .await?;
+                    has_more |= deleted.rows_affected() > number(PRUNE_BATCH_SIZE);
+                }
+            }
+            sqlx::query("DELETE FROM traffic_series WHERE told_at_ms < $1")
+                .bind(sql(now_ms.saturating_sub(SERIES_RETENTION_MS)))
                 .execute(&mut *tx)
                 .await?;
-                has_more |= deleted.rows_affected() > number(PRUNE_BATCH_SIZE);
-            }
-        }
-        sqlx::query("DELETE FROM traffic_series WHERE told_at_ms < $1")
-            .bind(sql(now_ms.saturating_sub(SERIES_RETENTION_MS)))
-            .execute(&mut *tx)
-            .await?;
-        tx.commit().await?;
-        Ok(has_more)
+            Ok(Commit(tx, has_more))
+        })
+        .await
     }
 }

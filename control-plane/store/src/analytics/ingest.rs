@@ -6,6 +6,7 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 use wcdn_proto::{KeyId, NodeId, Region};
 
 use super::{
+    TrafficWatermarks,
     buckets::{BucketSize, RecentTrafficTable, TrafficDimension},
     contents::{self, RecentTraffic},
     owners::ContentAttribution,
@@ -13,7 +14,7 @@ use super::{
     tally::BucketCounters,
     top_lists::ContentTraffic,
 };
-use crate::{Store, StoreError, Tx, number, sql};
+use crate::{Commit, Store, StoreError, Tx, number, sql};
 
 /// Limits on the reports, and on their content entries, in one transaction. Other writers wait during it, and a larger
 /// batch would make all its reports time out and be resent.
@@ -137,18 +138,19 @@ impl Store {
         let mut attributions = self.content_owners(&contents).await?;
         attributions.extend(self.file_owners(&files).await?);
         attributions.extend(self.vault_owners(&vaults).await?);
-        let (mut tx, head) = self.begin_traffic_write().await?;
-        let (mut totals, mut replies) = (BatchTotals::default(), Vec::with_capacity(queued.len()));
-        for QueuedReport { report, reply } in queued {
-            replies.push((
-                reply,
-                ingest_report(&mut tx, &report, &attributions, &mut totals, now_ms).await?,
-            ));
-        }
-        totals.increments.apply_to_store(&mut tx).await?;
-        contents::write_recent_traffic(&mut tx, totals.recent, head.open_ms).await?;
-        tx.commit().await?;
-        for (reply, ack) in replies {
+        let acks = self.transaction(None, |mut tx| async {
+            let head = TrafficWatermarks::lock(&mut tx).await?;
+            let (mut totals, mut acks) = (BatchTotals::default(), Vec::with_capacity(queued.len()));
+            for QueuedReport { report, .. } in &queued {
+                let ack = ingest_report(&mut tx, report, &attributions, &mut totals, now_ms);
+                acks.push(ack.await?);
+            }
+            totals.increments.apply_to_store(&mut tx).await?;
+            contents::write_recent_traffic(&mut tx, totals.recent, head.open_ms).await?;
+            Ok(Commit(tx, acks))
+        });
+        let acks = acks.await?;
+        for (QueuedReport { reply, .. }, ack) in queued.into_iter().zip(acks) {
             // A node that has disconnected resends its report, and is acknowledged then.
             let _is_delivered = reply.send(ack).is_ok();
         }
@@ -350,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_tells_much_is_written_with_fewer_others_and_all_have_their_turn() {
+    fn large_reports_use_smaller_batches_and_no_node_starves() {
         let mut all = Vec::from(
             [MAX_CONTENT_ENTRIES_PER_BATCH + 1, 1, 1, MAX_CONTENT_ENTRIES_PER_BATCH].map(waiting),
         );

@@ -213,7 +213,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn in_whatever_parts_it_is_added_the_sum_is_the_same(
+        fn adding_partial_counters_equals_counting_the_whole(
             one in prop::collection::vec(0..5_000_000_u64, 0..40),
             other in prop::collection::vec(0..5_000_000_u64, 0..40),
         ) {
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn of_many_names_those_of_most_requests_stay() {
+    fn samples_with_the_most_requests_are_kept() {
         let sample =
             |kind, n: u64| SampledCount { kind, name: format!("{n}.example"), requests: n };
         let mut sum = BucketCounters::default();

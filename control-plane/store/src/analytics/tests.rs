@@ -5,6 +5,7 @@ use wcdn_proto::{BlobId, CertifiedBlob, ContentId, parse_time_ms};
 
 use super::*;
 use crate::{
+    Store,
     audit::author::Author,
     files::{
         log_change::{Certification, CertificationEntry},
@@ -17,13 +18,13 @@ use crate::{
 };
 
 on_both!(
-    a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody,
-    minutes_hours_and_days_are_what_came_in,
-    what_is_old_is_forgotten_and_days_stay,
-    who_brought_a_blob_first_pays_for_what_is_taken_of_it,
-    of_contents_the_first_stay_when_their_hour_is_over,
-    names_are_of_their_vaults_whether_they_are_packed_or_not,
-    a_day_is_told_of_once,
+    duplicate_records_count_once_and_gaps_are_tolerated,
+    minute_hour_and_day_buckets_sum_to_the_reported_traffic,
+    old_data_is_pruned_and_daily_totals_are_kept,
+    blob_traffic_is_billed_to_its_first_uploader,
+    top_contents_survive_hourly_compaction,
+    name_traffic_is_scoped_to_its_vault_before_and_after_compaction,
+    day_is_announced_once,
 );
 
 const MINUTE: u64 = 60_000;
@@ -47,7 +48,7 @@ async fn requests(store: &Store, subject: TrafficDimension, step: BucketSize) ->
     all(store, subject, step).await.iter().map(|line| line.counters.requests).sum()
 }
 
-async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backend) {
+async fn duplicate_records_count_once_and_gaps_are_tolerated(on: Backend) {
     let (_fresh, store) = on.store().await;
     let tell = async |series: u64, numbers: &[u64]| {
         let records = numbers.iter().map(|number| record(*number, noon(), &[(1, 10)])).collect();
@@ -73,7 +74,7 @@ async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backe
     assert!(went_off(vec![off(6)]).await);
 }
 
-async fn minutes_hours_and_days_are_what_came_in(on: Backend) {
+async fn minute_hour_and_day_buckets_sum_to_the_reported_traffic(on: Backend) {
     let (_fresh, store) = on.store().await;
     let mut sum = BucketCounters::default();
     for number in 1..=29 {
@@ -106,7 +107,7 @@ async fn minutes_hours_and_days_are_what_came_in(on: Backend) {
     assert_eq!((hours(Some("us"), None).await, hours(Some("us"), Some("a")).await), (0, 0));
 }
 
-async fn what_is_old_is_forgotten_and_days_stay(on: Backend) {
+async fn old_data_is_pruned_and_daily_totals_are_kept(on: Backend) {
     let (_fresh, store) = on.store().await;
     let ages = [0, HOUR, 3 * DAY, 100 * DAY, 800 * DAY];
     let records = (1..).zip(ages).map(|(n, age)| record(n, noon() - age, &[(1, 1)])).collect();
@@ -121,7 +122,7 @@ async fn what_is_old_is_forgotten_and_days_stay(on: Backend) {
     assert!(store.traffic_watermarks_by_node().await.unwrap().is_empty());
 }
 
-async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
+async fn blob_traffic_is_billed_to_its_first_uploader(on: Backend) {
     let (_fresh, store) = on.store().await;
     let new = whole(&store, &upload("one")).await;
     let bobs = Vault {
@@ -182,7 +183,7 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
     assert_eq!(all.values().map(|day| (day.requests, day.uploads)).collect::<Vec<_>>(), [(81, 2)]);
 }
 
-async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
+async fn top_contents_survive_hourly_compaction(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = turn(&store).await;
     let count = async |step: BucketSize| {
@@ -231,7 +232,7 @@ async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
     assert_eq!(rows, 0);
 }
 
-async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
+async fn name_traffic_is_scoped_to_its_vault_before_and_after_compaction(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (fence, new) = (turn(&store).await, whole(&store, &upload("one")).await);
     let file = store.add_version(&new).await.unwrap().unwrap().file.id.to_string().into_bytes();
@@ -261,7 +262,7 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
     assert_eq!((place.vault_name.as_str(), place.file.as_str()), ("a", "a.txt"));
 }
 
-async fn a_day_is_told_of_once(on: Backend) {
+async fn day_is_announced_once(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = turn(&store).await;
     let day = BucketSize::Day.bucket_start(noon());

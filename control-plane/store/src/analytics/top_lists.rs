@@ -85,7 +85,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_first_stay_the_first_in_whatever_parts_they_come(
+        fn top_entries_are_the_same_when_merged_in_batches(
             one in prop::collection::vec((0..50_u64, 0..50_u64), 0..60),
             other in prop::collection::vec((0..50_u64, 0..50_u64), 0..60),
             places in 1..20_usize,
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_content_that_comes_again_stands_there_once() {
+    fn repeated_content_is_merged_into_one_entry() {
         let mut sum = tops(&[(1, 10), (2, 20)], 0);
         sum.add(tops(&[(3, 30)], 1).contents);
         assert_eq!(sum, tops(&[(1, 10), (5, 50)], 0));

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use sqlx::AnyConnection;
 
 use super::{
+    TrafficWatermarks,
     buckets::{BucketKey, BucketSize, TrafficDimension},
     rows::{self, TrafficFilter},
     tally::BucketCounters,
 };
 use crate::{
-    Store, StoreError,
+    Commit, Store, StoreError,
     db::{row::from_row, statement::Statement},
     jobs::FencingToken,
     number,
@@ -54,8 +55,8 @@ impl Store {
         fence: FencingToken,
     ) -> Result<(), StoreError> {
         let _guard = self.traffic.write_lock.lock().await;
-        self.in_time(async {
-            let (mut tx, _) = self.begin_traffic_write().await?;
+        self.transaction(None, |mut tx| async {
+            TrafficWatermarks::lock(&mut tx).await?;
             fence.hold(&mut tx).await?;
             let at_ms = BucketSize::Month.bucket_start(now_ms);
             let recorded = recorded_usage(&mut tx, at_ms, &VaultScope::All).await?;
@@ -71,7 +72,7 @@ impl Store {
             let (keys, tallies): (Vec<_>, Vec<BucketCounters>) = usages.into_iter().unzip();
             let bucket_keys: Vec<BucketKey> = keys.into_iter().map(bucket_key).collect();
             rows::upsert_rows(&mut tx, &bucket_keys, &tallies).await?;
-            Ok(tx.commit().await?)
+            Ok(Commit(tx, ()))
         })
         .await
     }

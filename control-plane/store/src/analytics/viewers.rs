@@ -111,7 +111,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_a_sketch(one: Vec<u8>, other: Vec<u8>) {
+        fn merging_arbitrary_bytes_as_sketches_never_panics(one: Vec<u8>, other: Vec<u8>) {
             let _some_number = super::estimate_distinct(&merge_sketches(&one, &other));
         }
     }

@@ -9,7 +9,7 @@
 use sqlx::Executor as _;
 
 use super::{UnchainedEntry, extend_chain, model::AuditDraft};
-use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, sql, webhooks::outbox};
+use crate::{Commit, ROWS, Store, StoreError, Tx, db::statement::Statement, sql, webhooks::outbox};
 
 /// Advisory lock ("wcdnsubs") that a transaction shares from reading the webhook subscriptions until it commits.
 const SUBSCRIPTIONS_LOCK_KEY: i64 = 0x7763_646e_7375_6273;
@@ -97,32 +97,36 @@ impl Store {
     ///
     /// IDs are assigned before the commit, so a lower ID can appear later. Its transaction was concurrent with those already moved.
     async fn chain_audit_batch(&self) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let head = super::lock_head(&mut tx).await?;
-        let entries: Vec<UnchainedEntry> = sqlx::query_as(
-            "WITH moved AS (DELETE FROM audit_queue \
-               WHERE id = ANY (ARRAY(SELECT id FROM audit_queue ORDER BY id LIMIT $1)) RETURNING *) \
-             SELECT at_ms, class, action, outcome, key_id, key_name, address, request_id, target, count, detail \
-             FROM moved ORDER BY id",
-        )
-        .bind(sql(ROWS as u64))
-        .fetch_all(&mut *tx)
-        .await?;
-        let entry_count = entries.len();
-        extend_chain(&mut tx, &head, entries).await?;
-        let events = sqlx::query(
-            "WITH moved AS (DELETE FROM outbox_queue \
-               WHERE id = ANY (ARRAY(SELECT id FROM outbox_queue ORDER BY id LIMIT $1)) RETURNING *), \
-             counter AS (UPDATE audit_head SET events = events + (SELECT COUNT(*) FROM moved) RETURNING events) \
-             INSERT INTO outbox (number, kind, subject, vault, owner, key, body) \
-             SELECT events + 1 - ROW_NUMBER() OVER (ORDER BY id DESC), kind, subject, vault, owner, key, body \
-             FROM moved, counter",
-        )
-        .bind(sql(ROWS as u64))
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(entry_count == ROWS || events.rows_affected() == ROWS as u64)
+        self.transaction(None, |mut tx| async {
+            let head = super::lock_head(&mut tx).await?;
+            let entries: Vec<UnchainedEntry> = sqlx::query_as(
+                "WITH moved AS (DELETE FROM audit_queue \
+                 WHERE id = ANY (ARRAY(SELECT id FROM audit_queue ORDER BY id LIMIT $1)) \
+                 RETURNING *) \
+                 SELECT at_ms, class, action, outcome, key_id, key_name, address, request_id, \
+                 target, count, detail FROM moved ORDER BY id",
+            )
+            .bind(sql(ROWS as u64))
+            .fetch_all(&mut *tx)
+            .await?;
+            let entry_count = entries.len();
+            extend_chain(&mut tx, &head, entries).await?;
+            let events = sqlx::query(
+                "WITH moved AS (DELETE FROM outbox_queue \
+                 WHERE id = ANY (ARRAY(SELECT id FROM outbox_queue ORDER BY id LIMIT $1)) \
+                 RETURNING *), \
+                 counter AS (UPDATE audit_head SET events = events + (SELECT COUNT(*) FROM moved) \
+                 RETURNING events) \
+                 INSERT INTO outbox (number, kind, subject, vault, owner, key, body) \
+                 SELECT events + 1 - ROW_NUMBER() OVER (ORDER BY id DESC), \
+                 kind, subject, vault, owner, key, body FROM moved, counter",
+            )
+            .bind(sql(ROWS as u64))
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, entry_count == ROWS || events.rows_affected() == ROWS as u64))
+        })
+        .await
     }
 }
 

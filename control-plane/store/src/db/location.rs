@@ -67,6 +67,14 @@ pub struct Pools {
     pub(crate) readers: AnyPool,
 }
 
+impl Pools {
+    /// Closes every connection.
+    pub async fn close(&self) {
+        self.readers.close().await;
+        self.writer.close().await;
+    }
+}
+
 impl Location {
     /// Where the configuration says.
     ///
@@ -188,7 +196,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn nothing_is_written_beside_a_store() {
+    async fn sqlite_keeps_temporary_data_in_memory() {
         /// `MEMORY`, as the pragma tells it.
         const IN_MEMORY: i64 = 2;
         let home = tempfile::tempdir().unwrap();

@@ -1,13 +1,15 @@
 //! Transactions: lock order, retries after a deadlock, and snapshots for paged reads.
 //!
-//! Transactions lock rows in this order: the log head, a job, the Walrus Sites lock, vaults by ascending ID, blobs, released content, the webhook
-//! subscriptions, the audit head.
-//! The log writer commits several requests at once and can break that order, so transactions that lock vaults and blobs are also
-//! retried.
+//! Transactions lock rows in this order: the log head or the traffic head, a job, the Walrus Sites lock, vaults by ascending ID, blobs, released
+//! content, the webhook subscriptions, the audit head.
+//! The log writer commits several requests at once and can break that order, so transactions are also retried.
+
+mod write;
 
 use futures_util::future::BoxFuture;
 use sqlx::{AnyConnection, Connection as _};
 
+pub(crate) use self::write::Outcome;
 use super::statement::Statement;
 use crate::{Store, StoreError, Tx, vaults::model::VaultId};
 

@@ -1,6 +1,6 @@
 //! Storage of the encrypted ACME account.
 
-use crate::{Store, StoreError, jobs::FencingToken};
+use crate::{Commit, Store, StoreError, jobs::FencingToken};
 
 impl Store {
     /// Returns the encrypted account for an ACME directory.
@@ -16,15 +16,16 @@ impl Store {
         sealed: Option<&[u8]>,
         fence: FencingToken,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let delete = sqlx::query("DELETE FROM acme_accounts WHERE directory = $1");
-        delete.bind(directory).execute(&mut *tx).await?;
-        if let Some(sealed) = sealed {
-            let insert =
-                sqlx::query("INSERT INTO acme_accounts (directory, sealed) VALUES ($1, $2)");
-            insert.bind(directory).bind(sealed).execute(&mut *tx).await?;
-        }
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            let delete = sqlx::query("DELETE FROM acme_accounts WHERE directory = $1");
+            delete.bind(directory).execute(&mut *tx).await?;
+            if let Some(sealed) = sealed {
+                let insert =
+                    sqlx::query("INSERT INTO acme_accounts (directory, sealed) VALUES ($1, $2)");
+                insert.bind(directory).bind(sealed).execute(&mut *tx).await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }

@@ -9,7 +9,7 @@ use super::{
     select,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -51,35 +51,36 @@ impl Store {
         max_per_site: u32,
         author: &Author,
     ) -> Result<Result<Domain, DomainRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        lock_site(&mut tx, site).await?;
-        let vault = &site.to_string();
-        if let Some(existing) = load(&mut tx, vault, host).await? {
-            return Ok(Ok(existing));
-        }
-        let count = sqlx::query_scalar("SELECT COUNT(*) FROM domains WHERE vault = $1");
-        let count: i64 = count.bind(vault).fetch_one(&mut *tx).await?;
-        if count >= i64::from(max_per_site) {
-            return Ok(Err(DomainRefused::LimitReached));
-        }
-        sqlx::query(
-            "INSERT INTO domains (host, vault, token, created_at_ms, next_check_at_ms, status) \
-             VALUES ($1, $2, $3, $4, $5, '{}')",
-        )
-        .bind(host)
-        .bind(vault)
-        .bind(new_token())
-        .bind(sql(now_ms))
-        .bind(sql(first_check_at_ms))
-        .execute(&mut *tx)
-        .await?;
-        let Some(domain) = load(&mut tx, vault, host).await? else {
-            return Ok(Err(DomainRefused::NoSite));
-        };
-        let entry = audit_entry(AuditAction::DOMAIN_ADD, &domain, Updater::Caller(author));
-        audit::append(&mut tx, &[entry]).await?;
-        tx.commit().await?;
-        Ok(Ok(domain))
+        self.transaction(None, |mut tx| async {
+            lock_site(&mut tx, site).await?;
+            let vault = &site.to_string();
+            if let Some(existing) = load(&mut tx, vault, host).await? {
+                return Ok(Rollback(Ok(existing)));
+            }
+            let count = sqlx::query_scalar("SELECT COUNT(*) FROM domains WHERE vault = $1");
+            let count: i64 = count.bind(vault).fetch_one(&mut *tx).await?;
+            if count >= i64::from(max_per_site) {
+                return Ok(Rollback(Err(DomainRefused::LimitReached)));
+            }
+            sqlx::query(
+                "INSERT INTO domains (host, vault, token, created_at_ms, next_check_at_ms, status) \
+                 VALUES ($1, $2, $3, $4, $5, '{}')",
+            )
+            .bind(host)
+            .bind(vault)
+            .bind(new_token())
+            .bind(sql(now_ms))
+            .bind(sql(first_check_at_ms))
+            .execute(&mut *tx)
+            .await?;
+            let Some(domain) = load(&mut tx, vault, host).await? else {
+                return Ok(Rollback(Err(DomainRefused::NoSite)));
+            };
+            let entry = audit_entry(AuditAction::DOMAIN_ADD, &domain, Updater::Caller(author));
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok(domain)))
+        })
+        .await
     }
 
     /// Applies `change` to the current state of a claim. Returns `None` if the claim no longer exists.
@@ -92,34 +93,35 @@ impl Store {
         updater: Updater<'_>,
         change: Box<dyn FnOnce(&mut Domain) + Send + '_>,
     ) -> Result<Option<Domain>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Updater::Job(fence) = updater {
-            fence.hold(&mut tx).await?;
-        }
-        let Some(before) = lock_and_load(&mut tx, vault, host).await? else { return Ok(None) };
-        let mut after = before.clone();
-        change(&mut after);
-        let mut entries = Vec::new();
-        if after.is_verified && !before.is_verified {
-            entries.extend(revoke_other_claim(&mut tx, &mut after).await?);
-            entries.push(audit_entry(AuditAction::DOMAIN_VERIFY, &after, updater));
-        } else if after.certificate_id() != before.certificate_id() {
-            entries.push(certificate_entry(&after, updater));
-        }
-        if !entries.is_empty() {
-            notify_edges(&mut tx, host).await?;
-        }
-        let failures = [
-            after.dns_failure().filter(|_| before.dns_failure().is_none()),
-            after.certificate_failure().filter(|_| before.certificate_failure().is_none()),
-        ];
-        entries.extend(failures.into_iter().flatten().map(|why| failure_entry(&after, why)));
-        save(&mut tx, &after).await?;
-        if !entries.is_empty() {
-            audit::append(&mut tx, &entries).await?;
-        }
-        tx.commit().await?;
-        Ok(Some(after))
+        let fence = if let Updater::Job(fence) = updater { Some(fence) } else { None };
+        self.transaction_once(fence, |mut tx| async {
+            let Some(before) = lock_and_load(&mut tx, vault, host).await? else {
+                return Ok(Rollback(None));
+            };
+            let mut after = before.clone();
+            change(&mut after);
+            let mut entries = Vec::new();
+            if after.is_verified && !before.is_verified {
+                entries.extend(revoke_other_claim(&mut tx, &mut after).await?);
+                entries.push(audit_entry(AuditAction::DOMAIN_VERIFY, &after, updater));
+            } else if after.certificate_id() != before.certificate_id() {
+                entries.push(certificate_entry(&after, updater));
+            }
+            if !entries.is_empty() {
+                notify_edges(&mut tx, host).await?;
+            }
+            let failures = [
+                after.dns_failure().filter(|_| before.dns_failure().is_none()),
+                after.certificate_failure().filter(|_| before.certificate_failure().is_none()),
+            ];
+            entries.extend(failures.into_iter().flatten().map(|why| failure_entry(&after, why)));
+            save(&mut tx, &after).await?;
+            if !entries.is_empty() {
+                audit::append(&mut tx, &entries).await?;
+            }
+            Ok(Commit(tx, Some(after)))
+        })
+        .await
     }
 
     /// Removes a claim and its certificate. Returns the claim, or `None` if there was none.
@@ -129,13 +131,16 @@ impl Store {
         host: &str,
         author: &Author,
     ) -> Result<Option<Domain>, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(domain) = lock_and_load(&mut tx, vault, host).await? else { return Ok(None) };
-        delete(&mut tx, vault, host).await?;
-        let entry = audit_entry(AuditAction::DOMAIN_REMOVE, &domain, Updater::Caller(author));
-        audit::append(&mut tx, &[entry]).await?;
-        tx.commit().await?;
-        Ok(Some(domain))
+        self.transaction(None, |mut tx| async {
+            let Some(domain) = lock_and_load(&mut tx, vault, host).await? else {
+                return Ok(Rollback(None));
+            };
+            delete(&mut tx, vault, host).await?;
+            let entry = audit_entry(AuditAction::DOMAIN_REMOVE, &domain, Updater::Caller(author));
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Some(domain)))
+        })
+        .await
     }
 }
 

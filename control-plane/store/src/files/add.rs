@@ -15,8 +15,8 @@ use super::{
     names, tags,
 };
 use crate::{
-    Store, StoreError, Tx, analytics, audit,
-    db::transaction::retry_deadlocks,
+    Commit, Rollback, Store, StoreError, Tx, analytics, audit,
+    db::states::with_states,
     imports,
     imports::model::LinkedContent,
     jobs::fence::FencingToken,
@@ -118,101 +118,95 @@ impl Store {
         source: VersionSource<'_>,
         fence: Option<FencingToken>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_add_version(new, source, fence)).await
-    }
-
-    async fn try_add_version(
-        &self,
-        new: &NewVersion,
-        source: VersionSource<'_>,
-        fence: Option<FencingToken>,
-    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Some(fence) = fence {
-            fence.hold(&mut tx).await?;
-        }
-        let Some(vault) = vaults::load_and_lock(&mut tx, &new.vault).await? else {
-            return Ok(Err(FileRefused::NoVault));
-        };
-        let mut existing = find_existing_file(&mut tx, new).await?;
-        if let Some(file) = &existing
-            && bulk::is_being_deleted(&mut tx, &file.id).await?
-        {
-            trash_file_pending_deletion(&mut tx, &file.id, new).await?;
-            existing = None;
-        }
-        if let Some(refused) =
-            existing.as_ref().and_then(|existing| existing.check_tag_and_metadata_limits(new))
-        {
-            return Ok(Err(refused));
-        }
-        let is_same_content =
-            existing.as_ref().is_some_and(|existing| is_same_content(existing.blob, &vault, new));
-        let added_bytes = if is_same_content { 0 } else { new.blob.length };
-        if let Err(refused) = check_vault_quota(&vault, vault.bytes, added_bytes) {
-            return Ok(Err(refused));
-        }
-        let blob_version = &NewVersion { media_type: blob_media_type(&vault, new), ..new.clone() };
-        let current = existing.as_ref().filter(|_| is_same_content).map(|existing| existing.blob);
-        let key = scope::ensure_blob_row(&mut tx, &vault, blob_version, current).await?;
-        let needs_spool = match source {
-            VersionSource::Linked(link) => {
-                record_linked_blob(&mut tx, key, link).await.map(|()| false)?
+        self.transaction(fence, |mut tx| async {
+            let Some(vault) = vaults::load_and_lock(&mut tx, &new.vault).await? else {
+                return Ok(Rollback(Err(FileRefused::NoVault)));
+            };
+            let mut existing = find_existing_file(&mut tx, new).await?;
+            if let Some(file) = &existing
+                && bulk::is_being_deleted(&mut tx, &file.id).await?
+            {
+                trash_file_pending_deletion(&mut tx, &file.id, new).await?;
+                existing = None;
             }
-            VersionSource::Direct | VersionSource::Resumable(_) => {
-                publishing::enqueue_received_blob(&mut tx, key, &vault, blob_version).await?
+            if let Some(refused) =
+                existing.as_ref().and_then(|existing| existing.check_tag_and_metadata_limits(new))
+            {
+                return Ok(Rollback(Err(refused)));
             }
-        };
-        // Linked content is not preloaded, so nothing waits for it to be served.
-        let served_at_ms = if matches!(source, VersionSource::Linked(_)) { -1 } else { 0 };
-        let (is_new_file, was_latest) =
-            (existing.is_none(), existing.as_ref().is_none_or(|it| it.is_latest));
-        let id = match existing {
-            Some(existing) => {
-                add_version_to_existing_file(
-                    &mut tx,
-                    existing,
-                    key,
-                    new,
-                    is_same_content,
-                    served_at_ms,
-                )
-                .await?
+            let is_same_content = existing
+                .as_ref()
+                .is_some_and(|existing| is_same_content(existing.blob, &vault, new));
+            let added_bytes = if is_same_content { 0 } else { new.blob.length };
+            if let Err(refused) = check_vault_quota(&vault, vault.bytes, added_bytes) {
+                return Ok(Rollback(Err(refused)));
             }
-            None => create_file(&mut tx, key, new, served_at_ms).await?,
-        };
-        let is_retyped =
-            is_same_content && update_media_type(&mut tx, &id, &new.media_type).await?;
-        vaults::adjust_file_and_byte_counts(
-            &mut tx,
-            vault.id.as_str(),
-            i64::from(is_new_file),
-            sql(added_bytes),
-        )
-        .await?;
-        let file = load_existing_file(&mut tx, &id).await?;
-        if let VersionSource::Resumable(lease) = source
-            && !lease.complete(&mut tx, &file).await?
-        {
-            return Ok(Err(FileRefused::Superseded));
-        }
-        if added_bytes > 0
-            && let Some(max_bytes) =
-                keys::usage::add_upload_usage(&mut tx, &new.author.name, added_bytes).await?
-        {
-            return Ok(Err(FileRefused::KeyQuotaExceeded { max_bytes }));
-        }
-        let state = file.current.stored.state;
-        if is_retyped || !is_same_content && new_version_moves_name(state, was_latest) {
-            names::enqueue_file(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
-        }
-        if !is_same_content && !matches!(source, VersionSource::Linked(_)) {
-            analytics::record_uploads(&mut tx, &vault, 1, new.blob.length).await?;
-        }
-        let link = if let VersionSource::Linked(link) = source { Some(link) } else { None };
-        audit::append(&mut tx, &[audit_draft(&vault, &id, file.current.number, new, link)]).await?;
-        tx.commit().await?;
-        Ok(Ok(AddedVersion { file, needs_spool }))
+            let blob_version =
+                &NewVersion { media_type: blob_media_type(&vault, new), ..new.clone() };
+            let current =
+                existing.as_ref().filter(|_| is_same_content).map(|existing| existing.blob);
+            let key = scope::ensure_blob_row(&mut tx, &vault, blob_version, current).await?;
+            let needs_spool = match source {
+                VersionSource::Linked(link) => {
+                    record_linked_blob(&mut tx, key, link).await.map(|()| false)?
+                }
+                VersionSource::Direct | VersionSource::Resumable(_) => {
+                    publishing::enqueue_received_blob(&mut tx, key, &vault, blob_version).await?
+                }
+            };
+            // Linked content is not preloaded, so nothing waits for it to be served.
+            let served_at_ms = if matches!(source, VersionSource::Linked(_)) { -1 } else { 0 };
+            let (is_new_file, was_latest) =
+                (existing.is_none(), existing.as_ref().is_none_or(|it| it.is_latest));
+            let id = match existing {
+                Some(existing) => {
+                    add_version_to_existing_file(
+                        &mut tx,
+                        existing,
+                        key,
+                        new,
+                        is_same_content,
+                        served_at_ms,
+                    )
+                    .await?
+                }
+                None => create_file(&mut tx, key, new, served_at_ms).await?,
+            };
+            let is_retyped =
+                is_same_content && update_media_type(&mut tx, &id, &new.media_type).await?;
+            vaults::adjust_file_and_byte_counts(
+                &mut tx,
+                vault.id.as_str(),
+                i64::from(is_new_file),
+                sql(added_bytes),
+            )
+            .await?;
+            let file = load_existing_file(&mut tx, &id).await?;
+            if let VersionSource::Resumable(lease) = source
+                && !lease.complete(&mut tx, &file).await?
+            {
+                return Ok(Rollback(Err(FileRefused::Superseded)));
+            }
+            if added_bytes > 0
+                && let Some(max_bytes) =
+                    keys::usage::add_upload_usage(&mut tx, &new.author.name, added_bytes).await?
+            {
+                return Ok(Rollback(Err(FileRefused::KeyQuotaExceeded { max_bytes })));
+            }
+            let state = file.current.stored.state;
+            if is_retyped || !is_same_content && new_version_moves_name(state, was_latest) {
+                names::enqueue_file(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes())
+                    .await?;
+            }
+            if !is_same_content && !matches!(source, VersionSource::Linked(_)) {
+                analytics::record_uploads(&mut tx, &vault, 1, new.blob.length).await?;
+            }
+            let link = if let VersionSource::Linked(link) = source { Some(link) } else { None };
+            audit::append(&mut tx, &[audit_draft(&vault, &id, file.current.number, new, link)])
+                .await?;
+            Ok(Commit(tx, Ok(AddedVersion { file, needs_spool })))
+        })
+        .await
     }
 }
 
@@ -334,10 +328,10 @@ async fn add_version_to_existing_file(
 
 /// Stops S3 from pruning or dropping the current version, which another API has uploaded again or selected.
 pub(super) async fn protect_current_version(tx: &mut Tx, file: &FileId) -> Result<(), StoreError> {
-    let update = sqlx::query(
-        "UPDATE versions SET from_s3 = 0 WHERE file = $1 AND from_s3 <> 0 \
-         AND number = (SELECT f.current FROM files f WHERE f.id = $1)",
-    );
+    let update = sqlx::query(with_states!(
+        "UPDATE versions SET from_s3 = {s3.none} WHERE file = $1 AND from_s3 <> {s3.none} \
+         AND number = (SELECT f.current FROM files f WHERE f.id = $1)"
+    ));
     update.bind(file.as_str()).execute(&mut **tx).await?;
     Ok(())
 }

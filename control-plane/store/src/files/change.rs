@@ -10,12 +10,12 @@ use super::{
     names, tags,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::transaction::{lock_vaults_of_files, retry_deadlocks},
+    db::{states::with_states, transaction::lock_vaults_of_files},
     now_ms, number,
     publishing::scope,
     purge::bulk,
@@ -41,69 +41,66 @@ impl Store {
         change: FileChange,
         author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_update_file(id, revision, change.clone(), author)).await
-    }
-
-    async fn try_update_file(
-        &self,
-        id: &FileId,
-        revision: u64,
-        change: FileChange,
-        author: &Author,
-    ) -> Result<Result<File, FileRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(before) = lock_and_load(&mut tx, id, change.vault.as_ref()).await? else {
-            return Ok(Err(FileRefused::NotFound));
-        };
-        if revision != 0 && revision != before.revision {
-            return Ok(Err(FileRefused::RevisionMismatch { revision: before.revision }));
-        }
-        let name = change.name.unwrap_or_else(|| before.name.clone());
-        let vault = change.vault.unwrap_or_else(|| before.vault.clone());
-        if vault != before.vault
-            && let Err(refused) =
-                transfer_usage_to_vault(&mut tx, id, &before.vault, &vault).await?
-        {
-            return Ok(Err(refused));
-        }
-        let tags = change.tags.unwrap_or_else(|| before.tags.clone());
-        let metadata = change.metadata.unwrap_or_else(|| before.metadata.clone());
-        if is_name_taken(&mut tx, id, &vault, &name).await? {
-            return Ok(Err(FileRefused::NameTaken(name.to_string())));
-        }
-        sqlx::query(
-            "UPDATE files SET vault = $1, name = $2, folded = $3, tags = $4, metadata = $5 WHERE id = $6",
-        )
-        .bind(vault.as_str())
-        .bind(name.as_str().as_bytes())
-        .bind(name.to_search_form())
-        .bind(tags::encode(&tags))
-        .bind(json!(metadata).to_string())
-        .bind(id.as_str())
-        .execute(&mut *tx)
-        .await?;
-        if vault != before.vault
-            && !scope::transfer_rows_after_move(&mut tx, id, &before.vault, &vault).await?
-        {
-            return Ok(Err(FileRefused::QuiltShared));
-        }
-        // A job that is emptying the destination keeps only files that were created after its request.
-        if vault != before.vault && bulk::is_being_deleted(&mut tx, id).await? {
-            let renew = sqlx::query("UPDATE files SET created_at_ms = $1 WHERE id = $2");
-            renew.bind(sql(now_ms())).bind(id.as_str()).execute(&mut *tx).await?;
-        }
-        tags::replace_tags(&mut tx, id.as_str(), &tags).await?;
-        bump_revision(&mut tx, id, now_ms()).await?;
-        let after = load_existing_file(&mut tx, id).await?;
-        if (&before.vault, &before.name) != (&after.vault, &after.name) {
-            queue_name_change(&mut tx, &before).await?;
-            queue_name_change(&mut tx, &after).await?;
-        }
-        let detail = json!({"before": file_snapshot_for_audit(&before), "after": file_snapshot_for_audit(&after)});
-        audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPDATE, id, detail, author)])
+        self.transaction(None, |mut tx| async {
+            let Some(before) = lock_and_load(&mut tx, id, change.vault.as_ref()).await? else {
+                return Ok(Rollback(Err(FileRefused::NotFound)));
+            };
+            if revision != 0 && revision != before.revision {
+                let revision = before.revision;
+                return Ok(Rollback(Err(FileRefused::RevisionMismatch { revision })));
+            }
+            let change = change.clone();
+            let name = change.name.unwrap_or_else(|| before.name.clone());
+            let vault = change.vault.unwrap_or_else(|| before.vault.clone());
+            if vault != before.vault
+                && let Err(refused) =
+                    transfer_usage_to_vault(&mut tx, id, &before.vault, &vault).await?
+            {
+                return Ok(Rollback(Err(refused)));
+            }
+            let tags = change.tags.unwrap_or_else(|| before.tags.clone());
+            let metadata = change.metadata.unwrap_or_else(|| before.metadata.clone());
+            if is_name_taken(&mut tx, id, &vault, &name).await? {
+                return Ok(Rollback(Err(FileRefused::NameTaken(name.to_string()))));
+            }
+            sqlx::query(
+                "UPDATE files SET vault = $1, name = $2, folded = $3, tags = $4, metadata = $5 \
+                 WHERE id = $6",
+            )
+            .bind(vault.as_str())
+            .bind(name.as_str().as_bytes())
+            .bind(name.to_search_form())
+            .bind(tags::encode(&tags))
+            .bind(json!(metadata).to_string())
+            .bind(id.as_str())
+            .execute(&mut *tx)
             .await?;
-        tx.commit().await?;
-        Ok(Ok(after))
+            if vault != before.vault
+                && !scope::transfer_rows_after_move(&mut tx, id, &before.vault, &vault).await?
+            {
+                return Ok(Rollback(Err(FileRefused::QuiltShared)));
+            }
+            // A job that is emptying the destination keeps only files that were created after its request.
+            if vault != before.vault && bulk::is_being_deleted(&mut tx, id).await? {
+                let renew = sqlx::query("UPDATE files SET created_at_ms = $1 WHERE id = $2");
+                renew.bind(sql(now_ms())).bind(id.as_str()).execute(&mut *tx).await?;
+            }
+            tags::replace_tags(&mut tx, id.as_str(), &tags).await?;
+            bump_revision(&mut tx, id, now_ms()).await?;
+            let after = load_existing_file(&mut tx, id).await?;
+            if (&before.vault, &before.name) != (&after.vault, &after.name) {
+                queue_name_change(&mut tx, &before).await?;
+                queue_name_change(&mut tx, &after).await?;
+            }
+            let detail = json!({
+                "before": file_snapshot_for_audit(&before),
+                "after": file_snapshot_for_audit(&after),
+            });
+            audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPDATE, id, detail, author)])
+                .await?;
+            Ok(Commit(tx, Ok(after)))
+        })
+        .await
     }
 
     /// Sets a file's current version.
@@ -113,44 +110,37 @@ impl Store {
         number: u32,
         author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_set_current_version(id, number, author)).await
-    }
-
-    async fn try_set_current_version(
-        &self,
-        id: &FileId,
-        number: u32,
-        author: &Author,
-    ) -> Result<Result<File, FileRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(before) = lock_and_load(&mut tx, id, None).await? else {
-            return Ok(Err(FileRefused::NotFound));
-        };
-        let existing: Option<i64> =
-            sqlx::query_scalar("SELECT number FROM versions WHERE file = $1 AND number = $2")
-                .bind(id.as_str())
+        self.transaction(None, |mut tx| async {
+            let Some(before) = lock_and_load(&mut tx, id, None).await? else {
+                return Ok(Rollback(Err(FileRefused::NotFound)));
+            };
+            let existing: Option<i64> =
+                sqlx::query_scalar("SELECT number FROM versions WHERE file = $1 AND number = $2")
+                    .bind(id.as_str())
+                    .bind(i64::from(number))
+                    .fetch_optional(&mut *tx)
+                    .await?;
+            if existing.is_none() {
+                return Ok(Rollback(Err(FileRefused::NoVersion { number })));
+            }
+            sqlx::query("UPDATE files SET current = $1 WHERE id = $2")
                 .bind(i64::from(number))
-                .fetch_optional(&mut *tx)
+                .bind(id.as_str())
+                .execute(&mut *tx)
                 .await?;
-        if existing.is_none() {
-            return Ok(Err(FileRefused::NoVersion { number }));
-        }
-        sqlx::query("UPDATE files SET current = $1 WHERE id = $2")
-            .bind(i64::from(number))
-            .bind(id.as_str())
-            .execute(&mut *tx)
-            .await?;
-        super::add::protect_current_version(&mut tx, id).await?;
-        bump_revision(&mut tx, id, now_ms()).await?;
-        let after = load_existing_file(&mut tx, id).await?;
-        if before.current.number != number {
-            queue_name_change(&mut tx, &after).await?;
-        }
-        let (name, before) = (after.name.as_str(), before.current.number);
-        let detail = json!({"name": name, "before": before, "after": number});
-        audit::append(&mut tx, &[audit_draft(AuditAction::FILE_USE, id, detail, author)]).await?;
-        tx.commit().await?;
-        Ok(Ok(after))
+            super::add::protect_current_version(&mut tx, id).await?;
+            bump_revision(&mut tx, id, now_ms()).await?;
+            let after = load_existing_file(&mut tx, id).await?;
+            if before.current.number != number {
+                queue_name_change(&mut tx, &after).await?;
+            }
+            let (name, before) = (after.name.as_str(), before.current.number);
+            let detail = json!({"name": name, "before": before, "after": number});
+            audit::append(&mut tx, &[audit_draft(AuditAction::FILE_USE, id, detail, author)])
+                .await?;
+            Ok(Commit(tx, Ok(after)))
+        })
+        .await
     }
 
     /// Moves a file to the trash, or restores it.
@@ -160,46 +150,42 @@ impl Store {
         is_trashed: bool,
         author: &Author,
     ) -> Result<Result<(), FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_set_trashed(id, is_trashed, author)).await
-    }
-
-    async fn try_set_trashed(
-        &self,
-        id: &FileId,
-        is_trashed: bool,
-        author: &Author,
-    ) -> Result<Result<(), FileRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(file) = lock_and_load(&mut tx, id, None).await? else {
-            return Ok(Err(FileRefused::NotFound));
-        };
-        if is_trashed == (file.trashed_at_ms > 0) {
-            // Already in the requested state.
-            return Ok(Ok(()));
-        }
-        if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
-            return Ok(Err(FileRefused::NameTaken(file.name.to_string())));
-        }
-        let now = now_ms();
-        sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
-            .bind(if is_trashed { sql(now) } else { 0 })
-            .bind(id.as_str())
-            .execute(&mut *tx)
-            .await?;
-        if !is_trashed {
-            crate::publishing::trashed::resume_uploads(&mut tx, Some(id)).await?;
-            // Versions that S3 had deleted are wanted again.
-            let keep =
-                sqlx::query("UPDATE versions SET from_s3 = 1 WHERE file = $1 AND from_s3 = 2");
-            keep.bind(id.as_str()).execute(&mut *tx).await?;
-        }
-        bump_revision(&mut tx, id, now).await?;
-        names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
-        let action = if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
-        let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
-        audit::append(&mut tx, &[audit_draft(action, id, detail, author)]).await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            let Some(file) = lock_and_load(&mut tx, id, None).await? else {
+                return Ok(Rollback(Err(FileRefused::NotFound)));
+            };
+            if is_trashed == (file.trashed_at_ms > 0) {
+                // Already in the requested state.
+                return Ok(Rollback(Ok(())));
+            }
+            if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
+                return Ok(Rollback(Err(FileRefused::NameTaken(file.name.to_string()))));
+            }
+            let now = now_ms();
+            sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
+                .bind(if is_trashed { sql(now) } else { 0 })
+                .bind(id.as_str())
+                .execute(&mut *tx)
+                .await?;
+            if !is_trashed {
+                crate::publishing::trashed::resume_uploads(&mut tx, Some(id)).await?;
+                // Versions that S3 had deleted are wanted again.
+                let keep = sqlx::query(with_states!(
+                    "UPDATE versions SET from_s3 = {s3.created} \
+                     WHERE file = $1 AND from_s3 = {s3.deleted}"
+                ));
+                keep.bind(id.as_str()).execute(&mut *tx).await?;
+            }
+            bump_revision(&mut tx, id, now).await?;
+            names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes())
+                .await?;
+            let action =
+                if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
+            let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
+            audit::append(&mut tx, &[audit_draft(action, id, detail, author)]).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Counts the files that were trashed before `before_ms`.

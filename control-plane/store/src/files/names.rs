@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
-    db::{row::from_row, statement::Statement},
+    db::{row::from_row, statement::Statement, states::with_states},
     number,
     sites::invalidate,
     vaults::model::VaultId,
@@ -240,14 +240,14 @@ fn name_targets_statement(connection: &AnyConnection, keys: &[VaultAndName]) -> 
     select.rows(keys, |row, (vault, name)| {
         row.bind(vault.clone()).bind(name.clone());
     });
-    select.push(select!(
+    select.push(with_states!(select!(
         ") ",
         "moved m JOIN files f ON f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0 \
          JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id AND r.number = \
-         (SELECT s.number FROM versions s JOIN blobs c ON c.id = s.blob WHERE s.file = f.id \
-         AND s.number <= f.current AND c.state = 3 ORDER BY s.number DESC LIMIT 1) \
-         JOIN blobs b ON b.id = r.blob"
-    ));
+         (SELECT s.number FROM versions s JOIN blobs c ON c.id = s.blob \
+         WHERE s.file = f.id AND s.number <= f.current AND c.state = {blob.certified} \
+         ORDER BY s.number DESC LIMIT 1) JOIN blobs b ON b.id = r.blob"
+    )));
     select
 }
 
@@ -321,12 +321,12 @@ impl Store {
         file: &FileId,
         version: u32,
     ) -> Result<Name, StoreError> {
-        let row: Option<Row> = sqlx::query_as(select!(
+        let row: Option<Row> = sqlx::query_as(with_states!(select!(
             "",
             "files f JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id \
-             JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND f.vault = $2 AND f.trashed_at_ms = 0 \
-             AND r.number = $3 AND b.state = 3"
-        ))
+             JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND f.vault = $2 \
+             AND f.trashed_at_ms = 0 AND r.number = $3 AND b.state = {blob.certified}"
+        )))
         .bind(file.as_str())
         .bind(vault.as_str())
         .bind(i64::from(version))

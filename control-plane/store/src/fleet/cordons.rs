@@ -7,12 +7,12 @@ use wcdn_proto::NodeId;
 
 use self::model::{Cordon, CordonCause};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::row::from_row,
+    db::{row::from_row, states::with_states},
     jobs::FencingToken,
     number, sql,
 };
@@ -59,29 +59,33 @@ impl Store {
         author: &Author,
         job_fence: Option<FencingToken>,
     ) -> Result<(), StoreError> {
-        let mut tx = begin_transaction(self, job_fence).await?;
-        let has_reason = !cordon.reason.is_empty();
-        let reason = if has_reason { cordon.reason.as_str() } else { "manual" };
-        let result = sqlx::query(
-            "INSERT INTO cordons (node, cause, reason, created_by, created_at_ms) \
-             VALUES ($1, $2, $3, $4, $5) ON CONFLICT (node) DO UPDATE SET cause = excluded.cause, \
-             reason = excluded.reason, created_by = excluded.created_by, \
-             created_at_ms = excluded.created_at_ms \
-             WHERE cordons.cause <> 1 OR (excluded.cause = 1 AND $6 = 1)",
-        )
-        .bind(cordon.node.as_str())
-        .bind(cordon.cause.to_db_value())
-        .bind(reason)
-        .bind(&cordon.created_by)
-        .bind(sql(cordon.since_ms))
-        .bind(i64::from(has_reason))
-        .execute(&mut *tx)
-        .await?;
-        if result.rows_affected() > 0 {
-            let detail = json!({"reason": reason});
-            append_audit(&mut tx, AuditAction::NODE_CORDON, &cordon.node, detail, author).await?;
-        }
-        Ok(tx.commit().await?)
+        self.transaction(job_fence, |mut tx| async {
+            let has_reason = !cordon.reason.is_empty();
+            let reason = if has_reason { cordon.reason.as_str() } else { "manual" };
+            let result = sqlx::query(with_states!(
+                "INSERT INTO cordons (node, cause, reason, created_by, created_at_ms) \
+                 VALUES ($1, $2, $3, $4, $5) ON CONFLICT (node) DO UPDATE SET \
+                 cause = excluded.cause, reason = excluded.reason, \
+                 created_by = excluded.created_by, created_at_ms = excluded.created_at_ms \
+                 WHERE cordons.cause <> {cordon.manual} \
+                 OR (excluded.cause = {cordon.manual} AND $6 = 1)"
+            ))
+            .bind(cordon.node.as_str())
+            .bind(cordon.cause.to_db_value())
+            .bind(reason)
+            .bind(&cordon.created_by)
+            .bind(sql(cordon.since_ms))
+            .bind(i64::from(has_reason))
+            .execute(&mut *tx)
+            .await?;
+            if result.rows_affected() > 0 {
+                let detail = json!({"reason": reason});
+                append_audit(&mut tx, AuditAction::NODE_CORDON, &cordon.node, detail, author)
+                    .await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Lifts a node's cordon. An automatic job, which passes a fence, cannot lift a manual cordon.
@@ -92,35 +96,28 @@ impl Store {
         author: &Author,
         job_fence: Option<FencingToken>,
     ) -> Result<(), StoreError> {
-        let mut tx = begin_transaction(self, job_fence).await?;
-        let result = sqlx::query("DELETE FROM cordons WHERE node = $1 AND (cause <> 1 OR $2 = 1)")
+        self.transaction(job_fence, |mut tx| async {
+            let result = sqlx::query(with_states!(
+                "DELETE FROM cordons WHERE node = $1 AND (cause <> {cordon.manual} OR $2 = 1)"
+            ))
             .bind(node.as_str())
             .bind(i64::from(job_fence.is_none()))
             .execute(&mut *tx)
             .await?;
-        if result.rows_affected() > 0 {
-            append_audit(
-                &mut tx,
-                AuditAction::NODE_UNCORDON,
-                node,
-                json!({"reason": reason}),
-                author,
-            )
-            .await?;
-        }
-        Ok(tx.commit().await?)
+            if result.rows_affected() > 0 {
+                append_audit(
+                    &mut tx,
+                    AuditAction::NODE_UNCORDON,
+                    node,
+                    json!({"reason": reason}),
+                    author,
+                )
+                .await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
-}
-
-async fn begin_transaction(
-    store: &Store,
-    job_fence: Option<FencingToken>,
-) -> Result<Tx, StoreError> {
-    let mut tx = store.write().await?;
-    if let Some(fence) = job_fence {
-        fence.hold(&mut tx).await?;
-    }
-    Ok(tx)
 }
 
 async fn append_audit(

@@ -13,6 +13,9 @@ use crate::{
     vaults::model::id,
 };
 
+/// Stored outcome of a file that is in progress. It is reported as remaining.
+pub(crate) const OUTCOME_IN_PROGRESS: i64 = 0;
+
 id! {
     /// The id of an import.
     ImportId, "imp"
@@ -158,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_of_one_quilt_are_not_one_file() {
+    fn patches_of_one_quilt_get_distinct_ids() {
         let quilt = BlobId::from_bytes([7; 32]);
         let link = |content| LinkedContent { content, end_epoch: 0 }.id();
         let patch = |start| ContentId::Patch(QuiltPatchId::new(quilt, start, 9).unwrap());

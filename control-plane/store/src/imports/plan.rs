@@ -11,11 +11,11 @@ use wcdn_proto::{ContentId, pb::admin::v1::ImportOutcome};
 
 use super::{
     CORRUPT_IMPORT_ERROR,
-    model::{FileImportResult, Import, ImportFile, ImportId},
+    model::{FileImportResult, Import, ImportFile, ImportId, OUTCOME_IN_PROGRESS},
 };
 use crate::{
-    Store, StoreError, Tx,
-    db::{row::from_row, statement::Statement},
+    Commit, Rollback, Store, StoreError, Tx,
+    db::{row::from_row, statement::Statement, states::with_states},
     files::model::{FileId, FileName},
     jobs::FencingToken,
     number, sql,
@@ -24,9 +24,6 @@ use crate::{
 /// Error message for a file whose name is already in use.
 const NAME_CONFLICT_MESSAGE: &str =
     "a file with this name already exists; rename it, or import with --vault-prefix";
-
-/// Stored outcome of a file that is in progress. It is reported as remaining.
-const OUTCOME_IN_PROGRESS: i64 = 0;
 
 from_row! {
     struct Row {
@@ -101,7 +98,9 @@ fn encode_outcome(outcome: ImportOutcome) -> i64 {
 fn select_in_progress(connection: &AnyConnection, import: &Import) -> Statement {
     let mut select = Statement::new(connection, select!(""));
     select.bind(import.id.to_string());
-    select.push(" AND outcome = 0 ORDER BY vault, name, created_at_ms, remote");
+    select.push(with_states!(
+        " AND outcome = {outcome.in_progress} ORDER BY vault, name, created_at_ms, remote"
+    ));
     select
 }
 
@@ -109,7 +108,7 @@ fn select_in_progress(connection: &AnyConnection, import: &Import) -> Statement 
 fn select_remaining(connection: &AnyConnection, import: &Import, limit: u32) -> Statement {
     let mut select =
         Statement::new(connection, "SELECT remote, vault, name FROM import_files WHERE import = ");
-    select.bind(import.id.to_string()).push(" AND outcome = 1 ");
+    select.bind(import.id.to_string()).push(with_states!(" AND outcome = {outcome.left} "));
     select.push("ORDER BY vault, name, created_at_ms, remote LIMIT ").bind(i64::from(limit));
     select
 }
@@ -211,32 +210,36 @@ impl Store {
         drop(readers);
         let has_conflict =
             |file: &ImportFile| names[file.vault.as_str()].contains(file.name.as_str().as_bytes());
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let mut insert = Statement::new(
-            &tx,
-            "INSERT INTO import_files (import, remote, vault, name, media_type, bytes, content, \
-             metadata, created_at_ms, expires_at_ms, end_epoch, outcome, problem) VALUES ",
-        );
-        insert.rows(files, |row, file| {
-            let (outcome, problem) = match file.outcome {
-                _ if already_imported.contains(&file.remote_id) => (ImportOutcome::Known, ""),
-                ImportOutcome::Failed => (ImportOutcome::Failed, file.problem.as_str()),
-                _ if has_conflict(file) => (ImportOutcome::Failed, NAME_CONFLICT_MESSAGE),
-                outcome => (outcome, ""),
-            };
-            row.bind(import.id.to_string()).bind(file.remote_id.clone()).bind(file.vault.clone());
-            row.bind(file.name.as_str().as_bytes().to_vec()).bind(file.media_type.clone());
-            row.bind(sql(file.bytes));
-            row.bind(file.content.map(|content| content.to_vec()).unwrap_or_default());
-            row.bind(json!(file.metadata).to_string());
-            row.bind(sql(file.created_at_ms)).bind(sql(file.expires_at_ms));
-            row.bind(i64::from(file.end_epoch));
-            row.bind(encode_outcome(outcome)).bind(problem.to_owned());
-        });
-        insert.push(" ON CONFLICT DO NOTHING");
-        insert.build().execute(&mut *tx).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            let mut insert = Statement::new(
+                &tx,
+                "INSERT INTO import_files (import, remote, vault, name, media_type, bytes, \
+                 content, metadata, created_at_ms, expires_at_ms, end_epoch, outcome, problem) \
+                 VALUES ",
+            );
+            insert.rows(files, |row, file| {
+                let (outcome, problem) = match file.outcome {
+                    _ if already_imported.contains(&file.remote_id) => (ImportOutcome::Known, ""),
+                    ImportOutcome::Failed => (ImportOutcome::Failed, file.problem.as_str()),
+                    _ if has_conflict(file) => (ImportOutcome::Failed, NAME_CONFLICT_MESSAGE),
+                    outcome => (outcome, ""),
+                };
+                row.bind(import.id.to_string())
+                    .bind(file.remote_id.clone())
+                    .bind(file.vault.clone());
+                row.bind(file.name.as_str().as_bytes().to_vec()).bind(file.media_type.clone());
+                row.bind(sql(file.bytes));
+                row.bind(file.content.map(|content| content.to_vec()).unwrap_or_default());
+                row.bind(json!(file.metadata).to_string());
+                row.bind(sql(file.created_at_ms)).bind(sql(file.expires_at_ms));
+                row.bind(i64::from(file.end_epoch));
+                row.bind(encode_outcome(outcome)).bind(problem.to_owned());
+            });
+            insert.push(" ON CONFLICT DO NOTHING");
+            insert.build().execute(&mut *tx).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Returns the next files to import, all with distinct names. Files that were already in progress come first. The
@@ -248,40 +251,44 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<ImportFile>, StoreError> {
         loop {
-            let mut tx = self.write().await?;
-            fence.hold(&mut tx).await?;
-            let rows: Vec<Row> =
-                select_in_progress(&tx, import).build_as().fetch_all(&mut *tx).await?;
-            if !rows.is_empty() {
-                return rows.into_iter().map(Row::into_import_file).collect();
-            }
-            let next: Vec<(String, String, Vec<u8>)> =
-                select_remaining(&tx, import, limit).build_as().fetch_all(&mut *tx).await?;
-            if next.is_empty() {
-                return Ok(Vec::new());
-            }
-            let mut names = BTreeSet::new();
-            for (remote, vault, name) in next {
-                // The next version of a file waits for the previous one.
-                if !names.insert((vault.clone(), name.clone())) {
-                    continue;
+            let files = self.transaction(fence, |mut tx| async {
+                let rows: Vec<Row> =
+                    select_in_progress(&tx, import).build_as().fetch_all(&mut *tx).await?;
+                if !rows.is_empty() {
+                    let files: Result<_, _> = rows.into_iter().map(Row::into_import_file).collect();
+                    return Ok(Rollback(Some(files?)));
                 }
-                // Only checked here: a file that is resumed may already be stored, and would conflict with its own
-                // name.
-                let conflicts =
-                    select_name_conflicts(&tx, &import.publisher, &vault, [name].into_iter());
-                let conflicts: Option<Vec<u8>> =
-                    conflicts.build_scalar().fetch_optional(&mut *tx).await?;
-                let (outcome, problem) = match conflicts {
-                    Some(_) => (encode_outcome(ImportOutcome::Failed), NAME_CONFLICT_MESSAGE),
-                    None => (OUTCOME_IN_PROGRESS, ""),
-                };
-                update_outcome(&tx, import, &remote, outcome, problem)
-                    .build()
-                    .execute(&mut *tx)
-                    .await?;
+                let next: Vec<(String, String, Vec<u8>)> =
+                    select_remaining(&tx, import, limit).build_as().fetch_all(&mut *tx).await?;
+                if next.is_empty() {
+                    return Ok(Rollback(Some(Vec::new())));
+                }
+                let mut names = BTreeSet::new();
+                for (remote, vault, name) in next {
+                    // The next version of a file waits for the previous one.
+                    if !names.insert((vault.clone(), name.clone())) {
+                        continue;
+                    }
+                    // Only checked here: a file that is resumed may already be stored, and would conflict with its own
+                    // name.
+                    let conflicts =
+                        select_name_conflicts(&tx, &import.publisher, &vault, [name].into_iter());
+                    let conflicts: Option<Vec<u8>> =
+                        conflicts.build_scalar().fetch_optional(&mut *tx).await?;
+                    let (outcome, problem) = match conflicts {
+                        Some(_) => (encode_outcome(ImportOutcome::Failed), NAME_CONFLICT_MESSAGE),
+                        None => (OUTCOME_IN_PROGRESS, ""),
+                    };
+                    update_outcome(&tx, import, &remote, outcome, problem)
+                        .build()
+                        .execute(&mut *tx)
+                        .await?;
+                }
+                Ok(Commit(tx, None))
+            });
+            if let Some(files) = files.await? {
+                return Ok(files);
             }
-            tx.commit().await?;
         }
     }
 
@@ -292,24 +299,25 @@ impl Store {
         import: &Import,
         result: &[(String, FileImportResult)],
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        for (remote, result) in result {
-            let (outcome, file, problem) = match result {
-                FileImportResult::Linked(file) => (ImportOutcome::Linked, Some(file), ""),
-                FileImportResult::Copied(file) => (ImportOutcome::Copied, Some(file), ""),
-                FileImportResult::Failed(problem) => {
-                    (ImportOutcome::Failed, None, problem.as_str())
+        self.transaction(fence, |mut tx| async {
+            for (remote, result) in result {
+                let (outcome, file, problem) = match result {
+                    FileImportResult::Linked(file) => (ImportOutcome::Linked, Some(file), ""),
+                    FileImportResult::Copied(file) => (ImportOutcome::Copied, Some(file), ""),
+                    FileImportResult::Failed(problem) => {
+                        (ImportOutcome::Failed, None, problem.as_str())
+                    }
+                };
+                if let Some(file) = file {
+                    record_imported(&mut tx, &import.publisher, remote, file).await?;
                 }
-            };
-            if let Some(file) = file {
-                record_imported(&mut tx, &import.publisher, remote, file).await?;
+                let update =
+                    update_outcome(&tx, import, remote, encode_outcome(outcome), problem).build();
+                update.execute(&mut *tx).await?;
             }
-            let update =
-                update_outcome(&tx, import, remote, encode_outcome(outcome), problem).build();
-            update.execute(&mut *tx).await?;
-        }
-        Ok(tx.commit().await?)
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Lists an import's files after the remote ID `after`, in ID order, optionally filtered by outcome.

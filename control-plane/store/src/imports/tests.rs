@@ -22,14 +22,14 @@ use crate::{
 
 on_both!(
     no_step_of_an_import_looks_through_all_of_its_files,
-    what_came_comes_no_second_time_and_what_is_new_does,
-    what_was_under_way_comes_first_and_versions_one_after_the_other,
-    a_name_that_is_taken_here_stays_what_it_is,
-    what_went_from_here_to_the_account_is_known,
-    files_of_an_account_get_into_no_vault_of_somebody_else,
-    whoever_begins_a_second_import_gets_the_one_that_goes_on,
-    what_walrus_has_is_certified_and_may_be_uploaded_later,
-    whoever_has_a_link_removes_no_quilt_of_others_from_caches,
+    reimport_skips_imported_files_and_adds_new_ones,
+    interrupted_files_come_first_and_versions_are_sequential,
+    import_does_not_overwrite_an_existing_name,
+    files_published_to_the_account_are_not_imported_back,
+    import_cannot_write_to_another_owners_vault,
+    second_import_request_returns_the_running_import,
+    file_on_walrus_is_certified_and_can_be_uploaded_later,
+    linked_file_cannot_purge_another_owners_quilt,
 );
 
 struct Scene {
@@ -138,7 +138,7 @@ impl Scene {
     }
 }
 
-async fn what_came_comes_no_second_time_and_what_is_new_does(on: Backend) {
+async fn reimport_skips_imported_files_and_adds_new_ones(on: Backend) {
     let scene = scene(on).await;
     let first = scene.begin().await;
     scene.plan(&first, &[file("a", "a.txt", 1)]).await;
@@ -161,7 +161,7 @@ async fn what_came_comes_no_second_time_and_what_is_new_does(on: Backend) {
     assert_eq!((known.files, known.bytes, failed.files), (1, 7, 1));
 }
 
-async fn what_was_under_way_comes_first_and_versions_one_after_the_other(on: Backend) {
+async fn interrupted_files_come_first_and_versions_are_sequential(on: Backend) {
     let scene = scene(on).await;
     let import = scene.begin().await;
     let files = [file("new", "a.txt", 9), file("old", "a.txt", 2), file("z", "z.txt", 1)];
@@ -175,7 +175,7 @@ async fn what_was_under_way_comes_first_and_versions_one_after_the_other(on: Bac
     assert_eq!(scene.next(&import).await, ["new"]);
 }
 
-async fn a_name_that_is_taken_here_stays_what_it_is(on: Backend) {
+async fn import_does_not_overwrite_an_existing_name(on: Backend) {
     let scene = scene(on).await;
     scene.add("a.txt", 1).await;
     let import = scene.begin().await;
@@ -188,7 +188,7 @@ async fn a_name_that_is_taken_here_stays_what_it_is(on: Backend) {
     assert!(list.iter().all(|file| file.problem.contains("name already exists")), "{list:?}");
 }
 
-async fn whoever_begins_a_second_import_gets_the_one_that_goes_on(on: Backend) {
+async fn second_import_request_returns_the_running_import(on: Backend) {
     let scene = scene(on).await;
     let dry = scene.store.begin_import(&new_import(true)).await.unwrap();
     let meant = scene.begin().await;
@@ -202,7 +202,7 @@ async fn whoever_begins_a_second_import_gets_the_one_that_goes_on(on: Backend) {
     assert!(!noting.await.unwrap());
 }
 
-async fn what_walrus_has_is_certified_and_may_be_uploaded_later(on: Backend) {
+async fn file_on_walrus_is_certified_and_can_be_uploaded_later(on: Backend) {
     let scene = scene(on).await;
     let id = BlobId::from_bytes([7; 32]);
     let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 40 };
@@ -224,7 +224,7 @@ async fn what_walrus_has_is_certified_and_may_be_uploaded_later(on: Backend) {
     );
 }
 
-async fn what_went_from_here_to_the_account_is_known(on: Backend) {
+async fn files_published_to_the_account_are_not_imported_back(on: Backend) {
     let scene = scene(on).await;
     let file_here = scene.add("a.txt", 1).await;
     let storing = scene.store.take_job("storing", "test", Duration::from_secs(60)).await.unwrap();
@@ -238,7 +238,7 @@ async fn what_went_from_here_to_the_account_is_known(on: Backend) {
     assert_eq!(scene.end(&import).await.for_outcome(ImportOutcome::Known).files, 1);
 }
 
-async fn files_of_an_account_get_into_no_vault_of_somebody_else(on: Backend) {
+async fn import_cannot_write_to_another_owners_vault(on: Backend) {
     let scene = scene(on).await;
     let import = scene.begin().await;
     let may = async |name: &str| {
@@ -258,7 +258,7 @@ async fn files_of_an_account_get_into_no_vault_of_somebody_else(on: Backend) {
     assert!(scene.store.vault("new").await.unwrap().is_none());
 }
 
-async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) {
+async fn linked_file_cannot_purge_another_owners_quilt(on: Backend) {
     let scene = scene(on).await;
     let quilt = BlobId::from_bytes([9; 32]);
     let others = vault("others", "ben");

@@ -1,7 +1,9 @@
 //! Destination vaults of an import.
 
 use super::model::Import;
-use crate::{Store, StoreError, jobs::FencingToken, vaults, vaults::model::Vault};
+use crate::{
+    Commit, Rollback, Store, StoreError, jobs::FencingToken, vaults, vaults::model::Vault,
+};
 
 impl Store {
     /// Creates a destination vault, unless it exists or this is a dry run. Returns whether the import may write to it:
@@ -14,10 +16,11 @@ impl Store {
     ) -> Result<bool, StoreError> {
         self.reserve_freed_names().await?;
         if !import.is_dry_run {
-            let mut tx = self.write().await?;
-            fence.hold(&mut tx).await?;
-            if vaults::insert_vault(&mut tx, new, &import.author).await?.is_ok() {
-                tx.commit().await?;
+            let inserted = self.transaction(fence, |mut tx| async {
+                let inserted = vaults::insert_vault(&mut tx, new, &import.author).await?;
+                Ok(if inserted.is_ok() { Commit(tx, true) } else { Rollback(false) })
+            });
+            if inserted.await? {
                 return Ok(true);
             }
         }

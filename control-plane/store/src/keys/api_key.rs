@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_key_is_whole_and_no_two_are_the_same() {
+    fn generated_keys_are_valid_and_unique() {
         let (one, other) = (ApiKey::generate(), ApiKey::generate());
         assert!(!is_damaged(one.expose()));
         assert_eq!(one.expose().len(), 75);
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn the_id_of_a_fixed_key_tells_nothing_of_it() {
+    fn fixed_key_id_does_not_reveal_the_key() {
         let id = || ApiKey::fixed("wcdn-demo-key-2026").unwrap().id().to_owned();
         assert_ne!(id(), id());
     }
@@ -198,7 +198,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_damaged_or_not(text: String) {
+        fn only_text_with_the_key_prefix_is_reported_as_damaged(text: String) {
             prop_assert!(text.starts_with(PREFIX) || !is_damaged(&text));
         }
     }

@@ -10,7 +10,7 @@ use wcdn_proto::KeyId;
 
 use super::model::Settings;
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
     jobs::FencingToken,
     number, sql,
@@ -104,23 +104,25 @@ impl Store {
         if found.is_empty() {
             return Ok(());
         }
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let mut drafts = Vec::with_capacity(found.len());
-        for (id, name, deadline_ms, expires_at_ms) in found {
-            sqlx::query("UPDATE api_keys SET told_ms = $1 WHERE id = $2")
-                .bind(deadline_ms - days * DAY_MS)
-                .bind(&id)
-                .execute(&mut *tx)
-                .await?;
-            // Whether the key expires at that time, or is only due for rotation.
-            let is_expiry = deadline_ms == expires_at_ms;
-            let detail =
-                json!({"name": name, "atMs": number(deadline_ms), "days": days, "ends": is_expiry});
-            drafts.push(AuditDraft::system(AuditAction::KEY_EXPIRING, id, detail));
-        }
-        audit::append(&mut tx, &drafts).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            let mut drafts = Vec::with_capacity(found.len());
+            for (id, name, deadline_ms, expires_at_ms) in found.iter().cloned() {
+                sqlx::query("UPDATE api_keys SET told_ms = $1 WHERE id = $2")
+                    .bind(deadline_ms - days * DAY_MS)
+                    .bind(&id)
+                    .execute(&mut *tx)
+                    .await?;
+                // Whether the key expires at that time, or is only due for rotation.
+                let is_expiry = deadline_ms == expires_at_ms;
+                let detail = json!({
+                    "name": name, "atMs": number(deadline_ms), "days": days, "ends": is_expiry,
+                });
+                drafts.push(AuditDraft::system(AuditAction::KEY_EXPIRING, id, detail));
+            }
+            audit::append(&mut tx, &drafts).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 
@@ -143,8 +145,8 @@ mod tests {
     };
 
     on_both!(
-        a_key_that_is_not_rotated_is_told_of_three_times,
-        a_rotation_moves_the_end_of_a_key_that_would_end_otherwise,
+        unrotated_key_triggers_three_notifications,
+        rotation_extends_the_expiry_of_a_key_that_expires_on_schedule,
     );
 
     const NOW: i64 = 1_800_000_000_000;
@@ -171,7 +173,7 @@ mod tests {
         entries.into_iter().map(told).collect()
     }
 
-    async fn a_key_that_is_not_rotated_is_told_of_three_times(on: Backend) {
+    async fn unrotated_key_triggers_three_notifications(on: Backend) {
         let (_fresh, store) = on.store().await;
         let fence = store.take_job("prune", "test", Duration::ZERO).await.unwrap().unwrap();
         let id = made(&store, "ci", Rotation { every_days: 90, ends: false }).await;
@@ -189,7 +191,7 @@ mod tests {
         assert_eq!(told(&store).await, expected);
     }
 
-    async fn a_rotation_moves_the_end_of_a_key_that_would_end_otherwise(on: Backend) {
+    async fn rotation_extends_the_expiry_of_a_key_that_expires_on_schedule(on: Backend) {
         let (_fresh, store) = on.store().await;
         let id = made(&store, "ci", Rotation { every_days: 30, ends: true }).await;
         let ends = async || {

@@ -6,7 +6,7 @@ use wcdn_proto::{Change, Position, Purge, removal_slot};
 
 use super::read;
 use crate::{
-    End, ROWS, Store, StoreError, Tx,
+    Commit, End, ROWS, Store, StoreError, Tx,
     db::{listen, statement::Statement},
     jobs::FencingToken,
     number, sql,
@@ -56,29 +56,30 @@ impl Store {
         retention: Retention,
         fence: FencingToken,
     ) -> Result<u64, StoreError> {
-        let (mut tx, _) = self.write_log().await?;
-        fence.hold(&mut tx).await?;
-        let (seq, floor): (i64, i64) =
-            sqlx::query_as("SELECT seq, floor_seq FROM checkpoint").fetch_one(&mut *tx).await?;
-        let mut folded = Folded { floor: number(floor), last: number(seq), ..Folded::default() };
-        let mut count = 0;
-        for (first, last, at_ms, bytes) in oldest(&mut tx).await? {
-            // A clock that was set back leaves old frames behind younger ones: those wait.
-            if number(first) > retention.upto && number(at_ms) >= retention.before_ms {
-                break;
+        self.log_transaction(fence, |mut tx, _| async {
+            let (seq, floor): (i64, i64) =
+                sqlx::query_as("SELECT seq, floor_seq FROM checkpoint").fetch_one(&mut *tx).await?;
+            let mut folded =
+                Folded { floor: number(floor), last: number(seq), ..Folded::default() };
+            let mut count = 0;
+            for (first, last, at_ms, bytes) in oldest(&mut tx).await? {
+                // A clock that was set back leaves old frames behind younger ones: those wait.
+                if number(first) > retention.upto && number(at_ms) >= retention.before_ms {
+                    break;
+                }
+                if number(first) != folded.last + 1 {
+                    return Err(StoreError::Damaged { what: "log" });
+                }
+                folded.take(&bytes)?;
+                folded.last = number(last);
+                count += 1;
             }
-            if number(first) != folded.last + 1 {
-                return Err(StoreError::Damaged { what: "log" });
+            if count > 0 {
+                folded.store(&mut tx).await?;
             }
-            folded.take(&bytes)?;
-            folded.last = number(last);
-            count += 1;
-        }
-        if count > 0 {
-            folded.store(&mut tx).await?;
-        }
-        tx.commit().await?;
-        Ok(count)
+            Ok(Commit(tx, count))
+        })
+        .await
     }
 
     /// Forgets some changes that are older than the log, and some tokens that are older than a day, by the
@@ -90,32 +91,32 @@ impl Store {
         fence: FencingToken,
     ) -> Result<bool, StoreError> {
         let tokens_ms = now_ms.saturating_sub(TOKENS_MS);
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let mut is_more = false;
-        for (some, before_ms) in [
-            (
-                "DELETE FROM changes WHERE id IN \
-                 (SELECT id FROM changes WHERE committed_at_ms < $1 LIMIT $2)",
-                before_ms,
-            ),
-            (
-                "DELETE FROM receipts WHERE change_id IN \
-                 (SELECT change_id FROM receipts WHERE committed_at_ms < $1 LIMIT $2)",
-                before_ms,
-            ),
-            (
-                "UPDATE changes SET token = NULL WHERE id IN \
-                 (SELECT id FROM changes WHERE token IS NOT NULL AND committed_at_ms < $1 LIMIT $2)",
-                tokens_ms,
-            ),
-        ] {
-            let done =
-                sqlx::query(some).bind(sql(before_ms)).bind(CHANGES).execute(&mut *tx).await?;
-            is_more |= number(CHANGES) == done.rows_affected();
-        }
-        tx.commit().await?;
-        Ok(is_more)
+        self.transaction(fence, |mut tx| async {
+            let mut is_more = false;
+            for (some, before_ms) in [
+                (
+                    "DELETE FROM changes WHERE id IN \
+                     (SELECT id FROM changes WHERE committed_at_ms < $1 LIMIT $2)",
+                    before_ms,
+                ),
+                (
+                    "DELETE FROM receipts WHERE change_id IN \
+                     (SELECT change_id FROM receipts WHERE committed_at_ms < $1 LIMIT $2)",
+                    before_ms,
+                ),
+                (
+                    "UPDATE changes SET token = NULL WHERE id IN (SELECT id FROM changes \
+                     WHERE token IS NOT NULL AND committed_at_ms < $1 LIMIT $2)",
+                    tokens_ms,
+                ),
+            ] {
+                let done =
+                    sqlx::query(some).bind(sql(before_ms)).bind(CHANGES).execute(&mut *tx).await?;
+                is_more |= number(CHANGES) == done.rows_affected();
+            }
+            Ok(Commit(tx, is_more))
+        })
+        .await
     }
 
     /// Begins a log of a higher epoch than this one's, and of `least` at least. Nothing was removed

@@ -47,7 +47,12 @@ impl LogState {
 
     /// Slots that are not zero, with the latest event that removed an id in each.
     pub fn removed(&self) -> impl Iterator<Item = (u32, u64)> {
-        (0..).zip(self.slots.iter().copied()).filter(|(_, seq)| *seq > 0)
+        // Most of the table is zero, and comparing a whole block is faster than testing its slots.
+        static EMPTY: [u64; 256] = [0; 256];
+        let blocks = (0..).step_by(EMPTY.len()).zip(self.slots.chunks(EMPTY.len()));
+        let used = blocks.filter(|(_, block)| *block != EMPTY);
+        used.flat_map(|(first, block)| (first..).zip(block.iter().copied()))
+            .filter(|(_, seq)| *seq > 0)
     }
 
     /// Whether this blob was removed at some time, or one that shares its place in the table.
@@ -159,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn no_event_is_passed_over() {
+    fn gap_or_epoch_mismatch_in_events_is_rejected() {
         let mut state = LogState::new(Position { epoch: 2, seq: 0 }, 0);
         let two = || vec![Change::Barrier, Change::Barrier];
         assert!(state.apply(&events(2, 2, two())).is_err());
@@ -171,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_and_may_not_be_ignored_removes_everything() {
+    fn unknown_critical_event_purges_everything() {
         let mut state = LogState::new(Position { epoch: 2, seq: 0 }, 0);
         let unknown = |is_ignorable| Change::Unknown { is_ignorable };
         state.apply(&events(2, 1, vec![unknown(false), unknown(true)])).unwrap();

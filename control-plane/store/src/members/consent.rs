@@ -6,7 +6,7 @@
 use sqlx::AnyConnection;
 
 use crate::{
-    Store, StoreError, Tx,
+    Commit, Store, StoreError, Tx,
     keys::{model::Key, row::load_key},
     vaults::model::VaultId,
 };
@@ -82,14 +82,16 @@ impl Store {
         if rows.iter().all(|(_, stored)| *stored != CONSENT_UNDETERMINED) {
             return Ok(rows.into_iter().map(|(member, _)| member).collect());
         }
-        let (mut tx, mut members) = (self.write().await?, Vec::new());
-        for (member, stored) in rows {
-            if !is_consent_given(&mut tx, vault.as_str(), &member, stored).await? {
-                members.push(member);
+        self.transaction(None, |mut tx| async {
+            let mut members = Vec::new();
+            for (member, stored) in rows.iter().cloned() {
+                if !is_consent_given(&mut tx, vault.as_str(), &member, stored).await? {
+                    members.push(member);
+                }
             }
-        }
-        tx.commit().await?;
-        Ok(members)
+            Ok(Commit(tx, members))
+        })
+        .await
     }
 }
 

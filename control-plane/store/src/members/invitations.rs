@@ -10,7 +10,7 @@ use super::{
     upsert_member,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     db::row::from_row,
     now_ms, number, sql,
@@ -99,53 +99,55 @@ impl Store {
         hash: &[u8; 32],
         author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if load_and_lock(&mut tx, &new.vault).await?.is_none() {
-            return Ok(Err(MemberRefused::NoVault));
-        }
-        let expired: Vec<String> = sqlx::query_scalar(
-            "DELETE FROM invitations WHERE vault = $1 AND expires_at_ms <= $2 RETURNING recipient",
-        )
-        .bind(new.vault.as_str())
-        .bind(sql(now_ms()))
-        .fetch_all(&mut *tx)
-        .await?;
-        for recipient in expired {
-            delete_sealed_copies(&mut tx, new.vault.as_str(), &recipient).await?;
-        }
-        let count: i64 =
-            sqlx::query_scalar("SELECT COUNT(*) FROM invitations WHERE vault = $1 AND uses > 0")
-                .bind(new.vault.as_str())
-                .fetch_one(&mut *tx)
-                .await?;
-        if count >= MAX_INVITATIONS {
-            let (resource, limit) = ("invitations", MAX_INVITATIONS);
-            return Ok(Err(MemberRefused::LimitReached { resource, limit }));
-        }
-        sqlx::query(
-            "INSERT INTO invitations (id, hash, vault, role, until_ms, expires_at_ms, uses, accepted_by, \
-             recipient, created_at_ms, created_by) VALUES ($1, $2, $3, $4, $5, $6, $7, '', $8, $9, $10)",
-        )
-        .bind(new.id.as_str())
-        .bind(&hash[..])
-        .bind(new.vault.as_str())
-        .bind(i64::from(i32::from(new.role.to_proto())))
-        .bind(sql(new.until_ms))
-        .bind(sql(new.expires_at_ms))
-        .bind(i64::from(new.uses))
-        .bind(&new.recipient)
-        .bind(sql(new.created_at_ms))
-        .bind(&new.created_by)
-        .execute(&mut *tx)
-        .await?;
-        let detail = json!({"id": new.id.as_str(), "role": new.role.as_str(), "uses": new.uses});
-        audit::append(
-            &mut tx,
-            &[audit_entry(AuditAction::INVITATION_CREATE, &new.vault, detail, author)],
-        )
-        .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            if load_and_lock(&mut tx, &new.vault).await?.is_none() {
+                return Ok(Rollback(Err(MemberRefused::NoVault)));
+            }
+            let expired: Vec<String> = sqlx::query_scalar(
+                "DELETE FROM invitations WHERE vault = $1 AND expires_at_ms <= $2 \
+                 RETURNING recipient",
+            )
+            .bind(new.vault.as_str())
+            .bind(sql(now_ms()))
+            .fetch_all(&mut *tx)
+            .await?;
+            for recipient in expired {
+                delete_sealed_copies(&mut tx, new.vault.as_str(), &recipient).await?;
+            }
+            let count: i64 = sqlx::query_scalar(
+                "SELECT COUNT(*) FROM invitations WHERE vault = $1 AND uses > 0",
+            )
+            .bind(new.vault.as_str())
+            .fetch_one(&mut *tx)
+            .await?;
+            if count >= MAX_INVITATIONS {
+                let (resource, limit) = ("invitations", MAX_INVITATIONS);
+                return Ok(Rollback(Err(MemberRefused::LimitReached { resource, limit })));
+            }
+            sqlx::query(
+                "INSERT INTO invitations (id, hash, vault, role, until_ms, expires_at_ms, uses, \
+                 accepted_by, recipient, created_at_ms, created_by) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, '', $8, $9, $10)",
+            )
+            .bind(new.id.as_str())
+            .bind(&hash[..])
+            .bind(new.vault.as_str())
+            .bind(i64::from(i32::from(new.role.to_proto())))
+            .bind(sql(new.until_ms))
+            .bind(sql(new.expires_at_ms))
+            .bind(i64::from(new.uses))
+            .bind(&new.recipient)
+            .bind(sql(new.created_at_ms))
+            .bind(&new.created_by)
+            .execute(&mut *tx)
+            .await?;
+            let detail =
+                json!({"id": new.id.as_str(), "role": new.role.as_str(), "uses": new.uses});
+            let entry = audit_entry(AuditAction::INVITATION_CREATE, &new.vault, detail, author);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Returns a vault's open invitations, newest last.
@@ -169,27 +171,25 @@ impl Store {
         id: &InvitationId,
         author: &Author,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        if load_and_lock(&mut tx, vault).await?.is_none() {
-            return Ok(false);
-        }
-        let removed: Option<String> = sqlx::query_scalar(
-            "DELETE FROM invitations WHERE vault = $1 AND id = $2 RETURNING recipient",
-        )
-        .bind(vault.as_str())
-        .bind(id.as_str())
-        .fetch_optional(&mut *tx)
-        .await?;
-        let Some(recipient) = removed else { return Ok(false) };
-        delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
-        let detail = json!({"id": id.as_str()});
-        audit::append(
-            &mut tx,
-            &[audit_entry(AuditAction::INVITATION_DELETE, vault, detail, author)],
-        )
-        .await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(None, |mut tx| async {
+            if load_and_lock(&mut tx, vault).await?.is_none() {
+                return Ok(Rollback(false));
+            }
+            let removed: Option<String> = sqlx::query_scalar(
+                "DELETE FROM invitations WHERE vault = $1 AND id = $2 RETURNING recipient",
+            )
+            .bind(vault.as_str())
+            .bind(id.as_str())
+            .fetch_optional(&mut *tx)
+            .await?;
+            let Some(recipient) = removed else { return Ok(Rollback(false)) };
+            delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
+            let detail = json!({"id": id.as_str()});
+            let entry = audit_entry(AuditAction::INVITATION_DELETE, vault, detail, author);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Adds a key as a member, through the invitation with this code hash.
@@ -203,70 +203,72 @@ impl Store {
         (key, recipient): (&KeyId, &str),
         author: &Author,
     ) -> Result<Result<(Vault, Member), MemberRefused>, StoreError> {
-        let (mut tx, now) = (self.write().await?, now_ms());
-        let row: Option<Row> = sqlx::query_as(select!("hash = $1 AND expires_at_ms > $2"))
-            .bind(&hash[..])
-            .bind(sql(now))
-            .fetch_optional(&mut *tx)
-            .await?;
-        let Some(row) = row else { return Ok(Err(MemberRefused::NoInvitation)) };
-        let is_repeat = row.accepted_by.lines().any(|it| it == key.as_str());
-        let invitation = row.into_invitation()?;
-        let Some(vault) = load_and_lock(&mut tx, &invitation.vault).await? else {
-            return Ok(Err(MemberRefused::NoInvitation));
-        };
-        let existing = find_member(&mut tx, &vault.id, key).await?;
-        let kept_member = existing.filter(|it| {
-            let is_member = it.until_ms == 0 || it.until_ms > now;
-            is_member && (is_repeat || it.role >= invitation.role)
-        });
-        if is_repeat && kept_member.is_none() {
-            return Ok(Err(MemberRefused::NoInvitation));
-        }
-        if !is_repeat {
-            // The invitation may have been used up or revoked in the meantime.
-            let updated = sqlx::query(
-                "UPDATE invitations SET uses = uses - $1, accepted_by = accepted_by || $2 \
-                 WHERE id = $3 AND uses >= $1",
-            )
-            .bind(i64::from(kept_member.is_none()))
-            .bind(format!("{key}\n"))
-            .bind(invitation.id.as_str())
-            .execute(&mut *tx)
-            .await?;
-            if updated.rows_affected() == 0 {
-                return Ok(Err(MemberRefused::NoInvitation));
+        self.transaction(None, |mut tx| async {
+            let now = now_ms();
+            let row: Option<Row> = sqlx::query_as(select!("hash = $1 AND expires_at_ms > $2"))
+                .bind(&hash[..])
+                .bind(sql(now))
+                .fetch_optional(&mut *tx)
+                .await?;
+            let Some(row) = row else { return Ok(Rollback(Err(MemberRefused::NoInvitation))) };
+            let is_repeat = row.accepted_by.lines().any(|it| it == key.as_str());
+            let invitation = row.into_invitation()?;
+            let Some(vault) = load_and_lock(&mut tx, &invitation.vault).await? else {
+                return Ok(Rollback(Err(MemberRefused::NoInvitation)));
+            };
+            let existing = find_member(&mut tx, &vault.id, key).await?;
+            let kept_member = existing.filter(|it| {
+                let is_member = it.until_ms == 0 || it.until_ms > now;
+                is_member && (is_repeat || it.role >= invitation.role)
+            });
+            if is_repeat && kept_member.is_none() {
+                return Ok(Rollback(Err(MemberRefused::NoInvitation)));
             }
-        }
-        let recipient = recipient.to_owned();
-        let member = match kept_member {
-            Some(existing) => Member { recipient, ..existing },
-            None => Member {
-                key: key.clone(),
-                name: author.name.clone(),
-                role: invitation.role,
-                until_ms: invitation.until_ms,
-                recipient,
-                created_at_ms: now,
-                created_by: invitation.created_by,
-            },
-        };
-        if !upsert_member(&mut tx, &vault.id, &member, true).await? {
-            let limit = super::MAX_MEMBERS;
-            return Ok(Err(MemberRefused::LimitReached { resource: "members", limit }));
-        }
-        let member = find_member(&mut tx, &vault.id, key).await?.ok_or(CORRUPT_MEMBER_ERROR)?;
-        audit::append(
-            &mut tx,
-            &[audit_entry(
+            if !is_repeat {
+                // The invitation may have been used up or revoked in the meantime.
+                let updated = sqlx::query(
+                    "UPDATE invitations SET uses = uses - $1, accepted_by = accepted_by || $2 \
+                     WHERE id = $3 AND uses >= $1",
+                )
+                .bind(i64::from(kept_member.is_none()))
+                .bind(format!("{key}\n"))
+                .bind(invitation.id.as_str())
+                .execute(&mut *tx)
+                .await?;
+                if updated.rows_affected() == 0 {
+                    return Ok(Rollback(Err(MemberRefused::NoInvitation)));
+                }
+            }
+            let recipient = recipient.to_owned();
+            let member = match kept_member {
+                Some(existing) => Member { recipient, ..existing },
+                None => Member {
+                    key: key.clone(),
+                    name: author.name.clone(),
+                    role: invitation.role,
+                    until_ms: invitation.until_ms,
+                    recipient,
+                    created_at_ms: now,
+                    created_by: invitation.created_by,
+                },
+            };
+            if !upsert_member(&mut tx, &vault.id, &member, true).await? {
+                let limit = super::MAX_MEMBERS;
+                return Ok(Rollback(Err(MemberRefused::LimitReached {
+                    resource: "members",
+                    limit,
+                })));
+            }
+            let member = find_member(&mut tx, &vault.id, key).await?.ok_or(CORRUPT_MEMBER_ERROR)?;
+            let entry = audit_entry(
                 AuditAction::INVITATION_ACCEPT,
                 &vault.id,
                 audit_detail(&member),
                 author,
-            )],
-        )
-        .await?;
-        tx.commit().await?;
-        Ok(Ok((vault, member)))
+            );
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok((vault, member))))
+        })
+        .await
     }
 }

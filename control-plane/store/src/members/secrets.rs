@@ -9,7 +9,7 @@ use super::{
     model::{SealedPrivateKey, VaultSecret},
 };
 use crate::{
-    ROWS, Store, StoreError, Tx, audit,
+    Commit, ROWS, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     db::{row::from_row, statement::Statement},
     now_ms, number, sql,
@@ -159,38 +159,39 @@ impl Store {
         copies: &[SealedPrivateKey],
         author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if load_and_lock(&mut tx, vault).await?.is_none() {
-            return Ok(Err(MemberRefused::NoVault));
-        }
-        let latest = latest_secret_number(&mut tx, vault).await?;
-        if latest.checked_add(1) != Some(secret.number) {
-            return Ok(Err(MemberRefused::SecretMismatch { latest }));
-        }
-        if i64::from(latest) >= MAX_SECRETS {
-            return Ok(Err(MemberRefused::LimitReached {
-                resource: "secrets",
-                limit: MAX_SECRETS,
-            }));
-        }
-        sqlx::query(
-            "INSERT INTO vault_secrets (vault, number, recipient, recovery, created_at_ms, created_by) \
-             VALUES ($1, $2, $3, $4, $5, $6)",
-        )
-        .bind(vault.as_str())
-        .bind(i64::from(secret.number))
-        .bind(&secret.recipient)
-        .bind(&secret.recovery)
-        .bind(sql(secret.created_at_ms))
-        .bind(&secret.created_by)
-        .execute(&mut *tx)
-        .await?;
-        store_sealed_copies(&mut tx, vault, copies, true).await?;
-        let detail = json!({"number": secret.number, "sealedTo": copies.len()});
-        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_ROTATE, vault, detail, author)])
+        self.transaction(None, |mut tx| async {
+            if load_and_lock(&mut tx, vault).await?.is_none() {
+                return Ok(Rollback(Err(MemberRefused::NoVault)));
+            }
+            let latest = latest_secret_number(&mut tx, vault).await?;
+            if latest.checked_add(1) != Some(secret.number) {
+                return Ok(Rollback(Err(MemberRefused::SecretMismatch { latest })));
+            }
+            if i64::from(latest) >= MAX_SECRETS {
+                return Ok(Rollback(Err(MemberRefused::LimitReached {
+                    resource: "secrets",
+                    limit: MAX_SECRETS,
+                })));
+            }
+            sqlx::query(
+                "INSERT INTO vault_secrets (vault, number, recipient, recovery, created_at_ms, \
+                 created_by) VALUES ($1, $2, $3, $4, $5, $6)",
+            )
+            .bind(vault.as_str())
+            .bind(i64::from(secret.number))
+            .bind(&secret.recipient)
+            .bind(&secret.recovery)
+            .bind(sql(secret.created_at_ms))
+            .bind(&secret.created_by)
+            .execute(&mut *tx)
             .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+            store_sealed_copies(&mut tx, vault, copies, true).await?;
+            let detail = json!({"number": secret.number, "sealedTo": copies.len()});
+            let entry = audit_entry(AuditAction::VAULT_ROTATE, vault, detail, author);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Adds sealed copies of existing secrets. With `may_replace`, they overwrite copies for the same public keys.
@@ -201,21 +202,22 @@ impl Store {
         may_replace: bool,
         author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if load_and_lock(&mut tx, vault).await?.is_none() {
-            return Ok(Err(MemberRefused::NoVault));
-        }
-        let latest = latest_secret_number(&mut tx, vault).await?;
-        if copies.iter().any(|copy| copy.number == 0 || copy.number > latest) {
-            return Ok(Err(MemberRefused::SecretMismatch { latest }));
-        }
-        store_sealed_copies(&mut tx, vault, copies, may_replace).await?;
-        let recipients: BTreeSet<&str> =
-            copies.iter().map(|copy| copy.recipient.as_str()).collect();
-        let detail = json!({"copies": copies.len(), "sealedTo": recipients.len()});
-        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_SEAL, vault, detail, author)])
-            .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            if load_and_lock(&mut tx, vault).await?.is_none() {
+                return Ok(Rollback(Err(MemberRefused::NoVault)));
+            }
+            let latest = latest_secret_number(&mut tx, vault).await?;
+            if copies.iter().any(|copy| copy.number == 0 || copy.number > latest) {
+                return Ok(Rollback(Err(MemberRefused::SecretMismatch { latest })));
+            }
+            store_sealed_copies(&mut tx, vault, copies, may_replace).await?;
+            let recipients: BTreeSet<&str> =
+                copies.iter().map(|copy| copy.recipient.as_str()).collect();
+            let detail = json!({"copies": copies.len(), "sealedTo": recipients.len()});
+            audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_SEAL, vault, detail, author)])
+                .await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 }

@@ -15,13 +15,13 @@ use crate::{
 };
 
 on_both!(
-    whoever_is_a_member_is_one_until_its_end_or_it_is_taken_away,
-    an_invitation_makes_as_many_members_as_it_may,
-    who_is_taken_away_comes_back_by_no_invitation,
-    an_invitation_gives_nobody_back_what_an_owner_took,
-    what_came_with_an_invitation_goes_with_it,
-    what_others_need_is_neither_replaced_nor_deleted_with_a_member,
-    a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it,
+    membership_lasts_until_expiry_or_removal,
+    invitation_enforces_its_use_limit_and_expiry,
+    removed_member_cannot_rejoin_by_invitation,
+    reaccepting_an_invitation_does_not_restore_reduced_access,
+    invitation_data_is_deleted_with_the_invitation,
+    data_other_members_need_is_not_replaced_or_deleted,
+    secrets_are_sequential_and_each_recipient_gets_its_own_copy,
 );
 
 /// A vault, and a key of this name.
@@ -41,7 +41,7 @@ fn member(key: &KeyId, role: Role, until_ms: u64) -> Member {
     Member { key, name, role, until_ms, recipient, created_at_ms: 1, created_by: "test".to_owned() }
 }
 
-async fn whoever_is_a_member_is_one_until_its_end_or_it_is_taken_away(on: Backend) {
+async fn membership_lasts_until_expiry_or_removal(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
     let by = Author::internal("test");
@@ -99,7 +99,7 @@ async fn add_secret(store: &Store, vault: &VaultId, number: u32) -> Result<(), M
     store.add_secret(vault, &secret, &copies, &Author::internal("test")).await.unwrap()
 }
 
-async fn an_invitation_makes_as_many_members_as_it_may(on: Backend) {
+async fn invitation_enforces_its_use_limit_and_expiry(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
     let (bob, cem) = (key(&store, "bob").await, key(&store, "cem").await);
@@ -116,7 +116,7 @@ async fn an_invitation_makes_as_many_members_as_it_may(on: Backend) {
     assert_eq!(store.list_vault_members(&vault).await.unwrap().len(), 2);
 }
 
-async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
+async fn removed_member_cannot_rejoin_by_invitation(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
     let (bob, by) = (key(&store, "bob").await, Author::internal("test"));
@@ -143,7 +143,7 @@ async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
     assert_eq!(store.list_open_invitations(&vault).await.unwrap().len(), 1);
 }
 
-async fn an_invitation_gives_nobody_back_what_an_owner_took(on: Backend) {
+async fn reaccepting_an_invitation_does_not_restore_reduced_access(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
     let by = Author::internal("test");
@@ -155,7 +155,7 @@ async fn an_invitation_gives_nobody_back_what_an_owner_took(on: Backend) {
     assert_eq!(accept(&store, 1, &ann).await, Err(MemberRefused::NoInvitation), "it has ended");
 }
 
-async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
+async fn invitation_data_is_deleted_with_the_invitation(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, _) = vault_and_key(&store, "ann").await;
     let by = Author::internal("test");
@@ -181,7 +181,7 @@ async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
     );
 }
 
-async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Backend) {
+async fn data_other_members_need_is_not_replaced_or_deleted(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
     let by = Author::internal("test");
@@ -203,7 +203,7 @@ async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Back
     assert_eq!(sealed().await, Some(b"junk".to_vec()), "an owner may");
 }
 
-async fn a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it(on: Backend) {
+async fn secrets_are_sequential_and_each_recipient_gets_its_own_copy(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (vault, ann) = vault_and_key(&store, "ann").await;
     let by = Author::internal("test");

@@ -59,15 +59,15 @@ async fn keep(store: &Store, name: &str, first: u64, count: u64) {
 }
 
 on_both!(
-    the_last_probes_are_kept_and_told_from_the_latest_on,
-    a_day_is_kept_in_quarters_and_older_ones_make_room,
-    changes_are_told_from_the_latest_on_and_forgotten_after_a_month,
-    one_that_is_gone_is_forgotten_and_what_it_changed_is_not,
-    of_two_that_note_at_the_same_time_the_second_one_begins_anew,
-    whose_turn_is_over_notes_nothing,
+    recent_probes_are_kept_and_listed_newest_first,
+    history_keeps_one_day_in_15_minute_cells,
+    changes_are_listed_newest_first_and_pruned_after_a_month,
+    removed_origin_is_deleted_but_its_history_is_kept,
+    concurrent_write_with_a_stale_revision_must_retry,
+    superseded_lease_cannot_record_probes,
 );
 
-async fn the_last_probes_are_kept_and_told_from_the_latest_on(on: Backend) {
+async fn recent_probes_are_kept_and_listed_newest_first(on: Backend) {
     let (_fresh, store) = on.store().await;
     keep(&store, "a", 0, 3).await;
     keep(&store, "b", 0, 1).await;
@@ -84,7 +84,7 @@ async fn the_last_probes_are_kept_and_told_from_the_latest_on(on: Backend) {
     assert_eq!(origins[&key("b")].probes.len(), 1);
 }
 
-async fn a_day_is_kept_in_quarters_and_older_ones_make_room(on: Backend) {
+async fn history_keeps_one_day_in_15_minute_cells(on: Backend) {
     let (_fresh, store) = on.store().await;
     let now = 1_000 * CELL_MS;
     let ask = async |at_ms, is_good| {
@@ -112,7 +112,7 @@ fn change(at_ms: u64, to: State) -> Change {
     Change { key: key("a"), at_ms, from, to, reason }
 }
 
-async fn changes_are_told_from_the_latest_on_and_forgotten_after_a_month(on: Backend) {
+async fn changes_are_listed_newest_first_and_pruned_after_a_month(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (early, late) = (change(1_000, State::Ejected), change(2_000, State::At(Level::Unhealthy)));
     note(&store, changed(&[early.clone(), late.clone()]), 3_000).await;
@@ -121,7 +121,7 @@ async fn changes_are_told_from_the_latest_on_and_forgotten_after_a_month(on: Bac
     assert_eq!(store.origin_changes().await.unwrap(), [late]);
 }
 
-async fn one_that_is_gone_is_forgotten_and_what_it_changed_is_not(on: Backend) {
+async fn removed_origin_is_deleted_but_its_history_is_kept(on: Backend) {
     let (_fresh, store) = on.store().await;
     keep(&store, "a", 0, 3).await;
     keep(&store, "b", 0, 3).await;
@@ -133,7 +133,7 @@ async fn one_that_is_gone_is_forgotten_and_what_it_changed_is_not(on: Backend) {
     assert_eq!(store.origin_changes().await.unwrap().len(), 1);
 }
 
-async fn of_two_that_note_at_the_same_time_the_second_one_begins_anew(on: Backend) {
+async fn concurrent_write_with_a_stale_revision_must_retry(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (revision, _) = store.origins_to_note().await.unwrap();
     let first = noted(Noted { origin: origin("a", 1), new: vec![probe(1_000, true)] });
@@ -146,7 +146,7 @@ async fn of_two_that_note_at_the_same_time_the_second_one_begins_anew(on: Backen
     assert_eq!(store.origins().await.unwrap().len(), 2);
 }
 
-async fn whose_turn_is_over_notes_nothing(on: Backend) {
+async fn superseded_lease_cannot_record_probes(on: Backend) {
     let (_fresh, store) = on.store().await;
     let turn = store.take_job("health", "one", Duration::ZERO).await.unwrap().unwrap();
     store.must_have(turn).await.unwrap();

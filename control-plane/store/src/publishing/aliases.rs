@@ -9,7 +9,11 @@ use super::{
     CORRUPT_BLOB_ERROR,
     blob_key::{BlobKey, is_placeholder},
 };
-use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number};
+use crate::{
+    ROWS, Store, StoreError, Tx,
+    db::{statement::Statement, states::with_states},
+    number,
+};
 
 /// Bytes that are stored on Walrus as a standalone blob, with their IPFS CID.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,11 +27,11 @@ pub struct BlobWithCid {
 /// blob IDs too, but cannot be fetched by them.
 macro_rules! select {
     ($which:literal) => {
-        concat!(
+        with_states!(concat!(
             "SELECT content, cid, length FROM blobs WHERE ",
             $which,
-            " = $1 AND cid <> '' AND state = 3 AND LENGTH(content) = 32 LIMIT 1"
-        )
+            " = $1 AND cid <> '' AND state = {blob.certified} AND LENGTH(content) = 32 LIMIT 1"
+        ))
     };
 }
 

@@ -4,8 +4,8 @@ use wcdn_proto::BlobId;
 
 use super::{blob_key::BlobKey, budget};
 use crate::{
-    Store, StoreError, Tx, analytics, db::statement::Statement, jobs::FencingToken, now_ms, number,
-    sql,
+    Commit, Store, StoreError, Tx, analytics, db::statement::Statement, jobs::FencingToken, now_ms,
+    number, sql,
 };
 
 /// An attempt to store a blob on Walrus.
@@ -92,34 +92,37 @@ impl Store {
         outcome: FailedAttemptCost,
     ) -> Result<(), StoreError> {
         let PublishAttempt { blob, payer, publisher, max_cost_frost: frost, .. } = attempt;
-        let (mut tx, now) = (self.write().await?, now_ms());
-        fence.hold(&mut tx).await?;
-        let counted = if outcome == FailedAttemptCost::Unknown { *frost } else { 0 };
-        budget::settle_reservation(&mut tx, blob, counted, now).await?;
-        let statement = match outcome {
-            FailedAttemptCost::RetryRejected | FailedAttemptCost::Unknown => None,
-            FailedAttemptCost::ServerError => {
-                budget::place_hold(&mut tx, blob, publisher, *frost, now).await?;
-                None
+        self.transaction(fence, |mut tx| async {
+            let now = now_ms();
+            let counted = if outcome == FailedAttemptCost::Unknown { *frost } else { 0 };
+            budget::settle_reservation(&mut tx, blob, counted, now).await?;
+            let statement = match outcome {
+                FailedAttemptCost::RetryRejected | FailedAttemptCost::Unknown => None,
+                FailedAttemptCost::ServerError => {
+                    budget::place_hold(&mut tx, blob, publisher, *frost, now).await?;
+                    None
+                }
+                FailedAttemptCost::Unpaid => {
+                    Some("DELETE FROM unconfirmed_purchases WHERE blob = $1 AND publisher = $2")
+                }
+                FailedAttemptCost::NotRegistered => {
+                    budget::release_hold(&mut tx, blob, publisher).await?;
+                    Some(
+                        "UPDATE unconfirmed_purchases SET frost = 0 \
+                         WHERE blob = $1 AND publisher = $2",
+                    )
+                }
+            };
+            if let Some(statement) = statement {
+                sqlx::query(statement)
+                    .bind(ledger_key(blob, payer))
+                    .bind(*publisher)
+                    .execute(&mut *tx)
+                    .await?;
             }
-            FailedAttemptCost::Unpaid => {
-                Some("DELETE FROM unconfirmed_purchases WHERE blob = $1 AND publisher = $2")
-            }
-            FailedAttemptCost::NotRegistered => {
-                budget::release_hold(&mut tx, blob, publisher).await?;
-                Some(
-                    "UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1 AND publisher = $2",
-                )
-            }
-        };
-        if let Some(statement) = statement {
-            sqlx::query(statement)
-                .bind(ledger_key(blob, payer))
-                .bind(*publisher)
-                .execute(&mut *tx)
-                .await?;
-        }
-        Ok(tx.commit().await?)
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Adds the unconfirmed purchases of a quilt that will not be stored to the cost of its remaining files.
@@ -130,10 +133,11 @@ impl Store {
         payer: &str,
         files: &[BlobKey],
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        charge_unconfirmed_purchases(&mut tx, quilt, payer, files).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            charge_unconfirmed_purchases(&mut tx, quilt, payer, files).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 

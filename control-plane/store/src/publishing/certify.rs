@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 use super::{attempts, blob_key::BlobKey, budget, state_code};
 use crate::{
     ROWS, StoreError, Tx, analytics,
-    db::statement::Statement,
+    db::{statement::Statement, states::with_states},
     files::{
         log_change::{Certification, CertificationEntry},
         names,
@@ -42,19 +42,20 @@ pub(crate) async fn mark_certified(
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
         let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
-        let updated = sqlx::query(
+        let updated = sqlx::query(with_states!(
             "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
              object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
              cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
              problem = CASE WHEN retained <> '' AND (ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9)) \
              THEN problem ELSE '' END, \
              retained = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN retained \
-             ELSE '' END, certified_at_ms = $7, \
-             next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
-             OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8 \
-             AND ($12 = '' OR vault IN ('', $12) OR (content = $2 AND (state >= 3 OR LENGTH(content) > 32)) \
-             OR (attempts > 0 AND LENGTH($2) = 32) OR SUBSTR(remote, 1, LENGTH($3) + 1) = $3 || ' ')",
-        )
+             ELSE '' END, certified_at_ms = $7, next_at_ms = $7, attempts = 0, remote = '', \
+             spool = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN spool \
+             ELSE '' END WHERE id = $8 AND ($12 = '' OR vault IN ('', $12) \
+             OR (content = $2 AND (state >= {blob.certified} OR LENGTH(content) > 32)) \
+             OR (attempts > 0 AND LENGTH($2) = 32) \
+             OR SUBSTR(remote, 1, LENGTH($3) + 1) = $3 || ' ')"
+        ))
         .bind(state_code(VersionState::Certified))
         .bind(blob.content.to_vec())
         .bind(&certification.publisher)
@@ -106,8 +107,10 @@ async fn find_already_certified(
 ) -> Result<BTreeSet<(Vec<u8>, Vec<u8>)>, StoreError> {
     let mut certified_before = BTreeSet::new();
     for blobs in blobs.chunks(ROWS) {
-        let mut select =
-            Statement::new(tx, "SELECT id, content FROM blobs WHERE state = 3 AND id IN ");
+        let mut select = Statement::new(
+            tx,
+            with_states!("SELECT id, content FROM blobs WHERE state = {blob.certified} AND id IN "),
+        );
         select.list(blobs.iter().map(|blob| blob.id.to_vec()));
         let found: Vec<(Vec<u8>, Vec<u8>)> = select.build_as().fetch_all(&mut **tx).await?;
         certified_before.extend(found);

@@ -8,7 +8,11 @@ use super::{
     pending::{BackendKind, PendingBlob, Row, backend, select},
     trashed::is_trashed,
 };
-use crate::{Store, StoreError, db::statement::Statement, number, sql};
+use crate::{
+    Store, StoreError,
+    db::{statement::Statement, states::with_states},
+    number, sql,
+};
 
 /// A vault that has due uploads. The value changes when a newer upload becomes due, or the vault's batching changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +59,7 @@ pub(super) fn select_due_blobs(
     let mut select = Statement::new(connection, select!("b.vault >= "));
     select.bind(vault.to_owned()).push(" AND (b.vault, b.next_at_ms) <= (");
     select.bind(vault.to_owned()).push(", ").bind(sql(now_ms));
-    select.push(concat!(") AND ", backend!())).push(match kind {
+    select.push(with_states!(concat!(") AND ", backend!()))).push(match kind {
         BackendKind::Publishers => " = ''",
         BackendKind::Tusky => " <> ''",
     });
@@ -107,11 +111,11 @@ impl Store {
         let mut readers = self.readers.acquire().await?;
         let mut select = Statement::new(
             &readers,
-            concat!(
+            with_states!(concat!(
                 "SELECT b.id, b.vault, b.spool FROM blobs b WHERE NOT ",
                 is_trashed!(),
                 " AND b.id IN "
-            ),
+            )),
         );
         select.list(blobs.iter().map(|blob| blob.id.to_vec()));
         let rows: Vec<(Vec<u8>, String, String)> =

@@ -8,8 +8,9 @@ use wcdn_proto::BlobId;
 pub use self::page::{DueRenewal, ExpiryCounts, ExpiryTotals, PAGE_ROWS};
 use super::CORRUPT_BLOB_ERROR;
 use crate::{
-    Store, StoreError, audit,
+    Commit, Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft},
+    db::states::with_states,
     files::names,
     jobs::FencingToken,
     number, sql,
@@ -44,10 +45,10 @@ impl Store {
         // One index lookup for each epoch. DISTINCT would read every blob.
         let mut epochs = Vec::new();
         loop {
-            let next: Option<i64> = sqlx::query_scalar(
-                "SELECT end_epoch FROM blobs WHERE state = 3 AND end_epoch > $1 \
-                 ORDER BY end_epoch LIMIT 1",
-            )
+            let next: Option<i64> = sqlx::query_scalar(with_states!(
+                "SELECT end_epoch FROM blobs WHERE state = {blob.certified} AND end_epoch > $1 \
+                 ORDER BY end_epoch LIMIT 1"
+            ))
             .bind(i64::from(epochs.last().copied().unwrap_or(after)))
             .fetch_optional(&self.readers)
             .await?;
@@ -81,20 +82,20 @@ impl Store {
             AuditDraft::system(AuditAction::VAULT_EXPIRING, (*id).clone(), detail)
         };
         let drafts: Vec<AuditDraft> = vaults.iter().map(draft).collect();
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        sqlx::query(
-            "INSERT INTO told (epoch, days, vault) VALUES ($1, $2, $3) \
-             ON CONFLICT (epoch, days) DO UPDATE SET vault = excluded.vault",
-        )
-        .bind(i64::from(epoch))
-        .bind(i64::from(days))
-        .bind(vaults.last().map(|(id, _)| (*id).clone()).unwrap_or_default())
-        .execute(&mut *tx)
-        .await?;
-        audit::append(&mut tx, &drafts).await?;
-        tx.commit().await?;
-        Ok(vaults.into_iter().map(|(_, files)| files.clone()).collect())
+        self.transaction(fence, |mut tx| async {
+            sqlx::query(
+                "INSERT INTO told (epoch, days, vault) VALUES ($1, $2, $3) \
+                 ON CONFLICT (epoch, days) DO UPDATE SET vault = excluded.vault",
+            )
+            .bind(i64::from(epoch))
+            .bind(i64::from(days))
+            .bind(vaults.last().map(|(id, _)| (*id).clone()).unwrap_or_default())
+            .execute(&mut *tx)
+            .await?;
+            audit::append(&mut tx, &drafts).await?;
+            Ok(Commit(tx, vaults.iter().map(|&(_, files)| files.clone()).collect()))
+        })
+        .await
     }
 
     /// Saves the result of an expiry check. Another control plane may evaluate the alerts.
@@ -103,18 +104,17 @@ impl Store {
         fence: FencingToken,
         counts: ExpiryCounts,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        sqlx::query(
-            "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, $2) \
-             ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring, \
-             renewals_overdue = excluded.renewals_overdue",
-        )
-        .bind(sql(counts.files_expiring))
-        .bind(sql(counts.renewals_overdue))
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(fence, || {
+            sqlx::query(
+                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, \
+                 $2) ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring, \
+                 renewals_overdue = excluded.renewals_overdue",
+            )
+            .bind(sql(counts.files_expiring))
+            .bind(sql(counts.renewals_overdue))
+        })
+        .await
+        .map(drop)
     }
 
     /// Returns the result of the latest expiry check.
@@ -131,24 +131,26 @@ impl Store {
     pub async fn expire_blobs(&self, fence: FencingToken, epoch: u32) -> Result<u64, StoreError> {
         let mut count = 0;
         loop {
-            let mut tx = self.write().await?;
-            fence.hold(&mut tx).await?;
-            sqlx::query("DELETE FROM told WHERE epoch <= $1")
+            let batch = self.unbounded_transaction(fence, |mut tx| async {
+                sqlx::query("DELETE FROM told WHERE epoch <= $1")
+                    .bind(i64::from(epoch))
+                    .execute(&mut *tx)
+                    .await?;
+                // A blob that is being stored again is checked after that succeeds or fails.
+                let expired: Vec<Vec<u8>> = sqlx::query_scalar(with_states!(
+                    "UPDATE blobs SET state = {blob.expired} WHERE id IN \
+                     (SELECT id FROM blobs WHERE state = {blob.certified} AND end_epoch > 0 \
+                     AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id"
+                ))
                 .bind(i64::from(epoch))
-                .execute(&mut *tx)
+                .bind(EXPIRE_BATCH_SIZE)
+                .fetch_all(&mut *tx)
                 .await?;
-            // A blob that is being stored again is checked after that succeeds or fails.
-            let expired: Vec<Vec<u8>> = sqlx::query_scalar(
-                "UPDATE blobs SET state = 5 WHERE id IN (SELECT id FROM blobs WHERE state = 3 \
-                 AND end_epoch > 0 AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id",
-            )
-            .bind(i64::from(epoch))
-            .bind(EXPIRE_BATCH_SIZE)
-            .fetch_all(&mut *tx)
-            .await?;
-            // Their names now resolve to a version that is still on Walrus, or to nothing.
-            names::enqueue_for_blobs(&mut tx, &expired).await?;
-            tx.commit().await?;
+                // Their names now resolve to a version that is still on Walrus, or to nothing.
+                names::enqueue_for_blobs(&mut tx, &expired).await?;
+                Ok(Commit(tx, expired))
+            });
+            let expired = batch.await?;
             count += expired.len() as u64;
             if expired.is_empty() {
                 return Ok(count);
@@ -163,20 +165,21 @@ impl Store {
         blob: &BlobId,
         end_epoch: u32,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        // A patch id is the id of its quilt followed by five bytes.
-        let last = [&blob.as_bytes()[..], &[u8::MAX; 5][..]].concat();
-        sqlx::query(
-            "UPDATE blobs SET end_epoch = $1 WHERE content >= $2 AND content <= $3 AND state = 3 \
-             AND end_epoch = 0",
-        )
-        .bind(i64::from(end_epoch))
-        .bind(&blob.as_bytes()[..])
-        .bind(last)
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            // A patch id is the id of its quilt followed by five bytes.
+            let last = [&blob.as_bytes()[..], &[u8::MAX; 5][..]].concat();
+            sqlx::query(with_states!(
+                "UPDATE blobs SET end_epoch = $1 WHERE content >= $2 AND content <= $3 \
+                 AND state = {blob.certified} AND end_epoch = 0"
+            ))
+            .bind(i64::from(end_epoch))
+            .bind(&blob.as_bytes()[..])
+            .bind(last)
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Returns the BLAKE3 digest of an uploaded blob. Quilts have none, nor do blobs that were only linked.

@@ -1,14 +1,20 @@
 //! Uploads whose spool entry is missing, for example after the database was restored without its spool.
 
 use serde_json::json;
+use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
     blob_key::BlobKey,
     pending::{PendingBlob, write_blob_audit_entry},
 };
 use crate::{
-    Store, StoreError, Tx, audit::model::AuditAction, db::statement::Statement,
-    files::model::ReceivedBlob, jobs::FencingToken, now_ms, sql, vaults::model::VaultId,
+    Commit, Store, StoreError, Tx,
+    audit::model::AuditAction,
+    db::{statement::Statement, states::with_states},
+    files::model::ReceivedBlob,
+    jobs::FencingToken,
+    now_ms, sql,
+    vaults::model::VaultId,
 };
 
 /// Error message for a file whose data was lost before it reached Walrus.
@@ -21,17 +27,19 @@ impl Store {
         fence: FencingToken,
         blob: &PendingBlob,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let failed = fail_lost_blobs(&mut tx, std::slice::from_ref(&blob.spool)).await?;
-        // A placeholder has no ID to show.
-        let target = match blob.is_placeholder {
-            true => blob.vault.clone(),
-            false => blob.id.blob().to_string(),
-        };
-        let detail = json!({"problem": DATA_LOST_MESSAGE});
-        write_blob_audit_entry(&mut tx, AuditAction::FILE_FAIL, &target, failed, detail).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            let failed = fail_lost_blobs(&mut tx, std::slice::from_ref(&blob.spool)).await?;
+            // A placeholder has no ID to show.
+            let target = match blob.is_placeholder {
+                true => blob.vault.clone(),
+                false => blob.id.blob().to_string(),
+            };
+            let detail = json!({"problem": DATA_LOST_MESSAGE});
+            write_blob_audit_entry(&mut tx, AuditAction::FILE_FAIL, &target, failed, detail)
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Returns the spool entries that a vault's rows for these bytes depend on. The name is empty for a row that is marked as lost.
@@ -41,10 +49,10 @@ impl Store {
         blob: &ReceivedBlob,
     ) -> Result<Vec<String>, StoreError> {
         let (start, end) = BlobKey::key_range(&blob.id);
-        let select = sqlx::query_scalar(
-            "SELECT spool || retained FROM blobs WHERE id >= $1 AND id < $2 \
-             AND (vault = '' OR vault = $3) AND (LENGTH(spool || retained) > 0 OR state = 4)",
-        );
+        let select = sqlx::query_scalar(with_states!(
+            "SELECT spool || retained FROM blobs WHERE id >= $1 AND id < $2 AND (vault = '' \
+             OR vault = $3) AND (LENGTH(spool || retained) > 0 OR state = {blob.failed})"
+        ));
         Ok(select.bind(start).bind(end).bind(vault.as_str()).fetch_all(&self.readers).await?)
     }
 
@@ -57,23 +65,23 @@ impl Store {
         lost: &str,
     ) -> Result<bool, StoreError> {
         let (start, end) = BlobKey::key_range(&blob.id);
-        let mut tx = self.write().await?;
-        let replaced = sqlx::query(
-            "UPDATE blobs SET spool = $4, retained = '', problem = '', received_at_ms = $6, \
-             next_at_ms = $6, state = CASE WHEN state = 3 THEN 3 ELSE 1 END \
-             WHERE id >= $1 AND id < $2 AND (vault = '' OR vault = $3) AND CASE \
-             WHEN LENGTH(spool || retained) > 0 THEN spool || retained = $5 ELSE state = 4 END",
-        )
-        .bind(start)
-        .bind(end)
-        .bind(vault.as_str())
-        .bind(&blob.spool)
-        .bind(lost)
-        .bind(sql(now_ms()))
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(replaced.rows_affected() > 0)
+        self.execute(None, || {
+            sqlx::query(with_states!(
+                "UPDATE blobs SET spool = $4, retained = '', problem = '', received_at_ms = $6, \
+                 next_at_ms = $6, state = CASE WHEN state = {blob.certified} THEN {blob.certified} \
+                 ELSE {blob.received} END WHERE id >= $1 AND id < $2 \
+                 AND (vault = '' OR vault = $3) AND CASE WHEN LENGTH(spool || retained) > 0 \
+                 THEN spool || retained = $5 ELSE state = {blob.failed} END"
+            ))
+            .bind(&start)
+            .bind(&end)
+            .bind(vault.as_str())
+            .bind(&blob.spool)
+            .bind(lost)
+            .bind(sql(now_ms()))
+        })
+        .await
+        .map(|rows| rows > 0)
     }
 }
 
@@ -86,13 +94,22 @@ pub(crate) async fn fail_lost_blobs(
     // The metric for recent failures counts by `received_at_ms`.
     let mut update = Statement::new(
         tx,
-        "UPDATE blobs SET spool = '', retained = '', state = CASE WHEN state = 3 THEN 3 ELSE 4 END, \
-         received_at_ms = ",
+        with_states!(
+            "UPDATE blobs SET spool = '', retained = '', state = \
+             CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE {blob.failed} END, \
+             received_at_ms = "
+        ),
     );
-    update.bind(sql(now_ms())).push(", problem = CASE WHEN state = 3 THEN '' ELSE ");
+    update
+        .bind(sql(now_ms()))
+        .push(with_states!(", problem = CASE WHEN state = {blob.certified} THEN '' ELSE "));
     update.bind(DATA_LOST_MESSAGE.to_owned()).push(" END WHERE (spool <> '' AND spool IN ");
     update.list(names.iter().cloned()).push(") OR (retained <> '' AND retained IN ");
     update.list(names.iter().cloned()).push(") RETURNING id, state");
     let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut **tx).await?;
-    Ok(rows.into_iter().filter(|(_, state)| *state != 3).map(|(id, _)| id).collect())
+    Ok(rows
+        .into_iter()
+        .filter(|(_, state)| *state != VersionState::Certified as i64)
+        .map(|(id, _)| id)
+        .collect())
 }

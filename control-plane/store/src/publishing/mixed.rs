@@ -1,9 +1,9 @@
 //! Finds quilts that hold files of a non-public vault together with files of another vault.
 
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, pb::admin::v1::VaultAccess};
 
 use super::{CORRUPT_BLOB_ERROR, content_id_upper_bound};
-use crate::{Store, StoreError, number};
+use crate::{Store, StoreError, db::states::with_states, number};
 
 /// A quilt whose patch IDs open private files across vaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,11 +22,12 @@ pub struct VaultInQuilt {
 }
 
 /// Joins the certified patches in a range of contents with their vaults.
+/// Use it inside `with_states!`.
 macro_rules! patches {
     () => {
         " FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
          JOIN vaults v ON v.id = f.vault WHERE b.content > $1 AND b.content < $2 \
-         AND LENGTH(b.content) > 32 AND b.state = 3 "
+         AND LENGTH(b.content) > 32 AND b.state = {blob.certified} "
     };
 }
 
@@ -48,11 +49,12 @@ impl Store {
         // A page ends after a whole quilt.
         let next =
             last.map(|id| parse_blob_id(&id)).transpose()?.map(|id| content_id_upper_bound(&id));
-        let ids: Vec<Vec<u8>> = sqlx::query_scalar(concat!(
+        let ids: Vec<Vec<u8>> = sqlx::query_scalar(with_states!(concat!(
             "SELECT SUBSTR(b.content, 1, 32)",
             patches!(),
-            "GROUP BY 1 HAVING MIN(v.id) <> MAX(v.id) AND MAX(v.access) > 1 ORDER BY 1"
-        ))
+            "GROUP BY 1 HAVING MIN(v.id) <> MAX(v.id) AND MAX(v.access) > {access.public} \
+             ORDER BY 1"
+        )))
         .bind(after)
         .bind(next.clone().unwrap_or_else(|| vec![u8::MAX; 38]))
         .fetch_all(&self.readers)
@@ -66,18 +68,18 @@ impl Store {
     }
 
     async fn vaults_in_quilt(&self, quilt: &BlobId) -> Result<Vec<VaultInQuilt>, StoreError> {
-        let rows: Vec<(String, i64, i64)> = sqlx::query_as(concat!(
+        let rows: Vec<(String, i64, i64)> = sqlx::query_as(with_states!(concat!(
             "SELECT v.name, v.access, COUNT(DISTINCT f.id)",
             patches!(),
             "GROUP BY v.name, v.access ORDER BY v.name"
-        ))
+        )))
         .bind(&quilt.as_bytes()[..])
         .bind(content_id_upper_bound(quilt))
         .fetch_all(&self.readers)
         .await?;
         let vault = |(name, access, files)| VaultInQuilt {
             name,
-            is_public: access == 1,
+            is_public: access == VaultAccess::Public as i64,
             files: number(files),
         };
         Ok(rows.into_iter().map(vault).collect())

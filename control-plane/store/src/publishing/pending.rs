@@ -12,9 +12,9 @@ use super::{
     trashed::is_trashed,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
-    db::{row::from_row, statement::Statement},
+    db::{row::from_row, statement::Statement, states::with_states},
     jobs::FencingToken,
     now_ms, number, sql,
     webhooks::model::AffectedFile,
@@ -102,11 +102,13 @@ from_row! {
 
 /// SQL for the endpoint that stores a row. A certified row (state 3) also has a content ID, but may have expired since.
 /// A placeholder row (`batches` 2) never goes to Tusky, which would store it under a blob ID that cannot be verified.
+/// Use it inside `with_states!`.
 macro_rules! backend {
     () => {
-        "CASE WHEN b.batches = 2 OR (LENGTH(b.content) > 0 AND b.state <> 3) THEN '' ELSE \
-         COALESCE((SELECT MIN(v.backend) FROM versions r JOIN files f ON f.id = r.file \
-         JOIN vaults v ON v.id = f.vault WHERE r.blob = b.id), '') END"
+        "CASE WHEN b.batches = 2 OR (LENGTH(b.content) > 0 AND b.state <> {blob.certified}) \
+         THEN '' ELSE COALESCE((SELECT MIN(v.backend) FROM versions r \
+         JOIN files f ON f.id = r.file JOIN vaults v ON v.id = f.vault \
+         WHERE r.blob = b.id), '') END"
     };
 }
 
@@ -115,7 +117,7 @@ pub(super) use backend;
 /// Selects pending rows.
 macro_rules! select {
     ($($and:tt)*) => {
-        concat!(
+        with_states!(concat!(
             "SELECT b.id, b.length, b.digest, b.media_type, b.state, b.spool, b.epochs, \
              b.batches, b.received_at_ms, b.attempts, b.asked, b.content, b.end_epoch, b.remote, \
              CASE WHEN b.vault <> '' THEN b.vault ELSE COALESCE((SELECT f.vault FROM versions r \
@@ -128,7 +130,7 @@ macro_rules! select {
             is_trashed!(),
             " THEN 1 ELSE 0 END AS BIGINT) AS trashed FROM blobs b WHERE b.spool <> '' AND ",
             $($and)*
-        )
+        ))
     };
 }
 
@@ -202,17 +204,18 @@ impl Store {
 
     /// Takes over from the previous leader. Its uploads become due, and its purchases in progress count as paid.
     pub async fn take_over_pending_uploads(&self, fence: FencingToken) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let now = now_ms();
-        budget::charge_all_reservations(&mut tx, now).await?;
-        attempts::prune_unconfirmed_purchases(&mut tx, now).await?;
-        trashed::resume_uploads(&mut tx, None).await?;
-        sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
-            .bind(sql(now))
-            .execute(&mut *tx)
-            .await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            let now = now_ms();
+            budget::charge_all_reservations(&mut tx, now).await?;
+            attempts::prune_unconfirmed_purchases(&mut tx, now).await?;
+            trashed::resume_uploads(&mut tx, None).await?;
+            sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
+                .bind(sql(now))
+                .execute(&mut *tx)
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Records an attempt before its request is sent to the publisher.
@@ -222,43 +225,45 @@ impl Store {
         attempt: &PublishAttempt<'_>,
     ) -> Result<BeginAttemptOutcome, StoreError> {
         let PublishAttempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        if !attempts::reserve_budget_for_attempt(&mut tx, attempt).await? {
-            return Ok(BeginAttemptOutcome::OverBudget);
-        }
-        if !uploads.is_empty() {
-            let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");
-            select
-                .push("AND state <> 3 AND spool <> '' AND id IN ")
-                .list(encode_blob_keys(uploads));
-            let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
-            let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
-            update
-                .bind(i64::from(attempt.attempt))
-                .push(", asked = ")
-                .bind((*publisher).to_owned());
-            update.push(", next_at_ms = ").bind(sql(*deadline_ms));
-            // A certified blob keeps its state.
-            update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
-            update
-                .bind(state_code(VersionState::Storing))
-                .push(" END WHERE spool <> '' AND id IN ");
-            update.list(encode_blob_keys(uploads));
-            if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
-                return Ok(BeginAttemptOutcome::Deleted);
+        self.transaction(fence, |mut tx| async {
+            if !attempts::reserve_budget_for_attempt(&mut tx, attempt).await? {
+                return Ok(Rollback(BeginAttemptOutcome::OverBudget));
             }
-            write_blob_audit_entry(
-                &mut tx,
-                AuditAction::FILE_STORE,
-                blob,
-                to_audit,
-                json!({"publisher": publisher}),
-            )
-            .await?;
-        }
-        tx.commit().await?;
-        Ok(BeginAttemptOutcome::Started)
+            if !uploads.is_empty() {
+                let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");
+                select
+                    .push(with_states!("AND state <> {blob.certified} AND spool <> '' AND id IN "))
+                    .list(encode_blob_keys(uploads));
+                let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
+                let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
+                update
+                    .bind(i64::from(attempt.attempt))
+                    .push(", asked = ")
+                    .bind((*publisher).to_owned());
+                update.push(", next_at_ms = ").bind(sql(*deadline_ms));
+                // A certified blob keeps its state.
+                update.push(with_states!(
+                    ", state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE "
+                ));
+                update
+                    .bind(state_code(VersionState::Storing))
+                    .push(" END WHERE spool <> '' AND id IN ");
+                update.list(encode_blob_keys(uploads));
+                if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
+                    return Ok(Rollback(BeginAttemptOutcome::Deleted));
+                }
+                write_blob_audit_entry(
+                    &mut tx,
+                    AuditAction::FILE_STORE,
+                    blob,
+                    to_audit,
+                    json!({"publisher": publisher}),
+                )
+                .await?;
+            }
+            Ok(Commit(tx, BeginAttemptOutcome::Started))
+        })
+        .await
     }
 
     /// Schedules a retry, and records the reason and whether it needs action from an operator.
@@ -270,10 +275,11 @@ impl Store {
         needs_operator: bool,
         next_at_ms: u64,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        schedule_retry(&mut tx, blobs, problem, needs_operator, next_at_ms).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            schedule_retry(&mut tx, blobs, problem, needs_operator, next_at_ms).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Schedules a retry for blobs that every publisher rejects. That needs action from an operator, so an audit entry
@@ -286,16 +292,20 @@ impl Store {
         problem: &str,
         next_at_ms: u64,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE problem <> ");
-        select.bind(problem.to_owned()).push(" AND state <> 3 AND spool <> '' AND id IN ");
-        select.list(encode_blob_keys(blobs));
-        let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
-        schedule_retry(&mut tx, blobs, problem, true, next_at_ms).await?;
-        let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
-        write_blob_audit_entry(&mut tx, AuditAction::FILE_DELAY, blob, to_audit, detail).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE problem <> ");
+            select
+                .bind(problem.to_owned())
+                .push(with_states!(" AND state <> {blob.certified} AND spool <> '' AND id IN "));
+            select.list(encode_blob_keys(blobs));
+            let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
+            schedule_retry(&mut tx, blobs, problem, true, next_at_ms).await?;
+            let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
+            write_blob_audit_entry(&mut tx, AuditAction::FILE_DELAY, blob, to_audit, detail)
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Finishes an upload that is already on Walrus for long enough, unless a longer term was requested in the
@@ -305,17 +315,18 @@ impl Store {
         fence: FencingToken,
         blob: &PendingBlob,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        budget::settle_reservation(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms())
-            .await?;
-        sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
-            .bind(blob.id.to_vec())
-            .bind(&blob.spool)
-            .bind(blob.epochs.0)
-            .execute(&mut *tx)
-            .await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            budget::settle_reservation(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms())
+                .await?;
+            sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
+                .bind(blob.id.to_vec())
+                .bind(&blob.spool)
+                .bind(blob.epochs.0)
+                .execute(&mut *tx)
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Records the patch IDs of a planned quilt, or clears them if the quilt has changed.
@@ -327,22 +338,22 @@ impl Store {
         vault: &str,
         assignments: &[(BlobKey, Option<ContentId>)],
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        for (id, content) in assignments {
-            let row_vault: Option<String> = sqlx::query_scalar(
-                "UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> '' RETURNING vault",
-            )
-            .bind(content.map(|content| content.to_vec()).unwrap_or_default())
-            .bind(id.to_vec())
-            .fetch_optional(&mut *tx)
-            .await?;
-            if content.is_some() && !row_vault.is_some_and(|it| it.is_empty() || it == vault) {
-                return Ok(false);
+        self.transaction(fence, |mut tx| async {
+            for (id, content) in assignments {
+                let row_vault: Option<String> = sqlx::query_scalar(
+                    "UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> '' RETURNING vault",
+                )
+                .bind(content.map(|content| content.to_vec()).unwrap_or_default())
+                .bind(id.to_vec())
+                .fetch_optional(&mut *tx)
+                .await?;
+                if content.is_some() && !row_vault.is_some_and(|it| it.is_empty() || it == vault) {
+                    return Ok(Rollback(false));
+                }
             }
-        }
-        tx.commit().await?;
-        Ok(true)
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 
@@ -356,8 +367,10 @@ async fn schedule_retry(
 ) -> Result<(), StoreError> {
     let mut update = Statement::new(tx, "UPDATE blobs SET next_at_ms = ");
     update.bind(sql(next_at_ms)).push(", needs_operator = ").bind(i64::from(needs_operator));
-    update.push(", problem = CASE WHEN state = 3 THEN '' ELSE ");
-    update.bind(problem.to_owned()).push(" END, state = CASE WHEN state = 3 THEN 3 ELSE ");
+    update.push(with_states!(", problem = CASE WHEN state = {blob.certified} THEN '' ELSE "));
+    update.bind(problem.to_owned()).push(with_states!(
+        " END, state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE "
+    ));
     update.bind(state_code(VersionState::Received)).push(" END WHERE spool <> '' AND id IN ");
     update.list(encode_blob_keys(blobs));
     update.build().execute(&mut **tx).await?;

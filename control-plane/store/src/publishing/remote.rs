@@ -4,7 +4,12 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, state_code};
 use crate::{
-    Store, StoreError, db::row::from_row, files::model::FileId, imports, jobs::FencingToken, sql,
+    Commit, Store, StoreError,
+    db::{row::from_row, states::with_states},
+    files::model::FileId,
+    imports,
+    jobs::FencingToken,
+    sql,
 };
 
 /// The destination of a blob at an endpoint, taken from the oldest file that uses it.
@@ -61,15 +66,16 @@ impl Store {
         id: &str,
         file: &FileId,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        sqlx::query("UPDATE blobs SET remote = $1 WHERE id = $2")
-            .bind(format!("{endpoint} {id}"))
-            .bind(blob.to_vec())
-            .execute(&mut *tx)
-            .await?;
-        imports::record_imported(&mut tx, endpoint, id, file).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            sqlx::query("UPDATE blobs SET remote = $1 WHERE id = $2")
+                .bind(format!("{endpoint} {id}"))
+                .bind(blob.to_vec())
+                .execute(&mut *tx)
+                .await?;
+            imports::record_imported(&mut tx, endpoint, id, file).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Clears a blob's remote file, so that all its bytes are sent again.
@@ -78,13 +84,11 @@ impl Store {
         fence: FencingToken,
         blob: &BlobKey,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        sqlx::query("UPDATE blobs SET remote = '' WHERE id = $1")
-            .bind(blob.to_vec())
-            .execute(&mut *tx)
-            .await?;
-        Ok(tx.commit().await?)
+        self.execute(fence, || {
+            sqlx::query("UPDATE blobs SET remote = '' WHERE id = $1").bind(blob.to_vec())
+        })
+        .await
+        .map(drop)
     }
 
     /// Schedules the next certification check for a blob that the endpoint has fully received. A certified blob keeps
@@ -96,18 +100,18 @@ impl Store {
         problem: &str,
         next_at_ms: u64,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        sqlx::query(
-            "UPDATE blobs SET next_at_ms = $1, problem = CASE WHEN state = 3 THEN '' ELSE $2 END, \
-             state = CASE WHEN state = 3 THEN 3 ELSE $3 END WHERE id = $4 AND spool <> ''",
-        )
-        .bind(sql(next_at_ms))
-        .bind(problem)
-        .bind(state_code(VersionState::Storing))
-        .bind(blob.to_vec())
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(fence, || {
+            sqlx::query(with_states!(
+                "UPDATE blobs SET next_at_ms = $1, problem = CASE WHEN state = {blob.certified} \
+                 THEN '' ELSE $2 END, state = CASE WHEN state = {blob.certified} \
+                 THEN {blob.certified} ELSE $3 END WHERE id = $4 AND spool <> ''"
+            ))
+            .bind(sql(next_at_ms))
+            .bind(problem)
+            .bind(state_code(VersionState::Storing))
+            .bind(blob.to_vec())
+        })
+        .await
+        .map(drop)
     }
 }

@@ -12,12 +12,12 @@ use super::{
     state_code,
 };
 use crate::{
-    Store, StoreError, audit,
+    Commit, Store, StoreError, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::statement::Statement,
+    db::{statement::Statement, states::with_states},
     files::model::FileId,
     jobs::FencingToken,
     now_ms, number, sql,
@@ -36,40 +36,45 @@ impl Store {
         blobs: &[BlobKey],
         problem: &str,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        budget::settle_reservation(&mut tx, blob, 0, now_ms()).await?;
-        attempts::charge_unconfirmed_purchases(&mut tx, blob, payer, blobs).await?;
-        // The metric for recent failures counts by `received_at_ms`.
-        let mut update =
-            Statement::new(&tx, "UPDATE blobs SET retained = spool, spool = '', received_at_ms = ");
-        update.bind(sql(now_ms())).push(", problem = ").bind(problem.to_owned());
-        update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
-        update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
-        update.list(encode_blob_keys(blobs)).push(" RETURNING id, state, digest");
-        let rows: Vec<(Vec<u8>, i64, Vec<u8>)> = update.build_as().fetch_all(&mut *tx).await?;
-        let mut insert = Statement::new(
-            &tx,
-            "INSERT INTO retained_spool (name) SELECT DISTINCT retained FROM blobs \
-             WHERE retained <> '' AND id IN ",
-        );
-        insert.list(encode_blob_keys(blobs)).push(" ON CONFLICT DO NOTHING");
-        insert.build().execute(&mut *tx).await?;
-        // A placeholder that failed before its quilt was built has no ID to show, so the entry is about its vault.
-        let has_no_id = rows.iter().any(|(.., digest)| is_placeholder(blob, digest));
-        let target = if has_no_id { payer.to_owned() } else { blob.to_string() };
-        let failed =
-            rows.into_iter().filter(|(_, state, _)| *state == state_code(VersionState::Failed));
-        let failed = failed.map(|(id, ..)| id).collect();
-        write_blob_audit_entry(
-            &mut tx,
-            AuditAction::FILE_FAIL,
-            &target,
-            failed,
-            json!({"problem": problem}),
-        )
-        .await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            budget::settle_reservation(&mut tx, blob, 0, now_ms()).await?;
+            attempts::charge_unconfirmed_purchases(&mut tx, blob, payer, blobs).await?;
+            // The metric for recent failures counts by `received_at_ms`.
+            let mut update = Statement::new(
+                &tx,
+                "UPDATE blobs SET retained = spool, spool = '', received_at_ms = ",
+            );
+            update.bind(sql(now_ms())).push(", problem = ").bind(problem.to_owned());
+            update.push(with_states!(
+                ", state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE "
+            ));
+            update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
+            update.list(encode_blob_keys(blobs)).push(" RETURNING id, state, digest");
+            let rows: Vec<(Vec<u8>, i64, Vec<u8>)> = update.build_as().fetch_all(&mut *tx).await?;
+            let mut insert = Statement::new(
+                &tx,
+                "INSERT INTO retained_spool (name) SELECT DISTINCT retained FROM blobs \
+                 WHERE retained <> '' AND id IN ",
+            );
+            insert.list(encode_blob_keys(blobs)).push(" ON CONFLICT DO NOTHING");
+            insert.build().execute(&mut *tx).await?;
+            // A placeholder that failed before its quilt was built has no ID to show, so the entry is about its vault.
+            let has_no_id = rows.iter().any(|(.., digest)| is_placeholder(blob, digest));
+            let target = if has_no_id { payer.to_owned() } else { blob.to_string() };
+            let failed =
+                rows.into_iter().filter(|(_, state, _)| *state == state_code(VersionState::Failed));
+            let failed = failed.map(|(id, ..)| id).collect();
+            write_blob_audit_entry(
+                &mut tx,
+                AuditAction::FILE_FAIL,
+                &target,
+                failed,
+                json!({"problem": problem}),
+            )
+            .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Queues the retained uploads of a file again, or those of all files in a vault that are not trashed. Returns their number.
@@ -79,34 +84,39 @@ impl Store {
         file: Option<&FileId>,
         author: &Author,
     ) -> Result<u64, StoreError> {
-        let (mut tx, now) = (self.write().await?, sql(now_ms()));
-        let mut update = Statement::new(
-            &tx,
-            "UPDATE blobs SET spool = retained, retained = '', attempts = 0, problem = '', \
-             state = CASE WHEN state = 3 THEN 3 ELSE 1 END, received_at_ms = ",
-        );
-        update.bind(now).push(", next_at_ms = ").bind(now).push(
-            " WHERE retained <> '' AND EXISTS (SELECT 1 FROM versions r JOIN files f ON f.id = r.file \
-             WHERE r.blob = blobs.id AND f.vault = ",
-        );
-        update.bind(vault.to_string());
-        match file {
-            Some(file) => update.push(" AND f.id = ").bind(file.to_string()).push(")"),
-            None => update.push(" AND f.trashed_at_ms = 0)"),
-        };
-        let queued = update.build().execute(&mut *tx).await?.rows_affected();
-        if queued > 0 {
-            let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
-            let draft = AuditDraft::new_successful(
-                AuditCategory::Operation,
-                AuditAction::FILE_RETRY,
-                author.clone(),
+        self.transaction(None, |mut tx| async {
+            let now = sql(now_ms());
+            let mut update = Statement::new(
+                &tx,
+                with_states!(
+                    "UPDATE blobs SET spool = retained, retained = '', attempts = 0, problem = '', \
+                     state = CASE WHEN state = {blob.certified} THEN {blob.certified} \
+                     ELSE {blob.received} END, received_at_ms = "
+                ),
             );
-            let detail = json!({"uploads": queued});
-            audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
-        }
-        tx.commit().await?;
-        Ok(queued)
+            update.bind(now).push(", next_at_ms = ").bind(now).push(
+                " WHERE retained <> '' AND EXISTS (SELECT 1 FROM versions r \
+                 JOIN files f ON f.id = r.file WHERE r.blob = blobs.id AND f.vault = ",
+            );
+            update.bind(vault.to_string());
+            match file {
+                Some(file) => update.push(" AND f.id = ").bind(file.to_string()).push(")"),
+                None => update.push(" AND f.trashed_at_ms = 0)"),
+            };
+            let queued = update.build().execute(&mut *tx).await?.rows_affected();
+            if queued > 0 {
+                let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
+                let draft = AuditDraft::new_successful(
+                    AuditCategory::Operation,
+                    AuditAction::FILE_RETRY,
+                    author.clone(),
+                );
+                let detail = json!({"uploads": queued});
+                audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
+            }
+            Ok(Commit(tx, queued))
+        })
+        .await
     }
 
     /// Returns the spool bytes of an owner's failed and suspended uploads, plus those of its pending ones if it has failed uploads.
@@ -114,18 +124,19 @@ impl Store {
     /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
     /// all be retained.
     pub async fn stuck_upload_spool_bytes(&self, owner: &str) -> Result<u64, StoreError> {
-        let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) = sqlx::query_as(
-            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.state, 1)), \
-             COUNT(NULLIF(b.problem, '')), \
-             (SELECT COUNT(*) FROM (SELECT id FROM vaults WHERE owner <> $1 LIMIT 1) AS others) \
-             FROM (SELECT length, state, '' AS problem, vault, owner FROM blobs WHERE retained <> '' \
-             UNION ALL SELECT 0, state, problem, vault, owner \
-             FROM blobs WHERE spool <> '' AND problem <> '' AND state = 1) AS b \
-             LEFT JOIN vaults v ON v.id = b.vault WHERE COALESCE(v.owner, b.owner) = $1",
-        )
-        .bind(owner)
-        .fetch_one(&self.readers)
-        .await?;
+        let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) =
+            sqlx::query_as(with_states!(
+                "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), \
+                 COUNT(NULLIF(b.state, {blob.received})), COUNT(NULLIF(b.problem, '')), \
+                 (SELECT COUNT(*) FROM (SELECT id FROM vaults WHERE owner <> $1 LIMIT 1) \
+                 AS others) FROM (SELECT length, state, '' AS problem, vault, owner FROM blobs \
+                 WHERE retained <> '' UNION ALL SELECT 0, state, problem, vault, owner FROM blobs \
+                 WHERE spool <> '' AND problem <> '' AND state = {blob.received}) AS b \
+                 LEFT JOIN vaults v ON v.id = b.vault WHERE COALESCE(v.owner, b.owner) = $1"
+            ))
+            .bind(owner)
+            .fetch_one(&self.readers)
+            .await?;
         // This runs for each upload to a half-full spool, so a healthy backlog must not be read.
         if failed == 0 && (delayed == 0 || other_owners == 0) {
             return Ok(number(bytes));
@@ -142,16 +153,17 @@ impl Store {
 
     /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.
     pub async fn release_retained_uploads(&self) -> Result<Vec<String>, StoreError> {
-        let mut tx = self.write().await?;
-        let names = sqlx::query_scalar(
-            "DELETE FROM retained_spool WHERE NOT EXISTS (SELECT 1 FROM blobs b \
-             WHERE b.retained <> '' AND b.retained = retained_spool.name) AND NOT EXISTS \
-             (SELECT 1 FROM blobs b WHERE b.spool <> '' AND b.spool = retained_spool.name) \
-             RETURNING name",
-        )
-        .fetch_all(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(names)
+        self.transaction(None, |mut tx| async {
+            let names = sqlx::query_scalar(
+                "DELETE FROM retained_spool WHERE NOT EXISTS (SELECT 1 FROM blobs b \
+                 WHERE b.retained <> '' AND b.retained = retained_spool.name) AND NOT EXISTS \
+                 (SELECT 1 FROM blobs b WHERE b.spool <> '' AND b.spool = retained_spool.name) \
+                 RETURNING name",
+            )
+            .fetch_all(&mut *tx)
+            .await?;
+            Ok(Commit(tx, names))
+        })
+        .await
     }
 }

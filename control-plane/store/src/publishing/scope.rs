@@ -7,6 +7,7 @@ use wcdn_proto::BlobId;
 use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{
     StoreError, Tx,
+    db::states::with_states,
     files::model::{FileId, NewVersion},
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultAccessPolicy, VaultId},
@@ -27,12 +28,12 @@ pub(crate) async fn ensure_blob_row(
     }
     let (start, end) = BlobKey::key_range(&new.blob.id);
     // An older row of another owner is not reused: its content may be a patch of that owner's quilt.
-    let existing: Option<Vec<u8>> = sqlx::query_scalar(
-        "SELECT b.id FROM blobs b WHERE b.id >= $1 AND b.id < $2 AND (b.vault = $3 \
-         OR (b.vault = '' AND b.owner = $4 AND EXISTS (SELECT 1 FROM versions r \
+    let existing: Option<Vec<u8>> = sqlx::query_scalar(with_states!(
+        "SELECT b.id FROM blobs b WHERE b.id >= $1 AND b.id < $2 \
+         AND (b.vault = $3 OR (b.vault = '' AND b.owner = $4 AND EXISTS (SELECT 1 FROM versions r \
          JOIN files f ON f.id = r.file WHERE r.blob = b.id AND f.vault = $3))) \
-         ORDER BY CASE WHEN b.state = 3 THEN 0 ELSE b.state END LIMIT 1",
-    )
+         ORDER BY CASE WHEN b.state = {blob.certified} THEN 0 ELSE b.state END LIMIT 1"
+    ))
     .bind(start)
     .bind(end)
     .bind(vault.id.as_str())
@@ -81,13 +82,13 @@ async fn insert_expired_row(
     new: &NewVersion,
 ) -> Result<bool, StoreError> {
     let epochs = if new.blob.epochs == 0 { vault.settings.epochs } else { new.blob.epochs };
-    let inserted = sqlx::query(
+    let inserted = sqlx::query(with_states!(
         "INSERT INTO blobs (id, length, digest, owner, vault, media_type, state, spool, epochs, \
-         batches, received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, \
-         end_epoch, cost_frost, certified_at_ms, served) \
-         VALUES ($1, $2, $3, $4, $5, $6, 5, '', $7, 0, $8, $8, 0, '', '', $3, '', '', 0, 0, 0, '') \
-         ON CONFLICT (id) DO NOTHING",
-    )
+         batches, received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, \
+         object, end_epoch, cost_frost, certified_at_ms, served) VALUES ($1, $2, $3, $4, $5, $6, \
+         {blob.expired}, '', $7, 0, $8, $8, 0, '', '', $3, '', '', 0, 0, 0, '') \
+         ON CONFLICT (id) DO NOTHING"
+    ))
     .bind(key.to_vec())
     .bind(sql(new.blob.length))
     .bind(Vec::<u8>::new())
@@ -108,21 +109,21 @@ async fn certify_if_owner_already_paid(
     vault: &Vault,
 ) -> Result<(), StoreError> {
     let blob = key.blob();
-    let paid: Option<(Vec<u8>, String, i64, i64)> = sqlx::query_as(
+    let paid: Option<(Vec<u8>, String, i64, i64)> = sqlx::query_as(with_states!(
         "SELECT b.digest, b.cid, b.end_epoch, b.certified_at_ms FROM blobs b \
-         LEFT JOIN vaults v ON v.id = b.vault WHERE b.content = $1 AND b.state = 3 \
+         LEFT JOIN vaults v ON v.id = b.vault WHERE b.content = $1 AND b.state = {blob.certified} \
          AND LENGTH(b.digest) > 0 AND COALESCE(v.owner, b.owner) = $2 \
-         ORDER BY b.end_epoch DESC LIMIT 1",
-    )
+         ORDER BY b.end_epoch DESC LIMIT 1"
+    ))
     .bind(&blob.as_bytes()[..])
     .bind(&vault.settings.owner)
     .fetch_optional(&mut **tx)
     .await?;
     let Some((digest, cid, end_epoch, certified_at_ms)) = paid else { return Ok(()) };
-    sqlx::query(
-        "UPDATE blobs SET state = 3, content = $1, digest = $2, cid = $3, end_epoch = $4, \
-         certified_at_ms = $5 WHERE id = $6",
-    )
+    sqlx::query(with_states!(
+        "UPDATE blobs SET state = {blob.certified}, content = $1, digest = $2, cid = $3, \
+         end_epoch = $4, certified_at_ms = $5 WHERE id = $6"
+    ))
     .bind(&blob.as_bytes()[..])
     .bind(digest)
     .bind(cid)
@@ -163,18 +164,17 @@ async fn assign_blob_row_to_vault(
     let copy = BlobKey::random(key.blob());
     // Both rows may name the same spool entry, which stays until neither needs it. The copy leaves a quilt that is
     // not stored yet.
-    sqlx::query(
-        "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, retained, \
-         epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, \
-         object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served) \
+    sqlx::query(with_states!(
+        "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, \
+         retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
+         publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served) \
          SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
-         CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, \
-         received_at_ms, next_at_ms, 0, '', problem, \
-         CASE WHEN state <> 3 AND LENGTH(content) > 32 THEN $4 ELSE content END, publisher, object, \
-         end_epoch, CASE WHEN owner = $3 THEN cost_frost ELSE 0 END, \
-         CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, served \
-         FROM blobs WHERE id = $5",
-    )
+         CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
+         problem, CASE WHEN state <> {blob.certified} AND LENGTH(content) > 32 THEN $4 \
+         ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
+         ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
+         served FROM blobs WHERE id = $5"
+    ))
     .bind(copy.to_vec())
     .bind(vault.id.as_str())
     .bind(&vault.settings.owner)
@@ -258,11 +258,11 @@ async fn shares_quilt_with_private_files(
         .fetch_one(&mut **tx)
         .await?;
     let Some((quilt, [_, ..])) = content.split_first_chunk::<32>() else { return Ok(false) };
-    let vault: Option<String> = sqlx::query_scalar(
+    let vault: Option<String> = sqlx::query_scalar(with_states!(
         "SELECT v.id FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
          JOIN vaults v ON v.id = f.vault WHERE b.content > $1 AND b.content < $2 \
-         AND b.content <> $3 AND v.access > 1 AND v.owner = $4 LIMIT 1",
-    )
+         AND b.content <> $3 AND v.access > {access.public} AND v.owner = $4 LIMIT 1"
+    ))
     .bind(&quilt[..])
     .bind(super::content_id_upper_bound(&BlobId::from_bytes(*quilt)))
     .bind(&content)

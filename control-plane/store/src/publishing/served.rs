@@ -8,9 +8,9 @@ use wcdn_proto::{BlobId, ContentId};
 
 use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{
-    Store, StoreError, audit,
+    Commit, Rollback, Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft, detail::NAMED},
-    db::statement::Statement,
+    db::{statement::Statement, states::with_states},
     files::log_change::CertificationEntry,
     jobs::FencingToken,
     now_ms, number, sql,
@@ -27,9 +27,11 @@ pub(crate) fn content_id_upper_bound(blob: &BlobId) -> Vec<u8> {
 pub(super) fn select_unserved(conn: &AnyConnection, limit: u32) -> Statement {
     let mut select = Statement::new(
         conn,
-        "SELECT SUBSTR(b.content, 1, 32) AS blob FROM versions r JOIN blobs b ON b.id = r.blob \
-         WHERE r.served_at_ms = 0 AND r.created_at_ms >= 0 AND b.state = 3 \
-         GROUP BY SUBSTR(b.content, 1, 32) ORDER BY RANDOM() LIMIT ",
+        with_states!(
+            "SELECT SUBSTR(b.content, 1, 32) AS blob FROM versions r JOIN blobs b ON b.id = r.blob \
+             WHERE r.served_at_ms = 0 AND r.created_at_ms >= 0 AND b.state = {blob.certified} \
+             GROUP BY SUBSTR(b.content, 1, 32) ORDER BY RANDOM() LIMIT "
+        ),
     );
     select.bind(i64::from(limit));
     select
@@ -42,11 +44,11 @@ impl Store {
         at_ms: u64,
         limit: u32,
     ) -> Result<Vec<BlobId>, StoreError> {
-        let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
+        let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(with_states!(
             "SELECT SUBSTR(content, 1, 32) AS blob, MAX(certified_at_ms) AS latest FROM blobs \
-             WHERE state = 3 AND certified_at_ms >= $1 GROUP BY SUBSTR(content, 1, 32) \
-             ORDER BY latest DESC LIMIT $2",
-        )
+             WHERE state = {blob.certified} AND certified_at_ms >= $1 \
+             GROUP BY SUBSTR(content, 1, 32) ORDER BY latest DESC LIMIT $2"
+        ))
         .bind(sql(at_ms))
         .bind(i64::from(limit))
         .fetch_all(&self.readers)
@@ -60,9 +62,10 @@ impl Store {
     pub async fn referenced_blobs(&self, blobs: &[BlobId]) -> Result<Vec<BlobId>, StoreError> {
         let mut referenced = Vec::with_capacity(blobs.len());
         for blob in blobs {
-            let found: Option<i64> = sqlx::query_scalar(
-                "SELECT state FROM blobs WHERE state = 3 AND content >= $1 AND content < $2 LIMIT 1",
-            )
+            let found: Option<i64> = sqlx::query_scalar(with_states!(
+                "SELECT state FROM blobs \
+                 WHERE state = {blob.certified} AND content >= $1 AND content < $2 LIMIT 1"
+            ))
             .bind(&blob.as_bytes()[..])
             .bind(content_id_upper_bound(blob))
             .fetch_optional(&self.readers)
@@ -74,10 +77,10 @@ impl Store {
 
     /// Returns the owner who last uploaded a blob or quilt, and the size of its files. `None` if they have been deleted.
     pub async fn uploader_of(&self, blob: &BlobId) -> Result<Option<(String, u64)>, StoreError> {
-        let mut rows: Vec<(i64, String, Vec<u8>, i64)> = sqlx::query_as(
+        let mut rows: Vec<(i64, String, Vec<u8>, i64)> = sqlx::query_as(with_states!(
             "SELECT received_at_ms, owner, content, length FROM blobs \
-             WHERE state = 3 AND content >= $1 AND content < $2",
-        )
+             WHERE state = {blob.certified} AND content >= $1 AND content < $2"
+        ))
         .bind(&blob.as_bytes()[..])
         .bind(content_id_upper_bound(blob))
         .fetch_all(&self.readers)
@@ -97,23 +100,25 @@ impl Store {
         region: &str,
         blobs: &[BlobId],
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        for blob in blobs {
-            // One region per line, without duplicates.
-            sqlx::query(
-                "UPDATE blobs SET served = served || $1 WHERE state = 3 AND content >= $2 \
-                 AND content < $3 AND REPLACE($4 || served, $5, '') = $4 || served",
-            )
-            .bind(format!("{region}\n"))
-            .bind(&blob.as_bytes()[..])
-            .bind(content_id_upper_bound(blob))
-            .bind("\n")
-            .bind(format!("\n{region}\n"))
-            .execute(&mut *tx)
-            .await?;
-        }
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            for blob in blobs {
+                // One region per line, without duplicates.
+                sqlx::query(with_states!(
+                    "UPDATE blobs SET served = served || $1 \
+                     WHERE state = {blob.certified} AND content >= $2 AND content < $3 \
+                     AND REPLACE($4 || served, $5, '') = $4 || served"
+                ))
+                .bind(format!("{region}\n"))
+                .bind(&blob.as_bytes()[..])
+                .bind(content_id_upper_bound(blob))
+                .bind("\n")
+                .bind(format!("\n{region}\n"))
+                .execute(&mut *tx)
+                .await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Returns blobs of versions that a region may lack. The choice is random, so that blobs that are never fetched do
@@ -134,35 +139,36 @@ impl Store {
         regions: &BTreeSet<String>,
         blobs: &[BlobId],
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let (mut files, mut sample) = (Vec::new(), Vec::new());
-        for blob in blobs {
-            let versions: Vec<(String, i64)> = sqlx::query_as(
-                "UPDATE versions SET served_at_ms = $1 WHERE served_at_ms = 0 AND blob IN \
-                 (SELECT id FROM blobs WHERE state = 3 AND content >= $2 AND content < $3) \
-                 RETURNING file, number",
-            )
-            .bind(sql(now_ms()))
-            .bind(&blob.as_bytes()[..])
-            .bind(content_id_upper_bound(blob))
-            .fetch_all(&mut *tx)
-            .await?;
-            if !versions.is_empty() && sample.len() < NAMED {
-                sample.push(blob.to_string());
+        self.transaction(fence, |mut tx| async {
+            let (mut files, mut sample) = (Vec::new(), Vec::new());
+            for blob in blobs {
+                let versions: Vec<(String, i64)> = sqlx::query_as(with_states!(
+                    "UPDATE versions SET served_at_ms = $1 WHERE served_at_ms = 0 AND blob IN \
+                     (SELECT id FROM blobs WHERE state = {blob.certified} AND content >= $2 \
+                     AND content < $3) RETURNING file, number"
+                ))
+                .bind(sql(now_ms()))
+                .bind(&blob.as_bytes()[..])
+                .bind(content_id_upper_bound(blob))
+                .fetch_all(&mut *tx)
+                .await?;
+                if !versions.is_empty() && sample.len() < NAMED {
+                    sample.push(blob.to_string());
+                }
+                files.extend(
+                    versions.into_iter().map(|(id, number)| AffectedFile::Version { id, number }),
+                );
             }
-            files.extend(
-                versions.into_iter().map(|(id, number)| AffectedFile::Version { id, number }),
-            );
-        }
-        if files.is_empty() {
-            return Ok(());
-        }
-        let detail = json!({"files": files.len(), "some": sample, "regions": regions});
-        let served = AuditDraft::system(AuditAction::FILE_SERVE, "", detail);
-        audit::append(&mut tx, &[AuditDraft { count: files.len() as u64, files, ..served }])
-            .await?;
-        Ok(tx.commit().await?)
+            if files.is_empty() {
+                return Ok(Rollback(()));
+            }
+            let detail = json!({"files": files.len(), "some": sample, "regions": regions});
+            let served = AuditDraft::system(AuditAction::FILE_SERVE, "", detail);
+            audit::append(&mut tx, &[AuditDraft { count: files.len() as u64, files, ..served }])
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Returns the uploads in a blob: the blob itself, or the files of a quilt.
@@ -170,9 +176,10 @@ impl Store {
         &self,
         blob: &BlobId,
     ) -> Result<Vec<CertificationEntry>, StoreError> {
-        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
-            "SELECT id, content FROM blobs WHERE state = 3 AND content >= $1 AND content < $2",
-        )
+        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(with_states!(
+            "SELECT id, content FROM blobs \
+             WHERE state = {blob.certified} AND content >= $1 AND content < $2"
+        ))
         .bind(&blob.as_bytes()[..])
         .bind(content_id_upper_bound(blob))
         .fetch_all(&self.readers)

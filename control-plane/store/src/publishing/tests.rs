@@ -34,13 +34,13 @@ use crate::{
 };
 
 on_both!(
-    bytes_are_open_until_walrus_has_them_and_again_when_they_come_again,
-    what_is_wanted_for_the_longest_time_counts,
-    what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again,
-    a_day_costs_no_more_than_it_may_whatever_becomes_of_tries,
-    files_of_a_quilt_are_found_by_it_and_placed_anew,
-    regions_are_noted_once_each_for_all_that_is_in_a_blob,
-    whoever_lost_the_turn_writes_nothing,
+    blob_is_pending_until_certified_and_again_after_reupload,
+    longest_requested_storage_term_wins,
+    term_extended_during_publishing_triggers_another_store,
+    daily_budget_holds_whatever_the_outcome_of_attempts,
+    pending_files_are_listed_by_quilt_and_can_be_reassigned,
+    served_region_is_recorded_once_per_blob,
+    lost_lease_cannot_write,
 );
 
 const DAY_MS: u64 = 86_400_000;
@@ -183,7 +183,7 @@ impl Scene {
     }
 }
 
-async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on: Backend) {
+async fn blob_is_pending_until_certified_and_again_after_reupload(on: Backend) {
     let scene = scene(on, false, false).await;
     assert!(scene.upload("a", 1, 0).await);
     assert!(!scene.upload_as("text/css", "b", 1, 0).await, "they are there");
@@ -227,7 +227,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert_eq!(gone, BeginAttemptOutcome::Deleted);
 }
 
-async fn what_is_wanted_for_the_longest_time_counts(on: Backend) {
+async fn longest_requested_storage_term_wins(on: Backend) {
     let scene = scene(on, false, false).await;
     let wanted = async || scene.open().await[0].epochs.longest_with_default(26);
     scene.upload("a", 1, 3).await;
@@ -243,7 +243,7 @@ async fn what_is_wanted_for_the_longest_time_counts(on: Backend) {
     );
 }
 
-async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: Backend) {
+async fn term_extended_during_publishing_triggers_another_store(on: Backend) {
     let scene = scene(on, false, false).await;
     let content = [(1, ContentId::Blob(blob(1)))];
     scene.upload("staging", 1, 1).await;
@@ -272,7 +272,7 @@ async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: 
     assert!(scene.open().await.is_empty());
 }
 
-async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) {
+async fn daily_budget_holds_whatever_the_outcome_of_attempts(on: Backend) {
     let scene = scene(on, false, false).await;
     for n in 1..=3 {
         scene.upload(&n.to_string(), n, 0).await;
@@ -303,7 +303,7 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     assert_eq!(old, None, "what counts no more is forgotten");
 }
 
-async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
+async fn pending_files_are_listed_by_quilt_and_can_be_reassigned(on: Backend) {
     let scene = scene(on, false, true).await;
     for n in 1..=3 {
         scene.upload(&n.to_string(), n, 0).await;
@@ -337,7 +337,7 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
     assert_eq!(inside, [CertificationEntry { id: key(1), content: patch(1) }]);
 }
 
-async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
+async fn served_region_is_recorded_once_per_blob(on: Backend) {
     let scene = scene(on, false, false).await;
     for n in 1..=2 {
         scene.upload(&n.to_string(), n, 0).await;
@@ -355,7 +355,7 @@ async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
     assert!(scene.store.blobs_certified_since(now_ms() + DAY_MS, 10).await.unwrap().is_empty());
 }
 
-async fn whoever_lost_the_turn_writes_nothing(on: Backend) {
+async fn lost_lease_cannot_write(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.upload("a", 1, 0).await;
     scene.store.leave_job(scene.fence).await.unwrap();

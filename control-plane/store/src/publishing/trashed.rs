@@ -5,17 +5,21 @@
 
 use super::{attempts::encode_blob_keys, blob_key::BlobKey};
 use crate::{
-    ROWS, Store, StoreError, Tx, db::statement::Statement, files::model::FileId,
-    jobs::FencingToken, now_ms, number, sql,
+    Commit, ROWS, Store, StoreError, Tx,
+    db::{statement::Statement, states::with_states},
+    files::model::FileId,
+    jobs::FencingToken,
+    now_ms, number, sql,
 };
 
 /// SQL condition that the pending row `b` is to be suspended. A member of a planned quilt is not, nor is an upload that Tusky has
 /// begun to receive: both may have been paid for.
+/// Use it inside `with_states!`.
 macro_rules! is_trashed {
     () => {
-        "(b.state = 1 AND LENGTH(b.content) <= 32 AND b.remote = '' AND COALESCE((SELECT \
-         MIN((SELECT f.trashed_at_ms FROM files f WHERE f.id = r.file)) FROM versions r \
-         WHERE r.blob = b.id), 0) > 0)"
+        "(b.state = {blob.received} AND LENGTH(b.content) <= 32 AND b.remote = '' \
+         AND COALESCE((SELECT MIN((SELECT f.trashed_at_ms FROM files f WHERE f.id = r.file)) \
+         FROM versions r WHERE r.blob = b.id), 0) > 0)"
     };
 }
 pub(super) use is_trashed;
@@ -23,9 +27,10 @@ pub(super) use is_trashed;
 impl Store {
     /// Returns the spool bytes that suspended uploads use.
     pub async fn suspended_upload_bytes(&self) -> Result<u64, StoreError> {
-        let select = sqlx::query_scalar(
-            "SELECT CAST(COALESCE(SUM(length), 0) AS BIGINT) FROM blobs WHERE retained <> '' AND state = 1",
-        );
+        let select = sqlx::query_scalar(with_states!(
+            "SELECT CAST(COALESCE(SUM(length), 0) AS BIGINT) FROM blobs \
+             WHERE retained <> '' AND state = {blob.received}"
+        ));
         Ok(number(select.fetch_one(&self.readers).await?))
     }
 
@@ -36,37 +41,40 @@ impl Store {
         blobs: &[BlobKey],
     ) -> Result<(), StoreError> {
         for blobs in blobs.chunks(ROWS) {
-            let mut tx = self.write().await?;
-            fence.hold(&mut tx).await?;
-            // A restore takes the same locks, so it either comes first and is seen below, or finds the upload suspended.
-            if self.is_shared() {
-                let mut lock = Statement::new(
+            self.transaction(fence, |mut tx| async {
+                // A restore takes the same locks, so it either comes first and is seen below, or finds the upload suspended.
+                if self.is_shared() {
+                    let mut lock = Statement::new(
+                        &tx,
+                        "SELECT 1 FROM vaults WHERE id IN (SELECT f.vault FROM versions r \
+                         JOIN files f ON f.id = r.file WHERE r.blob IN ",
+                    );
+                    lock.list(encode_blob_keys(blobs)).push(") ORDER BY id FOR UPDATE");
+                    lock.build().execute(&mut *tx).await?;
+                }
+                let mut update = Statement::new(
                     &tx,
-                    "SELECT 1 FROM vaults WHERE id IN (SELECT f.vault FROM versions r \
-                     JOIN files f ON f.id = r.file WHERE r.blob IN ",
+                    with_states!(concat!(
+                        "UPDATE blobs AS b SET retained = spool, spool = '' \
+                         WHERE LENGTH(b.spool) > 0 AND ",
+                        is_trashed!(),
+                        " AND b.id IN "
+                    )),
                 );
-                lock.list(encode_blob_keys(blobs)).push(") ORDER BY id FOR UPDATE");
-                lock.build().execute(&mut *tx).await?;
-            }
-            let mut update = Statement::new(
-                &tx,
-                concat!(
-                    "UPDATE blobs AS b SET retained = spool, spool = '' WHERE LENGTH(b.spool) > 0 AND ",
-                    is_trashed!(),
-                    " AND b.id IN "
-                ),
-            );
-            update.list(encode_blob_keys(blobs)).push(" RETURNING retained");
-            let names: Vec<String> = update.build_scalar().fetch_all(&mut *tx).await?;
-            if !names.is_empty() {
-                let mut insert = Statement::new(&tx, "INSERT INTO retained_spool (name) VALUES ");
-                insert.rows(&names, |row, name| {
-                    row.bind(name.clone());
-                });
-                insert.push(" ON CONFLICT DO NOTHING");
-                insert.build().execute(&mut *tx).await?;
-            }
-            tx.commit().await?;
+                update.list(encode_blob_keys(blobs)).push(" RETURNING retained");
+                let names: Vec<String> = update.build_scalar().fetch_all(&mut *tx).await?;
+                if !names.is_empty() {
+                    let mut insert =
+                        Statement::new(&tx, "INSERT INTO retained_spool (name) VALUES ");
+                    insert.rows(&names, |row, name| {
+                        row.bind(name.clone());
+                    });
+                    insert.push(" ON CONFLICT DO NOTHING");
+                    insert.build().execute(&mut *tx).await?;
+                }
+                Ok(Commit(tx, ()))
+            })
+            .await?;
         }
         Ok(())
     }
@@ -80,13 +88,17 @@ pub(crate) async fn resume_uploads(tx: &mut Tx, file: Option<&FileId>) -> Result
         tx,
         "UPDATE blobs AS b SET spool = retained, retained = '', problem = '', received_at_ms = ",
     );
-    update.bind(now).push(", next_at_ms = ").bind(now).push(" WHERE b.state = 1 AND ");
+    update
+        .bind(now)
+        .push(", next_at_ms = ")
+        .bind(now)
+        .push(with_states!(" WHERE b.state = {blob.received} AND "));
     match file {
         Some(file) => update
             .push("LENGTH(b.retained) > 0 AND b.id IN (SELECT blob FROM versions WHERE file = ")
             .bind(file.to_string())
             .push(")"),
-        None => update.push(concat!("b.retained <> '' AND NOT ", is_trashed!())),
+        None => update.push(with_states!(concat!("b.retained <> '' AND NOT ", is_trashed!()))),
     };
     update.build().execute(&mut **tx).await?;
     Ok(())

@@ -13,7 +13,7 @@ use wcdn_proto::BlobId;
 use self::model::{BulkJob, BulkJobLease};
 use super::receipts::Found;
 use crate::{
-    ROWS, Store, StoreError, Tx, audit,
+    Commit, ROWS, Rollback, Store, StoreError, Tx, audit,
     audit::model::{AuditCategory, AuditDraft},
     db::statement::Statement,
     files::{delete, model::FileId},
@@ -57,49 +57,52 @@ impl Store {
     /// also covers files added in between.
     pub async fn submit_job(
         &self,
-        mut job: BulkJob,
+        job: BulkJob,
     ) -> Result<Result<SubmitJobOutcome, LogRequestRefused>, StoreError> {
-        let (mut tx, subject) = (self.write().await?, job.deduplication_key());
-        let (state, blobs) = encode_job(&job);
-        // The no-op update locks and returns the row of a running job.
-        let row: JobRow = sqlx::query_as(concat!(
-            "INSERT INTO bulk_jobs (id, asked_by, subject, state, blobs, holder, until_ms) \
-             VALUES ($1, $2, $3, $4, $5, $6, ",
-            lease_end!(),
-            ") ON CONFLICT (asked_by, subject) DO UPDATE SET holder = bulk_jobs.holder \
-             RETURNING id, holder, state, blobs"
-        ))
-        .bind(&job.lease.job)
-        .bind(&job.by.name)
-        .bind(subject)
-        .bind(state)
-        .bind(blobs)
-        .bind(&job.lease.holder)
-        .fetch_one(&mut *tx)
-        .await?;
-        if row.0 == job.lease.job {
-            let count = sqlx::query_scalar("SELECT COUNT(*) FROM bulk_jobs WHERE asked_by = $1");
-            let count: i64 = count.bind(&job.by.name).fetch_one(&mut *tx).await?;
-            if count > MAX_RUNNING_JOBS_PER_API_KEY {
-                return Ok(Err(LogRequestRefused::TooManyJobs));
+        self.transaction(None, |mut tx| async {
+            let (mut job, subject) = (job.clone(), job.deduplication_key());
+            let (state, blobs) = encode_job(&job);
+            // The no-op update locks and returns the row of a running job.
+            let row: JobRow = sqlx::query_as(concat!(
+                "INSERT INTO bulk_jobs (id, asked_by, subject, state, blobs, holder, until_ms) \
+                 VALUES ($1, $2, $3, $4, $5, $6, ",
+                lease_end!(),
+                ") ON CONFLICT (asked_by, subject) DO UPDATE SET holder = bulk_jobs.holder \
+                 RETURNING id, holder, state, blobs"
+            ))
+            .bind(&job.lease.job)
+            .bind(&job.by.name)
+            .bind(subject)
+            .bind(state)
+            .bind(blobs)
+            .bind(&job.lease.holder)
+            .fetch_one(&mut *tx)
+            .await?;
+            if row.0 == job.lease.job {
+                let count =
+                    sqlx::query_scalar("SELECT COUNT(*) FROM bulk_jobs WHERE asked_by = $1");
+                let count: i64 = count.bind(&job.by.name).fetch_one(&mut *tx).await?;
+                if count > MAX_RUNNING_JOBS_PER_API_KEY {
+                    return Ok(Rollback(Err(LogRequestRefused::TooManyJobs)));
+                }
+            } else {
+                let running = decode_job(row)?;
+                if !job.summary.is_deletion {
+                    return Ok(Rollback(match running.summary.digest == job.summary.digest {
+                        true => Ok(SubmitJobOutcome::Running(running.lease.job)),
+                        false => Err(LogRequestRefused::TokenReused { change: running.lease.job }),
+                    }));
+                }
+                (job.lease.job, job.summary.ids) = (running.lease.job, running.summary.ids);
+                (job.names, job.blobs) = (running.names, running.blobs);
+                job.removes = job.removes.or(running.removes);
+                let takeover = sqlx::query("UPDATE bulk_jobs SET holder = $1 WHERE id = $2");
+                takeover.bind(&job.lease.holder).bind(&job.lease.job).execute(&mut *tx).await?;
+                write_job(&mut tx, &job).await?;
             }
-        } else {
-            let running = decode_job(row)?;
-            if !job.summary.is_deletion {
-                return Ok(match running.summary.digest == job.summary.digest {
-                    true => Ok(SubmitJobOutcome::Running(running.lease.job)),
-                    false => Err(LogRequestRefused::TokenReused { change: running.lease.job }),
-                });
-            }
-            (job.lease.job, job.summary.ids) = (running.lease.job, running.summary.ids);
-            (job.names, job.blobs) = (running.names, running.blobs);
-            job.removes = job.removes.or(running.removes);
-            let takeover = sqlx::query("UPDATE bulk_jobs SET holder = $1 WHERE id = $2");
-            takeover.bind(&job.lease.holder).bind(&job.lease.job).execute(&mut *tx).await?;
-            write_job(&mut tx, &job).await?;
-        }
-        tx.commit().await?;
-        Ok(Ok(SubmitJobOutcome::Leased(job.into())))
+            Ok(Commit(tx, Ok(SubmitJobOutcome::Leased(job.into()))))
+        })
+        .await
     }
 
     /// Takes over the jobs whose lease has expired, or all jobs if `all` is set.
@@ -108,45 +111,49 @@ impl Store {
         if any.fetch_optional(&self.readers).await?.is_none() {
             return Ok(Vec::new());
         }
-        let mut tx = self.write().await?;
-        let rows: Vec<JobRow> = sqlx::query_as(concat!(
-            "UPDATE bulk_jobs SET holder = $1, until_ms = ",
-            lease_end!(),
-            " WHERE $2 = 1 OR until_ms < ",
-            now!(),
-            " RETURNING id, holder, state, blobs"
-        ))
-        .bind(BulkJobLease::new(String::new()).holder)
-        .bind(i64::from(all))
-        .fetch_all(&mut *tx)
-        .await?;
-        tx.commit().await?;
+        let rows = self.transaction(None, |mut tx| async {
+            let rows: Vec<JobRow> = sqlx::query_as(concat!(
+                "UPDATE bulk_jobs SET holder = $1, until_ms = ",
+                lease_end!(),
+                " WHERE $2 = 1 OR until_ms < ",
+                now!(),
+                " RETURNING id, holder, state, blobs"
+            ))
+            .bind(BulkJobLease::new(String::new()).holder)
+            .bind(i64::from(all))
+            .fetch_all(&mut *tx)
+            .await?;
+            Ok(Commit(tx, rows))
+        });
         let readable = |row| {
             decode_job(row).inspect_err(|_| tracing::error!("skipping an unreadable bulk job")).ok()
         };
-        Ok(rows.into_iter().filter_map(readable).collect())
+        Ok(rows.await?.into_iter().filter_map(readable).collect())
     }
 
     /// Saves a job's progress and renews its lease. Returns false if the job was taken over.
     pub async fn save_job(&self, job: &BulkJob) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let is_held = write_job(&mut tx, job).await?;
-        tx.commit().await?;
-        Ok(is_held)
+        self.transaction(None, |mut tx| async {
+            let is_held = write_job(&mut tx, job).await?;
+            Ok(Commit(tx, is_held))
+        })
+        .await
     }
 
     /// Renews those of these leases that were not taken over.
     pub async fn renew_leases(&self, leases: &[BulkJobLease]) -> Result<(), StoreError> {
         for leases in leases.chunks(ROWS) {
-            let mut tx = self.write().await?;
-            let mut renew = Statement::new(&tx, "UPDATE bulk_jobs SET until_ms = ");
-            renew.push(lease_end!()).push(" WHERE (id, holder) IN (VALUES ");
-            renew.rows(leases, |row, lease| {
-                row.bind(lease.job.clone()).bind(lease.holder.clone());
-            });
-            renew.push(")");
-            renew.build().execute(&mut *tx).await?;
-            tx.commit().await?;
+            self.transaction(None, |mut tx| async {
+                let mut renew = Statement::new(&tx, "UPDATE bulk_jobs SET until_ms = ");
+                renew.push(lease_end!()).push(" WHERE (id, holder) IN (VALUES ");
+                renew.rows(leases, |row, lease| {
+                    row.bind(lease.job.clone()).bind(lease.holder.clone());
+                });
+                renew.push(")");
+                renew.build().execute(&mut *tx).await?;
+                Ok(Commit(tx, ()))
+            })
+            .await?;
         }
         Ok(())
     }
@@ -181,35 +188,44 @@ impl Store {
 
     /// Deletes a job's next batch of files and adds their events to the job. Returns false if the job was taken over.
     ///
-    /// After false or an error, `job` may be ahead of the store and must be dropped.
+    /// After false or an error, `job` may differ from the store and must be dropped.
     pub async fn delete_batch(&self, job: &mut BulkJob) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let hold =
-            sqlx::query("UPDATE bulk_jobs SET holder = holder WHERE id = $1 AND holder = $2");
-        let held = hold.bind(&job.lease.job).bind(&job.lease.holder).execute(&mut *tx).await?;
-        if held.rows_affected() == 0 {
-            return Ok(false);
-        }
-        let deleted = delete::delete_next_batch(&mut tx, &mut job.task).await?;
-        job.deleted += deleted.files.len() as u64;
-        job.names.extend(deleted.names);
-        job.blobs.extend(deleted.blobs);
-        job.summary.ids += deleted.released as u64;
-        write_job(&mut tx, job).await?;
-        if !deleted.files.is_empty() {
-            let mut detail = job.summary.detail.clone();
-            detail["change"] = json!(job.lease.job);
-            detail["deleted"] = json!(deleted.files.len());
-            let draft = AuditDraft::new_successful(
-                AuditCategory::Operation,
-                job.summary.audit_action(),
-                job.by.clone(),
-            );
-            let draft =
-                AuditDraft { target: job.lease.job.clone(), detail, files: deleted.files, ..draft };
-            audit::append(&mut tx, &[draft]).await?;
-        }
-        tx.commit().await?;
+        let next = self.transaction(None, |mut tx| async {
+            let hold =
+                sqlx::query("UPDATE bulk_jobs SET holder = holder WHERE id = $1 AND holder = $2");
+            let held = hold.bind(&job.lease.job).bind(&job.lease.holder).execute(&mut *tx).await?;
+            if held.rows_affected() == 0 {
+                return Ok(Rollback(None));
+            }
+            // A retry must start from the same position.
+            let mut job = job.clone();
+            let deleted = delete::delete_next_batch(&mut tx, &mut job.task).await?;
+            job.deleted += deleted.files.len() as u64;
+            job.names.extend(deleted.names);
+            job.blobs.extend(deleted.blobs);
+            job.summary.ids += deleted.released as u64;
+            write_job(&mut tx, &job).await?;
+            if !deleted.files.is_empty() {
+                let mut detail = job.summary.detail.clone();
+                detail["change"] = json!(job.lease.job);
+                detail["deleted"] = json!(deleted.files.len());
+                let draft = AuditDraft::new_successful(
+                    AuditCategory::Operation,
+                    job.summary.audit_action(),
+                    job.by.clone(),
+                );
+                let draft = AuditDraft {
+                    target: job.lease.job.clone(),
+                    detail,
+                    files: deleted.files,
+                    ..draft
+                };
+                audit::append(&mut tx, &[draft]).await?;
+            }
+            Ok(Commit(tx, Some(job)))
+        });
+        let Some(next) = next.await? else { return Ok(false) };
+        *job = next;
         Ok(true)
     }
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use self::model::{Bounds, Hook, Root};
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -132,65 +132,67 @@ impl Store {
         token: ApiKeyHash,
         by: &Author,
     ) -> Result<Result<(), HookRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        let count: i64 =
-            sqlx::query_scalar("SELECT COUNT(*) FROM hooks").fetch_one(&mut *tx).await?;
-        if count >= MAX_HOOKS {
-            return Ok(Err(HookRefused::Full { most: MAX_HOOKS }));
-        }
-        let done = sqlx::query(
-            "INSERT INTO hooks (id, name, token_hash, everything, force, created_at_ms, created_by, \
-             used_at_ms, networks, per_minute, expires_at_ms) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10) ON CONFLICT DO NOTHING",
-        )
-        .bind(hook.id.as_str())
-        .bind(&hook.name)
-        .bind(&token.as_bytes()[..])
-        .bind(i64::from(hook.all))
-        .bind(i64::from(hook.force))
-        .bind(sql(hook.created_at_ms))
-        .bind(&hook.created_by)
-        .bind(encode_networks(&hook.bounds.networks))
-        .bind(i64::from(hook.bounds.per_minute))
-        .bind(sql(hook.bounds.expires_at_ms))
-        .execute(&mut *tx)
-        .await?;
-        if done.rows_affected() == 0 {
-            return Ok(Err(HookRefused::NameTaken));
-        }
-        let detail = json!({"name": hook.name, "all": hook.all, "force": hook.force});
-        audit::append(&mut tx, &[draft(AuditAction::HOOK_CREATE, hook.id.as_str(), detail, by)])
+        self.transaction(None, |mut tx| async {
+            let count: i64 =
+                sqlx::query_scalar("SELECT COUNT(*) FROM hooks").fetch_one(&mut *tx).await?;
+            if count >= MAX_HOOKS {
+                return Ok(Rollback(Err(HookRefused::Full { most: MAX_HOOKS })));
+            }
+            let done = sqlx::query(
+                "INSERT INTO hooks (id, name, token_hash, everything, force, created_at_ms, \
+                 created_by, used_at_ms, networks, per_minute, expires_at_ms) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10) ON CONFLICT DO NOTHING",
+            )
+            .bind(hook.id.as_str())
+            .bind(&hook.name)
+            .bind(&token.as_bytes()[..])
+            .bind(i64::from(hook.all))
+            .bind(i64::from(hook.force))
+            .bind(sql(hook.created_at_ms))
+            .bind(&hook.created_by)
+            .bind(encode_networks(&hook.bounds.networks))
+            .bind(i64::from(hook.bounds.per_minute))
+            .bind(sql(hook.bounds.expires_at_ms))
+            .execute(&mut *tx)
             .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+            if done.rows_affected() == 0 {
+                return Ok(Rollback(Err(HookRefused::NameTaken)));
+            }
+            let detail = json!({"name": hook.name, "all": hook.all, "force": hook.force});
+            let entry = draft(AuditAction::HOOK_CREATE, hook.id.as_str(), detail, by);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Removes the hook of this id, or of this name if there is none. False if there is neither.
     pub async fn remove_hook(&self, id_or_name: &str, by: &Author) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let removed: Option<(String, String)> = sqlx::query_as(
-            "DELETE FROM hooks WHERE id = (SELECT id FROM hooks WHERE id = $1 OR name = $1 \
-             ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END LIMIT 1) RETURNING id, name",
-        )
-        .bind(id_or_name)
-        .fetch_optional(&mut *tx)
-        .await?;
-        let Some((id, name)) = removed else { return Ok(false) };
-        audit::append(&mut tx, &[draft(AuditAction::HOOK_DELETE, &id, json!({"name": name}), by)])
+        self.transaction(None, |mut tx| async {
+            let removed: Option<(String, String)> = sqlx::query_as(
+                "DELETE FROM hooks WHERE id = (SELECT id FROM hooks WHERE id = $1 OR name = $1 \
+                 ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END LIMIT 1) RETURNING id, name",
+            )
+            .bind(id_or_name)
+            .fetch_optional(&mut *tx)
             .await?;
-        tx.commit().await?;
-        Ok(true)
+            let Some((id, name)) = removed else { return Ok(Rollback(false)) };
+            let entry = draft(AuditAction::HOOK_DELETE, &id, json!({"name": name}), by);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Notes that a hook did something.
     pub async fn hook_used(&self, hook: &Hook) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query("UPDATE hooks SET used_at_ms = $1 WHERE id = $2")
-            .bind(sql(now_ms()))
-            .bind(hook.id.as_str())
-            .execute(&mut *tx)
-            .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query("UPDATE hooks SET used_at_ms = $1 WHERE id = $2")
+                .bind(sql(now_ms()))
+                .bind(hook.id.as_str())
+        })
+        .await
+        .map(drop)
     }
 }
 

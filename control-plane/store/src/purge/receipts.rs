@@ -9,7 +9,7 @@ use wcdn_proto::{
 };
 
 use crate::{
-    ROWS, Store, StoreError, Tx,
+    Commit, ROWS, Rollback, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
     log::model::CommittedChange,
     number, sql,
@@ -186,15 +186,17 @@ impl Store {
 
     /// Which of these changes the log has.
     pub async fn those_there(&self, ids: &[String]) -> Result<HashSet<String>, StoreError> {
-        let mut tx = self.write().await?;
-        let mut there = HashSet::new();
-        for ids in ids.chunks(ROWS) {
-            let mut select = Statement::new(&tx, "SELECT id FROM changes WHERE id IN ");
-            select.list(ids.iter().map(String::as_str));
-            let found: Vec<String> = select.build_scalar().fetch_all(&mut *tx).await?;
-            there.extend(found);
-        }
-        Ok(there)
+        self.transaction(None, |mut tx| async move {
+            let mut there = HashSet::new();
+            for ids in ids.chunks(ROWS) {
+                let mut select = Statement::new(&tx, "SELECT id FROM changes WHERE id IN ");
+                select.list(ids.iter().map(String::as_str));
+                let found: Vec<String> = select.build_scalar().fetch_all(&mut *tx).await?;
+                there.extend(found);
+            }
+            Ok(Rollback(there))
+        })
+        .await
     }
 
     /// Keeps receipts, in few statements: other changes wait meanwhile. Another control plane keeps its own,
@@ -203,38 +205,44 @@ impl Store {
         // In one order everywhere: two that wait for each other's rows would wait for ever.
         let mut receipts: Vec<_> = receipts.iter().map(Kept::new).collect();
         receipts.sort_by_key(|kept| kept.id);
-        let mut tx = self.write().await?;
-        for receipts in receipts.chunks(ROWS) {
-            let mut insert = Statement::new(
-                &tx,
-                "INSERT INTO receipts (change_id, committed_at_ms, bytes, complete) VALUES ",
-            );
-            insert.rows(receipts, |row, ours| {
-                let change = ours.receipt.change.as_ref();
-                row.bind(ours.id)
-                    .bind(sql(change.map_or(0, |change| change.committed_at_ms)))
-                    .bind(&ours.bytes)
-                    .bind(i64::from(ours.receipt.complete));
-            });
-            // Unlike DO NOTHING, this locks the existing rows. It counts only the new ones.
-            insert
-                .push(" ON CONFLICT (change_id) DO UPDATE SET bytes = excluded.bytes WHERE FALSE");
-            if insert.build().execute(&mut *tx).await?.rows_affected() == receipts.len() as u64 {
-                continue;
-            }
-            let mut select =
-                Statement::new(&tx, "SELECT change_id, bytes FROM receipts WHERE change_id IN ");
-            select.list(receipts.iter().map(|ours| ours.id));
-            let kept: Vec<(String, Vec<u8>)> = select.build_as().fetch_all(&mut *tx).await?;
-            for (id, theirs) in kept {
-                let ours = receipts.binary_search_by_key(&id.as_str(), |ours| ours.id);
-                let ours = ours.ok().and_then(|n| receipts.get(n));
-                if let Some(ours) = ours.filter(|ours| ours.bytes != theirs) {
-                    ours.merge(&theirs, &mut tx).await?;
+        self.transaction(None, |mut tx| async {
+            for receipts in receipts.chunks(ROWS) {
+                let mut insert = Statement::new(
+                    &tx,
+                    "INSERT INTO receipts (change_id, committed_at_ms, bytes, complete) VALUES ",
+                );
+                insert.rows(receipts, |row, ours| {
+                    let change = ours.receipt.change.as_ref();
+                    row.bind(ours.id)
+                        .bind(sql(change.map_or(0, |change| change.committed_at_ms)))
+                        .bind(&ours.bytes)
+                        .bind(i64::from(ours.receipt.complete));
+                });
+                // Unlike DO NOTHING, this locks the existing rows. It counts only the new ones.
+                insert.push(
+                    " ON CONFLICT (change_id) DO UPDATE SET bytes = excluded.bytes WHERE FALSE",
+                );
+                if insert.build().execute(&mut *tx).await?.rows_affected() == receipts.len() as u64
+                {
+                    continue;
+                }
+                let mut select = Statement::new(
+                    &tx,
+                    "SELECT change_id, bytes FROM receipts WHERE change_id IN ",
+                );
+                select.list(receipts.iter().map(|ours| ours.id));
+                let kept: Vec<(String, Vec<u8>)> = select.build_as().fetch_all(&mut *tx).await?;
+                for (id, theirs) in kept {
+                    let ours = receipts.binary_search_by_key(&id.as_str(), |ours| ours.id);
+                    let ours = ours.ok().and_then(|n| receipts.get(n));
+                    if let Some(ours) = ours.filter(|ours| ours.bytes != theirs) {
+                        ours.merge(&theirs, &mut tx).await?;
+                    }
                 }
             }
-        }
-        Ok(tx.commit().await?)
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 
@@ -302,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn two_receipts_say_together_what_either_says_whichever_came_first() {
+    fn receipt_merge_is_a_commutative_union() {
         use NodeState::{Applied, Unconfirmed};
         let one = receipt(&[("a", Applied), ("b", Unconfirmed)]);
         let other = receipt(&[("b", Applied), ("c", Unconfirmed)]);

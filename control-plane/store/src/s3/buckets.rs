@@ -7,7 +7,7 @@ use super::{
     model::{CorsRule, ListQuery},
 };
 use crate::{
-    Store, StoreError, audit,
+    Commit, Rollback, Store, StoreError, audit,
     audit::{author::Author, model::AuditAction},
     files::model::FileId,
     vaults,
@@ -31,20 +31,25 @@ impl Store {
         rules: &[CorsRule],
         author: &Author,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(vault) = vaults::load_and_lock(&mut tx, id).await? else { return Ok(false) };
-        sqlx::query("UPDATE vaults SET cors = $1 WHERE id = $2")
-            .bind(if rules.is_empty() { String::new() } else { json!(rules).to_string() })
-            .bind(id.as_str())
-            .execute(&mut *tx)
-            .await?;
-        // Readers of `vault.update` entries expect the name and the settings, even if they are unchanged.
-        let settings = vaults::audit_detail(&vault.settings);
-        let detail = json!({"name": vault.name, "before": settings, "after": settings, "corsRules": rules.len()});
-        let entry = vaults::audit_entry(AuditAction::VAULT_UPDATE, id, detail, author);
-        audit::append(&mut tx, &[entry]).await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(None, |mut tx| async {
+            let Some(vault) = vaults::load_and_lock(&mut tx, id).await? else {
+                return Ok(Rollback(false));
+            };
+            sqlx::query("UPDATE vaults SET cors = $1 WHERE id = $2")
+                .bind(if rules.is_empty() { String::new() } else { json!(rules).to_string() })
+                .bind(id.as_str())
+                .execute(&mut *tx)
+                .await?;
+            // Readers of `vault.update` entries expect the name and the settings, even if they are unchanged.
+            let settings = vaults::audit_detail(&vault.settings);
+            let detail = json!({
+                "name": vault.name, "before": settings, "after": settings, "corsRules": rules.len(),
+            });
+            let entry = vaults::audit_entry(AuditAction::VAULT_UPDATE, id, detail, author);
+            audit::append(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Returns whether a vault has a folder marker, or a file that is not in the trash.

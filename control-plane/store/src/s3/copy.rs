@@ -10,11 +10,8 @@ use super::{
     put::{Put, write_objects},
 };
 use crate::{
-    Store, StoreError, Tx,
-    db::{
-        row::from_row,
-        transaction::{lock_vaults_of_files, retry_deadlocks},
-    },
+    Commit, Rollback, Store, StoreError, Tx,
+    db::{row::from_row, states::with_states, transaction::lock_vaults_of_files},
     files::{
         FileRefused,
         model::{NewVersion, ReceivedBlob},
@@ -63,66 +60,56 @@ impl Store {
     /// Writes an object with the bytes of `source`, which may still be pending. The key of `write` must not be a folder marker.
     pub async fn copy_object(
         &self,
-        source: &ObjectContent,
-        target: &CopyTarget,
-        write: &ObjectWrite,
-    ) -> Result<Result<WrittenObject, ObjectRefused>, StoreError> {
-        retry_deadlocks(|| self.try_copy_object(source, target, write)).await
-    }
-
-    async fn try_copy_object(
-        &self,
         content: &ObjectContent,
         target: &CopyTarget,
         write: &ObjectWrite,
     ) -> Result<Result<WrittenObject, ObjectRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        lock_vaults_of_files(&mut tx, &[content.file.to_string()], Some(&target.vault)).await?;
-        let Some(vault) = vaults::load(&mut tx, target.vault.as_str()).await? else {
-            return Ok(Err(ObjectRefused::File(FileRefused::NoVault)));
-        };
-        let Some(source) = load_source(&mut tx, content).await? else {
-            return Ok(Err(ObjectRefused::SourceChanged));
-        };
-        let source_key = BlobKey::parse(&source.blob).ok_or(CORRUPT_OBJECT_ERROR)?;
-        let (version, is_same_vault) = (&content.version, source.vault == vault.id.as_str());
-        // Linked content has no digest. Anyone can link it, so it does not show that the owner has paid.
-        let is_shareable =
-            version.digest.is_some() && source.can_be_shared_with(source_key, &vault);
-        if !is_same_vault && !is_shareable {
-            return Ok(Err(ObjectRefused::NeedsBytes));
-        }
-        let new = NewVersion {
-            vault: vault.id.clone(),
-            name: write.key.name().clone(),
-            tags: Vec::new(),
-            metadata: BTreeMap::new(),
-            media_type: target.media_type.clone().unwrap_or(source.media_type),
-            blob: ReceivedBlob {
-                id: source_key.blob(),
-                length: version.size,
-                digest: version.digest.unwrap_or_default(),
-                cid: None,
-                spool: String::new(),
-                epochs: 0,
-            },
-            author: target.author.clone(),
-        };
-        // This locks the row. A concurrent certification therefore either is visible here, or sees the copy and publishes its name.
-        let same_row = is_same_vault.then_some(source_key);
-        let key = scope::ensure_blob_row(&mut tx, &vault, &new, same_row).await?;
-        if !has_bytes(&mut tx, key).await? {
-            return Ok(Err(ObjectRefused::NeedsBytes));
-        }
-        let put = Put { new, write: write.clone(), copied_blob: Some(key) };
-        let result = match write_objects(&mut tx, &vault, &[&put]).await? {
-            Ok(mut results) => results.pop().ok_or(CORRUPT_OBJECT_ERROR)?,
-            Err(refused) => Err(ObjectRefused::File(refused)),
-        };
-        if result.is_ok() {
-            tx.commit().await?;
-        }
-        Ok(result)
+        self.transaction(None, |mut tx| async {
+            lock_vaults_of_files(&mut tx, &[content.file.to_string()], Some(&target.vault)).await?;
+            let Some(vault) = vaults::load(&mut tx, target.vault.as_str()).await? else {
+                return Ok(Rollback(Err(ObjectRefused::File(FileRefused::NoVault))));
+            };
+            let Some(source) = load_source(&mut tx, content).await? else {
+                return Ok(Rollback(Err(ObjectRefused::SourceChanged)));
+            };
+            let source_key = BlobKey::parse(&source.blob).ok_or(CORRUPT_OBJECT_ERROR)?;
+            let (version, is_same_vault) = (&content.version, source.vault == vault.id.as_str());
+            // Linked content has no digest. Anyone can link it, so it does not show that the owner has paid.
+            let is_shareable =
+                version.digest.is_some() && source.can_be_shared_with(source_key, &vault);
+            if !is_same_vault && !is_shareable {
+                return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
+            }
+            let new = NewVersion {
+                vault: vault.id.clone(),
+                name: write.key.name().clone(),
+                tags: Vec::new(),
+                metadata: BTreeMap::new(),
+                media_type: target.media_type.clone().unwrap_or(source.media_type),
+                blob: ReceivedBlob {
+                    id: source_key.blob(),
+                    length: version.size,
+                    digest: version.digest.unwrap_or_default(),
+                    cid: None,
+                    spool: String::new(),
+                    epochs: 0,
+                },
+                author: target.author.clone(),
+            };
+            // This locks the row. A concurrent certification therefore either is visible here, or sees the copy and publishes its name.
+            let same_row = is_same_vault.then_some(source_key);
+            let key = scope::ensure_blob_row(&mut tx, &vault, &new, same_row).await?;
+            if !has_bytes(&mut tx, key).await? {
+                return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
+            }
+            let put = Put { new, write: write.clone(), copied_blob: Some(key) };
+            let result = match write_objects(&mut tx, &vault, &[&put]).await? {
+                Ok(mut results) => results.pop().ok_or(CORRUPT_OBJECT_ERROR)?,
+                Err(refused) => Err(ObjectRefused::File(refused)),
+            };
+            Ok(if result.is_ok() { Commit(tx, result) } else { Rollback(result) })
+        })
+        .await
     }
 }
 
@@ -138,7 +125,8 @@ async fn load_source(tx: &mut Tx, content: &ObjectContent) -> Result<Option<Sour
 
 /// Returns whether the bytes of a row are on Walrus or queued. Only an upload queues a failed or suspended row again.
 async fn has_bytes(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
-    let select =
-        sqlx::query("SELECT state FROM blobs WHERE id = $1 AND (state = 3 OR spool <> '')");
+    let select = sqlx::query(with_states!(
+        "SELECT state FROM blobs WHERE id = $1 AND (state = {blob.certified} OR spool <> '')"
+    ));
     Ok(select.bind(key.to_vec()).fetch_optional(&mut **tx).await?.is_some())
 }

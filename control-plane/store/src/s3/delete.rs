@@ -14,12 +14,12 @@ use super::{
     versions::{DroppedVersions, LiveFile, StoredVersion, load_live_files},
 };
 use crate::{
-    ROWS, Store, StoreError, Tx, audit,
+    Commit, ROWS, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::{statement::Statement, transaction::retry_deadlocks},
+    db::{statement::Statement, states::with_states},
     files::{FileRefused, model::FileId, names},
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultId},
@@ -73,8 +73,9 @@ impl Removal {
     ) -> Result<Vec<String>, StoreError> {
         let released_spool = self.versions.delete(tx).await?;
         for (file, number) in &self.deferred {
-            let defer =
-                sqlx::query("UPDATE versions SET from_s3 = 2 WHERE file = $1 AND number = $2");
+            let defer = sqlx::query(with_states!(
+                "UPDATE versions SET from_s3 = {s3.deleted} WHERE file = $1 AND number = $2"
+            ));
             defer.bind(file.as_str()).bind(*number).execute(&mut **tx).await?;
         }
         let now = sql(now_ms());
@@ -114,47 +115,40 @@ impl Store {
         keys: &[(ObjectKey, WriteConditions)],
         author: &Author,
     ) -> Result<DeletedObjects, StoreError> {
-        retry_deadlocks(|| self.try_delete_objects(vault, keys, author)).await
-    }
-
-    async fn try_delete_objects(
-        &self,
-        vault: &VaultId,
-        keys: &[(ObjectKey, WriteConditions)],
-        author: &Author,
-    ) -> Result<DeletedObjects, StoreError> {
-        let mut tx = self.write().await?;
-        let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
-            let results = vec![Err(ObjectRefused::File(FileRefused::NoVault)); keys.len()];
-            return Ok(DeletedObjects { results, released_spool: Vec::new() });
-        };
-        let names: BTreeSet<_> = keys.iter().map(|(key, _)| key.name()).collect();
-        let mut files = load_live_files(&mut tx, &vault.id, &Vec::from_iter(names)).await?;
-        let (mut removal, mut results, mut drafts) = (Removal::default(), Vec::new(), Vec::new());
-        for (key, conditions) in keys {
-            let (name, mut result) = (key.name().as_str(), Ok(()));
-            if key.is_folder() {
-                if let Some(marker) = markers::find(&mut tx, &vault.id, key).await? {
-                    result = conditions.check(Some(&marker));
+        self.transaction(None, |mut tx| async {
+            let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
+                let results = vec![Err(ObjectRefused::File(FileRefused::NoVault)); keys.len()];
+                return Ok(Rollback(DeletedObjects { results, released_spool: Vec::new() }));
+            };
+            let names: BTreeSet<_> = keys.iter().map(|(key, _)| key.name()).collect();
+            let mut files = load_live_files(&mut tx, &vault.id, &Vec::from_iter(names)).await?;
+            let (mut removal, mut results, mut drafts) =
+                (Removal::default(), Vec::new(), Vec::new());
+            for (key, conditions) in keys {
+                let (name, mut result) = (key.name().as_str(), Ok(()));
+                if key.is_folder() {
+                    if let Some(marker) = markers::find(&mut tx, &vault.id, key).await? {
+                        result = conditions.check(Some(&marker));
+                        if result.is_ok() {
+                            drafts.push(markers::delete(&mut tx, &vault, key, author).await?);
+                        }
+                    }
+                } else if let Some(file) = files.get(name) {
+                    result = conditions.evaluate(Some(file.validators()));
                     if result.is_ok() {
-                        drafts.push(markers::delete(&mut tx, &vault, key, author).await?);
+                        drafts.push(removal.add(&vault, file, author));
+                        files.remove(name);
                     }
                 }
-            } else if let Some(file) = files.get(name) {
-                result = conditions.evaluate(Some(file.validators()));
-                if result.is_ok() {
-                    drafts.push(removal.add(&vault, file, author));
-                    files.remove(name);
-                }
+                results.push(result);
             }
-            results.push(result);
-        }
-        if drafts.is_empty() {
-            return Ok(DeletedObjects { results, released_spool: Vec::new() });
-        }
-        let released_spool = removal.apply(&mut tx, &vault.id).await?;
-        audit::append(&mut tx, &drafts).await?;
-        tx.commit().await?;
-        Ok(DeletedObjects { results, released_spool })
+            if drafts.is_empty() {
+                return Ok(Rollback(DeletedObjects { results, released_spool: Vec::new() }));
+            }
+            let released_spool = removal.apply(&mut tx, &vault.id).await?;
+            audit::append(&mut tx, &drafts).await?;
+            Ok(Commit(tx, DeletedObjects { results, released_spool }))
+        })
+        .await
     }
 }

@@ -8,7 +8,7 @@ use super::{
     model::{Object, ObjectKey, ObjectRefused, ObjectWrite},
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -81,38 +81,42 @@ impl Store {
         author: &Author,
     ) -> Result<Result<Object, ObjectRefused>, StoreError> {
         let ObjectWrite { key, details, conditions } = write;
-        let mut tx = self.write().await?;
-        let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
-            return Ok(Err(ObjectRefused::File(FileRefused::NoVault)));
-        };
-        if let Err(refused) = conditions.check(find(&mut tx, &vault.id, key).await?.as_ref()) {
-            return Ok(Err(refused));
-        }
-        let now = sql(now_ms());
-        sqlx::query(
-            "INSERT INTO folder_markers (vault, name, spelling, etag, s3_details, changed_at_ms, body) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (vault, name) DO UPDATE SET spelling = excluded.spelling, \
-             etag = excluded.etag, s3_details = excluded.s3_details, changed_at_ms = excluded.changed_at_ms, body = excluded.body",
-        )
-        .bind(vault.id.as_str())
-        .bind(key.name().as_str().as_bytes())
-        .bind(key.as_str().as_bytes())
-        .bind(&details.etag)
-        .bind(StoredDetails::encode(details, ""))
-        .bind(now)
-        .bind(body)
-        .execute(&mut *tx)
-        .await?;
-        audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author)])
+        self.transaction(None, |mut tx| async {
+            let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
+                return Ok(Rollback(Err(ObjectRefused::File(FileRefused::NoVault))));
+            };
+            if let Err(refused) = conditions.check(find(&mut tx, &vault.id, key).await?.as_ref()) {
+                return Ok(Rollback(Err(refused)));
+            }
+            let now = sql(now_ms());
+            sqlx::query(
+                "INSERT INTO folder_markers (vault, name, spelling, etag, s3_details, \
+                 changed_at_ms, body) VALUES ($1, $2, $3, $4, $5, $6, $7) \
+                 ON CONFLICT (vault, name) DO UPDATE SET spelling = excluded.spelling, \
+                 etag = excluded.etag, s3_details = excluded.s3_details, \
+                 changed_at_ms = excluded.changed_at_ms, body = excluded.body",
+            )
+            .bind(vault.id.as_str())
+            .bind(key.name().as_str().as_bytes())
+            .bind(key.as_str().as_bytes())
+            .bind(&details.etag)
+            .bind(StoredDetails::encode(details, ""))
+            .bind(now)
+            .bind(body)
+            .execute(&mut *tx)
             .await?;
-        tx.commit().await?;
-        Ok(Ok(Object {
-            key: key.as_str().to_owned(),
-            size: body.len() as u64,
-            modified_at_ms: last_modified_ms(now),
-            details: details.clone(),
-            content: None,
-            marker_body: body.to_vec(),
-        }))
+            audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author)])
+                .await?;
+            let object = Object {
+                key: key.as_str().to_owned(),
+                size: body.len() as u64,
+                modified_at_ms: last_modified_ms(now),
+                details: details.clone(),
+                content: None,
+                marker_body: body.to_vec(),
+            };
+            Ok(Commit(tx, Ok(object)))
+        })
+        .await
     }
 }

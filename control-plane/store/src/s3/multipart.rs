@@ -14,7 +14,8 @@ pub use self::{
 };
 use super::model::{ChecksumAlgorithm, ObjectAttributes, ObjectChecksum};
 use crate::{
-    Store, StoreError, Tx, db::row::from_row, now_ms, number, sql, vaults::model::VaultId,
+    Commit, Rollback, Store, StoreError, Tx, db::row::from_row, now_ms, number, sql,
+    vaults::model::VaultId,
 };
 
 /// A multipart upload.
@@ -122,24 +123,24 @@ impl Store {
         expires_at_ms: u64,
         max_open: u64,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let inserted = sqlx::query(
-            "INSERT INTO s3_uploads (id, vault, name, api_key, settings, created_at_ms, expires_at_ms, \
-             lease, lease_until_ms, completion) SELECT $1, $2, $3, $4, $5, $6, $7, '', 0, '' \
-             WHERE (SELECT COUNT(*) FROM s3_uploads WHERE api_key = $4 AND completion = '') < $8",
-        )
-        .bind(&upload.id)
-        .bind(vault.as_str())
-        .bind(upload.key.as_bytes())
-        .bind(&upload.api_key)
-        .bind(json!(upload.settings).to_string())
-        .bind(sql(upload.created_at_ms))
-        .bind(sql(expires_at_ms))
-        .bind(sql(max_open))
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(inserted.rows_affected() == 1)
+        self.execute(None, || {
+            sqlx::query(
+                "INSERT INTO s3_uploads (id, vault, name, api_key, settings, created_at_ms, \
+                 expires_at_ms, lease, lease_until_ms, completion) \
+                 SELECT $1, $2, $3, $4, $5, $6, $7, '', 0, '' WHERE \
+                 (SELECT COUNT(*) FROM s3_uploads WHERE api_key = $4 AND completion = '') < $8",
+            )
+            .bind(&upload.id)
+            .bind(vault.as_str())
+            .bind(upload.key.as_bytes())
+            .bind(&upload.api_key)
+            .bind(json!(upload.settings).to_string())
+            .bind(sql(upload.created_at_ms))
+            .bind(sql(expires_at_ms))
+            .bind(sql(max_open))
+        })
+        .await
+        .map(|rows| rows == 1)
     }
 
     /// Returns an open or completed upload of this vault, unless it has expired.
@@ -166,27 +167,29 @@ impl Store {
         id: &str,
         expires_at_ms: u64,
     ) -> Result<Result<CompletionLease, MultipartRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Err(refused) = lock_and_extend(&mut tx, id, expires_at_ms).await? {
-            return Ok(Err(refused));
-        }
-        let previous: String = sqlx::query_scalar("SELECT lease FROM s3_uploads WHERE id = $1")
+        self.transaction(None, |mut tx| async {
+            if let Err(refused) = lock_and_extend(&mut tx, id, expires_at_ms).await? {
+                return Ok(Rollback(Err(refused)));
+            }
+            let previous: String = sqlx::query_scalar("SELECT lease FROM s3_uploads WHERE id = $1")
+                .bind(id)
+                .fetch_one(&mut *tx)
+                .await?;
+            let token = format!("{:032x}", rand::random::<u128>());
+            sqlx::query(
+                "UPDATE s3_uploads SET lease = $1, \
+                 lease_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $2 WHERE id = $3",
+            )
+            .bind(&token)
+            .bind(LEASE_MS)
             .bind(id)
-            .fetch_one(&mut *tx)
+            .execute(&mut *tx)
             .await?;
-        let token = format!("{:032x}", rand::random::<u128>());
-        sqlx::query(
-            "UPDATE s3_uploads SET lease = $1, \
-             lease_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $2 WHERE id = $3",
-        )
-        .bind(&token)
-        .bind(LEASE_MS)
-        .bind(id)
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        let follows_interruption = !previous.is_empty();
-        Ok(Ok(CompletionLease { upload: id.to_owned(), token, follows_interruption }))
+            let follows_interruption = !previous.is_empty();
+            let lease = CompletionLease { upload: id.to_owned(), token, follows_interruption };
+            Ok(Commit(tx, Ok(lease)))
+        })
+        .await
     }
 
     /// Extends a lease and its upload's expiry, unless another request has taken over.
@@ -195,18 +198,19 @@ impl Store {
         lease: &CompletionLease,
         expires_at_ms: u64,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "UPDATE s3_uploads SET lease_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $1, \
-             expires_at_ms = $2 WHERE id = $3 AND lease = $4",
-        )
-        .bind(LEASE_MS)
-        .bind(sql(expires_at_ms))
-        .bind(&lease.upload)
-        .bind(&lease.token)
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query(
+                "UPDATE s3_uploads SET \
+                 lease_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $1, \
+                 expires_at_ms = $2 WHERE id = $3 AND lease = $4",
+            )
+            .bind(LEASE_MS)
+            .bind(sql(expires_at_ms))
+            .bind(&lease.upload)
+            .bind(&lease.token)
+        })
+        .await
+        .map(drop)
     }
 
     /// Releases the lease of a failed completion. `is_interrupted` sets the next lease's `follows_interruption`.
@@ -215,16 +219,16 @@ impl Store {
         lease: &CompletionLease,
         is_interrupted: bool,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "UPDATE s3_uploads SET lease = $1, lease_until_ms = 0 WHERE id = $2 AND lease = $3",
-        )
-        .bind(if is_interrupted { lease.token.as_str() } else { "" })
-        .bind(&lease.upload)
-        .bind(&lease.token)
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query(
+                "UPDATE s3_uploads SET lease = $1, lease_until_ms = 0 WHERE id = $2 AND lease = $3",
+            )
+            .bind(if is_interrupted { lease.token.as_str() } else { "" })
+            .bind(&lease.upload)
+            .bind(&lease.token)
+        })
+        .await
+        .map(drop)
     }
 
     /// Records that the object was written, even if the lease has expired meanwhile, and deletes the parts. Returns their
@@ -234,18 +238,19 @@ impl Store {
         id: &str,
         completion: &Completion,
     ) -> Result<Vec<String>, StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "UPDATE s3_uploads SET completion = $1, settings = '{}', lease = '', lease_until_ms = 0 \
-             WHERE id = $2",
-        )
-        .bind(json!(completion).to_string())
-        .bind(id)
-        .execute(&mut *tx)
-        .await?;
-        let entries = parts::delete_all(&mut tx, id).await?;
-        tx.commit().await?;
-        Ok(entries)
+        self.transaction(None, |mut tx| async {
+            sqlx::query(
+                "UPDATE s3_uploads SET completion = $1, settings = '{}', lease = '', \
+                 lease_until_ms = 0 WHERE id = $2",
+            )
+            .bind(json!(completion).to_string())
+            .bind(id)
+            .execute(&mut *tx)
+            .await?;
+            let entries = parts::delete_all(&mut tx, id).await?;
+            Ok(Commit(tx, entries))
+        })
+        .await
     }
 
     /// Deletes an open upload and its parts. Returns their spool entries.
@@ -253,14 +258,15 @@ impl Store {
         &self,
         id: &str,
     ) -> Result<Result<Vec<String>, MultipartRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Err(refused) = lock_and_extend(&mut tx, id, 0).await? {
-            return Ok(Err(refused));
-        }
-        sqlx::query("DELETE FROM s3_uploads WHERE id = $1").bind(id).execute(&mut *tx).await?;
-        let entries = parts::delete_all(&mut tx, id).await?;
-        tx.commit().await?;
-        Ok(Ok(entries))
+        self.transaction(None, |mut tx| async {
+            if let Err(refused) = lock_and_extend(&mut tx, id, 0).await? {
+                return Ok(Rollback(Err(refused)));
+            }
+            sqlx::query("DELETE FROM s3_uploads WHERE id = $1").bind(id).execute(&mut *tx).await?;
+            let entries = parts::delete_all(&mut tx, id).await?;
+            Ok(Commit(tx, Ok(entries)))
+        })
+        .await
     }
 
     /// Lists the uploads that have expired or whose vault was deleted, at most 1,000 at a time.
@@ -278,21 +284,22 @@ impl Store {
         id: &str,
         now_ms: u64,
     ) -> Result<Vec<String>, StoreError> {
-        let mut tx = self.write().await?;
-        let deleted = sqlx::query(
-            "DELETE FROM s3_uploads WHERE id = $1 AND (expires_at_ms <= $2 \
-             OR NOT EXISTS (SELECT 1 FROM vaults v WHERE v.id = s3_uploads.vault))",
-        )
-        .bind(id)
-        .bind(sql(now_ms))
-        .execute(&mut *tx)
-        .await?;
-        if deleted.rows_affected() == 0 {
-            return Ok(Vec::new());
-        }
-        let entries = parts::delete_all(&mut tx, id).await?;
-        tx.commit().await?;
-        Ok(entries)
+        self.transaction(None, |mut tx| async {
+            let deleted = sqlx::query(
+                "DELETE FROM s3_uploads WHERE id = $1 AND (expires_at_ms <= $2 \
+                 OR NOT EXISTS (SELECT 1 FROM vaults v WHERE v.id = s3_uploads.vault))",
+            )
+            .bind(id)
+            .bind(sql(now_ms))
+            .execute(&mut *tx)
+            .await?;
+            if deleted.rows_affected() == 0 {
+                return Ok(Rollback(Vec::new()));
+            }
+            let entries = parts::delete_all(&mut tx, id).await?;
+            Ok(Commit(tx, entries))
+        })
+        .await
     }
 }
 

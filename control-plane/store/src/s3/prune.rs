@@ -6,22 +6,23 @@ use super::{
     versions::{in_sent_quilt, load_files_by_id},
 };
 use crate::{
-    ROWS, Store, StoreError, audit,
+    Commit, ROWS, Rollback, Store, StoreError, audit,
     audit::{author::Author, model::AuditAction},
-    db::{statement::Statement, transaction::retry_deadlocks},
+    db::{statement::Statement, states::with_states},
     publishing::blob_key::BlobKey,
     vaults,
 };
 
 /// Selects the files with a version of certain blobs that may have something to remove: those that S3 has overwritten, and those that it
 /// deleted while they were in a sent quilt that has since been abandoned.
-const SELECT_CANDIDATES: &str = concat!(
-    "SELECT DISTINCT f.vault, f.id, f.trashed_at_ms FROM versions r CROSS JOIN files f CROSS JOIN blobs b \
-     WHERE f.id = r.file AND b.id = r.blob AND CASE WHEN f.trashed_at_ms > 0 THEN r.from_s3 = 2 AND b.state <> 3 AND ",
+const SELECT_CANDIDATES: &str = with_states!(concat!(
+    "SELECT DISTINCT f.vault, f.id, f.trashed_at_ms FROM versions r CROSS JOIN files f \
+     CROSS JOIN blobs b WHERE f.id = r.file AND b.id = r.blob AND CASE WHEN f.trashed_at_ms > 0 \
+     THEN r.from_s3 = {s3.deleted} AND b.state <> {blob.certified} AND ",
     in_sent_quilt!(),
-    " = 0 ELSE f.s3_version = f.current AND EXISTS (SELECT 1 FROM versions s WHERE s.file = f.id \
-     AND s.number <> f.current AND s.from_s3 <> 0) END AND r.blob IN "
-);
+    " = 0 ELSE f.s3_version = f.current AND EXISTS (SELECT 1 FROM versions s \
+     WHERE s.file = f.id AND s.number <> f.current AND s.from_s3 <> {s3.none}) END AND r.blob IN "
+));
 
 impl Store {
     /// Removes the S3 versions that are no longer needed after an attempt to store these blobs. Returns the released spool entries.
@@ -39,7 +40,7 @@ impl Store {
             vaults.sort_unstable();
             vaults.dedup();
             for vault in &vaults {
-                released.extend(retry_deadlocks(|| self.prune_vault(vault, blobs, author)).await?);
+                released.extend(self.prune_vault(vault, blobs, author).await?);
             }
         }
         Ok(released)
@@ -52,34 +53,37 @@ impl Store {
         author: &Author,
     ) -> Result<Vec<String>, StoreError> {
         let id = vault.parse().map_err(|()| CORRUPT_OBJECT_ERROR)?;
-        let mut tx = self.write().await?;
-        let Some(vault) = vaults::load_and_lock(&mut tx, &id).await? else { return Ok(Vec::new()) };
-        // Files may have changed before the lock.
-        let mut found = candidates(&mut tx, blobs).await?;
-        found.retain(|it| it.0 == id.as_str());
-        let (mut removal, mut drafts) = (Removal::default(), Vec::new());
-        for found in found.chunks(ROWS) {
-            let ids: Vec<String> = found.iter().map(|it| it.1.clone()).collect();
-            for file in load_files_by_id(&mut tx, &ids).await? {
-                if found
-                    .iter()
-                    .any(|(_, id, trashed_at_ms)| id == file.id.as_str() && *trashed_at_ms > 0)
-                {
-                    drafts.push(removal.add(&vault, &file, author));
-                } else if file.current.is_from_s3 {
-                    let superseded = file.superseded_versions(file.current.number, &vault);
-                    removal.versions.add(&file.id, &superseded);
+        self.transaction(None, |mut tx| async {
+            let Some(vault) = vaults::load_and_lock(&mut tx, &id).await? else {
+                return Ok(Rollback(Vec::new()));
+            };
+            // Files may have changed before the lock.
+            let mut found = candidates(&mut tx, blobs).await?;
+            found.retain(|it| it.0 == id.as_str());
+            let (mut removal, mut drafts) = (Removal::default(), Vec::new());
+            for found in found.chunks(ROWS) {
+                let ids: Vec<String> = found.iter().map(|it| it.1.clone()).collect();
+                for file in load_files_by_id(&mut tx, &ids).await? {
+                    if found
+                        .iter()
+                        .any(|(_, id, trashed_at_ms)| id == file.id.as_str() && *trashed_at_ms > 0)
+                    {
+                        drafts.push(removal.add(&vault, &file, author));
+                    } else if file.current.is_from_s3 {
+                        let superseded = file.superseded_versions(file.current.number, &vault);
+                        removal.versions.add(&file.id, &superseded);
+                    }
                 }
             }
-        }
-        let released = removal.apply(&mut tx, &id).await?;
-        // The move to the trash was audited when it happened.
-        drafts.retain(|draft| draft.action == AuditAction::FILE_DELETE);
-        if !drafts.is_empty() {
-            audit::append(&mut tx, &drafts).await?;
-        }
-        tx.commit().await?;
-        Ok(released)
+            let released = removal.apply(&mut tx, &id).await?;
+            // The move to the trash was audited when it happened.
+            drafts.retain(|draft| draft.action == AuditAction::FILE_DELETE);
+            if !drafts.is_empty() {
+                audit::append(&mut tx, &drafts).await?;
+            }
+            Ok(Commit(tx, released))
+        })
+        .await
     }
 }
 

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     ROWS, StoreError, Tx,
-    db::{row::from_row, statement::Statement},
+    db::{row::from_row, statement::Statement, states::with_states},
     files::{
         delete::delete_unreferenced_blob_rows,
         model::{FileId, FileName},
@@ -110,23 +110,25 @@ impl LiveFile {
 }
 
 /// SQL that is 1 if row `b` is in a pending quilt that a publisher is storing, or may have paid for.
+/// Use it inside `with_states!`.
 macro_rules! in_sent_quilt {
     () => {
-        "CAST(CASE WHEN b.state < 3 AND LENGTH(b.content) > 32 AND (b.state = 2 OR SUBSTR(b.content, 1, 32) = \
-         (SELECT SUBSTR(u.blob, 1, 32) FROM unconfirmed_purchases u WHERE u.blob >= SUBSTR(b.content, 1, 32) \
+        "CAST(CASE WHEN b.state < {blob.certified} AND LENGTH(b.content) > 32 \
+         AND (b.state = {blob.storing} OR SUBSTR(b.content, 1, 32) = (SELECT SUBSTR(u.blob, 1, 32) \
+         FROM unconfirmed_purchases u WHERE u.blob >= SUBSTR(b.content, 1, 32) \
          ORDER BY u.blob LIMIT 1)) THEN 1 ELSE 0 END AS BIGINT)"
     };
 }
 pub(super) use in_sent_quilt;
 
 /// Selects the versions of files `f`. The caller adds a condition.
-const SELECT_VERSIONS: &str = concat!(
+const SELECT_VERSIONS: &str = with_states!(concat!(
     "SELECT f.id, f.name, f.current, f.latest, f.changed_at_ms, \
      CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
      r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, b.length, b.state, b.received_at_ms, ",
     in_sent_quilt!(),
     " AS in_sent_quilt FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob"
-);
+));
 
 pub(super) fn live_files_statement(
     connection: &AnyConnection,

@@ -9,7 +9,12 @@ use data_encoding::HEXLOWER;
 use wcdn_proto::pb::admin::v1::MissingFile;
 
 use super::model::{DeployProgress, NewDeployFile, Site};
-use crate::{Store, StoreError, db::row::from_row, files::model::FileName, now_ms, number, sql};
+use crate::{
+    Store, StoreError,
+    db::{row::from_row, states::with_states},
+    files::model::FileName,
+    now_ms, number, sql,
+};
 
 /// How long after certification a deploy waits for the regions to fetch a file.
 const MAX_WARMING_MS: u64 = 15_000;
@@ -78,11 +83,12 @@ impl Store {
     ) -> Result<Vec<MissingFile>, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         // Only a file's current version is renewed, so an older one must be uploaded again.
-        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(concat!(
+        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(with_states!(concat!(
             "SELECT d.path, d.name",
             from_deploy_content!(),
-            " AND (b.id IS NULL OR b.state > 3 OR r.number <> f.current) ORDER BY d.path"
-        ))
+            " AND (b.id IS NULL OR b.state > {blob.certified} OR r.number <> f.current) \
+             ORDER BY d.path"
+        )))
         .bind(deploy)
         .bind(site.vault.id.as_str())
         .fetch_all(&mut *tx)
@@ -103,16 +109,19 @@ impl Store {
         deploy: &str,
     ) -> Result<DeployProgress, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
-        let row: ProgressRow = sqlx::query_as(concat!(
+        let row: ProgressRow = sqlx::query_as(with_states!(concat!(
             "SELECT COALESCE((SELECT files FROM deploys WHERE id = $1), 0) \
-             - COUNT(CASE WHEN b.state < 5 THEN 1 END) AS missing, \
-             COUNT(CASE WHEN b.state < 3 THEN 1 END) AS storing, \
-             COUNT(CASE WHEN b.state = 3 AND r.served_at_ms = 0 AND b.certified_at_ms > $3 THEN 1 END) AS warming, \
-             COUNT(CASE WHEN b.state = 4 THEN 1 END) AS failed, \
-             COALESCE(MAX(CASE WHEN b.state IN (1, 2, 4) THEN b.problem END), '') AS problem, \
-             COALESCE(MIN(CASE WHEN b.state = 3 AND b.end_epoch > 0 THEN b.end_epoch END), 0) AS end_epoch",
+             - COUNT(CASE WHEN b.state < {blob.expired} THEN 1 END) AS missing, \
+             COUNT(CASE WHEN b.state < {blob.certified} THEN 1 END) AS storing, \
+             COUNT(CASE WHEN b.state = {blob.certified} AND r.served_at_ms = 0 \
+             AND b.certified_at_ms > $3 THEN 1 END) AS warming, \
+             COUNT(CASE WHEN b.state = {blob.failed} THEN 1 END) AS failed, \
+             COALESCE(MAX(CASE WHEN b.state IN ({blob.received}, {blob.storing}, {blob.failed}) \
+             THEN b.problem END), '') AS problem, \
+             COALESCE(MIN(CASE WHEN b.state = {blob.certified} AND b.end_epoch > 0 \
+             THEN b.end_epoch END), 0) AS end_epoch",
             from_deploy_content!()
-        ))
+        )))
         .bind(deploy)
         .bind(site.vault.id.as_str())
         .bind(sql(now_ms().saturating_sub(MAX_WARMING_MS)))

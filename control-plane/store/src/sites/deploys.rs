@@ -10,10 +10,10 @@ use super::{
     record, retention,
 };
 use crate::{
-    ROWS, Store, StoreError, Tx,
+    Commit, ROWS, Rollback, Store, StoreError, Tx,
     audit::{author::Author, model::AuditAction},
     base32,
-    db::{row::from_row, statement::Statement, transaction::retry_deadlocks},
+    db::{row::from_row, statement::Statement},
     files::names,
     now_ms, number, sql,
 };
@@ -100,46 +100,46 @@ impl Store {
         author: &Author,
     ) -> SiteResult<Deploy> {
         let names = self.choose_file_names(site, &new.files).await?;
-        let deploy = match retry_deadlocks(|| self.try_add_deploy(site, new, author)).await? {
+        let deploy = match self.insert_deploy(site, new, author).await? {
             Ok(deploy) => deploy,
             refused => return Ok(refused),
         };
         // Short transactions let purges pass. If the process dies between them, the rest counts as missing.
         let entries: Vec<_> = new.files.iter().zip(&names).collect();
         for entries in entries.chunks(ROWS) {
-            let added = retry_deadlocks(|| self.try_add_entries(site, &deploy.id, entries));
-            if let Err(refused) = added.await? {
+            if let Err(refused) = self.insert_entries(site, &deploy.id, entries).await? {
                 return Ok(Err(refused));
             }
         }
         Ok(Ok(deploy))
     }
 
-    async fn try_add_entries(
+    async fn insert_entries(
         &self,
         site: &Site,
         id: &str,
         entries: &[(&NewDeployFile, &String)],
     ) -> SiteResult<()> {
-        let mut tx = self.write().await?;
-        if let Err(refused) = lock_with_deploy(&mut tx, site, id).await? {
-            return Ok(Err(refused));
-        }
-        let insert = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) VALUES ";
-        let mut insert = Statement::new(&tx, insert);
-        insert.rows(entries, |row, (file, name)| {
-            row.bind(id.to_owned())
-                .bind(file.path.as_str().as_bytes().to_vec())
-                .bind(name.as_bytes().to_vec())
-                .bind(file.digest.to_vec())
-                .bind(i64::from(is_asset_path(file.path.as_str())));
-        });
-        insert.build().execute(&mut *tx).await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            if let Err(refused) = lock_with_deploy(&mut tx, site, id).await? {
+                return Ok(Rollback(Err(refused)));
+            }
+            let insert = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) VALUES ";
+            let mut insert = Statement::new(&tx, insert);
+            insert.rows(entries, |row, (file, name)| {
+                row.bind(id.to_owned())
+                    .bind(file.path.as_str().as_bytes().to_vec())
+                    .bind(name.as_bytes().to_vec())
+                    .bind(file.digest.to_vec())
+                    .bind(i64::from(is_asset_path(file.path.as_str())));
+            });
+            insert.build().execute(&mut *tx).await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
-    async fn try_add_deploy(
+    async fn insert_deploy(
         &self,
         site: &Site,
         new: &NewDeploy,
@@ -147,51 +147,52 @@ impl Store {
     ) -> SiteResult<Deploy> {
         let mut id = base32::encode(&rand::random::<[u8; 10]>());
         id.truncate(ID_LENGTH);
-        let mut tx = self.write().await?;
-        let Some(site) = lock(&mut tx, site).await? else {
-            return Ok(Err(SiteRefused::NoSite(site.name.clone())));
-        };
-        let count = "UPDATE sites SET deploys = deploys + 1 WHERE name = $1 RETURNING deploys";
-        let count: i64 = sqlx::query_scalar(count).bind(&site.name).fetch_one(&mut *tx).await?;
-        let (now, bytes) =
-            (now_ms(), new.files.iter().map(|it| it.size).fold(0, u64::saturating_add));
-        sqlx::query(
-            "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, headers, files, \
-             bytes, cost_frost, created_at_ms, created_by, published_at_ms, fallback_until_ms, remove_at_ms) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13)",
-        )
-        .bind(&id)
-        .bind(site.vault.id.as_str())
-        .bind(count)
-        .bind(&site.live)
-        .bind(i64::from(new.is_preview))
-        .bind(&new.message)
-        .bind(&new.redirects[..])
-        .bind(&new.headers[..])
-        .bind(sql(new.files.len() as u64))
-        .bind(sql(bytes))
-        .bind(sql(now))
-        .bind(&author.name)
-        .bind(sql(now + UNPUBLISHED_LIFETIME_MS))
-        .execute(&mut *tx)
-        .await?;
-        retention::limit_unpublished(&mut tx, &site).await?;
-        let deploy =
-            load(&mut tx, &site, &id).await?.ok_or(StoreError::Damaged { what: "deploy" })?;
-        tx.commit().await?;
-        Ok(Ok(deploy))
+        self.transaction(None, |mut tx| async {
+            let Some(site) = lock(&mut tx, site).await? else {
+                return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
+            };
+            let count = "UPDATE sites SET deploys = deploys + 1 WHERE name = $1 RETURNING deploys";
+            let count: i64 = sqlx::query_scalar(count).bind(&site.name).fetch_one(&mut *tx).await?;
+            let (now, bytes) =
+                (now_ms(), new.files.iter().map(|it| it.size).fold(0, u64::saturating_add));
+            sqlx::query(
+                "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, \
+                 headers, files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, \
+                 fallback_until_ms, remove_at_ms) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13)",
+            )
+            .bind(&id)
+            .bind(site.vault.id.as_str())
+            .bind(count)
+            .bind(&site.live)
+            .bind(i64::from(new.is_preview))
+            .bind(&new.message)
+            .bind(&new.redirects[..])
+            .bind(&new.headers[..])
+            .bind(sql(new.files.len() as u64))
+            .bind(sql(bytes))
+            .bind(sql(now))
+            .bind(&author.name)
+            .bind(sql(now + UNPUBLISHED_LIFETIME_MS))
+            .execute(&mut *tx)
+            .await?;
+            retention::limit_unpublished(&mut tx, &site).await?;
+            let deploy =
+                load(&mut tx, &site, &id).await?.ok_or(StoreError::Damaged { what: "deploy" })?;
+            Ok(Commit(tx, Ok(deploy)))
+        })
+        .await
     }
 
     /// Deletes a deploy that is not live.
     pub async fn remove_deploy(&self, site: &Site, id: &str, author: &Author) -> SiteResult<()> {
-        retry_deadlocks(|| async {
-            let mut tx = self.write().await?;
+        self.transaction(None, |mut tx| async {
             let (site, deploy) = match lock_with_deploy(&mut tx, site, id).await? {
                 Ok(locked) => locked,
-                Err(refused) => return Ok(Err(refused)),
+                Err(refused) => return Ok(Rollback(Err(refused))),
             };
             if site.live == deploy.id {
-                return Ok(Err(SiteRefused::Live(deploy.id)));
+                return Ok(Rollback(Err(SiteRefused::Live(deploy.id))));
             }
             sqlx::query(
                 "UPDATE deploys SET remove_at_ms = $1, fallback_until_ms = 0 WHERE id = $2",
@@ -204,8 +205,7 @@ impl Store {
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
             let detail = json!({"deploy": id});
             record(&mut tx, AuditAction::SITE_DEPLOY_DELETE, &site, detail, author).await?;
-            tx.commit().await?;
-            Ok(Ok(()))
+            Ok(Commit(tx, Ok(())))
         })
         .await
     }

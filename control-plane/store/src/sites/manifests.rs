@@ -11,7 +11,11 @@ use super::{
     content::from_deploy_content,
     model::{MAX_DEPLOY_FILES, Site},
 };
-use crate::{Store, StoreError, Tx, db::row::from_row, files::media_type};
+use crate::{
+    Store, StoreError, Tx,
+    db::{row::from_row, states::with_states},
+    files::media_type,
+};
 
 /// Maximum number of other deploys whose assets a site serves.
 const MAX_FALLBACK_DEPLOYS: i64 = 10;
@@ -40,12 +44,12 @@ from_row! {
 /// Selects the stored files of the deploy `$1` in the vault `$2`.
 macro_rules! select {
     ($rest:literal) => {
-        concat!(
+        with_states!(concat!(
             "SELECT d.path, f.id AS file, r.number, r.media_type, b.content",
             from_deploy_content!(),
-            " AND COALESCE(b.state, 0) = 3",
+            " AND COALESCE(b.state, 0) = {blob.certified}",
             $rest
-        )
+        ))
     };
 }
 

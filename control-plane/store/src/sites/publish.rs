@@ -14,9 +14,8 @@ use super::{
     record, retention,
 };
 use crate::{
-    Store, StoreError, Tx,
+    Commit, Rollback, Store, StoreError, Tx,
     audit::{author::Author, model::AuditAction},
-    db::transaction::retry_deadlocks,
     files::names,
     now_ms, sql,
 };
@@ -35,17 +34,17 @@ impl Store {
         id: &str,
         expected_live: &str,
     ) -> SiteResult<()> {
-        retry_deadlocks(|| async {
-            let mut tx = self.write().await?;
+        self.transaction(None, |mut tx| async {
             let site = match lock_with_deploy(&mut tx, site, id).await? {
                 Ok((site, _)) if site.live == expected_live || site.live == id => site,
-                Ok((site, _)) => return Ok(Err(SiteRefused::Conflict { live: site.live })),
-                Err(refused) => return Ok(Err(refused)),
+                Ok((site, _)) => {
+                    return Ok(Rollback(Err(SiteRefused::Conflict { live: site.live })));
+                }
+                Err(refused) => return Ok(Rollback(Err(refused))),
             };
             serve_assets_for(&mut tx, &site, id, ANNOUNCEMENT_MS).await?;
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
-            tx.commit().await?;
-            Ok(Ok(()))
+            Ok(Commit(tx, Ok(())))
         })
         .await
     }
@@ -65,21 +64,19 @@ impl Store {
             true => deploy.cost_frost,
             false => self.deploy_cost(site, &deploy.id, deploy.created_at_ms).await?,
         };
-        retry_deadlocks(|| async {
-            let mut tx = self.write().await?;
+        self.transaction(None, |mut tx| async {
             let (mut site, mut deploy) = match lock_with_deploy(&mut tx, site, &deploy.id).await? {
                 Ok(locked) => locked,
-                Err(refused) => return Ok(Err(refused)),
+                Err(refused) => return Ok(Rollback(Err(refused))),
             };
             let action = match replaces {
                 // A concurrent call did the same.
-                _ if site.live == deploy.id => return Ok(Ok((site, deploy))),
-                None if deploy.is_published => return Ok(Ok((site, deploy))),
+                _ if site.live == deploy.id => return Ok(Rollback(Ok((site, deploy)))),
+                None if deploy.is_published => return Ok(Rollback(Ok((site, deploy)))),
                 None => AuditAction::SITE_PREVIEW,
                 Some(live) if live != site.live => {
                     withdraw_announcement(&mut tx, &site, &deploy.id).await?;
-                    tx.commit().await?;
-                    return Ok(Err(SiteRefused::Conflict { live: site.live }));
+                    return Ok(Commit(tx, Err(SiteRefused::Conflict { live: site.live })));
                 }
                 Some(_) if deploy.is_published && !deploy.is_preview => AuditAction::SITE_ROLLBACK,
                 Some(_) => AuditAction::SITE_DEPLOY,
@@ -126,8 +123,7 @@ impl Store {
                 "files": deploy.files,
             });
             record(&mut tx, action, &site, detail, author).await?;
-            tx.commit().await?;
-            Ok(Ok((site, deploy)))
+            Ok(Commit(tx, Ok((site, deploy))))
         })
         .await
     }

@@ -8,11 +8,8 @@ use super::{
     model::{Deploy, Site},
 };
 use crate::{
-    Store, StoreError, Tx,
-    db::{statement::Statement, transaction::retry_deadlocks},
-    files::names,
-    jobs::FencingToken,
-    sql, vaults,
+    Commit, Store, StoreError, Tx, db::statement::Statement, files::names, jobs::FencingToken, sql,
+    vaults,
 };
 
 /// Maximum number of unpublished deploys of one site. Creating another deletes the oldest.
@@ -72,9 +69,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let Some((id, vault)) = &due else { return Ok(false) };
-        retry_deadlocks(|| async {
-            let mut tx = self.write().await?;
-            fence.hold(&mut tx).await?;
+        self.transaction(fence, |mut tx| async {
             let vault_id = vault.parse().map_err(|()| StoreError::Damaged { what: "deploy" })?;
             vaults::load_and_lock(&mut tx, &vault_id).await?;
             // Both updates check again, because the deploy may have been published before the lock.
@@ -91,8 +86,7 @@ impl Store {
             if delete.execute(&mut *tx).await?.rows_affected() > 0 {
                 remove_batch(&mut tx, vault, id, now_ms).await?;
             }
-            tx.commit().await?;
-            Ok(true)
+            Ok(Commit(tx, true))
         })
         .await
     }

@@ -12,9 +12,9 @@ use crate::audit::{
 };
 
 on_both!(
-    the_beginning_of_the_chain_is_forgotten_and_the_rest_stays_whole,
-    entries_are_found_by_whatever_is_known_of_them,
-    a_change_that_was_refused_is_not_told_as_done,
+    pruning_keeps_the_rest_of_the_audit_chain_verifiable,
+    audit_entries_can_be_filtered_by_each_field,
+    rejected_change_is_not_audited_as_successful,
     a_clock_that_was_set_back_turns_no_time_back,
 );
 
@@ -37,7 +37,7 @@ async fn oldest(store: &Store, filter: &Filter) -> Vec<wcdn_proto::audit::AuditE
     store.audit(filter, Order::OldestAfter(0), 1_000).await.unwrap()
 }
 
-async fn the_beginning_of_the_chain_is_forgotten_and_the_rest_stays_whole(on: Backend) {
+async fn pruning_keeps_the_rest_of_the_audit_chain_verifiable(on: Backend) {
     let (_fresh, store) = on.store().await;
     for n in 0..5 {
         write(&store, &[draft("purge", &n.to_string()), draft("pin", "p")]).await;
@@ -69,7 +69,7 @@ async fn the_beginning_of_the_chain_is_forgotten_and_the_rest_stays_whole(on: Ba
     assert_eq!((ends(8).await.known, ends(13).await.known), (None, None));
 }
 
-async fn entries_are_found_by_whatever_is_known_of_them(on: Backend) {
+async fn audit_entries_can_be_filtered_by_each_field(on: Backend) {
     let (_fresh, store) = on.store().await;
     let drafts: Vec<_> = ["key.create", "key.rotate", "purge", "keys"]
         .iter()
@@ -93,7 +93,7 @@ async fn entries_are_found_by_whatever_is_known_of_them(on: Backend) {
     assert_eq!(latest.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [4, 3]);
 }
 
-async fn a_change_that_was_refused_is_not_told_as_done(on: Backend) {
+async fn rejected_change_is_not_audited_as_successful(on: Backend) {
     let (_fresh, store) = on.store().await;
     append(&store, vec![Action::Pin { ids: vec![blob(1)], note: String::new() }]).await;
     append(&store, vec![Action::Purge(Purge::All), Action::Barrier]).await;

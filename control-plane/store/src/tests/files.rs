@@ -21,13 +21,13 @@ use crate::{
 };
 
 on_both!(
-    a_new_upload_of_a_name_is_a_version_and_the_same_bytes_are_none,
+    reupload_adds_a_version_only_if_the_bytes_differ,
     ten_uploads_of_one_name_at_once_are_ten_versions,
-    what_nobody_refers_to_any_more_is_removed_from_edges,
-    files_are_found_by_what_they_have_in_common,
-    lists_go_on_where_they_ended_whatever_names_are_like,
-    a_vault_takes_no_more_than_it_may_and_whoever_is_bound_sees_no_other,
-    a_file_goes_into_the_trash_and_out_of_it_unless_its_name_is_taken,
+    unreferenced_blobs_are_purged_from_edges,
+    selectors_match_count_and_claim_the_same_files,
+    pagination_resumes_correctly_for_any_file_name,
+    vault_quota_is_enforced_and_scoped_callers_see_no_other_vault,
+    trashed_file_can_be_restored_unless_its_name_is_taken,
 );
 
 fn author() -> Author {
@@ -98,7 +98,7 @@ async fn certify(store: &Store, n: u8) {
     change(store, Action::Certify(certification.into())).await.unwrap();
 }
 
-async fn a_new_upload_of_a_name_is_a_version_and_the_same_bytes_are_none(on: Backend) {
+async fn reupload_adds_a_version_only_if_the_bytes_differ(on: Backend) {
     let (_fresh, store) = on.store().await;
     let vault = vault(&store, "photos", "ann").await;
     let first = upload(&store, &vault, "a/b.txt", 1).await;
@@ -139,7 +139,7 @@ async fn ten_uploads_of_one_name_at_once_are_ten_versions(on: Backend) {
     assert_eq!(numbers, (1..=10).collect::<Vec<_>>());
 }
 
-async fn what_nobody_refers_to_any_more_is_removed_from_edges(on: Backend) {
+async fn unreferenced_blobs_are_purged_from_edges(on: Backend) {
     let (_fresh, store) = on.store().await;
     let vault = vault(&store, "v", "ann").await;
     let file = upload(&store, &vault, "a", 1).await.file;
@@ -162,7 +162,7 @@ async fn what_nobody_refers_to_any_more_is_removed_from_edges(on: Backend) {
     assert!(store.vault("v").await.unwrap().is_none());
 }
 
-async fn files_are_found_by_what_they_have_in_common(on: Backend) {
+async fn selectors_match_count_and_claim_the_same_files(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (ann, ben) = (vault(&store, "a", "ann").await, vault(&store, "b", "ben").await);
     for (vault, name, n) in [(&ann, "img/1.PNG", 1), (&ann, "img/2.txt", 2), (&ben, "img/3.png", 3)]
@@ -203,7 +203,7 @@ async fn files_are_found_by_what_they_have_in_common(on: Backend) {
     }
 }
 
-async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
+async fn pagination_resumes_correctly_for_any_file_name(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (one, two) = (vault(&store, "one", "ann").await, vault(&store, "two", "ann").await);
     let names = ["B", "a", "b", "it's \"x\"", "ß%_\\", "\u{65e5}\u{672c}", "\u{1f40b}"];
@@ -249,7 +249,7 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     assert_eq!(count(FileQuery { tag: "t1".to_owned(), ..all }).await, 2);
 }
 
-async fn a_vault_takes_no_more_than_it_may_and_whoever_is_bound_sees_no_other(on: Backend) {
+async fn vault_quota_is_enforced_and_scoped_callers_see_no_other_vault(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (ann, ben) = (vault(&store, "a", "ann").await, vault(&store, "b", "ben").await);
     let small = VaultChange { max_bytes: Some(15), ..VaultChange::default() };
@@ -287,7 +287,7 @@ async fn a_vault_takes_no_more_than_it_may_and_whoever_is_bound_sees_no_other(on
     assert_eq!(kept.unwrap_err(), VaultRefused::NotEmpty { files: 1 });
 }
 
-async fn a_file_goes_into_the_trash_and_out_of_it_unless_its_name_is_taken(on: Backend) {
+async fn trashed_file_can_be_restored_unless_its_name_is_taken(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (one, two) = (vault(&store, "one", "ann").await, vault(&store, "two", "ann").await);
     let file = upload(&store, &one, "a", 1).await.file;

@@ -12,12 +12,12 @@ use crate::{
 };
 
 on_both!(
-    there_are_as_many_keys_as_there_may_be_and_ended_ones_make_room,
+    key_limit_counts_only_active_keys,
     another_reason_under_the_same_token_is_refused,
-    a_token_of_before_an_upgrade_is_good,
+    idempotency_token_from_before_an_upgrade_still_matches,
     many_old_changes_are_forgotten_some_at_a_time,
-    what_is_blocked_of_ipfs_is_listed_as_it_was_named,
-    who_blocks_or_pins_again_loses_nothing,
+    blocked_ipfs_content_is_listed_as_submitted,
+    repeated_block_or_pin_loses_no_data,
 );
 
 /// A key that is new, and ends then.
@@ -38,7 +38,7 @@ async fn ask(store: &Store, request: Request) -> Result<CommittedChange, LogRequ
     store.append(&key(), MOST, &[request]).await.unwrap().outcomes.remove(0)
 }
 
-async fn there_are_as_many_keys_as_there_may_be_and_ended_ones_make_room(on: Backend) {
+async fn key_limit_counts_only_active_keys(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (old, long_ago) = created(&store, "old", 1).await;
     ask(&store, long_ago).await.unwrap();
@@ -87,7 +87,7 @@ async fn another_reason_under_the_same_token_is_refused(on: Backend) {
     assert_eq!(other, Err(LogRequestRefused::TokenReused { change: first.id }));
 }
 
-async fn a_token_of_before_an_upgrade_is_good(on: Backend) {
+async fn idempotency_token_from_before_an_upgrade_still_matches(on: Backend) {
     let (_fresh, store) = on.store().await;
     let first = ask(&store, request(block("spam"), Some("once"))).await.unwrap();
     // What the version before kept of it.
@@ -125,7 +125,7 @@ async fn many_old_changes_are_forgotten_some_at_a_time(on: Backend) {
     assert_eq!((rounds, left.fetch_one(&store.readers).await.unwrap()), (3, 0));
 }
 
-async fn what_is_blocked_of_ipfs_is_listed_as_it_was_named(on: Backend) {
+async fn blocked_ipfs_content_is_listed_as_submitted(on: Backend) {
     let (_fresh, store) = on.store().await;
     let cid = "bafybeie6kgqpk4q4vlixjedvpcp5jr7bzfhhe6ni3m2y75kkmpvjd563pu";
     let named = RemovalTarget::Ipfs(cid.parse().unwrap());
@@ -146,7 +146,7 @@ async fn what_is_blocked_of_ipfs_is_listed_as_it_was_named(on: Backend) {
     assert_eq!(listed().await, []);
 }
 
-async fn who_blocks_or_pins_again_loses_nothing(on: Backend) {
+async fn repeated_block_or_pin_loses_no_data(on: Backend) {
     let (_fresh, store) = on.store().await;
     let pin = |note: &str| Action::Pin { ids: vec![blob(1)], note: note.to_owned() };
     let by = |action, name| Request { action, by: Author::internal(name), token: None };

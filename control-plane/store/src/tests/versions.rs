@@ -6,9 +6,9 @@ use sqlx::{AssertSqlSafe, Executor as _};
 
 use super::*;
 
-on_both!(what_the_version_before_asks_is_answered);
+on_both!(previous_release_queries_work_on_the_current_schema);
 
-async fn what_the_version_before_asks_is_answered(on: Backend) {
+async fn previous_release_queries_work_on_the_current_schema(on: Backend) {
     let (_fresh, store) = on.store().await;
     let text = include_str!("released.sql");
     let text: String = text.lines().filter(|line| !line.starts_with("--")).collect();

@@ -1,7 +1,7 @@
 //! The record of the directory in `uploads.spool_dir`, which all control planes of a database must share.
 
 use super::UploadLease;
-use crate::{Store, StoreError, base32, keys::PEPPER, sql};
+use crate::{Commit, Store, StoreError, base32, keys::PEPPER, sql};
 
 /// The spool directory that a database uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,17 +35,17 @@ impl Store {
         &self,
         directory: &SpoolDirectory,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let recorded = sqlx::query(
-            "INSERT INTO spool_directory (one, id, path, bytes) VALUES (1, $1, $2, 0) \
-             ON CONFLICT (one) DO UPDATE SET path = excluded.path WHERE spool_directory.id = excluded.id",
-        )
-        .bind(&directory.id)
-        .bind(&directory.path)
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(recorded.rows_affected() == 1)
+        self.execute(None, || {
+            sqlx::query(
+                "INSERT INTO spool_directory (one, id, path, bytes) VALUES (1, $1, $2, 0) \
+                 ON CONFLICT (one) DO UPDATE SET path = excluded.path \
+                 WHERE spool_directory.id = excluded.id",
+            )
+            .bind(&directory.id)
+            .bind(&directory.path)
+        })
+        .await
+        .map(|rows| rows == 1)
     }
 
     /// Adds `change` bytes to the directory's usage, and returns the total of all control planes.
@@ -54,31 +54,31 @@ impl Store {
             let select = sqlx::query_scalar("SELECT bytes FROM spool_directory");
             return Ok(select.fetch_one(&self.readers).await?);
         }
-        let mut tx = self.write().await?;
-        let total = sqlx::query_scalar(
-            "UPDATE spool_directory SET bytes = CASE WHEN bytes + $1 > 0 THEN bytes + $1 ELSE 0 END \
-             RETURNING bytes",
-        )
-        .bind(change)
-        .fetch_one(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(total)
+        self.transaction(None, |mut tx| async {
+            let total = sqlx::query_scalar(
+                "UPDATE spool_directory SET bytes = CASE WHEN bytes + $1 > 0 THEN bytes + $1 \
+                 ELSE 0 END RETURNING bytes",
+            )
+            .bind(change)
+            .fetch_one(&mut *tx)
+            .await?;
+            Ok(Commit(tx, total))
+        })
+        .await
     }
 
     /// Replaces the directory's usage with a measured value.
     pub async fn set_spool_usage(&self, bytes: u64) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        let update = sqlx::query("UPDATE spool_directory SET bytes = $1");
-        update.bind(sql(bytes)).execute(&mut *tx).await?;
-        Ok(tx.commit().await?)
+        let update = || sqlx::query("UPDATE spool_directory SET bytes = $1").bind(sql(bytes));
+        self.execute(None, update).await.map(drop)
     }
 
     /// Extends a write lease. Returns false if another writer has taken over.
     pub async fn renew_upload_lease(&self, lease: &UploadLease) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let is_held = lease.renew(&mut tx).await?;
-        tx.commit().await?;
-        Ok(is_held)
+        self.transaction(None, |mut tx| async {
+            let is_held = lease.renew(&mut tx).await?;
+            Ok(Commit(tx, is_held))
+        })
+        .await
     }
 }

@@ -8,8 +8,8 @@ use bytes::Bytes;
 
 use super::UploadLease;
 use crate::{
-    ROWS, Store, StoreError, db::statement::Statement, number, publishing::lost::fail_lost_blobs,
-    sql,
+    Commit, ROWS, Rollback, Store, StoreError, db::statement::Statement, number,
+    publishing::lost::fail_lost_blobs, sql,
 };
 
 impl Store {
@@ -21,23 +21,24 @@ impl Store {
         bytes: &[u8],
         lease: Option<&UploadLease>,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        if let Some(lease) = lease
-            && !lease.renew(&mut tx).await?
-        {
-            return Ok(false);
-        }
-        sqlx::query(
-            "INSERT INTO spool (name, start, bytes) VALUES ($1, $2, $3) \
-             ON CONFLICT (name, start) DO UPDATE SET bytes = excluded.bytes",
-        )
-        .bind(name)
-        .bind(sql(start))
-        .bind(bytes)
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(None, |mut tx| async {
+            if let Some(lease) = lease
+                && !lease.renew(&mut tx).await?
+            {
+                return Ok(Rollback(false));
+            }
+            sqlx::query(
+                "INSERT INTO spool (name, start, bytes) VALUES ($1, $2, $3) \
+                 ON CONFLICT (name, start) DO UPDATE SET bytes = excluded.bytes",
+            )
+            .bind(name)
+            .bind(sql(start))
+            .bind(bytes)
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Reads from `offset` to the end of its chunk. The result is empty past the last chunk.
@@ -64,25 +65,27 @@ impl Store {
         offset: u64,
         lease: Option<&UploadLease>,
     ) -> Result<Option<u64>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Some(lease) = lease
-            && !lease.renew(&mut tx).await?
-        {
-            return Ok(None);
-        }
-        sqlx::query("DELETE FROM spool WHERE name = $1 AND start >= $2")
+        self.transaction(None, |mut tx| async {
+            if let Some(lease) = lease
+                && !lease.renew(&mut tx).await?
+            {
+                return Ok(Rollback(None));
+            }
+            sqlx::query("DELETE FROM spool WHERE name = $1 AND start >= $2")
+                .bind(name)
+                .bind(sql(offset))
+                .execute(&mut *tx)
+                .await?;
+            let end: Option<i64> = sqlx::query_scalar(
+                "SELECT start + LENGTH(bytes) FROM spool WHERE name = $1 \
+                 ORDER BY start DESC LIMIT 1",
+            )
             .bind(name)
-            .bind(sql(offset))
-            .execute(&mut *tx)
+            .fetch_optional(&mut *tx)
             .await?;
-        let end: Option<i64> = sqlx::query_scalar(
-            "SELECT start + LENGTH(bytes) FROM spool WHERE name = $1 ORDER BY start DESC LIMIT 1",
-        )
-        .bind(name)
-        .fetch_optional(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(Some(end.map_or(0, number)))
+            Ok(Commit(tx, Some(end.map_or(0, number))))
+        })
+        .await
     }
 
     /// Returns the total size of the spool in bytes.
@@ -152,13 +155,15 @@ impl Store {
     pub async fn fail_lost_spool_entries(&self, names: &[String]) -> Result<usize, StoreError> {
         let mut failed = 0;
         for names in names.chunks(ROWS) {
-            let mut tx = self.write().await?;
-            failed += fail_lost_blobs(&mut tx, names).await?.len();
-            let mut delete =
-                Statement::new(&tx, "DELETE FROM uploads WHERE spool <> '' AND spool IN ");
-            delete.list(names.iter().cloned());
-            delete.build().execute(&mut *tx).await?;
-            tx.commit().await?;
+            let count = self.unbounded_transaction(None, |mut tx| async {
+                let count = fail_lost_blobs(&mut tx, names).await?.len();
+                let mut delete =
+                    Statement::new(&tx, "DELETE FROM uploads WHERE spool <> '' AND spool IN ");
+                delete.list(names.iter().cloned());
+                delete.build().execute(&mut *tx).await?;
+                Ok(Commit(tx, count))
+            });
+            failed += count.await?;
         }
         Ok(failed)
     }
@@ -182,11 +187,11 @@ mod tests {
     };
 
     on_both!(
-        pieces_are_read_from_any_byte_on_and_cut_where_they_begin,
-        what_is_gone_has_failed_and_the_same_is_kept_when_it_comes_again,
+        chunks_are_read_at_any_offset_and_truncated_at_chunk_boundaries,
+        missing_spool_data_fails_the_upload_and_reupload_is_kept,
     );
 
-    async fn pieces_are_read_from_any_byte_on_and_cut_where_they_begin(on: Backend) {
+    async fn chunks_are_read_at_any_offset_and_truncated_at_chunk_boundaries(on: Backend) {
         let (_fresh, store) = on.store().await;
         for (start, bytes) in [(0, "one"), (3, "two"), (6, "three")] {
             assert!(store.add_spool_chunk("a", start, bytes.as_bytes(), None).await.unwrap());
@@ -210,7 +215,7 @@ mod tests {
         assert!(store.filter_needed_spool_names(&names).await.unwrap().is_empty());
     }
 
-    async fn what_is_gone_has_failed_and_the_same_is_kept_when_it_comes_again(on: Backend) {
+    async fn missing_spool_data_fails_the_upload_and_reupload_is_kept(on: Backend) {
         let (_fresh, store) = on.store().await;
         let (whole_one, part) = (upload("one"), Upload { received: 5, ..upload("two") });
         let new = whole(&store, &whole_one).await;

@@ -15,15 +15,15 @@ use crate::{
 };
 
 on_both!(
-    an_upload_is_of_the_key_that_began_it,
-    one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing,
-    what_is_over_is_forgotten_with_its_place,
-    what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload,
-    whoever_lost_the_turn_adds_no_version,
-    as_many_begin_as_can_end_and_no_key_takes_it_all,
+    upload_is_visible_only_to_the_key_that_created_it,
+    upload_has_one_writer_and_a_lost_lease_cannot_write,
+    finished_uploads_are_pruned_with_their_spool_entries,
+    file_keeps_its_bytes_independently_of_its_upload,
+    lost_lease_cannot_add_a_version,
+    uploads_reserve_spool_space_and_one_key_cannot_take_it_all,
 );
 
-async fn an_upload_is_of_the_key_that_began_it(on: Backend) {
+async fn upload_is_visible_only_to_the_key_that_created_it(on: Backend) {
     let (_fresh, store) = on.store().await;
     let one = upload("one");
     begin(&store, &one).await;
@@ -36,7 +36,7 @@ async fn an_upload_is_of_the_key_that_began_it(on: Backend) {
     assert_eq!(store.find_upload("two", "k1").await.unwrap(), None);
 }
 
-async fn one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing(on: Backend) {
+async fn upload_has_one_writer_and_a_lost_lease_cannot_write(on: Backend) {
     let (_fresh, store) = on.store().await;
     let first = begin(&store, &upload("one")).await;
     assert!(store.acquire_upload_lease("one", 8).await.unwrap().is_none(), "the first one has it");
@@ -58,7 +58,7 @@ async fn one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing(on: Back
     assert_eq!(kept.as_deref(), Some("place-one"));
 }
 
-async fn what_is_over_is_forgotten_with_its_place(on: Backend) {
+async fn finished_uploads_are_pruned_with_their_spool_entries(on: Backend) {
     let (_fresh, store) = on.store().await;
     begin(&store, &upload("one")).await;
     begin(&store, &Upload { expires_at_ms: 9, ..upload("two") }).await;
@@ -110,7 +110,7 @@ pub async fn whole(store: &Store, of: &Upload) -> NewVersion {
     }
 }
 
-async fn what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload(on: Backend) {
+async fn file_keeps_its_bytes_independently_of_its_upload(on: Backend) {
     let (_fresh, store) = on.store().await;
     let one = upload("one");
     let turn = begin(&store, &one).await;
@@ -130,7 +130,7 @@ async fn what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload(on: 
     );
 }
 
-async fn whoever_lost_the_turn_adds_no_version(on: Backend) {
+async fn lost_lease_cannot_add_a_version(on: Backend) {
     let (_fresh, store) = on.store().await;
     let one = upload("one");
     let first = begin(&store, &one).await;
@@ -143,7 +143,7 @@ async fn whoever_lost_the_turn_adds_no_version(on: Backend) {
     assert_eq!(store.vault("a").await.unwrap().unwrap().bytes, 0);
 }
 
-async fn as_many_begin_as_can_end_and_no_key_takes_it_all(on: Backend) {
+async fn uploads_reserve_spool_space_and_one_key_cannot_take_it_all(on: Backend) {
     let (_fresh, store) = on.store().await;
     let space = SpoolCapacity {
         free_bytes: 100,

@@ -9,7 +9,7 @@ use super::{
     normalize_nfc, reserved, size_limit,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     files::{names, tags},
     members, sites, sql,
@@ -60,78 +60,82 @@ impl Store {
         &self,
         id: &VaultId,
         revision: u64,
-        mut change: VaultChange,
+        change: VaultChange,
         author: &Author,
     ) -> Result<Result<Vault, VaultRefused>, StoreError> {
         if change.name.is_some() {
             self.reserve_freed_names().await?;
         }
-        let mut tx = self.write().await?;
-        let Some(before) = load_and_lock(&mut tx, id).await? else {
-            return Ok(Err(VaultRefused::NotFound));
-        };
-        if revision != 0 && revision != before.revision {
-            return Ok(Err(VaultRefused::RevisionMismatch { revision: before.revision }));
-        }
-        let name = change.name.take().unwrap_or_else(|| before.name.clone());
-        if name != before.name
-            && find_by_normalized_name(&mut tx, &name, id.as_str()).await?.is_some()
-        {
-            return Ok(Err(VaultRefused::NameTaken(name)));
-        }
-        let caller = size_limit::vault_scope_of_api_key(&mut tx, &author.key_id).await?;
-        let former_limit = size_limit::operator_limit(&mut tx, &before).await?;
-        let mut operator_limit = former_limit;
-        if let Some(requested) = change.max_bytes {
-            let current = before.settings.max_bytes;
-            if caller == VaultScope::All {
-                operator_limit = requested;
-            } else if let Err(refused) =
-                size_limit::check_limit_change(former_limit, current, requested)
-            {
-                return Ok(Err(refused));
-            }
-        }
-        let settings = change.applied_to(before.settings.clone());
-        if settings.conflicts_with_tusky() {
-            return Ok(Err(VaultRefused::UnsupportedByBackend));
-        }
-        let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
-        if let Err(error) = write_vault(&mut tx, &after).await {
-            // Another vault may have taken the name concurrently.
-            let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
-            let refused = || Ok(Err(VaultRefused::NameTaken(after.name.clone())));
-            return if is_taken { refused() } else { Err(error.into()) };
-        }
-        let is_renamed = normalize_nfc(&after.name) != normalize_nfc(&before.name);
-        if is_renamed {
-            let inherited = match reserved::claim_name(&mut tx, &after, &caller).await? {
-                Ok(limit) => limit,
-                Err(refused) => return Ok(Err(refused)),
+        self.transaction(None, |mut tx| async {
+            let Some(before) = load_and_lock(&mut tx, id).await? else {
+                return Ok(Rollback(Err(VaultRefused::NotFound)));
             };
-            operator_limit = size_limit::stricter_limit(operator_limit, inherited);
-            after.settings.max_bytes =
-                size_limit::stricter_limit(after.settings.max_bytes, inherited);
-            reserved::reserve_old_name(&mut tx, &before, former_limit).await?;
-        }
-        size_limit::save_limits(&mut tx, &after, operator_limit).await?;
-        tags::replace_tags(&mut tx, id.as_str(), &after.settings.tags).await?;
-        if after.needs_edge_update(&before) {
-            let aliases = [id.as_str(), &before.name, &after.name];
-            names::enqueue_vault(&mut tx, &aliases).await?;
-        }
-        let mut detail = json!({
-            "name": after.name,
-            "before": audit_detail(&before.settings),
-            "after": audit_detail(&after.settings),
-        });
-        if is_renamed {
-            detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(before.name);
-        }
-        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_UPDATE, id, detail, author)])
-            .await?;
-        tx.commit().await?;
-        Ok(Ok(after))
+            if revision != 0 && revision != before.revision {
+                let revision = before.revision;
+                return Ok(Rollback(Err(VaultRefused::RevisionMismatch { revision })));
+            }
+            let mut change = change.clone();
+            let name = change.name.take().unwrap_or_else(|| before.name.clone());
+            if name != before.name
+                && find_by_normalized_name(&mut tx, &name, id.as_str()).await?.is_some()
+            {
+                return Ok(Rollback(Err(VaultRefused::NameTaken(name))));
+            }
+            let caller = size_limit::vault_scope_of_api_key(&mut tx, &author.key_id).await?;
+            let former_limit = size_limit::operator_limit(&mut tx, &before).await?;
+            let mut operator_limit = former_limit;
+            if let Some(requested) = change.max_bytes {
+                let current = before.settings.max_bytes;
+                if caller == VaultScope::All {
+                    operator_limit = requested;
+                } else if let Err(refused) =
+                    size_limit::check_limit_change(former_limit, current, requested)
+                {
+                    return Ok(Rollback(Err(refused)));
+                }
+            }
+            let settings = change.applied_to(before.settings.clone());
+            if settings.conflicts_with_tusky() {
+                return Ok(Rollback(Err(VaultRefused::UnsupportedByBackend)));
+            }
+            let mut after =
+                Vault { name, settings, revision: before.revision + 1, ..before.clone() };
+            if let Err(error) = write_vault(&mut tx, &after).await {
+                // Another vault may have taken the name concurrently.
+                let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
+                let refused = Rollback(Err(VaultRefused::NameTaken(after.name)));
+                return if is_taken { Ok(refused) } else { Err(error.into()) };
+            }
+            let is_renamed = normalize_nfc(&after.name) != normalize_nfc(&before.name);
+            if is_renamed {
+                let inherited = match reserved::claim_name(&mut tx, &after, &caller).await? {
+                    Ok(limit) => limit,
+                    Err(refused) => return Ok(Rollback(Err(refused))),
+                };
+                operator_limit = size_limit::stricter_limit(operator_limit, inherited);
+                after.settings.max_bytes =
+                    size_limit::stricter_limit(after.settings.max_bytes, inherited);
+                reserved::reserve_old_name(&mut tx, &before, former_limit).await?;
+            }
+            size_limit::save_limits(&mut tx, &after, operator_limit).await?;
+            tags::replace_tags(&mut tx, id.as_str(), &after.settings.tags).await?;
+            if after.needs_edge_update(&before) {
+                let aliases = [id.as_str(), &before.name, &after.name];
+                names::enqueue_vault(&mut tx, &aliases).await?;
+            }
+            let mut detail = json!({
+                "name": after.name,
+                "before": audit_detail(&before.settings),
+                "after": audit_detail(&after.settings),
+            });
+            if is_renamed {
+                detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(before.name);
+            }
+            audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_UPDATE, id, detail, author)])
+                .await?;
+            Ok(Commit(tx, Ok(after)))
+        })
+        .await
     }
 
     /// Deletes a vault, which must be empty.
@@ -159,30 +163,34 @@ impl Store {
         counts_markers: bool,
     ) -> Result<Result<(), VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
-        let mut tx = self.write().await?;
-        let Some(vault) = load_and_lock(&mut tx, id).await? else {
-            return Ok(Err(VaultRefused::NotFound));
-        };
-        if vault.files > 0 {
-            return Ok(Err(VaultRefused::NotEmpty { files: vault.files }));
-        }
-        let markers = crate::s3::markers::delete_for_vault(&mut tx, id).await?;
-        if counts_markers && markers > 0 {
-            return Ok(Err(VaultRefused::NotEmpty { files: markers }));
-        }
-        let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
-        reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
-        tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
-        members::delete_for_vault(&mut tx, id).await?;
-        sites::delete_for_vault(&mut tx, &vault, author).await?;
-        sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
-        names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
-        let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
-        detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(vault.name);
-        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_DELETE, id, detail, author)])
-            .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            let Some(vault) = load_and_lock(&mut tx, id).await? else {
+                return Ok(Rollback(Err(VaultRefused::NotFound)));
+            };
+            if vault.files > 0 {
+                return Ok(Rollback(Err(VaultRefused::NotEmpty { files: vault.files })));
+            }
+            let markers = crate::s3::markers::delete_for_vault(&mut tx, id).await?;
+            if counts_markers && markers > 0 {
+                return Ok(Rollback(Err(VaultRefused::NotEmpty { files: markers })));
+            }
+            let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
+            reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
+            tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
+            members::delete_for_vault(&mut tx, id).await?;
+            sites::delete_for_vault(&mut tx, &vault, author).await?;
+            sqlx::query("DELETE FROM vaults WHERE id = $1")
+                .bind(id.as_str())
+                .execute(&mut *tx)
+                .await?;
+            names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
+            let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
+            detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(vault.name);
+            audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_DELETE, id, detail, author)])
+                .await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 }
 

@@ -9,7 +9,7 @@ use super::{
     normalize_nfc,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
@@ -123,22 +123,24 @@ impl Store {
     /// Makes a name available to every owner. Returns false if it was not reserved.
     pub async fn release_name(&self, name: &str, author: &Author) -> Result<bool, StoreError> {
         self.reserve_freed_names().await?;
-        let (mut tx, name) = (self.write().await?, normalize_nfc(name));
-        let released: Option<(String, String)> =
-            sqlx::query_as("DELETE FROM reserved_names WHERE name = $1 RETURNING owner, vault")
-                .bind(&name)
-                .fetch_optional(&mut *tx)
-                .await?;
-        let Some((owner, target)) = released else { return Ok(false) };
-        let detail = json!({"name": name, "owner": owner});
-        let draft = AuditDraft::new_successful(
-            AuditCategory::Operation,
-            AuditAction::VAULT_RELEASE_NAME,
-            author.clone(),
-        );
-        audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
-        tx.commit().await?;
-        Ok(true)
+        let name = normalize_nfc(name);
+        self.transaction(None, |mut tx| async {
+            let released: Option<(String, String)> =
+                sqlx::query_as("DELETE FROM reserved_names WHERE name = $1 RETURNING owner, vault")
+                    .bind(&name)
+                    .fetch_optional(&mut *tx)
+                    .await?;
+            let Some((owner, target)) = released else { return Ok(Rollback(false)) };
+            let detail = json!({"name": name, "owner": owner});
+            let draft = AuditDraft::new_successful(
+                AuditCategory::Operation,
+                AuditAction::VAULT_RELEASE_NAME,
+                author.clone(),
+            );
+            audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Reserves the names that older control planes freed, as far as the audit log records them.
@@ -160,32 +162,33 @@ impl Store {
             let Some((last, ..)) = entries.last() else { return Ok(()) };
             let is_last_page =
                 i64::try_from(entries.len()).is_ok_and(|count| count < AUDIT_REPLAY_PAGE_SIZE);
-            let mut tx = self.write().await?;
-            let advanced = sqlx::query(
-                "INSERT INTO reserved_names_head (one, seq) VALUES (1, $1) ON CONFLICT (one) \
-                 DO UPDATE SET seq = excluded.seq WHERE reserved_names_head.seq = $2",
-            )
-            .bind(*last)
-            .bind(head)
-            .execute(&mut *tx)
-            .await?;
-            // A concurrent call has replayed these entries.
-            if advanced.rows_affected() == 0 {
-                continue;
-            }
-            for (seq, at_ms, action, vault_id, detail) in entries {
-                let detail = serde_json::from_str(&detail).unwrap_or_default();
-                if let Some((name, owner)) =
-                    name_freed_by_audit_entry(&mut tx, seq, &action, &vault_id, &detail).await?
-                    && find_by_normalized_name(&mut tx, &name, "").await?.is_none()
-                {
-                    let name =
-                        ReservedName { name, owner, vault_id, reserved_at_ms: number(at_ms) };
-                    insert_reserved_name(&mut tx, &name, 0).await?;
+            let is_replayed = self.transaction(None, |mut tx| async {
+                let advanced = sqlx::query(
+                    "INSERT INTO reserved_names_head (one, seq) VALUES (1, $1) ON CONFLICT (one) \
+                     DO UPDATE SET seq = excluded.seq WHERE reserved_names_head.seq = $2",
+                )
+                .bind(*last)
+                .bind(head)
+                .execute(&mut *tx)
+                .await?;
+                // A concurrent call has replayed these entries.
+                if advanced.rows_affected() == 0 {
+                    return Ok(Rollback(false));
                 }
-            }
-            tx.commit().await?;
-            if is_last_page {
+                for (seq, at_ms, action, vault_id, detail) in entries.iter().cloned() {
+                    let detail = serde_json::from_str(&detail).unwrap_or_default();
+                    if let Some((name, owner)) =
+                        name_freed_by_audit_entry(&mut tx, seq, &action, &vault_id, &detail).await?
+                        && find_by_normalized_name(&mut tx, &name, "").await?.is_none()
+                    {
+                        let name =
+                            ReservedName { name, owner, vault_id, reserved_at_ms: number(at_ms) };
+                        insert_reserved_name(&mut tx, &name, 0).await?;
+                    }
+                }
+                Ok(Commit(tx, true))
+            });
+            if is_replayed.await? && is_last_page {
                 return Ok(());
             }
         }

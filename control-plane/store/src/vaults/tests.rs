@@ -8,7 +8,7 @@ use crate::{
 on_both!(
     a_vault_is_found_however_its_name_is_written,
     a_name_is_taken_however_its_letters_are_written,
-    edges_hear_of_what_they_know_of_a_vault,
+    only_vault_changes_that_affect_edges_are_announced,
 );
 
 fn author() -> Author {
@@ -69,7 +69,7 @@ async fn news(store: &Store) -> Vec<String> {
     told
 }
 
-async fn edges_hear_of_what_they_know_of_a_vault(on: Backend) {
+async fn only_vault_changes_that_affect_edges_are_announced(on: Backend) {
     let (_fresh, store) = on.store().await;
     let id = whole(&store, &upload("one")).await.vault;
     let both = ["a", id.as_str()];

@@ -11,7 +11,10 @@ use super::{
     model::{Capacity, NameMapping, WatchedSite, is_behind},
     rows::{optional, parse_id, select_name, select_names, select_watched},
 };
-use crate::{Store, StoreError, Tx, files::names::enqueue_vault, jobs::FencingToken, number, sql};
+use crate::{
+    Commit, Rollback, Store, StoreError, Tx, files::names::enqueue_vault, jobs::FencingToken,
+    number, sql,
+};
 
 /// How long a replaced manifest stays, for edges that received its ID just before the change.
 pub(super) const REPLACED_MANIFEST_TTL_MS: u64 = 10 * 60 * 1_000;
@@ -33,14 +36,16 @@ impl Store {
         fence: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        let site = select_watched(&mut tx, Some(id)).await?.pop();
-        let site = site.filter(|site| !is_behind(checkpoint, site.checkpoint));
-        if let Some(site) = &site {
-            delete_site(&mut tx, site, checkpoint, now_ms).await?;
-        }
-        tx.commit().await?;
-        Ok(site.is_some())
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            let site = select_watched(&mut tx, Some(id)).await?.pop();
+            let site = site.filter(|site| !is_behind(checkpoint, site.checkpoint));
+            if let Some(site) = &site {
+                delete_site(&mut tx, site, checkpoint, now_ms).await?;
+            }
+            Ok(Commit(tx, site.is_some()))
+        })
+        .await
     }
 
     /// Removes a name, unless it was read at a later checkpoint. Returns whether it was removed.
@@ -51,14 +56,16 @@ impl Store {
         fence: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        let mapping = select_name(&mut tx, name).await?;
-        let mapping = mapping.filter(|mapping| !is_behind(checkpoint, mapping.checkpoint));
-        if let Some(mapping) = &mapping {
-            delete_name(&mut tx, mapping, checkpoint, now_ms).await?;
-        }
-        tx.commit().await?;
-        Ok(mapping.is_some())
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            let mapping = select_name(&mut tx, name).await?;
+            let mapping = mapping.filter(|mapping| !is_behind(checkpoint, mapping.checkpoint));
+            if let Some(mapping) = &mapping {
+                delete_name(&mut tx, mapping, checkpoint, now_ms).await?;
+            }
+            Ok(Commit(tx, mapping.is_some()))
+        })
+        .await
     }
 
     /// Makes edges look up every host name of every site again.
@@ -66,11 +73,14 @@ impl Store {
         &self,
         fence: Option<FencingToken>,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        for site in select_watched(&mut tx, None).await? {
-            enqueue_vault(&mut tx, &[&site.id.to_string()]).await?;
-        }
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            for site in select_watched(&mut tx, None).await? {
+                enqueue_vault(&mut tx, &[&site.id.to_string()]).await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Makes edges look up the sites that seem idle again, if 90% of `capacity` is used. Returns their number.
@@ -80,21 +90,24 @@ impl Store {
         fence: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<usize, StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        let (count, bytes) = manifest_totals(&mut tx).await?;
-        let is_nearly_full = |used, limit: u64| number(used) >= limit - limit / 10;
-        if !is_nearly_full(count, capacity.sites) && !is_nearly_full(bytes, capacity.manifest_bytes)
-        {
-            return Ok(0);
-        }
-        let select = sqlx::query_scalar("SELECT id FROM walrus_sites WHERE used_at_ms <= $1");
-        let ids: Vec<String> =
-            select.bind(sql(now_ms.saturating_sub(IDLE_MS))).fetch_all(&mut *tx).await?;
-        for id in &ids {
-            enqueue_vault(&mut tx, &[id]).await?;
-        }
-        tx.commit().await?;
-        Ok(ids.len())
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            let (count, bytes) = manifest_totals(&mut tx).await?;
+            let is_nearly_full = |used, limit: u64| number(used) >= limit - limit / 10;
+            if !is_nearly_full(count, capacity.sites)
+                && !is_nearly_full(bytes, capacity.manifest_bytes)
+            {
+                return Ok(Rollback(0));
+            }
+            let select = sqlx::query_scalar("SELECT id FROM walrus_sites WHERE used_at_ms <= $1");
+            let ids: Vec<String> =
+                select.bind(sql(now_ms.saturating_sub(IDLE_MS))).fetch_all(&mut *tx).await?;
+            for id in &ids {
+                enqueue_vault(&mut tx, &[id]).await?;
+            }
+            Ok(Commit(tx, ids.len()))
+        })
+        .await
     }
 
     /// Deletes the replaced manifests and the tombstones that have expired.
@@ -103,20 +116,24 @@ impl Store {
         fence: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        sqlx::query(
-            "DELETE FROM walrus_site_manifests WHERE id IN (SELECT id FROM \
-             (SELECT id, replaced_at_ms, SUM(size) OVER (ORDER BY replaced_at_ms DESC, id) AS total \
-             FROM walrus_site_manifests WHERE replaced_at_ms > 0) replaced \
-             WHERE replaced_at_ms <= $1 OR total > $2)",
-        )
-        .bind(sql(now_ms.saturating_sub(REPLACED_MANIFEST_TTL_MS)))
-        .bind(MAX_REPLACED_MANIFEST_BYTES)
-        .execute(&mut *tx)
-        .await?;
-        let delete = sqlx::query("DELETE FROM walrus_site_tombstones WHERE removed_at_ms <= $1");
-        delete.bind(sql(now_ms.saturating_sub(TOMBSTONE_TTL_MS))).execute(&mut *tx).await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            sqlx::query(
+                "DELETE FROM walrus_site_manifests WHERE id IN \
+                 (SELECT id FROM (SELECT id, replaced_at_ms, SUM(size) OVER \
+                 (ORDER BY replaced_at_ms DESC, id) AS total FROM walrus_site_manifests \
+                 WHERE replaced_at_ms > 0) replaced WHERE replaced_at_ms <= $1 OR total > $2)",
+            )
+            .bind(sql(now_ms.saturating_sub(REPLACED_MANIFEST_TTL_MS)))
+            .bind(MAX_REPLACED_MANIFEST_BYTES)
+            .execute(&mut *tx)
+            .await?;
+            let delete =
+                sqlx::query("DELETE FROM walrus_site_tombstones WHERE removed_at_ms <= $1");
+            delete.bind(sql(now_ms.saturating_sub(TOMBSTONE_TTL_MS))).execute(&mut *tx).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Evicts the least recently used unpinned sites other than `keep`, until the rest fits.

@@ -7,7 +7,9 @@ use super::{
     remove::{delete_name, delete_site, lookup_name, retire_manifest, tombstone},
     rows::{select_name, select_watched},
 };
-use crate::{Store, StoreError, Tx, files::names::enqueue_vault, jobs::FencingToken, sql};
+use crate::{
+    Commit, Rollback, Store, StoreError, Tx, files::names::enqueue_vault, jobs::FencingToken, sql,
+};
 
 impl Store {
     /// Stores a site, a name or both in one transaction, unless newer data is known, and notifies the edges.
@@ -21,27 +23,29 @@ impl Store {
         fence: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<Saved, StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        let mut saved = Saved::Unchanged;
-        if let Some(site) = site {
-            saved = save_site(&mut tx, site, now_ms).await?;
-        }
-        let is_site_changed = saved == Saved::Changed;
-        if let Some(name) = name {
-            match save_name(&mut tx, name, now_ms).await? {
-                Saved::Stale => return Ok(Saved::Stale),
-                Saved::Unchanged => {}
-                Saved::Changed => {
-                    saved = Saved::Changed;
-                    self.evict_walrus_site_names(&mut tx, name, capacity, now_ms).await?;
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            let mut saved = Saved::Unchanged;
+            if let Some(site) = site {
+                saved = save_site(&mut tx, site, now_ms).await?;
+            }
+            let is_site_changed = saved == Saved::Changed;
+            if let Some(name) = name {
+                match save_name(&mut tx, name, now_ms).await? {
+                    Saved::Stale => return Ok(Rollback(Saved::Stale)),
+                    Saved::Unchanged => {}
+                    Saved::Changed => {
+                        saved = Saved::Changed;
+                        self.evict_walrus_site_names(&mut tx, name, capacity, now_ms).await?;
+                    }
                 }
             }
-        }
-        if let Some(site) = site.filter(|_| is_site_changed) {
-            self.evict_walrus_sites(&mut tx, &site.id, capacity, now_ms).await?;
-        }
-        tx.commit().await?;
-        Ok(saved)
+            if let Some(site) = site.filter(|_| is_site_changed) {
+                self.evict_walrus_sites(&mut tx, &site.id, capacity, now_ms).await?;
+            }
+            Ok(Commit(tx, saved))
+        })
+        .await
     }
 
     /// Records why a version cannot be served. The stored version stays, and so does a newer rejection.
@@ -52,17 +56,20 @@ impl Store {
         problem: &str,
         fence: Option<FencingToken>,
     ) -> Result<(), StoreError> {
-        let mut tx = self.write_walrus_sites(fence).await?;
-        sqlx::query(
-            "UPDATE walrus_sites SET rejected_version = $1, problem = $2, is_settled = 1 \
-             WHERE id = $3 AND version <= $1 AND rejected_version <= $1",
-        )
-        .bind(sql(version))
-        .bind(problem)
-        .bind(id.to_string())
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            self.lock_walrus_sites(&mut tx).await?;
+            sqlx::query(
+                "UPDATE walrus_sites SET rejected_version = $1, problem = $2, is_settled = 1 \
+                 WHERE id = $3 AND version <= $1 AND rejected_version <= $1",
+            )
+            .bind(sql(version))
+            .bind(problem)
+            .bind(id.to_string())
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 

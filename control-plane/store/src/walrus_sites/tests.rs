@@ -6,7 +6,10 @@ use super::{
     remove::{IDLE_MS, REPLACED_MANIFEST_TTL_MS, TOMBSTONE_TTL_MS},
     *,
 };
-use crate::testing::{Backend, StoreExt as _, on_both};
+use crate::{
+    jobs::FencingToken,
+    testing::{Backend, StoreExt as _, on_both},
+};
 
 on_both!(
     a_site_is_never_replaced_by_an_older_read,

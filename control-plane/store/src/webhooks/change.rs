@@ -9,7 +9,7 @@ use super::{
     update_subscriptions,
 };
 use crate::{
-    Store, StoreError, Tx, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
         model::{AuditAction, AuditDraft},
@@ -82,50 +82,51 @@ impl Store {
         change: WebhookChange,
         author: &Author,
     ) -> Result<Result<Webhook, WebhookRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query("UPDATE webhooks SET name = name WHERE id = $1")
-            .bind(id.as_str())
-            .execute(&mut *tx)
-            .await?;
-        let Some(before) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
-            return Ok(Err(WebhookRefused::NotFound));
-        };
-        let is_reenabled = change.enabled == Some(true) && !before.enabled;
-        if is_reenabled && !is_api_key_active(&mut tx, &before.created_by).await? {
-            return Ok(Err(WebhookRefused::CreatorKeyInvalid));
-        }
-        let after = Webhook {
-            name: change.name.unwrap_or_else(|| before.name.clone()),
-            url: change.url.unwrap_or_else(|| before.url.clone()),
-            events: change.events.unwrap_or_else(|| before.events.clone()),
-            vaults: change.vaults.unwrap_or_else(|| before.vaults.clone()),
-            enabled: change.enabled.unwrap_or(before.enabled),
-            ..before.clone()
-        };
-        if let Err(error) = write_webhook(&mut tx, &after).await {
-            let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
-            return if is_taken { Ok(Err(WebhookRefused::NameTaken)) } else { Err(error.into()) };
-        }
-        if is_reenabled {
-            // A re-enabled webhook starts with no failure history.
-            sqlx::query(
-                "UPDATE webhooks SET enabled_at_ms = $1, disabled_reason = '', failures = 0, \
-                 failing_since_ms = 0, rests_until_ms = 0 WHERE id = $2",
-            )
-            .bind(sql(now_ms()))
-            .bind(id.as_str())
-            .execute(&mut *tx)
-            .await?;
-        }
-        let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
-        update_subscriptions(
-            &mut tx,
-            &[audit_entry(AuditAction::WEBHOOK_UPDATE, id, detail, author)],
-        )
-        .await?;
-        let after = find_by_id_or_name(&mut tx, id.as_str()).await?.ok_or(CORRUPT_WEBHOOK_ERROR)?;
-        tx.commit().await?;
-        Ok(Ok(after))
+        self.transaction(None, |mut tx| async {
+            sqlx::query("UPDATE webhooks SET name = name WHERE id = $1")
+                .bind(id.as_str())
+                .execute(&mut *tx)
+                .await?;
+            let Some(before) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
+                return Ok(Rollback(Err(WebhookRefused::NotFound)));
+            };
+            let is_reenabled = change.enabled == Some(true) && !before.enabled;
+            if is_reenabled && !is_api_key_active(&mut tx, &before.created_by).await? {
+                return Ok(Rollback(Err(WebhookRefused::CreatorKeyInvalid)));
+            }
+            let change = change.clone();
+            let after = Webhook {
+                name: change.name.unwrap_or_else(|| before.name.clone()),
+                url: change.url.unwrap_or_else(|| before.url.clone()),
+                events: change.events.unwrap_or_else(|| before.events.clone()),
+                vaults: change.vaults.unwrap_or_else(|| before.vaults.clone()),
+                enabled: change.enabled.unwrap_or(before.enabled),
+                ..before.clone()
+            };
+            if let Err(error) = write_webhook(&mut tx, &after).await {
+                let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
+                let refused = Rollback(Err(WebhookRefused::NameTaken));
+                return if is_taken { Ok(refused) } else { Err(error.into()) };
+            }
+            if is_reenabled {
+                // A re-enabled webhook starts with no failure history.
+                sqlx::query(
+                    "UPDATE webhooks SET enabled_at_ms = $1, disabled_reason = '', failures = 0, \
+                     failing_since_ms = 0, rests_until_ms = 0 WHERE id = $2",
+                )
+                .bind(sql(now_ms()))
+                .bind(id.as_str())
+                .execute(&mut *tx)
+                .await?;
+            }
+            let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
+            let entry = audit_entry(AuditAction::WEBHOOK_UPDATE, id, detail, author);
+            update_subscriptions(&mut tx, &[entry]).await?;
+            let after =
+                find_by_id_or_name(&mut tx, id.as_str()).await?.ok_or(CORRUPT_WEBHOOK_ERROR)?;
+            Ok(Commit(tx, Ok(after)))
+        })
+        .await
     }
 
     /// Rotates a webhook's secret. The previous secret also signs until `former_until_ms`. Returns `None` if the
@@ -136,20 +137,23 @@ impl Store {
         former_until_ms: u64,
         author: &Author,
     ) -> Result<Option<Webhook>, StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query("UPDATE webhooks SET secret = secret + 1, former_until_ms = $1 WHERE id = $2")
+        self.transaction(None, |mut tx| async {
+            sqlx::query(
+                "UPDATE webhooks SET secret = secret + 1, former_until_ms = $1 WHERE id = $2",
+            )
             .bind(sql(former_until_ms))
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
-        let Some(webhook) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
-            return Ok(None);
-        };
-        let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
-        audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_ROTATE, id, detail, author)])
-            .await?;
-        tx.commit().await?;
-        Ok(Some(webhook))
+            let Some(webhook) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
+                return Ok(Rollback(None));
+            };
+            let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
+            audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_ROTATE, id, detail, author)])
+                .await?;
+            Ok(Commit(tx, Some(webhook)))
+        })
+        .await
     }
 
     /// Deletes a webhook. Its deliveries are pruned later, on the normal schedule. Returns false if it does not exist.
@@ -158,20 +162,18 @@ impl Store {
         id: &WebhookId,
         author: &Author,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        let name: Option<String> =
-            sqlx::query_scalar("DELETE FROM webhooks WHERE id = $1 RETURNING name")
-                .bind(id.as_str())
-                .fetch_optional(&mut *tx)
-                .await?;
-        let Some(name) = name else { return Ok(false) };
-        update_subscriptions(
-            &mut tx,
-            &[audit_entry(AuditAction::WEBHOOK_DELETE, id, json!({"name": name}), author)],
-        )
-        .await?;
-        tx.commit().await?;
-        Ok(true)
+        self.transaction(None, |mut tx| async {
+            let name: Option<String> =
+                sqlx::query_scalar("DELETE FROM webhooks WHERE id = $1 RETURNING name")
+                    .bind(id.as_str())
+                    .fetch_optional(&mut *tx)
+                    .await?;
+            let Some(name) = name else { return Ok(Rollback(false)) };
+            let entry = audit_entry(AuditAction::WEBHOOK_DELETE, id, json!({"name": name}), author);
+            update_subscriptions(&mut tx, &[entry]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 

@@ -9,8 +9,8 @@ use super::{
     select,
 };
 use crate::{
-    ROWS, Store, StoreError, Tx,
-    db::{row::from_row, statement::Statement},
+    Commit, ROWS, Store, StoreError, Tx,
+    db::{row::from_row, statement::Statement, states::with_states},
     jobs::FencingToken,
     now_ms, number, sql,
 };
@@ -162,40 +162,42 @@ impl Store {
         batch: &DeliveryBatch,
     ) -> Result<(), StoreError> {
         let DeliveryBatch { webhook, results, paused_until_ms, disable_reason, now_ms } = batch;
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        save_results(&mut tx, results).await?;
-        let is_finished =
-            |it: &&DeliveryResult| !matches!(it.outcome, DeliveryOutcome::Retry { .. });
-        let finished = results.iter().filter(is_finished).map(|it| it.subject.as_str());
-        let finished: BTreeSet<&str> = finished.filter(|subject| !subject.is_empty()).collect();
-        schedule_next_delivery_per_subject(
-            &mut tx,
-            &webhook.id,
-            &Vec::from_iter(finished),
-            *now_ms,
-        )
-        .await?;
-        let failures = results.iter().filter(|it| it.outcome != DeliveryOutcome::Delivered).count();
-        let has_success = failures < results.len();
-        sqlx::query(
-            "UPDATE webhooks SET rests_until_ms = $1, \
-             last_success_at_ms = CASE WHEN $2 = 1 THEN $3 ELSE last_success_at_ms END, \
-             failures = CASE WHEN $2 = 1 THEN 0 ELSE failures + $4 END, \
-             failing_since_ms = CASE WHEN $2 = 1 THEN 0 WHEN failing_since_ms = 0 THEN $3 \
-               ELSE failing_since_ms END WHERE id = $5",
-        )
-        .bind(sql(*paused_until_ms))
-        .bind(i64::from(has_success))
-        .bind(sql(*now_ms))
-        .bind(i64::try_from(failures).unwrap_or(i64::MAX))
-        .bind(webhook.id.as_str())
-        .execute(&mut *tx)
-        .await?;
-        if let Some(reason) = disable_reason {
-            disable_webhook(&mut tx, &webhook.id, reason).await?;
-        }
-        Ok(tx.commit().await?)
+        self.transaction(fence, |mut tx| async {
+            save_results(&mut tx, results).await?;
+            let is_finished =
+                |it: &&DeliveryResult| !matches!(it.outcome, DeliveryOutcome::Retry { .. });
+            let finished = results.iter().filter(is_finished).map(|it| it.subject.as_str());
+            let finished: BTreeSet<&str> = finished.filter(|subject| !subject.is_empty()).collect();
+            schedule_next_delivery_per_subject(
+                &mut tx,
+                &webhook.id,
+                &Vec::from_iter(finished),
+                *now_ms,
+            )
+            .await?;
+            let failures =
+                results.iter().filter(|it| it.outcome != DeliveryOutcome::Delivered).count();
+            let has_success = failures < results.len();
+            sqlx::query(
+                "UPDATE webhooks SET rests_until_ms = $1, \
+                 last_success_at_ms = CASE WHEN $2 = 1 THEN $3 ELSE last_success_at_ms END, \
+                 failures = CASE WHEN $2 = 1 THEN 0 ELSE failures + $4 END, \
+                 failing_since_ms = CASE WHEN $2 = 1 THEN 0 WHEN failing_since_ms = 0 THEN $3 \
+                 ELSE failing_since_ms END WHERE id = $5",
+            )
+            .bind(sql(*paused_until_ms))
+            .bind(i64::from(has_success))
+            .bind(sql(*now_ms))
+            .bind(i64::try_from(failures).unwrap_or(i64::MAX))
+            .bind(webhook.id.as_str())
+            .execute(&mut *tx)
+            .await?;
+            if let Some(reason) = disable_reason {
+                disable_webhook(&mut tx, &webhook.id, reason).await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Lists a webhook's deliveries before the ID `before`, newest first.
@@ -210,12 +212,12 @@ impl Store {
         let mut list = Statement::new(&readers, deliveries!("WHERE d.webhook = "));
         list.bind(webhook.to_string());
         // The states are literals so that the conditions match the indexes.
-        match state {
-            None => &mut list,
-            Some(DeliveryState::Waiting) => list.push(" AND d.state = 1"),
-            Some(DeliveryState::Delivered) => list.push(" AND d.state = 2"),
-            Some(DeliveryState::Failed) => list.push(" AND d.state = 3"),
-        };
+        list.push(match state {
+            None => "",
+            Some(DeliveryState::Waiting) => with_states!(" AND d.state = {delivery.waiting}"),
+            Some(DeliveryState::Delivered) => with_states!(" AND d.state = {delivery.delivered}"),
+            Some(DeliveryState::Failed) => with_states!(" AND d.state = {delivery.failed}"),
+        });
         if !before.is_empty() {
             list.push(" AND d.id < ").bind(before.to_owned());
         }
@@ -236,41 +238,46 @@ impl Store {
     /// Schedules an immediate redelivery under the same ID. A delivery that is queued behind another about the same
     /// subject keeps waiting.
     pub async fn schedule_redelivery(&self, id: &DeliveryId) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "UPDATE deliveries SET state = 1, next_at_ms = $1 WHERE id = $2 \
-             AND (state <> 1 OR next_at_ms > 0)",
-        )
-        .bind(sql(now_ms()))
-        .bind(id.as_str())
-        .execute(&mut *tx)
-        .await?;
-        Ok(tx.commit().await?)
+        self.execute(None, || {
+            sqlx::query(with_states!(
+                "UPDATE deliveries SET state = {delivery.waiting}, next_at_ms = $1 \
+                 WHERE id = $2 AND (state <> {delivery.waiting} OR next_at_ms > 0)"
+            ))
+            .bind(sql(now_ms()))
+            .bind(id.as_str())
+        })
+        .await
+        .map(drop)
     }
 
     /// Records a message that was sent directly, bypassing the queue.
     pub async fn record_unqueued_delivery(&self, delivery: &Delivery) -> Result<(), StoreError> {
-        let mut tx = self.write().await?;
-        sqlx::query(
-            "INSERT INTO deliveries (id, webhook, number, kind, subject, body, state, created_at_ms, \
-             next_at_ms) VALUES ($1, $2, 0, $3, '', $4, $5, $6, 0)",
-        )
-        .bind(delivery.id.as_str())
-        .bind(delivery.webhook.as_str())
-        .bind(&delivery.kind)
-        .bind(&delivery.body)
-        .bind(delivery.state.to_number())
-        .bind(sql(delivery.created_at_ms))
-        .execute(&mut *tx)
-        .await?;
-        let outcome = match delivery.state {
-            DeliveryState::Delivered => DeliveryOutcome::Delivered,
-            DeliveryState::Waiting | DeliveryState::Failed => DeliveryOutcome::Failed,
-        };
-        let (id, attempt) = (delivery.id.clone(), delivery.last_attempt.clone());
-        save_results(&mut tx, &[DeliveryResult { id, subject: String::new(), attempt, outcome }])
+        self.transaction(None, |mut tx| async {
+            sqlx::query(
+                "INSERT INTO deliveries (id, webhook, number, kind, subject, body, state, \
+                 created_at_ms, next_at_ms) VALUES ($1, $2, 0, $3, '', $4, $5, $6, 0)",
+            )
+            .bind(delivery.id.as_str())
+            .bind(delivery.webhook.as_str())
+            .bind(&delivery.kind)
+            .bind(&delivery.body)
+            .bind(delivery.state.to_number())
+            .bind(sql(delivery.created_at_ms))
+            .execute(&mut *tx)
             .await?;
-        Ok(tx.commit().await?)
+            let outcome = match delivery.state {
+                DeliveryState::Delivered => DeliveryOutcome::Delivered,
+                DeliveryState::Waiting | DeliveryState::Failed => DeliveryOutcome::Failed,
+            };
+            let (id, attempt) = (delivery.id.clone(), delivery.last_attempt.clone());
+            save_results(
+                &mut tx,
+                &[DeliveryResult { id, subject: String::new(), attempt, outcome }],
+            )
+            .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Deletes one batch of deliveries created before `before_ms`. Returns whether more may remain.
@@ -279,19 +286,17 @@ impl Store {
         fence: FencingToken,
         before_ms: u64,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
         // Delivery IDs start with their timestamp.
-        let deleted = sqlx::query(
-            "DELETE FROM deliveries WHERE id IN \
-             (SELECT id FROM deliveries WHERE id < $1 ORDER BY id LIMIT $2)",
-        )
-        .bind(DeliveryId::new(before_ms).as_str())
-        .bind(PRUNE_BATCH_SIZE)
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(deleted.rows_affected() == number(PRUNE_BATCH_SIZE))
+        self.execute(fence, || {
+            sqlx::query(
+                "DELETE FROM deliveries WHERE id IN \
+                 (SELECT id FROM deliveries WHERE id < $1 ORDER BY id LIMIT $2)",
+            )
+            .bind(DeliveryId::new(before_ms).as_str())
+            .bind(PRUNE_BATCH_SIZE)
+        })
+        .await
+        .map(|rows| rows == number(PRUNE_BATCH_SIZE))
     }
 
     /// Disables each webhook that has more than `max_pending` pending deliveries created since it was enabled. Returns their
@@ -302,26 +307,26 @@ impl Store {
         max_pending: u64,
     ) -> Result<Vec<String>, StoreError> {
         // Counting can be slow, so it runs on a reader and blocks no writer.
-        let full: Vec<(String, String)> = sqlx::query_as(
+        let full: Vec<(String, String)> = sqlx::query_as(with_states!(
             "SELECT w.id, w.name FROM webhooks w WHERE w.enabled = 1 AND $1 < \
-             (SELECT COUNT(*) FROM deliveries d WHERE d.webhook = w.id AND d.state = 1 \
-             AND d.created_at_ms >= w.enabled_at_ms)",
-        )
+             (SELECT COUNT(*) FROM deliveries d WHERE d.webhook = w.id \
+             AND d.state = {delivery.waiting} AND d.created_at_ms >= w.enabled_at_ms)"
+        ))
         .bind(sql(max_pending))
         .fetch_all(&self.readers)
         .await?;
         if full.is_empty() {
             return Ok(Vec::new());
         }
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let reason = format!("more than {max_pending} deliveries are pending");
-        for (id, _) in &full {
-            disable_webhook(&mut tx, &id.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?, &reason)
-                .await?;
-        }
-        tx.commit().await?;
-        Ok(full.into_iter().map(|(_, name)| name).collect())
+        self.transaction(fence, |mut tx| async {
+            let reason = format!("more than {max_pending} deliveries are pending");
+            for (id, _) in &full {
+                disable_webhook(&mut tx, &id.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?, &reason)
+                    .await?;
+            }
+            Ok(Commit(tx, full.iter().map(|(_, name)| name.clone()).collect()))
+        })
+        .await
     }
 }
 
@@ -365,9 +370,10 @@ async fn schedule_next_delivery_per_subject(
     for subjects in subjects.chunks(ROWS) {
         let mut update = Statement::new(tx, "UPDATE deliveries SET next_at_ms = ");
         update.bind(sql(now_ms));
-        update.push(
-            " WHERE id IN (SELECT (SELECT d.id FROM deliveries d WHERE d.state = 1 AND d.webhook = ",
-        );
+        update.push(with_states!(
+            " WHERE id IN (SELECT \
+             (SELECT d.id FROM deliveries d WHERE d.state = {delivery.waiting} AND d.webhook = "
+        ));
         update.bind(webhook.to_string());
         update.push(" AND d.subject = v.column1 ORDER BY d.number LIMIT 1) FROM (VALUES ");
         update.rows(subjects, |row, subject| {

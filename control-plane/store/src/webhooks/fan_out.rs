@@ -12,8 +12,8 @@ use super::{
     outbox,
 };
 use crate::{
-    ROWS, Store, StoreError, Tx,
-    db::{row::from_row, statement::Statement},
+    Commit, ROWS, Store, StoreError, Tx,
+    db::{row::from_row, statement::Statement, states::with_states},
     jobs::FencingToken,
     now_ms, sql,
 };
@@ -60,30 +60,33 @@ impl Store {
         .bind(i64::try_from(ROWS).unwrap_or(i64::MAX))
         .fetch_all(&self.readers)
         .await?;
-        let mut events: Vec<(i64, Event)> =
-            rows.into_iter().map(Row::into_numbered_event).collect();
+        let events: Vec<(i64, Event)> = rows.into_iter().map(Row::into_numbered_event).collect();
         if events.is_empty() {
             return Ok(false);
         }
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let listeners = listeners::load_active_webhooks(&mut tx).await?;
-        events.truncate((MAX_DELIVERIES_PER_TX / listeners.len().max(1)).max(1));
-        let mut pending = subjects_with_pending_deliveries(&mut tx, &events, &listeners).await?;
-        let mut new = Vec::new();
-        for (number, event) in &events {
-            for listener in listeners.iter().filter(|listener| listener.accepts(event)) {
-                let (webhook, subject) = (listener.id().as_str(), &event.subject);
-                let is_blocked =
-                    !subject.is_empty() && !pending.insert((webhook.to_owned(), subject.clone()));
-                new.push(NewDelivery { webhook, number: *number, event, is_blocked });
+        self.transaction(fence, |mut tx| async {
+            let listeners = listeners::load_active_webhooks(&mut tx).await?;
+            let max_events = (MAX_DELIVERIES_PER_TX / listeners.len().max(1)).max(1);
+            let events = &events[..events.len().min(max_events)];
+            let mut pending = subjects_with_pending_deliveries(&mut tx, events, &listeners).await?;
+            let mut new = Vec::new();
+            for (number, event) in events {
+                for listener in listeners.iter().filter(|listener| listener.accepts(event)) {
+                    let (webhook, subject) = (listener.id().as_str(), &event.subject);
+                    let is_blocked = !subject.is_empty()
+                        && !pending.insert((webhook.to_owned(), subject.clone()));
+                    new.push(NewDelivery { webhook, number: *number, event, is_blocked });
+                }
             }
-        }
-        insert_deliveries(&mut tx, &new).await?;
-        let last = events.last().map_or(0, |(number, _)| *number);
-        sqlx::query("DELETE FROM outbox WHERE number <= $1").bind(last).execute(&mut *tx).await?;
-        tx.commit().await?;
-        Ok(true)
+            insert_deliveries(&mut tx, &new).await?;
+            let last = events.last().map_or(0, |(number, _)| *number);
+            sqlx::query("DELETE FROM outbox WHERE number <= $1")
+                .bind(last)
+                .execute(&mut *tx)
+                .await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 
     /// Queues events that have no audit entry. Returns the number of webhooks that will receive each.
@@ -91,16 +94,18 @@ impl Store {
         &self,
         events: Vec<Event>,
     ) -> Result<Vec<u32>, StoreError> {
-        let mut tx = self.write().await?;
-        let listeners = listeners::load_active_webhooks(&mut tx).await?;
-        let count_listeners =
-            |event: &Event| listeners.iter().filter(|listener| listener.accepts(event)).count();
-        let counts: Vec<usize> = events.iter().map(count_listeners).collect();
-        let subscribed = events.into_iter().zip(&counts).filter(|(_, count)| **count > 0);
-        outbox::append_events(&mut tx, &subscribed.map(|(event, _)| event).collect::<Vec<_>>())
-            .await?;
-        tx.commit().await?;
-        Ok(counts.into_iter().map(|count| u32::try_from(count).unwrap_or(u32::MAX)).collect())
+        self.transaction(None, |mut tx| async {
+            let listeners = listeners::load_active_webhooks(&mut tx).await?;
+            let count_listeners =
+                |event: &Event| listeners.iter().filter(|listener| listener.accepts(event)).count();
+            let counts: Vec<usize> = events.iter().map(count_listeners).collect();
+            let subscribed = events.iter().zip(&counts).filter(|(_, count)| **count > 0);
+            let subscribed: Vec<_> = subscribed.map(|(event, _)| event.clone()).collect();
+            outbox::append_events(&mut tx, &subscribed).await?;
+            let counts = counts.into_iter().map(|count| u32::try_from(count).unwrap_or(u32::MAX));
+            Ok(Commit(tx, counts.collect()))
+        })
+        .await
     }
 }
 
@@ -117,7 +122,10 @@ async fn subjects_with_pending_deliveries(
     }
     let mut select = Statement::new(
         tx,
-        "SELECT DISTINCT webhook, subject FROM deliveries WHERE state = 1 AND webhook IN ",
+        with_states!(
+            "SELECT DISTINCT webhook, subject FROM deliveries \
+             WHERE state = {delivery.waiting} AND webhook IN "
+        ),
     );
     select.list(listeners.iter().map(|listener| listener.id().to_string()));
     select.push(" AND subject IN ").list(subjects);

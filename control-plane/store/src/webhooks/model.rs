@@ -297,7 +297,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_is_whole_and_keeps_its_secrets_out_of_logs() {
+    fn url_is_validated_and_its_debug_output_shows_only_the_host() {
         let url: Url = "https://hooks.example:8443/T0/B0/secret?a=b".parse().unwrap();
         assert_eq!((url.host(), url.is_encrypted()), ("hooks.example", true));
         assert_eq!(url.to_string(), "https://hooks.example:8443/T0/B0/secret?a=b");
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_of_an_event_goes_out_as_it_was_written() {
+    fn event_payload_is_sent_verbatim() {
         let data = RawValue::from_string("{\"b\": 1.10, \"a\": 12345678901234567890}".into());
         let message = build_payload("custom.sold", 1_700_000_000_123, &data.unwrap());
         let expected = "{\"type\":\"custom.sold\",\"timestamp\":\"2023-11-14T22:13:20.123Z\",\
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn states_are_stored_as_they_travel() {
+    fn delivery_states_are_stored_as_their_wire_numbers() {
         let numbers = [0, 1, 2, 3, 4].map(DeliveryState::from_db_number);
         let [waiting, delivered, failed] =
             [DeliveryState::Waiting, DeliveryState::Delivered, DeliveryState::Failed].map(Some);
@@ -336,7 +336,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_a_url_or_refused(text in "(https?://)?[a-z0-9.:@/?#\\[\\]-]{0,30}|\\PC{0,20}") {
+        fn any_accepted_url_has_a_host_and_round_trips(
+            text in "(https?://)?[a-z0-9.:@/?#\\[\\]-]{0,30}|\\PC{0,20}",
+        ) {
             if let Ok(url) = text.parse::<Url>() {
                 prop_assert!(!url.host().is_empty());
                 prop_assert!(url.to_string().parse::<Url>().is_ok());

@@ -16,11 +16,11 @@ use crate::{
 };
 
 on_both!(
-    events_about_one_thing_leave_in_their_order,
-    an_event_outlasts_whoever_wrote_it_and_whoever_was_about_to_send_it,
-    what_nobody_wants_is_not_kept,
-    whoever_does_nothing_but_fail_is_disabled_and_others_are_told,
-    what_is_old_is_forgotten,
+    events_for_one_subject_are_delivered_in_order,
+    event_survives_the_loss_of_its_writer_and_its_sender,
+    event_without_subscribers_is_not_stored,
+    always_failing_webhook_is_disabled_and_others_are_notified,
+    old_events_are_pruned,
 );
 
 /// A store with the key "ann", and who sends.
@@ -105,7 +105,7 @@ fn kinds(deliveries: &[Delivery]) -> Vec<(&str, &str)> {
     kinds
 }
 
-async fn events_about_one_thing_leave_in_their_order(on: Backend) {
+async fn events_for_one_subject_are_delivered_in_order(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = scene(&store).await;
     let webhook = make(&store, "a", &["system.*"]).await;
@@ -131,7 +131,7 @@ async fn events_about_one_thing_leave_in_their_order(on: Backend) {
     }
 }
 
-async fn an_event_outlasts_whoever_wrote_it_and_whoever_was_about_to_send_it(on: Backend) {
+async fn event_survives_the_loss_of_its_writer_and_its_sender(on: Backend) {
     let (fresh, first) = on.store().await;
     let former = scene(&first).await;
     let webhook = make(&first, "a", &[]).await;
@@ -151,7 +151,7 @@ async fn an_event_outlasts_whoever_wrote_it_and_whoever_was_about_to_send_it(on:
     assert_eq!(due(&third, &webhook).await, sent, "under the same ids, and no other");
 }
 
-async fn what_nobody_wants_is_not_kept(on: Backend) {
+async fn event_without_subscribers_is_not_stored(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = scene(&store).await;
     happen(&store, "node.lost", "eu-1").await;
@@ -166,7 +166,7 @@ async fn what_nobody_wants_is_not_kept(on: Backend) {
     assert!(store.fan_out_events(fence).await.unwrap());
 }
 
-async fn whoever_does_nothing_but_fail_is_disabled_and_others_are_told(on: Backend) {
+async fn always_failing_webhook_is_disabled_and_others_are_notified(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = scene(&store).await;
     let (dead, other) =
@@ -195,7 +195,7 @@ async fn whoever_does_nothing_but_fail_is_disabled_and_others_are_told(on: Backe
     assert!(store.disable_backlogged_webhooks(fence, 1_000).await.unwrap().is_empty());
 }
 
-async fn what_is_old_is_forgotten(on: Backend) {
+async fn old_events_are_pruned(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = scene(&store).await;
     let webhook = make(&store, "a", &["system.*"]).await;

@@ -2,10 +2,16 @@
 
 use wcdn_proto::ObjectId;
 
-use super::{ChainNode, STAKING_OBJECT, State, node_id};
+use super::{ChainNode, State, WALRUS_PACKAGE, millis, node_id};
 
 /// Filler for fields that readers skip.
 const UNUSED_FIELD_BYTES: [u8; 32] = [0x0f; 32];
+
+/// Filler for BLS public keys. The simulated nodes sign nothing.
+const BLS_KEY: [u8; 96] = [0xb1; 96];
+
+/// The longest storage period that Walrus sells, in epochs.
+const MAX_EPOCHS_AHEAD: u32 = 53;
 
 #[derive(Debug, Default)]
 pub(in crate::standin) struct BcsWriter(pub(in crate::standin) Vec<u8>);
@@ -61,8 +67,7 @@ impl BcsWriter {
     fn put_committee(&mut self, members: &[usize], n_shards: u16) -> &mut Self {
         self.put_length(members.len());
         for (index, member) in members.iter().enumerate() {
-            let is_own = |shard: &u16| usize::from(*shard) % members.len() == index;
-            let shards: Vec<_> = (0..n_shards).filter(is_own).collect();
+            let shards = shards_of(index, members.len(), n_shards);
             self.put(node_id(*member).as_bytes()).put_length(shards.len());
             for shard in shards {
                 self.u16(shard);
@@ -77,16 +82,16 @@ pub(in crate::standin) fn field_type(key_type: &str, value_type: &str) -> String
     format!("0x{:064x}::dynamic_field::Field<{key_type},{value_type}>", 2)
 }
 
-/// Encodes `staking::Staking`: ID, version, package and optional new package.
-pub(super) fn encode_staking(state: &State) -> Vec<u8> {
+/// Encodes `staking::Staking` or `system::System`. Both have an ID, a version, a package and an optional new package.
+pub(super) fn encode_root(state: &State, id: &ObjectId) -> Vec<u8> {
     let mut out = BcsWriter::default();
-    out.put(STAKING_OBJECT.as_bytes()).u64(state.contract).put(UNUSED_FIELD_BYTES).u8(0);
+    out.put(id.as_bytes()).u64(state.contract).put(WALRUS_PACKAGE.as_bytes()).u8(0);
     out.0
 }
 
 /// Encodes `dynamic_field::Field<u64, staking_inner::StakingInnerV1>`.
 pub(super) fn encode_staking_field(state: &State, id: &ObjectId) -> Vec<u8> {
-    let duration = u64::try_from(state.epoch_duration.as_millis()).unwrap_or(u64::MAX);
+    let duration = millis(state.epoch_duration);
     let mut out = BcsWriter::default();
     out.put(id.as_bytes()).u64(state.contract).u16(state.n_shards).u64(duration);
     // Start of the first epoch, pool table, epoch, active set.
@@ -110,6 +115,28 @@ pub(super) fn encode_staking_field(state: &State, id: &ObjectId) -> Vec<u8> {
     out.0
 }
 
+/// Encodes `dynamic_field::Field<u64, system_state_inner::SystemStateInnerV1>`.
+pub(super) fn encode_system_field(state: &State, id: &ObjectId) -> Vec<u8> {
+    let mut out = BcsWriter::default();
+    out.put(id.as_bytes()).u64(state.contract).put_length(state.committee.len());
+    for (index, member) in state.committee.iter().enumerate() {
+        let shards = shards_of(index, state.committee.len(), state.n_shards);
+        let weight = u16::try_from(shards.len()).unwrap_or(u16::MAX);
+        out.bytes(&BLS_KEY).u16(weight).put(node_id(*member).as_bytes());
+    }
+    out.u16(state.n_shards).u32(state.epoch).bytes(&BLS_KEY);
+    // Total and used capacity, storage price and write price.
+    out.u64(1 << 50).u64(0).u64(1).u64(2);
+    // A ring buffer with the used capacity and the rewards of each future epoch.
+    out.u32(0).u32(MAX_EPOCHS_AHEAD).put_length(MAX_EPOCHS_AHEAD as usize);
+    for ahead in 0..MAX_EPOCHS_AHEAD {
+        out.u32(state.epoch.saturating_add(ahead)).u64(0).u64(0);
+    }
+    // No certified or pending event blobs, and the ID of the deny list sizes.
+    out.u8(0).put_length(0).put(UNUSED_FIELD_BYTES);
+    out.0
+}
+
 /// Encodes `staking_pool::StakingPool`, whose ID is also the node's ID.
 pub(super) fn encode_staking_pool(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
     let mut out = BcsWriter::default();
@@ -117,8 +144,13 @@ pub(super) fn encode_staking_pool(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
     // State (active), activation time, stake, rewards.
     out.u8(0).u64(1).u64(2).u64(3);
     out.bytes(node.name.as_bytes()).put(id.as_bytes()).bytes(node.address.as_bytes());
-    out.bytes(&[0xb1; 96]).u8(0).bytes(&node.network_key);
+    out.bytes(&BLS_KEY).u8(0).bytes(&node.network_key);
     // Metadata, prices and the remaining fields.
     out.put(UNUSED_FIELD_BYTES).put(UNUSED_FIELD_BYTES);
     out.0
+}
+
+/// Returns the shards of the committee member at `index`.
+fn shards_of(index: usize, members: usize, n_shards: u16) -> Vec<u16> {
+    (0..n_shards).filter(|shard| usize::from(*shard) % members == index).collect()
 }

@@ -9,9 +9,13 @@ use std::{
 use bytes::Bytes;
 use wcdn_proto::ObjectId;
 
+use super::State;
+
 /// The state after a number of transactions.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(in crate::standin) struct Ledger {
+    /// The state of the Walrus contract. Its objects are encoded on demand.
+    pub(in crate::standin) walrus: Arc<State>,
     objects: BTreeMap<ObjectId, Arc<ChainObject>>,
     /// Pairs of an owning address or parent object, and an object ID.
     by_owner: BTreeSet<(ObjectId, ObjectId)>,
@@ -66,6 +70,11 @@ pub(in crate::standin) struct NameRecord {
 const VERSION_STEP: u64 = 10;
 
 impl Ledger {
+    pub(super) fn new(walrus: State) -> Self {
+        let (objects, by_owner, names) = Default::default();
+        Self { walrus: Arc::new(walrus), objects, by_owner, names, transactions: 0 }
+    }
+
     /// Returns the version that the latest transaction gives to the objects that it writes.
     pub(in crate::standin) fn version(&self) -> u64 {
         self.transactions * VERSION_STEP

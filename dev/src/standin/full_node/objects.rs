@@ -78,7 +78,7 @@ impl Call {
     ) -> Result<Object, Status> {
         let id = parse_id("object_id", request.object_id.as_deref())?;
         let stored = (self.state.ledger.get(&id).cloned())
-            .or_else(|| self.node.chain.staking_object(&id))
+            .or_else(|| self.state.ledger.walrus.object(&id))
             .filter(|object| request.version.is_none_or(|version| version == object.version))
             .ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
         Ok(to_message(&stored, ReadMask { requested: mask, default: DEFAULT_READ_MASK }))

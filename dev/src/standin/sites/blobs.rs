@@ -20,6 +20,15 @@ pub(super) enum Content {
     Patch(QuiltPatchId),
 }
 
+impl Content {
+    pub(super) fn blob(self) -> BlobId {
+        match self {
+            Self::Blob(blob) => blob,
+            Self::Patch(patch) => patch.quilt(),
+        }
+    }
+}
+
 /// The result of storing files.
 #[derive(Debug, Default)]
 pub(super) struct Upload {

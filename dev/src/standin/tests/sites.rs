@@ -3,13 +3,13 @@
 use aws_lc_rs::digest::{SHA256, digest};
 use wcdn_proto::{ObjectId, QuiltPatchId};
 use wcdn_walrus::{
-    Headers,
+    Headers, field_id,
     sites::{FieldsPage, NameLookup, ObjectKind, SuiClient, SuiError},
 };
 
 use super::*;
 use crate::standin::{
-    chain::{STAKING_OBJECT, WALRUS_PACKAGE},
+    chain::{STAKING_OBJECT, SYSTEM_OBJECT, WALRUS_PACKAGE},
     full_node::{FullNodeFaults, Method},
     sites::{
         PACKAGE, SiteDefinition, SiteFile,
@@ -207,6 +207,79 @@ async fn a_second_full_node_can_lag_or_have_a_trailing_index() {
     assert_eq!(version(&replica, PAGES).await, Some(new_version));
     assert_eq!(sorted_paths(&replica, PAGES).await.len(), 5);
     assert_eq!(sorted_paths(&current, PAGES).await.len(), 6);
+}
+
+#[tokio::test]
+async fn replicas_take_turns_and_serve_the_state_of_their_own_checkpoint() {
+    let standin = walrus(|_| {}).await.standin;
+    let (client, replica_lags) =
+        (client(&standin.full_node), vec![Duration::ZERO, Duration::from_secs(300)]);
+    standin.full_node.set_faults(FullNodeFaults { replica_lags, ..Default::default() });
+    let version = standin.sites.publish(SITE, &SiteDefinition::new("new")).await.unwrap();
+    let [fresh, lagging] =
+        [client.versions(&[SITE]).await.unwrap(), client.versions(&[SITE]).await.unwrap()];
+    assert_eq!((fresh.value[0], lagging.value[0]), (Some(version), None));
+    assert!(lagging.checkpoint.unwrap() + 1_000 < fresh.checkpoint.unwrap());
+
+    standin.chain.change(|state| state.epoch += 1);
+    let epoch_behind =
+        |secs| standin.chain.snapshot_behind(Duration::from_secs(secs)).ledger.walrus.epoch;
+    assert_eq!([0, 300].map(epoch_behind), [EPOCH + 1, EPOCH]);
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(301)).await;
+    assert_eq!(epoch_behind(300), EPOCH + 1);
+}
+
+#[tokio::test]
+async fn a_finished_update_deletes_the_blobs_that_no_site_uses() {
+    let standin = walrus(|_| {}).await.standin;
+    let site = |bodies: &[&'static str]| SiteDefinition {
+        files: bodies.iter().map(|body| SiteFile::new(format!("/{body}"), *body)).collect(),
+        ..SiteDefinition::new("site").with_plain_blobs()
+    };
+    standin.sites.publish(APP, &site(&["shared"])).await.unwrap();
+    standin.sites.publish(SITE, &site(&["kept", "shared", "old"])).await.unwrap();
+    let ids =
+        ["/kept", "/shared", "/old"].map(|path| standin.sites.content_id(SITE, path).unwrap());
+    let status = async |n: usize| {
+        get(&standin.aggregator_urls[0], &format!("/v1/blobs/{}", ids[n]), "").await.0
+    };
+    let mut update = standin.sites.stage(SITE, &site(&["kept"])).await.unwrap();
+    update.commit(1);
+    assert_eq!(status(2).await, 200);
+    update.commit_all();
+    assert_eq!([status(0).await, status(1).await, status(2).await], [200, 200, 404]);
+    let (client, owner) = (client(&standin.full_node), site(&[]).owner);
+    assert_eq!(
+        client.owned_blobs(&WALRUS_PACKAGE, &owner, None).await.unwrap().value.blobs.len(),
+        2
+    );
+}
+
+#[tokio::test]
+async fn the_system_object_can_be_read_with_grpc_web_over_http_1() {
+    use prost::Message as _;
+    let standin = walrus(|_| {}).await.standin;
+    let object_id = Some(field_id(&SYSTEM_OBJECT, 3).to_string());
+    let read_mask = Some(wcdn_walrus::sui::FieldMask { paths: vec!["object_type".into()] });
+    let message =
+        wcdn_walrus::sui::GetObjectRequest { object_id, read_mask, version: None }.encode_to_vec();
+    let frame = [&[0][..], &u32::try_from(message.len()).unwrap().to_be_bytes(), &message].concat();
+    let head = format!(
+        "POST /sui.rpc.v2.LedgerService/GetObject HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\
+         content-type: application/grpc-web+proto\r\ncontent-length: {}\r\n\r\n",
+        frame.len()
+    );
+    let url = standin.full_node_url.to_string();
+    let mut stream =
+        TcpStream::connect(url.trim_start_matches("http://").trim_end_matches('/')).await.unwrap();
+    stream.write_all(&[head.as_bytes(), &frame].concat()).await.unwrap();
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).await.unwrap();
+    let response = String::from_utf8_lossy(&response);
+    for expected in ["x-sui-checkpoint-height", "SystemStateInnerV1", "grpc-status:0"] {
+        assert!(response.contains(expected), "{expected}: {response}");
+    }
 }
 
 #[tokio::test]

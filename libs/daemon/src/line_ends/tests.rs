@@ -148,7 +148,7 @@ enum Guarded {
 
 proptest! {
     #[test]
-    fn it_does_not_matter_where_what_comes_is_cut(
+    fn result_is_independent_of_chunk_boundaries(
         stream in stream(),
         cuts in prop::collection::vec(any::<Index>(), 0..12),
     ) {
@@ -159,7 +159,7 @@ proptest! {
     }
 
     #[test]
-    fn requests_in_order_pass_and_one_line_feed_alone_does_not(
+    fn valid_requests_pass_and_a_bare_line_feed_is_rejected(
         requests in prop::collection::vec(request(), 1..5),
         cuts in prop::collection::vec(any::<Index>(), 0..12),
         broken in any::<Index>(),
@@ -179,7 +179,7 @@ proptest! {
     }
 
     #[test]
-    fn the_library_sees_the_same_requests_up_to_where_it_is_made_to_refuse(stream in stream()) {
+    fn http_library_sees_the_same_requests_up_to_the_rejection(stream in stream()) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let alone = |stream: &[u8]| runtime.block_on(served(stream, Guarded::No));
         let with = |io| Guarded::Yes(LineEnds::new(io));
@@ -198,7 +198,7 @@ proptest! {
 }
 
 #[test]
-fn a_length_is_digits_and_only_one_is_told() {
+fn length_must_be_numeric_and_unique() {
     for (lines, expected) in [
         ("content-length: 5", true),
         ("CONTENT-LENGTH:5 ", true),
@@ -221,7 +221,7 @@ fn a_length_is_digits_and_only_one_is_told() {
 }
 
 #[test]
-fn what_follows_an_upgrade_is_not_looked_at() {
+fn bytes_after_an_upgrade_are_not_inspected() {
     for stream in [
         &b"GET / HTTP/1.1\r\nupgrade: websocket\r\n\r\n\x81\n\n"[..],
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\x0a\n\n",
@@ -231,7 +231,7 @@ fn what_follows_an_upgrade_is_not_looked_at() {
 }
 
 #[tokio::test]
-async fn what_is_read_instead_fits_any_buffer() {
+async fn replacement_bytes_fit_any_buffer() {
     let (mut client, server) = duplex(64);
     client.write_all(b"GET / HTTP/1.1\nhost: x\r\n\r\n").await.unwrap();
     let mut server = LineEnds::new(server);
@@ -243,7 +243,7 @@ async fn what_is_read_instead_fits_any_buffer() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_head_has_its_time_and_a_connection_that_waits_for_one_has_none() {
+async fn header_timeout_starts_at_the_first_byte_and_not_while_idle() {
     let patience = Duration::from_secs(10);
     let (mut client, server) = tokio::io::duplex(64);
     let mut stream = LineEnds::new(server).in_time(patience);

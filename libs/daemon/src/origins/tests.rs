@@ -7,7 +7,7 @@ fn parse(entry: &str) -> AllowedOrigin {
 }
 
 #[test]
-fn an_entry_is_kept_as_browsers_write_origins() {
+fn entries_are_normalized_to_the_browser_origin_format() {
     for (entry, kept) in [
         ("*", "*"),
         ("HTTPS://App.Example", "https://app.example"),
@@ -24,7 +24,7 @@ fn an_entry_is_kept_as_browsers_write_origins() {
 }
 
 #[test]
-fn what_is_no_origin_is_named_with_the_remedy() {
+fn invalid_origin_is_reported_with_the_remedy() {
     for entry in [
         "",
         "app.example",
@@ -65,7 +65,7 @@ fn what_is_no_origin_is_named_with_the_remedy() {
 }
 
 #[test]
-fn a_list_tells_an_origin_its_own_name_unless_it_is_everybodys() {
+fn allowed_origin_is_echoed_unless_the_list_is_a_wildcard() {
     let ask = |list: &Origins| list.allow(&HeaderValue::from_static("https://app.example"));
     let one: Origins = [parse("https://app.example")].into_iter().collect();
     let other: Origins = [parse("https://*.app.example")].into_iter().collect();
@@ -93,13 +93,13 @@ fn written(scheme: &str, host: &str, port: Option<u16>) -> String {
 
 proptest! {
     #[test]
-    fn one_origin_allows_itself_alone(one in origin(), other in origin()) {
+    fn exact_origin_matches_only_itself(one in origin(), other in origin()) {
         let [a, b] = [&one, &other].map(|(s, host, port)| written(s, &host.join("."), *port));
         prop_assert_eq!(parse(&a).allows(b.as_bytes()), a == b);
     }
 
     #[test]
-    fn a_domain_allows_what_is_below_it_by_the_same_scheme_and_port(
+    fn wildcard_matches_subdomains_with_the_same_scheme_and_port(
         parent in origin(), asks in origin(), is_below in any::<bool>(),
     ) {
         let pattern = parse(&written(parent.0, &format!("*.{}", parent.1.join(".")), parent.2));
@@ -125,7 +125,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_read_is_what_was_written(entry in "\\PC{0,20}|[a-z]{1,5}://(\\*\\.)?[a-zA-Z.:0-9\\[\\]*-]{0,20}") {
+    fn origins_round_trip(entry in "\\PC{0,20}|[a-z]{1,5}://(\\*\\.)?[a-zA-Z.:0-9\\[\\]*-]{0,20}") {
         if let Ok(origin) = entry.parse::<AllowedOrigin>() {
             prop_assert_eq!(parse(&origin.to_string()), origin);
         }

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_address_that_is_no_proxys_is_the_client() {
+    fn client_is_the_rightmost_untrusted_address() {
         for (forwarded, expected) in [
             ("", "10.0.0.1"),
             ("198.51.100.7", "198.51.100.7"),
@@ -276,7 +276,7 @@ mod tests {
         }
 
         #[test]
-        fn whatever_a_client_makes_up_the_proxys_word_decides(
+        fn spoofed_forwarding_headers_do_not_override_the_proxy(
             made_up in "[ -~]{0,60}",
             other in "[ -~]{0,60}",
             real in any::<u32>().prop_map(|bits| IpAddr::V4(bits.into())),

@@ -181,7 +181,7 @@ mod tests {
         }
 
         #[test]
-        fn what_was_written_is_read_and_every_beginning_waits_for_the_rest(
+        fn header_round_trips_and_every_prefix_is_incomplete(
             (source, target) in socket(),
             extra in prop::collection::vec(any::<u8>(), 0..100),
             after in prop::collection::vec(any::<u8>(), 0..20),
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_balancer_may_speak_for_itself() {
+    fn local_and_unknown_headers_have_no_source_address() {
         let local = [V2, &[0x20, 0, 0, 0]].concat();
         assert_eq!(parse(&local), Ok(Header::Whole { length: 16, source: None }));
         let unknown = b"PROXY UNKNOWN\r\nGET /";
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_header_is_refused() {
+    fn invalid_header_is_rejected() {
         let long = [V1, &[b'x'; V1_MOST]].concat();
         let huge = [V2, &[0x21, 0x11, 0xff, 0xff]].concat();
         let version_3 = [V2, &[0x31, 0x11, 0, 0]].concat();

@@ -1,7 +1,7 @@
 //! When the log is read again.
 
 use rand::{Rng, RngExt as _};
-use wcdn_types::Position;
+use wcdn_types::{Backoff, Position};
 
 use super::{EdgeTiming, progress::Progress};
 use crate::time::Time;
@@ -122,7 +122,8 @@ impl Catching {
     /// Half to all of 200 ms, doubling to 3.2 s: a control plane that comes back is not met by all
     /// at once, and one liar cannot make a node read the log again and again.
     fn back_off(&mut self, now: Time, rng: &mut impl Rng) {
-        let longest = Time::from_millis(200) * (1 << self.vain.min(4));
+        let longest =
+            Backoff::new(Time::from_millis(200), Time::from_millis(3_200)).delay(self.vain);
         self.vain = self.vain.saturating_add(1);
         self.not_before = now + rng.random_range(longest / 2..=longest);
     }

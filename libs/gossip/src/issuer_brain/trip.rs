@@ -1,5 +1,7 @@
 //! How long a node takes to confirm.
 
+use wcdn_types::Backoff;
+
 use super::IssuerTiming;
 use crate::time::Time;
 
@@ -9,8 +11,8 @@ const MAX_TRIP: Time = Time::from_secs(2);
 /// The least that is added to a round trip: timers and busy nodes are late by as much.
 const MIN_VARIATION: Time = Time::from_millis(10);
 
-/// How often the wait of a node that says nothing is doubled.
-const MAX_DOUBLINGS: u32 = 4;
+/// Longest wait for a silent node, as a multiple of the normal wait.
+const MAX_WAIT_FACTOR: u32 = 16;
 
 /// So many confirmations in a row, all of frames that were sent again, say that the estimate is too
 /// low: even where a fifth is lost it happens once in 400,000 frames.
@@ -56,7 +58,7 @@ impl Trip {
 
     /// Notes that nothing was heard since the last resend.
     pub(super) fn back_off(&mut self) {
-        self.fruitless = (self.fruitless + 1).min(MAX_DOUBLINGS);
+        self.fruitless = self.fruitless.saturating_add(1);
     }
 
     /// How long a confirmation is waited for. Never less than a round trip: more would be sent twice
@@ -69,7 +71,8 @@ impl Trip {
 
     /// The same for a node that says nothing: doubled each time.
     pub(super) fn probe_wait(&self, timing: &IssuerTiming) -> Time {
-        self.wait(timing) * (1 << self.fruitless)
+        let wait = self.wait(timing);
+        Backoff::new(wait, wait * MAX_WAIT_FACTOR).delay(self.fruitless)
     }
 }
 
@@ -82,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_steady_trip_is_waited_for_and_a_little_more() {
+    fn timeout_is_slightly_above_a_steady_round_trip_time() {
         let (mut trip, timing) = (Trip::default(), IssuerTiming::default());
         assert_eq!(trip.wait(&timing), ms(300));
         (0..60).for_each(|_| trip.sample(ms(40), false));
@@ -94,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_that_were_sent_again_count_only_if_all_were() {
+    fn retransmitted_samples_count_only_if_all_samples_are_retransmitted() {
         let (mut trip, timing) = (Trip::default(), IssuerTiming::default());
         (0..60).for_each(|_| trip.sample(ms(40), false));
         (0..3).for_each(|_| trip.sample(ms(180), true));
@@ -107,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_doubles_the_wait_up_to_a_bound_and_a_sample_ends_that() {
+    fn timeout_doubles_up_to_a_cap_and_resets_on_a_sample() {
         let (mut trip, timing) = (Trip::default(), IssuerTiming::default());
         let mut waits = Vec::new();
         for _ in 0..6 {

@@ -88,7 +88,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_a_position_or_none(text: String) {
+        fn any_accepted_position_round_trips(text: String) {
             if let Some(position) = parse(&text) {
                 prop_assert_eq!(parse(&print(position)), Some(position));
             }

@@ -75,14 +75,14 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_message_in_order_or_refused(bytes: Vec<u8>) {
+    fn any_accepted_message_round_trips(bytes: Vec<u8>) {
         if let Ok(message) = Message::decode(bytes.into()) {
             prop_assert_eq!(Message::decode(message.encode().into()).unwrap(), message);
         }
     }
 
     #[test]
-    fn a_message_with_any_byte_changed_is_refused_or_in_order(
+    fn corrupted_message_is_rejected_or_has_ordered_ranges(
         message in message(),
         at: prop::sample::Index,
         byte: u8,
@@ -100,7 +100,9 @@ proptest! {
     }
 
     #[test]
-    fn packing_counts_as_pushes_pack(frames in vec(bytes(1..MAX_FRAME + 1), 0..40), most in 0..9_usize) {
+    fn packing_estimate_matches_the_actual_push_count(
+        frames in vec(bytes(1..MAX_FRAME + 1), 0..40), most in 0..9_usize,
+    ) {
         let mut packing = Packing::new(most);
         let fits = frames.iter().take_while(|frame| packing.add(frame.len())).count();
         prop_assert!(pushes(&frames[..fits]).len() <= most);

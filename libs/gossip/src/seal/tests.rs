@@ -18,7 +18,7 @@ fn sealed(payload: &[u8]) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn what_is_sealed_opens_for_the_same_cluster(
+    fn sealed_message_opens_in_the_same_cluster(
         payload in proptest::collection::vec(any::<u8>(), 0..=MAX_PAYLOAD),
     ) {
         let mut datagram = sealed(&payload);
@@ -67,7 +67,7 @@ proptest! {
 }
 
 #[test]
-fn a_datagram_is_taken_once_in_whatever_order_it_comes() {
+fn datagram_is_accepted_once_in_any_order() {
     let sealer = Sealer::new(&key(1), "test");
     let datagrams: Vec<_> =
         (0..500_u16).map(|n| sealer.seal(Plane::Event, &n.to_be_bytes())).collect();
@@ -109,7 +109,7 @@ fn an_unknown_version_is_refused_as_such() {
 }
 
 #[test]
-fn the_table_of_senders_is_bounded_and_forgets_who_is_silent() {
+fn sender_table_is_bounded_and_evicts_idle_senders() {
     let mut opener = opener(1, None);
     let (silent, heard) = (Sealer::new(&key(1), "test"), Sealer::new(&key(1), "test"));
     let first = silent.seal(Plane::Event, b"");

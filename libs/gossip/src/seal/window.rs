@@ -64,7 +64,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_counter_is_taken_once_and_never_when_it_is_too_old(
+        fn replayed_and_too_old_counters_are_rejected(
             first: u32,
             steps in proptest::collection::vec(-1_500_i64..1_500, 1..200),
         ) {
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_counter_of_all_is_taken() {
+    fn maximum_counter_is_accepted() {
         let mut window = Window::beginning_with(0);
         window.note(u64::MAX);
         assert!(window.has(u64::MAX) && window.has(0) && !window.has(u64::MAX - 1));

@@ -151,7 +151,7 @@ mod tests {
         }
 
         #[test]
-        fn any_pieces_are_held_within_bounds(
+        fn reassembly_memory_is_bounded_for_any_input(
             pieces in proptest::collection::vec(
                 (0..90_u8, 0..3_u8, 0..4_u8, 0..70_u8, 0..1_300_usize, 0..400_u64),
                 0..300,
@@ -174,7 +174,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_a_piece_or_refused(bytes: Vec<u8>) {
+        fn arbitrary_bytes_are_accepted_as_a_piece_or_rejected(bytes: Vec<u8>) {
             let mut reassembly = Reassembly::default();
             if let Ok(None) = reassembly.add([1; 16], &bytes, Instant::now()) {
                 prop_assert_eq!(reassembly.incomplete.len(), 1);

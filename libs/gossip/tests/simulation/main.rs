@@ -62,7 +62,7 @@ proptest! {
     })]
 
     #[test]
-    fn whatever_goes_wrong_positions_receipts_and_leases_are_true_and_all_converges(
+    fn invariants_hold_and_the_cluster_converges_under_any_faults(
         shape in shape(),
         seed in any::<u64>().no_shrink(),
         schedule in schedule(),
@@ -71,7 +71,7 @@ proptest! {
     }
 
     #[test]
-    fn a_log_that_begins_anew_unread_while_nodes_crash_lets_nothing_pass(
+    fn invariants_hold_when_a_new_epoch_coincides_with_crashes(
         shape in shape(),
         seed in any::<u64>().no_shrink(),
         schedule in schedule::new_epoch(),
@@ -100,7 +100,7 @@ fn crashed_after_a_block(disk_hangs: bool) -> World {
 }
 
 #[test]
-fn a_block_that_was_told_outlasts_a_crash_and_one_that_was_not_comes_again() {
+fn acknowledged_block_survives_a_crash_and_others_are_redelivered() {
     let world = crashed_after_a_block(false);
     assert!(world.nodes[0].sink.is_blocked(blob(0)));
     let mut world = crashed_after_a_block(true);

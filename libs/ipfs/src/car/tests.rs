@@ -68,7 +68,7 @@ fn a_stream_may_end_behind_a_block_and_nowhere_else() {
 }
 
 #[test]
-fn a_link_of_version_0_names_its_block_so() {
+fn cidv0_is_written_in_its_original_form() {
     let old: Cid = "Qmf412jQZiuVUtdgnB36FXFX7xg5V6KEbSJ4dpQuhkLyfD".parse().unwrap();
     let new: Cid = old.to_string().parse().unwrap();
     let beginning = |cid: &Cid| section(cid, b"").first_chunk::<3>().copied();
@@ -78,7 +78,7 @@ fn a_link_of_version_0_names_its_block_so() {
 }
 
 #[test]
-fn what_is_no_stream_of_blocks_is_refused() {
+fn invalid_block_stream_is_rejected() {
     let behind_header =
         |bytes: &[u8]| read([&header(&blocks()[0].0)[..], bytes]).expect_err("it is no block");
     let mut announced = Vec::new();
@@ -136,7 +136,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_stream_or_none(bytes: Vec<u8>, has_header: bool) {
+    fn arbitrary_bytes_yield_only_verified_blocks(bytes: Vec<u8>, has_header: bool) {
         let header = if has_header { header(&blocks()[0].0) } else { Vec::new() };
         if let Ok((read, _)) = read([&header[..], &bytes]) {
             prop_assert!(read.iter().all(|(cid, block)| cid.verifies(block)));

@@ -26,7 +26,7 @@ fn cid(text: &str) -> Cid {
 }
 
 #[test]
-fn a_cid_is_one_in_whatever_base_it_is_written() {
+fn cid_parses_the_same_in_every_base() {
     for text in HELLO {
         assert_eq!(cid(text).to_string(), HELLO[0], "{text}");
         assert!(Cid::is_cid_path_segment(text), "{text}");
@@ -52,7 +52,7 @@ fn both_versions_are_equal_and_are_written_as_they_were() {
 }
 
 #[test]
-fn other_hashes_verify_and_short_content_stands_in_its_cid() {
+fn other_hash_functions_verify_and_identity_cids_inline_content() {
     let by_others = [
         "bafkr4igxjga67jykbseaxdmmdgc5a5o3zp3htom2l6mrjznk7fvyggu6eq",
         "bafk2bzaceaswza5ss4iu2ia3galz6pyo6dfm5f4dmiw2lf2de22dmf4k533ba",
@@ -68,7 +68,7 @@ fn other_hashes_verify_and_short_content_stands_in_its_cid() {
 }
 
 #[test]
-fn what_is_almost_a_cid_is_refused() {
+fn malformed_cid_is_rejected() {
     let sha2_512 = format!("bafkrgq{}", "a".repeat(103));
     let short = format!("bafkref{}", "a".repeat(33));
     let inline = |bytes: usize| Multihash::new(IDENTITY_HASH_CODE, &vec![0; bytes]).err();
@@ -97,7 +97,7 @@ fn what_is_almost_a_cid_is_refused() {
 }
 
 #[test]
-fn what_other_things_are_called_is_no_cid() {
+fn other_identifiers_do_not_parse_as_cids() {
     let others = [
         "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8",
         "6XUOE-Q5-nAXHRifN6n9nomVDtHZQbGuAkW3PjlBuKoBAQDQAA",
@@ -123,7 +123,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_that_are_a_cid_are_the_only_ones_of_it(
+    fn any_accepted_cid_bytes_round_trip(
         digest in prop::collection::vec(any::<u8>(), 0..40),
         codec in prop_oneof![Just(0x55_u8), Just(0x70), 0..0x80_u8],
         function in prop_oneof![Just(0_u8), Just(0x12), Just(0x1e)],
@@ -139,7 +139,9 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_a_cid_or_none(text in "[bzkfumvBKFVQ]?[0-9A-Za-z_/+-]{0,80}|\\PC{0,40}") {
+    fn any_accepted_cid_text_round_trips(
+        text in "[bzkfumvBKFVQ]?[0-9A-Za-z_/+-]{0,80}|\\PC{0,40}",
+    ) {
         if let Ok(cid) = text.parse::<Cid>() {
             prop_assert_eq!(cid.to_string().parse::<Cid>(), Ok(cid));
         }

@@ -76,7 +76,7 @@ fn list(blocks: &Blocks, root: &Cid) -> BTreeMap<String, Cid> {
 // of 174 and 175 chunks.
 
 #[test]
-fn files_have_the_cids_that_others_find() {
+fn file_cids_match_reference_vectors() {
     let known = [
         (0, "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku"),
         (1, "bafkreidogqfzz75tpkmjzjke425xqcrmpcib2p5tg44hnbirumdbpl5adu"),
@@ -96,7 +96,7 @@ fn files_have_the_cids_that_others_find() {
 }
 
 #[test]
-fn folders_have_the_cids_that_others_find() {
+fn folder_cids_match_reference_vectors() {
     let mut size = 0;
     let inner = folder(&[entry("\u{fc}", &pattern(3))], &mut |_, block| size += block.len());
     assert_eq!(inner.to_string(), "bafybeiarmjtn7vencbmatvwicdbbhy23edzwxues5h2nimha2fhsgs7at4");
@@ -111,7 +111,7 @@ fn folders_have_the_cids_that_others_find() {
 }
 
 #[test]
-fn a_folder_is_divided_as_others_do_and_every_name_is_found() {
+fn sharded_folder_matches_the_reference_cid_and_finds_every_name() {
     let entries: Vec<_> =
         (0..1000).map(|n| entry(&format!("{n}.txt"), n.to_string().as_bytes())).collect();
     let mut blocks = Blocks::new();
@@ -125,7 +125,7 @@ fn a_folder_is_divided_as_others_do_and_every_name_is_found() {
 }
 
 #[test]
-fn a_folder_is_divided_when_its_names_and_cids_pass_256_kib() {
+fn folder_is_sharded_when_names_and_cids_exceed_256_kib() {
     let known = [
         (3971, "bafybeihcqgpwzmwtm6dj7s5rdwfzj3qtneembf4fyzfpa3wx3aty642zge"),
         (3972, "bafybeie3lxvyo7udwpxzdo66tigsiwftu7rx4bmzembgh7all3aku56b7i"),
@@ -137,7 +137,7 @@ fn a_folder_is_divided_when_its_names_and_cids_pass_256_kib() {
 }
 
 #[test]
-fn names_that_cannot_be_told_apart_end_the_division() {
+fn indistinguishable_names_stop_sharding() {
     let entries = [entry("same", b"1"), entry("same", b"2")];
     let mut blocks = Blocks::new();
     let root = sharded(&entries, &mut |cid, block| drop(blocks.insert(cid, block)));
@@ -173,7 +173,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_is_in_a_divided_folder_is_found_and_nothing_else(
+    fn sharded_folder_finds_exactly_its_entries(
         names in prop::collection::btree_set("[a-z]{1,2}|\\PC{1,20}", 0..60),
         other in "[a-z]{1,2}",
     ) {

@@ -47,7 +47,7 @@ fn a_leaf_of_version_0_is_a_file() {
 }
 
 #[test]
-fn a_range_is_divided_among_own_bytes_and_parts() {
+fn range_is_split_into_inline_bytes_and_child_blocks() {
     let Ok(Node::File(file)) = read(block(&["", "", ""], &file(18, &[10, 0, 5]))) else {
         panic!("it is a file")
     };
@@ -98,7 +98,7 @@ fn modes_times_and_packed_sizes_are_understood() {
 }
 
 #[test]
-fn what_does_not_add_up_is_refused() {
+fn inconsistent_node_is_rejected() {
     let cases = [
         (block(&[""], &file(3, &[])), InvalidNode::Sizes),
         (block(&[], &file(4, &[1])), InvalidNode::Sizes),
@@ -154,7 +154,7 @@ fn blocks_and_their_lists_have_limits() {
 }
 
 #[test]
-fn folders_are_divided_by_a_power_of_two_up_to_1024() {
+fn shard_fanout_must_be_a_power_of_two_up_to_1024() {
     for (fanout, name) in [(8, "7a"), (16, "Fa"), (256, "FFa"), (1024, "3FFa")] {
         let Ok(Node::Shard(read)) = read(block(&[name], &shard(fanout))) else {
             panic!("{fanout}")
@@ -177,7 +177,7 @@ fn folders_are_divided_by_a_power_of_two_up_to_1024() {
 }
 
 #[test]
-fn a_way_without_end_ends_with_the_hash() {
+fn shard_path_ends_when_the_hash_bits_run_out() {
     let slots: Vec<_> = (0..8).map(|slot| slot.to_string()).collect();
     let names: Vec<_> = slots.iter().map(String::as_str).collect();
     let Ok(Node::Shard(shard)) = read(block(&names, &shard(8))) else { panic!("it is a shard") };
@@ -211,7 +211,7 @@ fn is_sound(node: &Node) -> bool {
 
 proptest! {
     #[test]
-    fn a_damaged_block_is_a_node_or_none(
+    fn corrupted_block_is_rejected_or_a_valid_node(
         mut block in blocks(),
         at: prop::sample::Index,
         taken in 0_usize..4,
@@ -226,7 +226,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_node_or_none(bytes: Vec<u8>, is_data: bool) {
+    fn arbitrary_bytes_are_rejected_or_a_valid_node(bytes: Vec<u8>, is_data: bool) {
         let block = if is_data { dag_pb::encode_node(&[], &bytes) } else { bytes };
         if let Ok(node) = read(block) {
             prop_assert!(is_sound(&node), "{node:?}");

@@ -53,7 +53,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn reading_pieces_is_reading_the_whole_with_zeros_behind(
+        fn read_matches_the_concatenated_slices_padded_with_zeros(
             slices in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..20), 0..6),
             offset in 0usize..150,
             length in 0usize..150,

@@ -1,9 +1,10 @@
 //! Every answer of an aggregator that is not the blob.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
-use http::{HeaderMap, Response, StatusCode, header};
+use http::{HeaderMap, Response, StatusCode};
 use serde::Deserialize;
+use wcdn_types::parse_retry_after;
 
 use crate::{
     http::{
@@ -190,6 +191,7 @@ impl AggregatorError {
 
     /// What an answer says that is no success.
     pub fn from_parts(status: StatusCode, headers: &HeaderMap, body: &str) -> Self {
+        let retry_after = parse_retry_after(headers, SystemTime::now());
         let (reason, message) = reason(body);
         match (status.as_u16(), reason.as_str()) {
             (400, "INVALID_BYTE_RANGE") | (416, _) => Self::RangeNotSatisfiable,
@@ -199,11 +201,11 @@ impl AggregatorError {
             (404, "QUILT_PATCH_NOT_FOUND") => Self::PatchNotFound,
             (404, "OBJECT_ID_RESOLUTION_FAILED") => Self::ObjectNotFound,
             (404, _) => Self::UnknownPath,
-            (429, _) => Self::TooManyRequests { retry_after: retry_after(headers) },
+            (429, _) => Self::TooManyRequests { retry_after },
             (451, _) => Self::Blocked,
             (500, _) => Self::Internal { reason },
-            (503, "BLOB_UNAVAILABLE") if retry_after(headers).is_none() => Self::BlobUnavailable,
-            (503, _) => Self::Unavailable { retry_after: retry_after(headers) },
+            (503, "BLOB_UNAVAILABLE") if retry_after.is_none() => Self::BlobUnavailable,
+            (503, _) => Self::Unavailable { retry_after },
             (502 | 504 | 520..=530, _) => Self::Gateway { status },
             _ => Self::Unexpected { status },
         }
@@ -284,10 +286,4 @@ pub(super) fn reason(body: &str) -> (String, String) {
         }
         Err(_) => (String::new(), body.chars().take(200).collect()),
     }
-}
-
-/// Seconds; the date form is not used by anything that stands before an aggregator.
-fn retry_after(headers: &HeaderMap) -> Option<Duration> {
-    let seconds = headers.get(header::RETRY_AFTER)?.to_str().ok()?.trim().parse().ok()?;
-    Some(Duration::from_secs(seconds))
 }

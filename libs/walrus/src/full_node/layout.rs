@@ -112,7 +112,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_is_written_into_it_no_shard_is_beyond_the_last(at in 0_usize..400, bytes: Vec<u8>) {
+        fn corrupted_field_never_yields_an_out_of_range_shard(at in 0_usize..400, bytes: Vec<u8>) {
             let mut field = field("00", "00", "00 9a02");
             field.iter_mut().skip(at).zip(bytes).for_each(|(place, byte)| *place = byte);
             if let Some(StakingState { n_shards, committee, previous, .. }) = StakingState::from_bcs(&field) {
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_that_there_is_not_makes_the_field_unsound() {
+    fn out_of_range_shard_invalidates_the_field() {
         let mut field = field("00", "00", "00 9a02");
         let shard = field.windows(2).rposition(|two| two == [2, 0]).unwrap();
         field[shard..shard + 2].copy_from_slice(&1000_u16.to_le_bytes());
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_operator_says_of_a_node_is_read_as_it_is_written() {
+    fn operator_supplied_node_info_is_parsed_verbatim() {
         let pool = |state: &str, next: &str, inner: &str| {
             hex(&format!(
                 "{id} {state} {numbers} 05 4e6f646520 {inner} 0b 612e6578616d706c653a31
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn the_version_stands_behind_the_id() {
+    fn contract_version_is_read_after_the_id() {
         let staking = hex(&format!("{} 0400000000000000 {} 00", filled("a1"), filled("b2")));
         assert_eq!(read_contract_version(&staking), Some(4));
         assert_eq!(read_contract_version(&staking[..39]), None);

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leads_inside_is_not_public() {
+    fn internal_addresses_are_not_public() {
         for text in [
             "0.0.0.0",
             "10.1.2.3",
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_internet_has_is_public() {
+    fn internet_addresses_are_public() {
         for text in [
             "1.1.1.1",
             "67.220.194.10",
@@ -115,7 +115,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_address_in_another_form_is_as_public_as_it_is_itself(bytes: [u8; 4]) {
+        fn nat64_and_6to4_addresses_follow_the_embedded_ipv4_address(bytes: [u8; 4]) {
             let v4 = Ipv4Addr::from(bytes);
             let [a, b, c, d] = bytes.map(u16::from);
             let (high, low) = (a << 8 | b, c << 8 | d);

@@ -26,7 +26,7 @@ use wcdn_types::{
 use super::{MAX_PATH_BYTES, OwnedBlob};
 use crate::bcs::Reader;
 
-/// The header that locates a file in a quilt: `0x` and the last five bytes of its patch ID.
+/// The header that locates a file in a quilt: the last five bytes of its patch ID in hex, with or without `0x`.
 const PATCH_HEADER: &str = "x-wal-quilt-patch-internal-id";
 
 pub(super) fn site_name(site: &[u8]) -> Option<String> {
@@ -92,7 +92,8 @@ fn content_id(blob_id: [u8; 32], headers: &[WalrusHeader]) -> Option<Vec<u8>> {
     let mut id = blob_id.to_vec();
     let patch = headers.iter().find(|header| header.name.eq_ignore_ascii_case(PATCH_HEADER));
     if let Some(patch) = patch {
-        let digits = patch.value.strip_prefix("0x").or_else(|| patch.value.strip_prefix("0X"))?;
+        let digits = ["0x", "0X"].iter().find_map(|prefix| patch.value.strip_prefix(prefix));
+        let digits = digits.unwrap_or(&patch.value);
         id.extend(HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok()?);
         QuiltPatchId::try_from(id.as_slice()).ok()?;
     }

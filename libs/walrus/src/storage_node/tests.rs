@@ -36,13 +36,13 @@ async fn ask(status: &str, body: &[u8]) -> Result<SliverHashes, StorageNodeError
 }
 
 #[tokio::test]
-async fn hashes_come_proved() {
+async fn valid_metadata_is_verified_and_returned() {
     let expected = hashes("walrus");
     assert_eq!(ask("200 OK", &expected.to_bcs()).await.unwrap(), expected);
 }
 
 #[tokio::test]
-async fn what_is_not_of_the_blob_is_refused_whatever_it_says_of_itself() {
+async fn data_from_another_blob_is_rejected_whatever_it_claims() {
     let (right, other) = (hashes("walrus"), hashes("seal"));
     let mut claims = other.to_bcs();
     claims[..32].copy_from_slice(&right.to_bcs()[..32]);
@@ -61,7 +61,7 @@ async fn what_is_not_of_the_blob_is_refused_whatever_it_says_of_itself() {
 }
 
 #[tokio::test]
-async fn what_is_said_of_the_blob_is_told_from_what_befalls_the_node() {
+async fn blob_errors_are_distinguished_from_node_failures() {
     assert!(ask("404 Not Found", b"{}").await.unwrap_err().is_about_blob());
     assert!(ask("451 Withheld", b"{}").await.unwrap_err().is_about_blob());
     for status in ["500 Broken", "503 Away", "429 Busy", "302 Elsewhere"] {

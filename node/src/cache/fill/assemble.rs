@@ -3,6 +3,7 @@
 use std::{
     ops::Range,
     sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
 };
 
 use wcdn_walrus::SliverHashes;
@@ -11,6 +12,7 @@ use super::{
     error::FillError,
     failover::Failover,
     from_peers::{Route, Wanted},
+    hedge::PendingRequest,
     receive::PartialBody,
     task::Task,
     upstream::{Download, Opened, Upstream, UpstreamError},
@@ -22,6 +24,7 @@ use crate::{
         attempt::{AttemptError, ByteRange},
     },
     peer::{attestation::Attestation, error::PeerError},
+    storage_nodes::PendingHashes,
 };
 
 /// An origin that gave this much before it failed did more good than harm.
@@ -55,8 +58,8 @@ pub(super) struct Source {
 pub(super) enum Stop {
     /// It is too large to hold.
     Large { total: u64 },
-    /// It is so large that it is better had by ranges, which can be proved.
-    Ranges(Arc<SliverHashes>),
+    /// It is faster to fetch with parallel range requests. Holds the request that is already in flight, if any.
+    Ranges(Arc<SliverHashes>, Option<PendingRequest>),
     /// It cannot be had.
     Failed(FillError),
 }
@@ -80,15 +83,21 @@ impl Task {
         failover: &mut Failover,
     ) -> Result<Assembly, Stop> {
         let mut partial: Option<PartialBody> = None;
+        let mut has_split = false;
         loop {
             let is_begun = partial.is_some();
             if failover.is_alone() && partial.take().is_some() {
                 self.restart(failover)?;
             }
             let before = got(&partial);
-            let wanted = Wanted { got: before, is_begun, range: self.wanted(&partial) };
+            let may_split = !has_split && partial.as_ref().is_none_or(|it| it.rows.is_some());
+            let wanted = Wanted { got: before, is_begun, may_split, range: self.wanted(&partial) };
             match self.open_next(route, failover, wanted).await {
-                Err(Stop::Ranges(hashes)) => self.receive_ranges(hashes, &mut partial).await?,
+                Err(Stop::Ranges(hashes, first)) => {
+                    has_split = true;
+                    failover.has_length(hashes.length());
+                    Box::pin(self.receive_ranges(hashes, first, &mut partial)).await?;
+                }
                 opened => {
                     let (upstream, received) = match opened? {
                         Ok(download) => {
@@ -118,11 +127,15 @@ impl Task {
         failover: &mut Failover,
         wanted: Wanted,
     ) -> Result<Opened, Stop> {
-        self.charge.spend();
         self.asked.get_or_init(|| self.shared.cache.log().positions.known());
-        if self.fill.key.part != Part::Beginning {
-            self.coming();
+        let pending_hashes = (self.fill.key.part != Part::Beginning).then(|| self.coming());
+        let pending_hashes = pending_hashes.flatten().filter(|_| wanted.may_split);
+        let is_parallel = |hashes: &Arc<SliverHashes>| self.is_parallel(hashes.length());
+        if let Some(hashes) = pending_hashes.and_then(PendingHashes::now).filter(is_parallel) {
+            return Err(Stop::Ranges(hashes, self.handed_over.lock().take()));
         }
+        self.charge.spend();
+        self.handed_over.lock().take();
         let permit = match (failover.next(), failover.undisputed_length()) {
             (Ok(permit), _) => permit,
             // The others cannot be asked: whoever is left says that it is large.
@@ -131,12 +144,25 @@ impl Task {
             }
             (Err(error), _) => return Err(error.into()),
         };
+        let is_first = wanted.may_split && !wanted.is_begun;
+        let (is_whole_blob, sent_at) = (wanted.range.is_none(), tokio::time::Instant::now());
+        let mut request = Some(self.send(permit, wanted.range.clone()));
         let opened = tokio::select! {
             biased;
-            opened = self.open(permit, failover, wanted.range) => opened,
-            hashes = self.hashes_for_ranges(), if !wanted.is_begun => {
-                return Err(Stop::Ranges(hashes));
+            opened = self.await_head(&mut request, failover, wanted.range) => opened,
+            hashes = self.hashes_for_ranges(), if is_first => return Err(Stop::Ranges(hashes, request)),
+        };
+        let opened = match (opened, pending_hashes) {
+            (Ok(download), Some(pending)) if is_first && self.is_parallel(download.total()) => {
+                match pending.wait_until_overdue(Duration::ZERO).await.filter(is_parallel) {
+                    Some(hashes) => {
+                        let first = PendingRequest::opened(download, sent_at, is_whole_blob);
+                        return Err(Stop::Ranges(hashes, Some(first)));
+                    }
+                    None => Ok(download),
+                }
             }
+            (opened, _) => opened,
         };
         Ok(opened
             .map(Download::Origin)

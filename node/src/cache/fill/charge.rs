@@ -24,6 +24,10 @@ impl FillCharge {
         Self { account: account.clone(), charge: OnceLock::new() }
     }
 
+    pub(super) fn account(&self) -> &Account {
+        &self.account
+    }
+
     /// Takes the charge, once.
     ///
     /// # Errors

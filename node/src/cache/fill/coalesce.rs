@@ -1,12 +1,13 @@
 //! What a request does that missed: it joins, waits, and begins anew where an event overtook the fill.
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 use tokio::time::Instant;
 
 use super::{
     Fills, Joined, Reader, Ready, Shared,
     error::FillError,
+    reads::WHOLE_BODY,
     request::{FillRequest, FillSource},
 };
 use crate::{
@@ -59,7 +60,22 @@ impl Fills {
         patience: Duration,
     ) -> Result<Obtained, Arc<FillError>> {
         let request = FillRequest::for_viewer(key, total, &self.way);
-        self.obtain_as(&request, account, want, patience).await
+        self.obtain_as(&FillRequest { read: Some(WHOLE_BODY), ..request }, account, want, patience)
+            .await
+    }
+
+    /// Like [`Self::obtain`] for a range request. The fill fetches `range` first.
+    pub(crate) async fn obtain_range(
+        &self,
+        key: Key,
+        total: Option<u64>,
+        account: &Account,
+        range: Range<u64>,
+        patience: Duration,
+    ) -> Result<Obtained, Arc<FillError>> {
+        let request = FillRequest::for_viewer(key, total, &self.way);
+        let request = FillRequest { read: Some(range), is_range_request: true, ..request };
+        self.obtain_as(&request, account, Want::Beginning, patience).await
     }
 
     /// The same for a peer: no other peer is asked, and what is older than it may serve is fetched
@@ -72,7 +88,7 @@ impl Fills {
         ask: &Ask,
         account: &Account,
     ) -> Result<Obtained, Arc<FillError>> {
-        let Ask { key, total, least, patience, .. } = *ask;
+        let Ask { key, total, least, patience, start, .. } = *ask;
         let request = FillRequest {
             key,
             total,
@@ -80,6 +96,8 @@ impl Fills {
             is_from_peer: true,
             is_retry: false,
             source: FillSource::Walrus,
+            read: Some(start..WHOLE_BODY.end),
+            is_range_request: false,
         };
         self.obtain_as(&request, account, Want::Beginning, patience).await
     }
@@ -94,14 +112,15 @@ impl Fills {
         let end = Instant::now() + patience;
         for attempt in 0..MAX_OVERTAKEN {
             let request = &FillRequest { is_retry: attempt > 0, ..request.clone() };
-            let (mut reader, collapsed) = match self.join_for(request, account).map_err(Arc::new)? {
-                Joined::Reader { reader, collapsed } => (reader, collapsed),
-                Joined::Hit(entry) if entry.record().token < request.min_position => {
-                    self.shared.cache.remove(&request.key);
-                    continue;
-                }
-                Joined::Hit(entry) => return Ok(Obtained::Hit(entry)),
-            };
+            let (mut reader, collapsed) =
+                match self.join_for(request, account, None).map_err(Arc::new)? {
+                    Joined::Reader { reader, collapsed } => (reader, collapsed),
+                    Joined::Hit(entry) if entry.record().token < request.min_position => {
+                        self.shared.cache.remove(&request.key);
+                        continue;
+                    }
+                    Joined::Hit(entry) => return Ok(Obtained::Hit(entry)),
+                };
             let left = end.saturating_duration_since(Instant::now());
             let ready = match want {
                 Want::Beginning => reader.ready(left).await,

@@ -39,7 +39,7 @@ pub enum FillError {
         tried: Tried,
     },
     /// No answer came in the time a viewer is kept waiting.
-    #[error("no origin responded within {waited:?}: {tried}")]
+    #[error("no origin responded within {waited:.1?}: {tried}")]
     Slow {
         /// How long the viewer waited.
         waited: Duration,

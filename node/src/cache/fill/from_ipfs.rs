@@ -44,7 +44,7 @@ impl Task {
         let opened = body.open().await.map_err(|error| self.map_ipfs_error(error))?;
         let rows = match self.is_verified_by_cid() {
             true => Ok(None),
-            false => self.row_verifier_for(opened.size()).await,
+            false => self.hashes_for_streaming(opened.size()).await,
         };
         let partial = rows.and_then(|rows| self.begin(opened.size(), rows));
         let mut partial = partial.map_err(|failure| self.stop_reason(failure))?;
@@ -60,7 +60,7 @@ impl Task {
         {
             match partial.rows {
                 Some(_) => {
-                    let verified = self.verify_rows(&mut partial, &bytes).await;
+                    let verified = self.verify_rows(&mut partial, bytes).await;
                     verified.map_err(|failure| self.stop_reason(failure))?;
                 }
                 None => self.append(&mut partial, &bytes),

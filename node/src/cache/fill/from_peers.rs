@@ -42,6 +42,8 @@ pub(super) struct Wanted {
     pub(super) got: u64,
     /// Whether a body was begun.
     pub(super) is_begun: bool,
+    /// Whether the rest may be fetched with parallel range requests.
+    pub(super) may_split: bool,
     /// Where in the blob the rest lies, as an origin is asked; `None` for all of it.
     pub(super) range: Option<ByteRange>,
 }
@@ -51,6 +53,11 @@ pub(super) struct Wanted {
 const SHARE: u32 = 2;
 
 impl Route {
+    /// Returns the peer that is asked first.
+    pub(super) fn first(&self) -> Option<Arc<Peer>> {
+        self.waiting.front().cloned()
+    }
+
     /// Asks nobody any more.
     pub(super) fn clear(&mut self) {
         self.waiting.clear();
@@ -111,7 +118,11 @@ impl Task {
     ) -> Result<Opened, Stop> {
         let mut first = Box::pin(self.ask(peer, wanted.got));
         let early = match peers.patience() {
-            Some(patience) => timeout(patience, first.as_mut()).await.ok(),
+            Some(patience) => {
+                // Most of a peer's responses are hits, but this one may be waiting for an origin.
+                let miss = self.shared.pool.fastest().latency * 3 / 2;
+                timeout(patience.max(miss), first.as_mut()).await.ok()
+            }
             None => Some(first.as_mut().await),
         };
         match early {
@@ -146,7 +157,7 @@ impl Task {
                     Ok(Err((Upstream::Origin(origin), UpstreamError::Origin(error)))) => {
                         failover.failed(&origin, &error);
                     }
-                    Err(stop @ Stop::Ranges(_)) => return Err(stop),
+                    Err(stop @ Stop::Ranges(..)) => return Err(stop),
                     // A peer was noted where it was asked. Without origins the first is all there is.
                     Ok(Err(_)) | Err(_) => {}
                 }
@@ -156,7 +167,7 @@ impl Task {
         }
     }
 
-    async fn ask(&self, peer: Arc<Peer>, got: u64) -> Opened {
+    pub(super) async fn ask(&self, peer: Arc<Peer>, got: u64) -> Opened {
         let (log, key) = (self.shared.cache.log(), self.fill.key);
         let least = log.removed.least(&key.id).max(self.least);
         let ask = Ask {

@@ -1,313 +1,383 @@
-//! Scheduling of a parallel download: which row of a blob to request next, and from which origin.
+//! Scheduling of a parallel download: which blocks of a body to request next, and from which origin.
+//!
+//! A *run* is one request for consecutive blocks. This module does no I/O and reads no clock.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    ops::Range,
-    sync::Arc,
-    time::Duration,
-};
+mod origins;
+mod priority;
+mod run;
 
-use bytes::Bytes;
+use std::{ops::Range, time::Duration};
+
 use tokio::time::Instant;
-use wcdn_types::BlobId;
-use wcdn_walrus::SliverHashes;
 
-use super::ranges::{PieceFailure, PieceResult};
-use crate::origin::{
-    Need, Origin, Permit,
-    attempt::{AttemptError, time_to_read},
+pub(super) use self::origins::OriginStatus;
+use self::{
+    origins::OriginState,
+    priority::{Needed, RAMP_FACTOR},
+    run::Run,
 };
+use crate::origin::speed::{MAX_RUN_BYTES, MIN_RUN_BYTES, Speed};
 
-/// Byte range of one row in the blob. The last piece of a body may cover only the start of its row.
-pub(super) type RowRange = Range<u64>;
-
-/// Download state of a body's rows, and the origins that serve them.
-pub(super) struct DownloadPlan {
-    loads: Vec<OriginLoad>,
-    queued: VecDeque<RowRange>,
-    /// Pieces in flight, with their start times.
-    in_flight: Vec<(RowRange, Instant)>,
-    /// Verified pieces by offset, buffered until all earlier pieces have arrived.
-    received: BTreeMap<u64, Vec<Bytes>>,
-    /// Offset of the first byte not yet delivered.
-    next_offset: u64,
-    /// Pieces that no origin appears able to serve.
-    missing: Vec<RowRange>,
-    deadlines: PieceDeadlines,
-}
-
-/// An origin and its share of this download.
-struct OriginLoad {
-    origin: Arc<Origin>,
-    in_flight: usize,
-    /// Number of consecutive late pieces.
-    consecutive_late: usize,
-}
-
-/// Maximum concurrent piece requests per origin.
-const MAX_PIECES_PER_ORIGIN: usize = 4;
-
-/// Consecutive late pieces after which an origin is dropped. Storage nodes that are down explain a few, but not this
-/// many.
-const MAX_CONSECUTIVE_LATE_PIECES: usize = 16;
-
-/// Minimum time before a piece is late and storage nodes are asked for it. A cold read through an
-/// aggregator takes about 2.3 s on mainnet, however fast its cache hits are.
-const MIN_LATE_PIECE_THRESHOLD: Duration = Duration::from_secs(3);
-
-/// Maximum latency assumed from earlier requests, which include reads of whole large blobs.
-const MAX_INITIAL_LATENCY_ESTIMATE: Duration = Duration::from_secs(4);
-
-/// A piece is late after this multiple of the recent peak latency.
-const LATE_PIECE_LATENCY_MULTIPLIER: u32 = 2;
-
-/// Deadlines for pieces, derived from the measured latency of the origins.
+/// The download state of a body's blocks, and the runs in flight.
 #[derive(Debug)]
-struct PieceDeadlines {
-    /// Peak-EWMA of the time that a piece takes.
-    latency: Duration,
-    /// Whether a piece of this body has arrived. Until then, `latency` comes from earlier requests.
-    is_measured: bool,
-    floor: Duration,
+pub(super) struct Plan {
+    layout: Layout,
+    blocks: Vec<BlockState>,
+    runs: Vec<Run>,
+    origins: Vec<OriginState>,
+    next_id: RunId,
+    can_recover: bool,
+    /// Number of runs that may still be given priority.
+    priority_runs_left: u32,
 }
 
-impl PieceDeadlines {
-    fn new(prior_latency: Duration, piece_length: u64) -> Self {
-        Self {
-            latency: prior_latency.min(MAX_INITIAL_LATENCY_ESTIMATE),
-            is_measured: false,
-            floor: MIN_LATE_PIECE_THRESHOLD + time_to_read(piece_length),
-        }
-    }
-
-    fn late_piece_threshold(&self) -> Duration {
-        (self.latency * LATE_PIECE_LATENCY_MULTIPLIER).max(self.floor)
-    }
-
-    /// Returns the time after which a request is cancelled. The first requests get longer, so that
-    /// the latency of slow origins can be measured.
-    fn timeout(&self) -> Duration {
-        if self.is_measured { self.late_piece_threshold() } else { self.late_piece_threshold() * 2 }
-    }
-
-    fn record_arrival(&mut self, elapsed: Duration) {
-        self.latency = self.average_latency_with_sample(elapsed).max(elapsed);
-        self.is_measured = true;
-    }
-
-    /// Raises the deadlines gradually. One timeout is usually a storage node that is down, but a
-    /// series means that the origins have become slower.
-    fn record_timeout(&mut self, waited: Duration) {
-        self.latency = self
-            .average_latency_with_sample(waited)
-            .min(self.latency.max(MAX_INITIAL_LATENCY_ESTIMATE));
-    }
-
-    fn average_latency_with_sample(&self, sample: Duration) -> Duration {
-        (self.latency * 7 + sample) / 8
-    }
+/// The shape of a body.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Layout {
+    pub(super) length: u64,
+    pub(super) block_len: u64,
+    /// Whether the body is one slice of a blob. Its neighbors are downloaded in parallel with it.
+    pub(super) is_slice: bool,
+    /// Whether the body has the blob's first bytes, which every response needs for its media type.
+    pub(super) starts_blob: bool,
 }
 
-impl DownloadPlan {
-    /// Plans the download of `body`, which must start at a row boundary, from these origins.
-    pub(super) fn new(hashes: &SliverHashes, body: &Range<u64>, origins: Vec<Arc<Origin>>) -> Self {
-        let load = |origin| OriginLoad { origin, in_flight: 0, consecutive_late: 0 };
-        let step = hashes.row_len() as u64;
-        let pieces = (0..).map(|n| body.start + n * step).take_while(|start| *start < body.end);
-        let piece = |start| start..body.end.min(start + step);
-        let origins = origins.into_iter().filter(|origin| origin.aggregator().has_byte_range());
-        let loads: Vec<_> = origins.map(load).collect();
-        let latency = loads.iter().filter_map(|load| load.origin.expected_latency()).max();
+pub(super) type RunId = u32;
+
+/// A run to request.
+#[derive(Debug)]
+pub(super) struct Request<P> {
+    pub(super) id: RunId,
+    pub(super) permit: P,
+    /// Byte range in the body.
+    pub(super) range: Range<u64>,
+}
+
+/// The reason that a run failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Failure {
+    /// The origin cannot read the rows, probably because their storage nodes are down.
+    RowsUnavailable,
+    /// The origin may serve another request.
+    Transient,
+    /// The origin does not serve this blob, or sent corrupt data.
+    Permanent,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum BlockState {
+    Missing,
+    /// An origin failed to read it in time, so storage nodes are next.
+    Overdue,
+    Recovering,
+    Done,
+}
+
+/// Time in which a nearby origin responds to the first request, so that no other request is needed.
+const HEAD_START: Duration = Duration::from_millis(100);
+
+/// Maximum concurrent runs of one download, excluding those with priority.
+const MAX_RUNS: usize = 18;
+
+/// Maximum runs with priority per download; a seek uses up to three. Joining a download costs a client nothing, so
+/// without this limit each of its requests could cause one to an origin.
+const MAX_PRIORITY_RUNS: u32 = 16;
+
+impl Plan {
+    /// Creates a plan for a body. `is_done` returns whether the block at an offset has been received.
+    pub(super) fn new(
+        layout: Layout,
+        is_done: impl Fn(u64) -> bool,
+        origins: impl IntoIterator<Item = OriginStatus>,
+    ) -> Self {
+        let state = |n: u64| match is_done(n * layout.block_len) {
+            true => BlockState::Done,
+            false => BlockState::Missing,
+        };
         Self {
-            loads,
-            queued: pieces.map(piece).collect(),
-            in_flight: Vec::new(),
-            received: BTreeMap::new(),
-            next_offset: body.start,
-            missing: Vec::new(),
-            deadlines: PieceDeadlines::new(latency.unwrap_or_default(), step),
+            layout,
+            blocks: (0..layout.length.div_ceil(layout.block_len)).map(state).collect(),
+            runs: Vec::new(),
+            origins: origins.into_iter().map(OriginState::new).collect(),
+            next_id: 0,
+            can_recover: true,
+            priority_runs_left: MAX_PRIORITY_RUNS,
         }
     }
 
-    /// Returns the next piece to request, with a permit for the least loaded origin.
-    pub(super) fn next_request(&mut self) -> Option<(Permit, RowRange)> {
-        self.queued.front()?;
-        self.loads.sort_by_key(|load| load.in_flight);
-        let has_capacity = |load: &&mut OriginLoad| load.in_flight < MAX_PIECES_PER_ORIGIN;
-        let (load, permit) = self.loads.iter_mut().filter(has_capacity).find_map(|load| {
-            let permit = load.origin.acquire(Need::Part).ok()?;
-            Some((load, permit))
-        })?;
-        load.in_flight += 1;
-        let piece = self.queued.pop_front()?;
-        self.in_flight.push((piece.clone(), Instant::now()));
-        Some((permit, piece))
-    }
-
-    /// Returns the timeout for one piece.
-    pub(super) fn timeout(&self) -> Duration {
-        self.deadlines.timeout()
-    }
-
-    /// Returns whether pieces remain but no origin is left to request them from.
-    pub(super) fn is_stuck(&self) -> bool {
-        self.in_flight.is_empty() && !self.queued.is_empty() && self.loads.is_empty()
-    }
-
-    /// Records the result of a piece request.
-    pub(super) fn record_result(&mut self, id: &BlobId, outcome: PieceResult) {
-        let PieceResult { piece, origin, took, result } = outcome;
-        self.in_flight.retain(|(requested, _)| *requested != piece);
-        let mut loads = self.loads.iter_mut();
-        let load = loads.find(|load| Arc::ptr_eq(&load.origin, &origin));
-        let mut dropped_origin_late = 0;
-        let late = match load {
-            Some(load) => {
-                load.in_flight -= 1;
-                &mut load.consecutive_late
-            }
-            // The origin was dropped while this request was in flight.
-            None => &mut dropped_origin_late,
-        };
-        let (mut is_late, mut lacks_route) = (false, false);
-        if matches!(result, Err(PieceFailure::Timeout)) {
-            self.deadlines.record_timeout(took);
+    /// Adds the request that was sent before the length was known. It is for the body, or for the whole blob.
+    pub(super) fn adopt(&mut self, origin: usize, sent_at: Instant, is_whole_blob: bool) -> RunId {
+        let id = self.add_run(origin, 0..self.blocks.len(), sent_at, true);
+        if is_whole_blob && let Some(run) = self.runs.last_mut() {
+            run.deadline = None;
         }
-        let keep_origin = match result {
-            Ok(slices) => {
-                origin.served();
-                *late = 0;
-                self.deadlines.record_arrival(took);
-                self.add_piece(piece.start, slices);
-                return;
-            }
-            Err(PieceFailure::Corrupt) => {
-                origin.lied(id);
-                false
-            }
-            // It has no `/byte-range`, but may serve the whole blob.
-            Err(PieceFailure::Origin(AttemptError::Refused(error)))
-                if error.is_byte_range_unusable() =>
-            {
-                lacks_route = true;
-                false
-            }
-            Err(PieceFailure::Origin(error)) if !error.may_be_about_blob() => {
-                origin.failed(&error);
-                false
-            }
-            // Storage nodes may be down, which is not the origin's fault.
-            Err(PieceFailure::Timeout | PieceFailure::Origin(_)) => {
-                *late += 1;
-                is_late = true;
-                *late < MAX_CONSECUTIVE_LATE_PIECES
-            }
-        };
-        if !keep_origin {
-            self.loads.retain(|load| !Arc::ptr_eq(&load.origin, &origin));
-        }
-        if self.has_piece(&piece) {
-            return;
-        }
-        if is_late || self.loads.is_empty() && !lacks_route {
-            self.missing.push(piece);
-        } else {
-            self.queued.push_front(piece);
-        }
+        id
     }
 
-    fn has_piece(&self, piece: &RowRange) -> bool {
-        piece.start < self.next_offset || self.received.contains_key(&piece.start)
+    pub(super) fn update_origins(&mut self, statuses: impl IntoIterator<Item = OriginStatus>) {
+        self.origins.iter_mut().zip(statuses).for_each(|(origin, status)| origin.status = status);
     }
 
-    /// Returns whether any piece is unavailable through range requests.
-    pub(super) fn has_unavailable_pieces(&self) -> bool {
-        !self.missing.is_empty()
+    /// Plans the next run for these reads, newest first. `acquire` gets an origin and whether the run has priority, and
+    /// returns a permit if the origin has capacity.
+    pub(super) fn next_request<P>(
+        &mut self,
+        reads: &[Range<u64>],
+        now: Instant,
+        mut acquire: impl FnMut(usize, bool) -> Option<P>,
+    ) -> Option<Request<P>> {
+        if self.runs.iter().any(|run| !run.is_claiming() && now < run.sent_at + HEAD_START) {
+            return None;
+        }
+        let candidates = origins::usable(&self.origins);
+        let best = self.origins[*candidates.first()?].status.speed;
+        let needed = self.needed(reads).into_iter().find(|it| self.is_unplanned(*it, best, now))?;
+        let has_priority = needed.is_awaited || needed.distance.is_some();
+        let mut available = candidates.iter().filter(|n| self.has_capacity(**n, has_priority));
+        let (origin, permit) = available.find_map(|n| Some((*n, acquire(*n, has_priority)?)))?;
+
+        // The new run takes over from here, so the slower ones end before it.
+        let start = needed.block;
+        for run in self.runs.iter_mut().filter(|run| run.is_claiming()) {
+            if run.blocks.contains(&start) {
+                run.blocks.end = start;
+            }
+        }
+        let connections = candidates.iter().map(|n| self.origins[*n].status.speed.connections());
+        let bytes = self.run_bytes(self.origins[origin].status.speed, connections.sum());
+        let bytes = needed.distance.map_or(bytes, |distance| bytes.min(distance * RAMP_FACTOR));
+        let wanted = self.block_index(bytes.next_multiple_of(self.layout.block_len)).max(1);
+        let is_free = |block: &usize| self.is_unplanned(Needed::later(*block), best, now);
+        let free = 1 + (start + 1..self.blocks.len()).take_while(is_free).count();
+        // A short remainder is not worth another request.
+        let end = start + if free <= wanted + wanted / 2 { free } else { wanted };
+        let id = self.add_run(origin, start..end, now, has_priority);
+        self.origins[origin].status.load += 1;
+        self.priority_runs_left -= u32::from(has_priority);
+        Some(Request { id, permit, range: self.offset(start)..self.offset(end) })
     }
 
-    /// Returns the pieces that are missing, late or likely to be late, in offset order.
-    pub(super) fn late_pieces(&self, is_likely: impl Fn(&RowRange) -> bool) -> Vec<RowRange> {
-        let late_after = self.deadlines.late_piece_threshold();
-        let is_late = |(piece, started_at): &&(RowRange, Instant)| {
-            started_at.elapsed() >= late_after || is_likely(piece)
-        };
-        let late = self.in_flight.iter().filter(is_late);
-        let mut late: Vec<_> = late.map(|(piece, _)| piece).chain(&self.missing).cloned().collect();
-        late.retain(|piece| !self.has_piece(piece));
-        late.sort_by_key(|piece| piece.start);
+    /// Marks the runs that have missed their deadline, and returns the origin of each and the time waited.
+    pub(super) fn mark_late_runs(&mut self, now: Instant) -> Vec<(usize, Duration)> {
+        let mut late = Vec::new();
+        for n in 0..self.runs.len() {
+            let run = &self.runs[n];
+            let (origin, sent_at, blocks) = (run.origin, run.sent_at, run.blocks.clone());
+            let block_time = self.origins[origin].status.speed.transfer_time(self.layout.block_len);
+            let others = self.punctual_origins(origin, sent_at);
+            if !run.is_late && run.is_overdue(block_time, others, now) {
+                late.push((origin, now - run.progress_at.unwrap_or(sent_at)));
+                self.runs[n].is_late = true;
+                self.origins[origin].late_runs += 1;
+                if self.reassign(origin, sent_at, blocks) && self.runs[n].head_at.is_some() {
+                    // A slow run would keep overtaking its replacements while they wait for their heads.
+                    self.runs[n].blocks = 0..0;
+                }
+            }
+        }
         late
     }
 
-    /// Returns the time at which the next in-flight piece becomes late.
-    pub(super) fn next_late_at(&self) -> Option<Instant> {
-        let late_after = self.deadlines.late_piece_threshold();
-        let deadlines = self.in_flight.iter().map(|(_, started_at)| *started_at + late_after);
-        deadlines.filter(|deadline| *deadline > Instant::now()).min()
+    /// Takes up to `count` blocks to read from storage nodes, and returns their offsets. Once all origins are late,
+    /// that includes blocks that were never requested.
+    pub(super) fn take_for_recovery(&mut self, reads: &[Range<u64>], count: usize) -> Vec<u64> {
+        let are_all_late =
+            !self.has_usable_origin() && self.origins.iter().any(OriginState::is_late);
+        if !self.can_recover || !are_all_late && !self.has_overdue_blocks() {
+            return Vec::new();
+        }
+        let mut taken = Vec::new();
+        for Needed { block, .. } in self.needed(reads) {
+            let is_planned = self.runs.iter().any(|run| run.claims(block));
+            let is_wanted = match self.blocks[block] {
+                BlockState::Overdue => !is_planned,
+                BlockState::Missing => !is_planned && are_all_late,
+                BlockState::Recovering | BlockState::Done => false,
+            };
+            if is_wanted && taken.len() < count {
+                self.blocks[block] = BlockState::Recovering;
+                taken.push(self.offset(block));
+            }
+        }
+        taken
     }
 
-    /// Adds a verified piece from any source.
-    pub(super) fn add_piece(&mut self, start: u64, slices: Vec<Bytes>) {
-        self.missing.retain(|piece| piece.start != start);
-        if start >= self.next_offset {
-            self.received.insert(start, slices);
+    /// Returns a block that storage nodes did not supply to the origins.
+    pub(super) fn record_unrecovered(&mut self, offset: u64) {
+        let block = self.block_index(offset);
+        if self.blocks[block] == BlockState::Recovering {
+            self.blocks[block] = BlockState::Missing;
         }
     }
 
-    /// Removes and returns the next piece in order, if it has arrived.
-    pub(super) fn pop_in_order(&mut self) -> Option<Vec<Bytes>> {
-        let slices = self.received.remove(&self.next_offset)?;
-        self.next_offset += slices.iter().map(|slice| slice.len() as u64).sum::<u64>();
-        Some(slices)
+    /// Puts back a block that was taken for recovery but could not be started.
+    pub(super) fn defer_recovery(&mut self, offset: u64) {
+        let block = self.block_index(offset);
+        self.blocks[block] = BlockState::Overdue;
+    }
+
+    /// Stops using storage nodes.
+    pub(super) fn disable_recovery(&mut self) {
+        self.can_recover = false;
+        let overdue = self.blocks.iter_mut().filter(|state| **state == BlockState::Overdue);
+        overdue.for_each(|state| *state = BlockState::Missing);
+    }
+
+    pub(super) fn record_head(&mut self, id: RunId, now: Instant) {
+        if let Some(run) = self.runs.iter_mut().find(|run| run.id == id) {
+            run.record_head(&mut self.origins[run.origin], now);
+        }
+    }
+
+    /// Records a verified block from a run or from storage nodes. Returns `false` if it had already arrived.
+    pub(super) fn record_block(&mut self, id: Option<RunId>, offset: u64, now: Instant) -> bool {
+        let block = self.block_index(offset);
+        if let Some(run) = self.runs.iter_mut().find(|run| Some(run.id) == id) {
+            run.record_block(block, &mut self.origins[run.origin], now);
+        }
+        std::mem::replace(&mut self.blocks[block], BlockState::Done) != BlockState::Done
+    }
+
+    /// Removes a failed run, and returns its origin.
+    pub(super) fn record_failure(&mut self, id: RunId, failure: Failure) -> Option<usize> {
+        let run = self.runs.remove(self.runs.iter().position(|run| run.id == id)?);
+        let others = self.runs.iter().filter(|other| other.origin == run.origin).count() as u64;
+        let origin = &mut self.origins[run.origin];
+        match failure {
+            Failure::RowsUnavailable if run.deadline.is_none() => {}
+            Failure::RowsUnavailable => {
+                origin.late_runs += u32::from(!run.is_late);
+                self.reassign(run.origin, run.sent_at, run.blocks);
+            }
+            Failure::Transient => origin.record_failure(others),
+            Failure::Permanent => origin.is_dropped = true,
+        }
+        Some(run.origin)
+    }
+
+    /// Cancels the other runs of an origin that sent corrupt data, so that they are planned again at once.
+    pub(super) fn cancel_runs_of(&mut self, origin: usize) -> Vec<RunId> {
+        self.runs.extract_if(.., |run| run.origin == origin).map(|run| run.id).collect()
+    }
+
+    /// Removes the runs that are complete, or whose next block came from another source. Returns each with its origin
+    /// if it delivered anything.
+    pub(super) fn take_finished_runs(&mut self) -> Vec<(RunId, Option<usize>)> {
+        let is_finished = |run: &mut Run| {
+            run.blocks.is_empty() || self.blocks[run.blocks.start] == BlockState::Done
+        };
+        let finished = self.runs.extract_if(.., is_finished);
+        finished.map(|run| (run.id, (run.delivered > 0).then_some(run.origin))).collect()
+    }
+
+    /// Returns whether no block is expected from a run or from storage nodes.
+    pub(super) fn is_idle(&self) -> bool {
+        self.runs.iter().all(|run| run.is_late && run.head_at.is_none())
+            && !self.blocks.contains(&BlockState::Recovering)
+    }
+
+    /// Returns whether blocks are waiting to be read from storage nodes.
+    pub(super) fn has_overdue_blocks(&self) -> bool {
+        self.blocks.contains(&BlockState::Overdue)
+    }
+
+    /// Returns whether so many of an origin's runs were late that it gets no more.
+    pub(super) fn is_late(&self, origin: usize) -> bool {
+        self.origins[origin].is_late()
+    }
+
+    pub(super) fn has_usable_origin(&self) -> bool {
+        self.origins.iter().any(OriginState::is_usable)
+    }
+
+    fn has_capacity(&self, origin: usize, has_priority: bool) -> bool {
+        let OriginState { status, limit, .. } = &self.origins[origin];
+        let own = self.runs.iter().filter(|run| run.origin == origin);
+        if let Some(limit) = limit {
+            return (own.count() as u64) < *limit;
+        }
+        has_priority
+            || (own.filter(|run| !run.has_priority).count() as u64) < status.speed.connections()
+                && self.runs.iter().filter(|run| !run.has_priority).count() < MAX_RUNS
+    }
+
+    /// Returns the length of a full run. A small blob is spread over all connections.
+    fn run_bytes(&self, speed: Speed, connections: u64) -> u64 {
+        match self.layout.is_slice {
+            true => MAX_RUN_BYTES,
+            false => (self.layout.length / connections).clamp(MIN_RUN_BYTES, speed.run_bytes()),
+        }
+    }
+
+    fn add_run(
+        &mut self,
+        origin: usize,
+        blocks: Range<usize>,
+        sent_at: Instant,
+        has_priority: bool,
+    ) -> RunId {
+        let speed = self.origins[origin].status.speed;
+        let head_timeout =
+            run::head_timeout(speed, self.offset(blocks.end) - self.offset(blocks.start));
+        let id = self.next_id;
+        self.next_id += 1;
+        self.runs.push(Run {
+            id,
+            origin,
+            blocks,
+            delivered: 0,
+            sent_at,
+            head_at: None,
+            progress_at: None,
+            deadline: Some(sent_at + head_timeout),
+            is_late: false,
+            has_priority,
+        });
+        id
+    }
+
+    /// Returns the other origins that have never been late, and have responded to all runs sent until `sent_at`.
+    fn punctual_origins(
+        &self,
+        other_than: usize,
+        sent_at: Instant,
+    ) -> impl Iterator<Item = &OriginState> {
+        let is_pending =
+            move |run: &Run| run.is_claiming() && run.head_at.is_none() && run.sent_at <= sent_at;
+        let origins = self.origins.iter().enumerate().filter(move |(n, origin)| {
+            *n != other_than
+                && origin.is_usable()
+                && origin.status.is_healthy
+                && origin.late_runs == 0
+                && !self.runs.iter().any(|run| run.origin == *n && is_pending(run))
+        });
+        origins.map(|(_, origin)| origin)
+    }
+
+    /// Finds another source for the blocks of a late run. If only its origin is late, other origins get them. Otherwise
+    /// storage nodes are probably down, and the edge decodes the rows itself, which costs much more CPU time.
+    /// Returns whether other origins get them.
+    fn reassign(&mut self, origin: usize, sent_at: Instant, blocks: Range<usize>) -> bool {
+        let late_origins = self.origins.iter().filter(|origin| origin.late_runs > 0).count();
+        if late_origins == 1 && self.punctual_origins(origin, sent_at).next().is_some() {
+            return true;
+        }
+        for state in &mut self.blocks[blocks] {
+            if self.can_recover && *state == BlockState::Missing {
+                *state = BlockState::Overdue;
+            }
+        }
+        false
+    }
+
+    fn block_index(&self, offset: u64) -> usize {
+        usize::try_from(offset / self.layout.block_len).unwrap_or(usize::MAX)
+    }
+
+    fn offset(&self, block: usize) -> u64 {
+        (block as u64 * self.layout.block_len).min(self.layout.length)
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const MS: fn(u64) -> Duration = Duration::from_millis;
-
-    /// A cold read through a mainnet aggregator.
-    const COLD: Duration = Duration::from_millis(2_300);
-
-    #[test]
-    fn a_cold_read_is_never_late_even_after_many_cache_hits() {
-        let mut deadlines = PieceDeadlines::new(Duration::ZERO, 50_000);
-        assert!(deadlines.late_piece_threshold() > COLD);
-        (0..100).for_each(|_| deadlines.record_arrival(MS(5)));
-        assert!(deadlines.late_piece_threshold() > COLD && deadlines.timeout() > COLD);
-        assert!(
-            deadlines.late_piece_threshold() < MS(3_100),
-            "rows that no origin has are still recovered"
-        );
-    }
-
-    #[test]
-    fn deadlines_follow_slow_origins_and_come_back_down() {
-        let mut deadlines = PieceDeadlines::new(MS(3_500), 0);
-        assert_eq!(
-            (deadlines.late_piece_threshold(), deadlines.timeout()),
-            (MS(7_000), MS(14_000))
-        );
-        deadlines.record_arrival(MS(6_000));
-        assert_eq!(
-            (deadlines.late_piece_threshold(), deadlines.timeout()),
-            (MS(12_000), MS(12_000))
-        );
-        (0..30).for_each(|_| deadlines.record_arrival(MS(20)));
-        assert_eq!(deadlines.late_piece_threshold(), MIN_LATE_PIECE_THRESHOLD);
-    }
-
-    #[test]
-    fn only_a_series_of_timeouts_raises_the_deadlines_and_only_to_a_limit() {
-        let mut deadlines = PieceDeadlines::new(Duration::ZERO, 0);
-        deadlines.record_arrival(MS(20));
-        deadlines.record_timeout(deadlines.timeout());
-        assert_eq!(deadlines.late_piece_threshold(), MIN_LATE_PIECE_THRESHOLD);
-        (0..100).for_each(|_| deadlines.record_timeout(deadlines.timeout()));
-        assert_eq!(
-            deadlines.late_piece_threshold(),
-            MAX_INITIAL_LATENCY_ESTIMATE * LATE_PIECE_LATENCY_MULTIPLIER
-        );
-    }
-}
+mod tests;

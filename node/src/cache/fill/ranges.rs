@@ -1,199 +1,351 @@
-//! Parallel download of a large blob from several origins with range requests.
+//! Parallel download of a body from several origins with range requests.
 //!
-//! An aggregator reads a whole blob before it sends the first byte, but for a range it reads only the rows that hold
-//! the range. Requesting a few rows from each of several aggregators adds up their throughput, and the first bytes
-//! arrive immediately. A range that no origin can serve is on storage nodes that are down, so no origin is penalized
-//! for it.
+//! Each request to an aggregator has a high fixed latency, and each connection has a limited rate. The body is therefore
+//! requested in runs of rows, several at once. [`Plan`] decides which; this module sends the requests, verifies the
+//! responses and passes the blocks to readers in any order.
 
-use std::{sync::Arc, time::Duration};
+use std::{future::ready, ops::Range, sync::Arc, time::Duration};
 
-use bytes::Bytes;
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use futures_util::{
+    FutureExt as _, StreamExt as _,
+    future::BoxFuture,
+    stream::{self, BoxStream},
+};
+use tokio::time::{Instant, sleep};
+use tokio_stream::StreamMap;
 use wcdn_walrus::SliverHashes;
 
 use super::{
     assemble::{Stop, Trouble},
     error::FillError,
-    plan::{DownloadPlan, RowRange},
+    hedge::PendingRequest,
+    plan::{Failure, Layout, OriginStatus, Plan, Request, RunId},
     receive::PartialBody,
     recovery::RowRecovery,
-    row_proofs::RowVerifier,
-    slicing::{self, Slicer},
+    row_proofs::{Block, BlockReader, RowVerifier},
     task::Task,
-    upstream::Upstream,
+    upstream::{Upstream, UpstreamError},
 };
 use crate::{
-    entry::Part,
+    entry::{Part, budget::Reservation},
     origin::{
-        Origin, Permit,
+        self, Need, Origin, Permit,
         attempt::{AttemptError, Download},
     },
 };
 
-/// Result of requesting one piece.
-pub(super) struct PieceResult {
-    pub(super) piece: RowRange,
-    pub(super) origin: Arc<Origin>,
-    pub(super) took: Duration,
-    pub(super) result: Result<Vec<Bytes>, PieceFailure>,
+/// Progress of one run.
+enum RunEvent {
+    Head,
+    Block(Block),
+    Failed(Trouble),
 }
 
-/// Reason that a piece request failed.
-pub(super) enum PieceFailure {
-    /// The request timed out.
-    Timeout,
-    /// The bytes failed verification.
-    Corrupt,
-    /// The origin failed.
-    Origin(AttemptError),
+/// The runs in flight for one body.
+struct ParallelDownload<'a> {
+    task: &'a Task,
+    verifier: RowVerifier,
+    origins: Vec<Arc<Origin>>,
+    plan: Plan,
+    runs: StreamMap<RunId, BoxStream<'a, RunEvent>>,
+    recovery: RowRecovery<'a>,
 }
 
-/// Minimum size of a blob that is fetched in ranges. An aggregator reads smaller blobs within seconds.
-const MIN_BLOB_BYTES_FOR_RANGE_FETCH: u64 = 16 << 20;
+/// Minimum size of a blob that is fetched in parallel. One connection transfers a smaller one within a second.
+const MIN_PARALLEL_BYTES: u64 = 4 << 20;
 
-/// Interval between checks for an origin with spare capacity.
-const CAPACITY_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Offset from which a read of a smaller blob is worth its own request.
+pub(super) const MIN_SEEK_BYTES: u64 = 1 << 20;
 
-/// Maximum consecutive capacity checks before falling back to a whole-blob download.
-const MAX_CAPACITY_POLLS: u32 = 100;
+/// Interval between checks for late runs and for origins with spare capacity.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Time that readers wait for an origin with spare capacity, before the body is requested in one piece.
+const CAPACITY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Minimum time that a run may stall. Its connection competes with those of the other runs.
+const MIN_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Task {
-    /// Returns the blob's hashes if it should be fetched in ranges. Otherwise never completes.
-    pub(super) async fn hashes_for_ranges(&self) -> Arc<SliverHashes> {
-        let may_range = match self.fill.key.part {
-            Part::Whole | Part::Slice(_) => self.shared.limits.proves_rows,
+    /// Returns whether the body is fetched in parallel if the blob has `total` bytes and its hashes are available.
+    pub(super) fn is_parallel(&self, total: u64) -> bool {
+        let limits = &self.shared.limits;
+        let is_worthwhile = match self.fill.key.part {
+            Part::Whole if total > limits.whole => true,
+            Part::Whole if total <= limits.hold => false,
+            Part::Whole => {
+                (total >= MIN_PARALLEL_BYTES || self.fill.reads.has_seek_beyond(MIN_SEEK_BYTES))
+                    && self.shared.pool.serves_ranges()
+            }
+            Part::Slice(_) => true,
             Part::Probe | Part::Beginning | Part::Patch { .. } => false,
         };
-        if may_range
-            && let Some(pending_hashes) = self.coming()
+        limits.proves_rows && is_worthwhile
+    }
+
+    /// Returns the blob's hashes if the body should be fetched in parallel. Otherwise never completes.
+    pub(super) async fn hashes_for_ranges(&self) -> Arc<SliverHashes> {
+        if let Some(Some(pending_hashes)) = self.proof.get()
             && let Some(hashes) = pending_hashes.within(Duration::MAX).await
-            && hashes.length() >= MIN_BLOB_BYTES_FOR_RANGE_FETCH
+            && self.is_parallel(hashes.length())
         {
             return hashes;
         }
         std::future::pending().await
     }
 
-    /// Fetches as much of the remaining body as range requests can provide.
+    /// Fetches as much of the remaining body as range requests and storage nodes can provide. `first` is a request for
+    /// the start of the body that is already in flight.
     ///
     /// # Errors
     /// If the blob is too large to cache, or there is not enough memory for it.
     pub(super) async fn receive_ranges(
         &self,
         hashes: Arc<SliverHashes>,
+        first: Option<PendingRequest>,
         partial: &mut Option<PartialBody>,
     ) -> Result<(), Stop> {
+        let total = hashes.length();
         let partial = match partial {
             Some(partial) => partial,
-            none => {
-                let begun =
-                    self.begin(hashes.length(), Some(RowVerifier::new(Arc::clone(&hashes))));
-                none.insert(begun.map_err(|failure| match failure {
-                    Trouble::Stop(stop) => stop,
-                    // The slice was requested on the basis of a length reported earlier.
-                    _ => Stop::Failed(FillError::Unverifiable { total: hashes.length() }),
-                })?)
-            }
-        };
-        self.adopted.get_or_init(|| self.asked.get().copied().unwrap_or_default());
-        let pool = &self.shared.pool;
-        let is_whole = self.fill.key.part == Part::Whole;
-        let mut origins = pool.ranked(&self.fill.key.id, Some(partial.total));
-        origins.truncate(pool.fetch().spread);
-        // Every row is verified, so its source need not be tracked.
-        if let Some(origin) = origins.first().filter(|_| partial.sources.is_empty()) {
-            partial.begin_part(Upstream::Origin(Arc::clone(origin)));
-        }
-        let body = partial.base + partial.got..partial.base + partial.length;
-        let mut plan = DownloadPlan::new(&hashes, &body, origins);
-        let is_recently_certified = self.shared.cache.is_recently_certified(&self.fill.key.id);
-        let mut recovery = RowRecovery::new(self, &hashes);
-        let (mut in_flight, mut capacity_polls) = (FuturesUnordered::new(), 0);
-        while partial.got < partial.length && capacity_polls < MAX_CAPACITY_POLLS {
-            while let Some((permit, piece)) = plan.next_request() {
-                let permit = permit.bypassing_cached_404(is_recently_certified);
-                in_flight.push(self.fetch_piece(permit, piece, &hashes, plan.timeout()));
-            }
-            let late = if recovery.can_start() {
-                plan.late_pieces(|piece| recovery.is_likely_missing(piece))
-            } else {
-                Vec::new()
-            };
-            if !late.is_empty() {
-                recovery.start_batch(&late);
-            }
-            if plan.is_stuck() || plan.has_unavailable_pieces() && recovery.has_failed() {
-                break;
-            }
-            let next_late = plan.next_late_at().filter(|_| recovery.can_start());
-            tokio::select! {
-                Some(outcome) = in_flight.next() => {
-                    capacity_polls = 0;
-                    plan.record_result(&self.fill.key.id, outcome);
-                }
-                recovered = recovery.wait_for_batch() => {
-                    capacity_polls = 0;
-                    for (start, row) in recovered {
-                        plan.add_piece(start, slicing::split_into_slices(start - partial.base, &row));
+            none => match self.begin(total, Some(Arc::clone(&hashes))) {
+                Ok(begun) => none.insert(begun),
+                Err(Trouble::Stop(stop)) => {
+                    if let (Stop::Large { .. }, Some(first)) = (&stop, first) {
+                        self.hand_over_to_first_slice(total, first);
                     }
+                    return Err(stop);
                 }
-                () = sleep_until(next_late.unwrap_or_else(Instant::now)), if next_late.is_some() => {}
-                () = sleep(CAPACITY_POLL_INTERVAL), if in_flight.is_empty() && !recovery.is_busy() => capacity_polls += 1,
-            }
-            while let Some(rows) = plan.pop_in_order() {
-                self.add(partial, rows);
-            }
-        }
-        partial.takes_whole = is_whole;
+                // The slice was requested on the basis of a length reported earlier.
+                Err(_) => return Err(FillError::Unverifiable { total }.into()),
+            },
+        };
+        self.charge.spend();
+        self.adopted.get_or_init(|| self.asked.get().copied().unwrap_or_default());
+        partial.begin_part(Upstream::Rows);
+        let verifier = RowVerifier::new(hashes, partial.base..partial.base + partial.length);
+        ParallelDownload::new(self, verifier, partial, first).run(partial).await?;
+        partial.takes_whole = self.fill.key.part == Part::Whole;
         Ok(())
     }
 
-    async fn fetch_piece(
-        &self,
-        permit: Permit,
-        piece: RowRange,
-        hashes: &Arc<SliverHashes>,
-        piece_timeout: Duration,
-    ) -> PieceResult {
-        let (origin, started_at) = (Arc::clone(permit.origin()), Instant::now());
-        let result = match timeout(
-            piece_timeout,
-            self.download_piece(permit, &piece, hashes.length()),
-        )
-        .await
-        {
-            Ok(Ok(slices)) => {
-                let (id, range) = (self.fill.key.id, piece.clone());
-                let hashes = Arc::clone(hashes);
-                match self.shared.verifier.rows(id, hashes, range, slices.clone()).await {
-                    Some(true) => Ok(slices),
-                    Some(false) => Err(PieceFailure::Corrupt),
-                    None => Err(PieceFailure::Timeout),
-                }
-            }
-            // An aggregator waits 10 s for a storage node that is down, so silence is not its fault.
-            Ok(Err(AttemptError::Silent(_))) | Err(_) => Err(PieceFailure::Timeout),
-            Ok(Err(error)) => Err(PieceFailure::Origin(error)),
+    /// Passes the received blocks that continue the body to the readers who read in order.
+    async fn append_received_blocks(&self, partial: &mut PartialBody) {
+        loop {
+            let next = self.fill.state.borrow().ahead.get(&partial.got).cloned();
+            let Some(piece) = next else { break };
+            self.add(partial, vec![piece]);
+            // Hashing and copying many blocks at once would delay other tasks.
+            tokio::task::yield_now().await;
+        }
+        // The media type comes from the blob's first bytes, so a later slice need not wait for its own.
+        if partial.base > 0 && !self.fill.state.borrow().ahead.is_empty() {
+            self.publish_head(partial);
+        }
+    }
+}
+
+impl<'a> ParallelDownload<'a> {
+    fn new(
+        task: &'a Task,
+        verifier: RowVerifier,
+        partial: &PartialBody,
+        first: Option<PendingRequest>,
+    ) -> Self {
+        let pool = &task.shared.pool;
+        let mut origins = pool.ranked(&task.fill.key.id, Some(partial.total));
+        origins.truncate(pool.fetch().spread);
+        let first_origin = first.as_ref().map(|first| {
+            let known = origins.iter().position(|origin| Arc::ptr_eq(origin, &first.origin));
+            known.unwrap_or_else(|| {
+                origins.push(Arc::clone(&first.origin));
+                origins.len() - 1
+            })
+        });
+        let layout = Layout {
+            length: partial.length,
+            block_len: verifier.block_len(),
+            is_slice: task.slice().is_some(),
+            starts_blob: partial.base == 0,
         };
-        PieceResult { piece, origin, took: started_at.elapsed(), result }
+        let is_done = |offset| task.fill.state.borrow().has_block_at(offset);
+        let plan = Plan::new(layout, is_done, statuses(&origins));
+        let (runs, recovery) = (StreamMap::new(), RowRecovery::new(task, &verifier));
+        let mut download = Self { task, verifier, origins, plan, runs, recovery };
+        if let Some((first, origin)) = first.zip(first_origin) {
+            // Another run races a request for the whole blob, so both may buffer the same block.
+            let duplicate = if first.is_whole_blob { layout.block_len } else { 0 };
+            if let Some(memory) = task.shared.cache.reserve(duplicate) {
+                let id = download.plan.adopt(origin, first.sent_at, first.is_whole_blob);
+                let end = if first.is_whole_blob { partial.total } else { partial.length };
+                download.add_run(id, first.response, 0..end, Some(memory));
+            }
+        }
+        download
     }
 
-    async fn download_piece(
-        &self,
-        permit: Permit,
-        piece: &RowRange,
-        total: u64,
-    ) -> Result<Vec<Bytes>, AttemptError> {
-        let (id, fetch) = (self.fill.key.id, self.shared.pool.fetch());
-        let mut download =
-            Download::open_byte_range(permit, &id, piece.clone(), total, fetch).await?;
-        let base = self.slice().map_or(0, |slice| slice.start);
-        let mut slicer = Slicer::new(piece.start - base..piece.end - base);
-        while let Some(chunk) = download.next().await? {
-            self.shared.metrics.origin.bytes.inc_by(chunk.len() as u64);
-            slicer.extend(&chunk);
+    /// Downloads until the body is complete or no source is left.
+    async fn run(mut self, partial: &mut PartialBody) -> Result<(), Stop> {
+        let (task, mut idle_since) = (self.task, None);
+        let mut changes = task.fill.reads.subscribe();
+        loop {
+            task.append_received_blocks(partial).await;
+            if partial.got == partial.length {
+                return Ok(());
+            }
+            let (reads, now) = (task.fill.reads.newest(), Instant::now());
+            self.send_requests(&reads, now);
+            let is_idle = self.plan.is_idle() && !self.plan.has_overdue_blocks();
+            idle_since = (is_idle && !reads.is_empty()).then(|| idle_since.unwrap_or(now));
+            if is_idle && !self.plan.has_usable_origin()
+                || idle_since.is_some_and(|since| now - since >= CAPACITY_TIMEOUT)
+            {
+                return Ok(());
+            }
+            tokio::select! {
+                Some((id, event)) = self.runs.next() => match event {
+                    RunEvent::Head => self.plan.record_head(id, Instant::now()),
+                    RunEvent::Block(block) => self.add_block(Some(id), block),
+                    RunEvent::Failed(trouble) => self.record_failure(id, trouble)?,
+                },
+                batch = self.recovery.next_batch() => {
+                    batch.recovered.into_iter().for_each(|block| self.add_block(None, block));
+                    batch.offsets.into_iter().for_each(|offset| self.plan.record_unrecovered(offset));
+                }
+                _ = changes.changed() => {}
+                () = sleep(POLL_INTERVAL) => {}
+            }
+            for (id, origin) in self.plan.take_finished_runs() {
+                self.runs.remove(&id);
+                origin.inspect(|origin| self.origins[*origin].served());
+            }
         }
-        Ok(slicer.take_complete_slices())
+    }
+
+    /// Sends every request that the plan has capacity for, to origins and to storage nodes.
+    fn send_requests(&mut self, reads: &[Range<u64>], now: Instant) {
+        let (task, id) = (self.task, self.task.fill.key.id);
+        self.plan.update_origins(statuses(&self.origins));
+        for (origin, waited) in self.plan.mark_late_runs(now) {
+            self.origins[origin].kept_waiting(waited);
+            self.demote_if_late(origin);
+        }
+        self.recovery.start_batches(&mut self.plan, reads);
+        while let Some(Request { id: run, permit, range }) =
+            self.plan.next_request(reads, now, |n, priority| acquire(&self.origins[n], priority))
+        {
+            let permit = permit.bypassing_cached_404(task.shared.cache.is_recently_certified(&id));
+            let (bytes, total) = (self.verifier.in_blob(&range), self.verifier.hashes.length());
+            let response = async move {
+                Download::open_byte_range(permit, &id, bytes, total, task.shared.pool.fetch()).await
+            };
+            self.add_run(run, response.boxed(), range, None);
+        }
+        task.set_sequential(!self.origins.iter().any(|it| it.aggregator().has_byte_range()));
+    }
+
+    /// Starts to read a response, which holds `range` of the body.
+    fn add_run(
+        &mut self,
+        id: RunId,
+        response: BoxFuture<'a, Result<Download, AttemptError>>,
+        range: Range<u64>,
+        memory: Option<Reservation>,
+    ) {
+        let (task, verifier) = (self.task, self.verifier.starting_at(range.start));
+        let events = async move {
+            let mut download = match response.await {
+                Ok(download) if download.total() == verifier.hashes.length() => download,
+                Ok(_) => return stream::once(ready(RunEvent::Failed(Trouble::Lied))).boxed(),
+                Err(error) => return stream::once(ready(RunEvent::Failed(error.into()))).boxed(),
+            };
+            download.hurry(task.idle().max(MIN_IDLE_TIMEOUT));
+            let reader = Some((BlockReader::new(download.into(), verifier), memory));
+            let blocks = stream::unfold(reader, move |reader| async move {
+                let (mut reader, memory) = reader?;
+                Some(match reader.next_block(task).await {
+                    Ok(block) if reader.position() >= range.end => {
+                        reader.finish(task).await;
+                        (RunEvent::Block(block), None)
+                    }
+                    Ok(block) => (RunEvent::Block(block), Some((reader, memory))),
+                    Err(trouble) => (RunEvent::Failed(trouble), None),
+                })
+            });
+            stream::once(ready(RunEvent::Head)).chain(blocks).boxed()
+        };
+        self.runs.insert(id, events.flatten_stream().boxed());
+    }
+
+    fn add_block(&mut self, run: Option<RunId>, block: Block) {
+        if self.plan.record_block(run, block.start, Instant::now()) {
+            self.task.fill.state.send_modify(|state| state.insert_ahead(block.start, block.pieces));
+        }
+    }
+
+    fn record_failure(&mut self, id: RunId, trouble: Trouble) -> Result<(), Stop> {
+        let error = match trouble {
+            Trouble::Stop(stop) => return Err(stop),
+            Trouble::Passed(UpstreamError::Origin(error)) => error,
+            _ => AttemptError::Lied,
+        };
+        let failure = classify(&error);
+        let Some(n) = self.plan.record_failure(id, failure) else { return Ok(()) };
+        let origin = &self.origins[n];
+        match &error {
+            AttemptError::Lied => {
+                origin.lied(&self.task.fill.key.id);
+                self.plan.cancel_runs_of(n).iter().for_each(|id| drop(self.runs.remove(id)));
+            }
+            // It has no `/byte-range`, but may serve the whole blob.
+            AttemptError::Refused(error) if error.is_byte_range_unusable() => {}
+            // Storage nodes may be down, which is not the origin's fault.
+            _ if failure == Failure::RowsUnavailable => self.demote_if_late(n),
+            _ => origin.failed(&error),
+        }
+        if error.is_too_large() {
+            origin.refuses(self.verifier.hashes.length());
+        }
+        Ok(())
+    }
+
+    /// Makes other downloads avoid an origin that this one has stopped using.
+    fn demote_if_late(&self, origin: usize) {
+        if self.plan.is_late(origin) {
+            self.origins[origin].demote_for_ranges();
+        }
+    }
+}
+
+fn statuses(origins: &[Arc<Origin>]) -> impl Iterator<Item = OriginStatus> {
+    origins.iter().zip(origin::speeds(origins)).map(|(origin, speed)| OriginStatus {
+        speed,
+        load: origin.load(),
+        is_healthy: origin.is_healthy_for_ranges(),
+        serves_ranges: origin.aggregator().has_byte_range(),
+    })
+}
+
+/// Returns a permit for a run. Runs without priority leave some capacity for the seeks of other viewers.
+fn acquire(origin: &Arc<Origin>, has_priority: bool) -> Option<Permit> {
+    (has_priority || origin.has_capacity_for_read_ahead())
+        .then(|| origin.acquire(Need::Part).ok())?
+}
+
+fn classify(error: &AttemptError) -> Failure {
+    match error {
+        // An aggregator waits 10 s for a storage node that is down, and then returns 500.
+        AttemptError::Silent(_) => Failure::RowsUnavailable,
+        _ if error.may_be_about_blob() => Failure::RowsUnavailable,
+        AttemptError::Refused(refusal)
+            if refusal.is_not_found()
+                || refusal.is_blocked()
+                || refusal.is_byte_range_unusable()
+                || error.is_too_large() =>
+        {
+            Failure::Permanent
+        }
+        AttemptError::Lied => Failure::Permanent,
+        _ => Failure::Transient,
     }
 }

@@ -17,6 +17,7 @@ use wcdn_types::Position;
 use super::{
     Fill,
     error::FillError,
+    request::FillRequest,
     state::{Head, Outcome, State},
 };
 use crate::{content::Source, entry::Entry, event_log::metrics::Tier};
@@ -26,6 +27,9 @@ use crate::{content::Source, entry::Entry, event_log::metrics::Tier};
 pub struct Reader {
     pub(super) fill: Arc<Fill>,
     state: watch::Receiver<State>,
+    /// The range that is registered with the fill.
+    read: Option<Range<u64>>,
+    is_range_request: bool,
 }
 
 /// What a reader can answer its viewer with.
@@ -56,10 +60,22 @@ impl Ready {
 }
 
 impl Reader {
-    pub(super) fn new(fill: Arc<Fill>) -> Self {
+    pub(super) fn new(fill: Arc<Fill>, request: &FillRequest) -> Self {
         fill.readers.fetch_add(1, AcqRel);
-        let state = fill.state.subscribe();
-        Self { fill, state }
+        request.read.iter().for_each(|read| fill.reads.add(read));
+        let (state, read) = (fill.state.subscribe(), request.read.clone());
+        Self { fill, state, read, is_range_request: request.is_range_request }
+    }
+
+    /// Has the fill fetch `range` first, instead of this reader's previous range.
+    pub(crate) fn set_range(&mut self, range: Range<u64>) {
+        self.fill.reads.add(&range);
+        self.read.replace(range).inspect(|previous| self.fill.reads.remove(previous));
+    }
+
+    /// Returns whether the fill succeeded, or `None` while it is running.
+    pub(crate) fn has_succeeded(&self) -> Option<bool> {
+        self.state.borrow().outcome.as_ref().map(|outcome| matches!(outcome, Outcome::Done(..)))
     }
 
     /// Waits until there is something to answer with, but no longer than `patience`.
@@ -111,9 +127,10 @@ impl Reader {
 
     /// The bytes of `range` as they arrive; ends early, with an error, when the fill fails.
     pub fn stream(
-        self,
+        mut self,
         range: Range<u64>,
     ) -> impl Stream<Item = Result<Bytes, Arc<FillError>>> + Send + 'static {
+        self.set_range(range.clone());
         stream::try_unfold((self, range), |(mut reader, mut range)| async move {
             let Some(piece) = reader.next(&range).await? else {
                 return Ok(None);
@@ -172,6 +189,9 @@ impl Reader {
 
 impl Drop for Reader {
     fn drop(&mut self) {
+        self.read.iter().for_each(|read| self.fill.reads.remove(read));
+        // A player seeks by closing one request and sending another.
+        self.fill.is_between_ranges.fetch_or(self.is_range_request, Relaxed);
         if self.fill.readers.fetch_sub(1, AcqRel) == 1 {
             self.fill.left.notify_one();
         }

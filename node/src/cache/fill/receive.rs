@@ -2,11 +2,12 @@
 
 use std::{
     ops::Range,
-    sync::atomic::Ordering::Relaxed,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
 
 use bytes::{Buf as _, Bytes, BytesMut};
+use wcdn_walrus::SliverHashes;
 
 use super::{
     assemble::{Source, Stop, Trouble},
@@ -62,7 +63,8 @@ impl PartialBody {
     /// From here on the bytes are those of another upstream.
     pub(super) fn begin_part(&mut self, upstream: Upstream) {
         self.end_part();
-        self.rows.iter_mut().for_each(RowVerifier::discard_incomplete_row);
+        // An incomplete block is discarded, so that a corrupt one can be attributed to one source.
+        self.rows = self.rows.as_ref().map(|rows| rows.starting_at(self.got));
         self.part = (self.got > 0).then(Box::default);
         self.sources.push(Source { upstream, range: self.got..self.got, digest: None });
     }
@@ -111,12 +113,14 @@ impl Task {
             }
             Some(partial) => partial,
             none => {
-                let rows = self.row_verifier_for(download.total()).await?;
-                let begun = self.begin(download.total(), rows);
+                let hashes = self.hashes_for_streaming(download.total()).await?;
+                let begun = self.begin(download.total(), hashes);
                 none.insert(begun.map_err(|trouble| trouble.of(&download))?)
             }
         };
         partial.begin_part(download.upstream());
+        // Seeks get their own streams only from a peer, and only until an origin has been tried.
+        self.set_sequential(partial.rows.is_none() || self.asked.get().is_some());
         download.hurry(self.idle());
         let mut skip = if partial.takes_whole { partial.got } else { 0 };
         if partial.streams && partial.length == 0 {
@@ -127,7 +131,7 @@ impl Task {
             bytes.advance(known);
             skip -= known as u64;
             match partial.rows {
-                Some(_) => self.verify_rows(partial, &bytes).await?,
+                Some(_) => self.verify_rows(partial, bytes).await?,
                 None => self.append(partial, &bytes),
             }
         }
@@ -135,15 +139,23 @@ impl Task {
         Ok(())
     }
 
+    /// Records whether a seek would have to wait for all bytes before it.
+    pub(super) fn set_sequential(&self, is_sequential: bool) {
+        self.fill.state.send_if_modified(|state| {
+            state.is_sequential = is_sequential;
+            false
+        });
+    }
+
     /// How long a body may stand still: as long as heads take, since another can go on with it; and longer each time
     /// that somebody did.
-    fn idle(&self) -> Duration {
+    pub(super) fn idle(&self) -> Duration {
         let usual = self.shared.pool.patience().unwrap_or_default().max(LEAST_IDLE);
         usual.saturating_mul(4_u32.saturating_pow(self.stalls.load(Relaxed)))
     }
 
     /// The next piece; from a peer only as long as this node is not asked for the blob itself.
-    async fn piece(&self, download: &mut Download) -> Result<Option<Bytes>, Trouble> {
+    pub(super) async fn piece(&self, download: &mut Download) -> Result<Option<Bytes>, Trouble> {
         match download {
             Download::Origin(download) => {
                 let piece = download.next().await?;
@@ -159,7 +171,7 @@ impl Task {
     }
 
     /// The token of a body is that of its first bytes; what is older does not go on with it.
-    fn take_token_of(&self, download: &Download) -> Result<(), Trouble> {
+    pub(super) fn take_token_of(&self, download: &Download) -> Result<(), Trouble> {
         match download {
             Download::Origin(_) => {
                 self.adopted.get_or_init(|| self.asked.get().copied().unwrap_or_default());
@@ -192,7 +204,7 @@ impl Task {
     pub(super) fn begin(
         &self,
         total: u64,
-        rows: Option<RowVerifier>,
+        hashes: Option<Arc<SliverHashes>>,
     ) -> Result<PartialBody, Trouble> {
         let limits = &self.shared.limits;
         if total > limits.encodable && !self.is_verified_by_cid() {
@@ -208,7 +220,7 @@ impl Task {
         };
         let decides_how = matches!(self.fill.key.part, Part::Whole | Part::Probe);
         if decides_how && total > limits.whole {
-            return Err(match rows {
+            return Err(match hashes {
                 Some(_) => Trouble::Stop(Stop::Large { total }),
                 None => Trouble::Large { total },
             });
@@ -224,7 +236,7 @@ impl Task {
             held,
             sources: Vec::new(),
             attested: None,
-            rows,
+            rows: hashes.map(|hashes| RowVerifier::new(hashes, base..base + length)),
             takes_whole: false,
             streams: match self.fill.key.part {
                 Part::Probe => false,
@@ -287,7 +299,7 @@ impl Task {
         let joined =
             partial.is_slice_full().then(|| join(&self.fill.state.borrow().pieces, &piece));
         self.fill.state.send_modify(|state| {
-            state.got = partial.got;
+            state.advance_to(partial.got);
             match joined {
                 Some(slice) => {
                     state.slices.push(slice);
@@ -298,7 +310,7 @@ impl Task {
         });
     }
 
-    fn publish_head(&self, partial: &PartialBody) {
+    pub(super) fn publish_head(&self, partial: &PartialBody) {
         if self.fill.state.borrow().head.is_some() {
             return;
         }
@@ -307,6 +319,9 @@ impl Task {
         let is_proved = partial.rows.is_some() || self.is_verified_by_cid();
         let level = if is_proved { Level::Full } else { Level::Origin };
         let etag = self.etag(level);
+        if self.fill.key.part == Part::Slice(0) && partial.rows.is_some() {
+            self.remember_beginning(partial.total);
+        }
         let source =
             partial.sources.last().map_or(content::Source::Walrus, |it| it.upstream.source());
         self.fill.state.send_modify(|state| {

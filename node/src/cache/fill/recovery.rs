@@ -1,103 +1,127 @@
-//! Recovery of rows whose storage nodes are down, by decoding symbols from the other nodes.
+//! Reading blocks from storage nodes when origins cannot serve them. Rows whose nodes are down are decoded from the
+//! symbols of the other nodes.
 
-use std::{ops::Range, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
-use wcdn_walrus::SliverHashes;
+use futures_util::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use tokio::time::Instant;
 
-use super::task::Task;
+use super::{
+    plan::Plan,
+    row_proofs::{Block, RowVerifier},
+    slicing::Slicer,
+    task::Task,
+};
 
-/// Recovered bytes, each with its offset in the blob.
-type RecoveredRows = Vec<(u64, Bytes)>;
-
-/// Recovery of a body's missing rows from storage nodes, one batch at a time.
-pub(super) struct RowRecovery<'a> {
-    task: &'a Task,
-    hashes: Arc<SliverHashes>,
-    in_flight: Option<BoxFuture<'a, RecoveredRows>>,
-    /// Number of consecutive batches that recovered nothing.
-    failures: u32,
+/// The result of reading some blocks.
+pub(super) struct Batch {
+    /// Offsets of all requested blocks.
+    pub(super) offsets: Vec<u64>,
+    pub(super) recovered: Vec<Block>,
 }
 
-/// Maximum rows and bytes per batch. A single row may exceed the byte limit.
-const MAX_BATCH_ROWS: usize = 32;
-const MAX_BATCH_BYTES: usize = 8 << 20;
+/// Recovery of a body's blocks from storage nodes, in concurrent batches.
+pub(super) struct RowRecovery<'a> {
+    task: &'a Task,
+    layout: RowVerifier,
+    in_flight: FuturesUnordered<BoxFuture<'a, Batch>>,
+    /// Number of consecutive batches that recovered nothing.
+    failures: u32,
+    without_memory_since: Option<Instant>,
+}
+
+/// Maximum rows and bytes per batch. A single block may exceed both.
+const MAX_BATCH_ROWS: u64 = 32;
+const MAX_BATCH_BYTES: u64 = 8 << 20;
+
+/// Maximum concurrent batches. Each spends most of its time waiting for nodes that are down.
+const MAX_BATCHES: usize = 4;
 
 /// Memory overhead of a symbol's proof, in bytes.
-const PROOF_BYTES: usize = 400;
+const PROOF_BYTES: u64 = 400;
+
+/// Time to wait for memory, which the batches of other fills release.
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Consecutive failed batches after which recovery stops.
 const MAX_CONSECUTIVE_BATCH_FAILURES: u32 = 2;
 
 impl<'a> RowRecovery<'a> {
-    pub(super) fn new(task: &'a Task, hashes: &Arc<SliverHashes>) -> Self {
-        Self { task, hashes: Arc::clone(hashes), in_flight: None, failures: 0 }
+    pub(super) fn new(task: &'a Task, layout: &RowVerifier) -> Self {
+        Self {
+            task,
+            layout: layout.starting_at(0),
+            in_flight: FuturesUnordered::new(),
+            failures: 0,
+            without_memory_since: None,
+        }
     }
 
-    /// Returns whether a new batch can start.
-    pub(super) fn can_start(&self) -> bool {
-        !self.is_busy() && !self.has_failed()
-    }
-
-    /// Returns whether a batch is in flight.
-    pub(super) fn is_busy(&self) -> bool {
-        self.in_flight.is_some()
-    }
-
-    /// Returns whether recovery has stopped after repeated failures.
-    pub(super) fn has_failed(&self) -> bool {
-        self.failures >= MAX_CONSECUTIVE_BATCH_FAILURES
-    }
-
-    /// Returns whether a range request for this piece is likely to fail, because its storage node failed recently.
-    pub(super) fn is_likely_missing(&self, piece: &Range<u64>) -> bool {
-        let row = self.hashes.rows_of(piece).start;
-        let storage_nodes = self.task.shared.verifier.storage_nodes();
-        storage_nodes.is_some_and(|storage_nodes| {
-            storage_nodes.is_row_owner_down(&self.task.fill.key.id, row)
-        })
-    }
-
-    /// Starts recovering the first batch of `lost`. Each range is one row; the last may be truncated at the end of the
-    /// body.
-    pub(super) fn start_batch(&mut self, lost: &[Range<u64>]) {
-        let (task, hashes) = (self.task, Arc::clone(&self.hashes));
-        let count = (MAX_BATCH_BYTES / hashes.row_len()).clamp(1, MAX_BATCH_ROWS).min(lost.len());
-        let lost = lost[..count].to_vec();
-        // Reserve memory for the symbols, the decoder and the decoded rows.
-        let storage_nodes = PROOF_BYTES * usize::from(hashes.encoding().columns());
-        let reservation =
-            task.shared.cache.reserve((count * (4 * hashes.row_len() + storage_nodes)) as u64);
-        let (Some(reservation), Some(storage_nodes)) =
-            (reservation, task.shared.verifier.storage_nodes())
-        else {
-            self.failures += 1;
-            return;
-        };
-        self.in_flight = Some(Box::pin(async move {
-            let _reservation = reservation;
-            let rows: Vec<u16> = lost.iter().map(|range| hashes.rows_of(range).start).collect();
-            let recovered = storage_nodes.rows(&task.fill.key.id, &hashes, &rows).await;
-            let part = |(range, row): (&Range<u64>, &u16)| {
-                let mut bytes = recovered.get(row)?.clone();
-                task.shared.metrics.origin.bytes.inc_by(bytes.len() as u64);
-                bytes.truncate(usize::try_from(range.end - range.start).ok()?);
-                Some((range.start, bytes))
+    /// Starts batches for the blocks that `plan` wants from storage nodes.
+    pub(super) fn start_batches(&mut self, plan: &mut Plan, reads: &[Range<u64>]) {
+        let (task, row_len) = (self.task, self.layout.hashes.row_len() as u64);
+        let storage_nodes = task.shared.verifier.storage_nodes();
+        let batch_bytes = MAX_BATCH_BYTES.min(MAX_BATCH_ROWS * row_len);
+        let count = usize::try_from(batch_bytes / self.layout.block_len()).unwrap_or(1).max(1);
+        while self.in_flight.len() < MAX_BATCHES {
+            let has_failed = self.failures >= MAX_CONSECUTIVE_BATCH_FAILURES;
+            let Some(storage_nodes) = storage_nodes.filter(|_| !has_failed) else {
+                return plan.disable_recovery();
             };
-            lost.iter().zip(&rows).filter_map(part).collect()
-        }));
+            let offsets = plan.take_for_recovery(reads, count);
+            let layout = self.layout.starting_at(0);
+            let rows: Vec<u16> = offsets.iter().flat_map(|at| rows_at(&layout, *at)).collect();
+            if rows.is_empty() {
+                return;
+            }
+            // Reserve memory for the symbols, the decoder and the decoded rows.
+            let proofs = PROOF_BYTES * u64::from(layout.hashes.encoding().columns());
+            let Some(memory) =
+                task.shared.cache.reserve(rows.len() as u64 * (4 * row_len + proofs))
+            else {
+                offsets.into_iter().for_each(|offset| plan.defer_recovery(offset));
+                let since = *self.without_memory_since.get_or_insert_with(Instant::now);
+                if self.in_flight.is_empty() && since.elapsed() >= MEMORY_TIMEOUT {
+                    plan.disable_recovery();
+                }
+                return;
+            };
+            self.without_memory_since = None;
+            let batch = async move {
+                let _memory = memory;
+                let found = storage_nodes.rows(&task.fill.key.id, &layout.hashes, &rows).await;
+                task.shared.metrics.origin.bytes.inc_by(found.len() as u64 * row_len);
+                let blocks = offsets.iter().filter_map(|at| assemble_block(&layout, *at, &found));
+                Batch { recovered: blocks.collect(), offsets }
+            };
+            self.in_flight.push(batch.boxed());
+        }
     }
 
-    /// Waits for the current batch and returns its rows. Never completes if no batch is in flight.
+    /// Waits for the next batch. Never completes if none is in flight.
     ///
     /// # Cancel safety
     /// Cancel safe.
-    pub(super) async fn wait_for_batch(&mut self) -> RecoveredRows {
-        let Some(batch) = &mut self.in_flight else { return std::future::pending().await };
-        let recovered = batch.await;
-        self.in_flight = None;
-        self.failures = if recovered.is_empty() { self.failures + 1 } else { 0 };
-        recovered
+    pub(super) async fn next_batch(&mut self) -> Batch {
+        let Some(batch) = self.in_flight.next().await else { return std::future::pending().await };
+        self.failures = if batch.recovered.is_empty() { self.failures + 1 } else { 0 };
+        batch
     }
+}
+
+/// Returns the rows of the block at `offset`.
+fn rows_at(layout: &RowVerifier, offset: u64) -> Range<u16> {
+    layout.hashes.rows_of(&layout.in_blob(&layout.block_at(offset)))
+}
+
+/// Builds the block at `start` from verified rows, if all of them were found.
+fn assemble_block(layout: &RowVerifier, start: u64, rows: &BTreeMap<u16, Bytes>) -> Option<Block> {
+    let mut slicer = Slicer::new(layout.block_at(start));
+    for row in rows_at(layout, start) {
+        // The blob's last row is padded.
+        let row = rows.get(&row)?;
+        slicer.extend(&row[..slicer.remaining().min(row.len())]);
+    }
+    Some(Block { start, pieces: slicer.take_complete_slices() })
 }

@@ -1,6 +1,6 @@
 //! Parameters of a cache fill: the content, its source and the requester.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use wcdn_types::Position;
 
@@ -19,6 +19,10 @@ pub(super) struct FillRequest {
     /// Whether an earlier fill was overtaken. A retry is charged up front, even if the content seems to be on disk.
     pub(super) is_retry: bool,
     pub(super) source: FillSource,
+    /// The bytes of the body that the requester is waiting for; `None` for read-ahead.
+    pub(super) read: Option<Range<u64>>,
+    /// Whether the viewer is likely to request another range after this one, even if it disconnects first.
+    pub(super) is_range_request: bool,
 }
 
 /// Network from which a fill fetches its bytes.
@@ -42,6 +46,8 @@ impl FillRequest {
             is_from_peer: false,
             is_retry: false,
             source: source.clone(),
+            read: None,
+            is_range_request: false,
         }
     }
 }

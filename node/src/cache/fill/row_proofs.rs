@@ -1,50 +1,149 @@
 //! Streaming verification of a large body. Each row is verified before readers receive it.
+//!
+//! Rows are verified in blocks: one row, or as many short rows as make up [`MIN_BLOCK_BYTES`]. Blocks are counted from
+//! the start of the body, so all sources of a body produce the same blocks.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
-use bytes::BytesMut;
-use wcdn_walrus::SliverHashes;
+use bytes::Bytes;
+use wcdn_walrus::{BodyError, SliverHashes};
 
 use super::{
     assemble::{Stop, Trouble},
     error::FillError,
     receive::PartialBody,
-    slicing,
+    slicing::Slicer,
     task::{LONG_PROOF_PATIENCE, PROOF_PATIENCE, Task},
+    upstream::Download,
 };
-use crate::{cache::length, entry::Part, overload::ShedReason};
+use crate::{cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason};
 
-/// Hashes that verify a body, and the bytes awaiting verification.
+/// Hashes that verify a body, and the block that is being received from one source.
 pub(super) struct RowVerifier {
     pub(super) hashes: Arc<SliverHashes>,
-    /// Unverified bytes from the current source, starting at a row boundary.
-    unverified: BytesMut,
+    /// Position of the body in the blob.
+    body: Range<u64>,
+    /// Offset of the current block in the body.
+    start: u64,
+    unverified: Slicer,
 }
 
-/// Minimum bytes to verify at once. Shorter rows are batched.
-const MIN_BATCH_BYTES: usize = 256 << 10;
+/// A verified block.
+pub(super) struct Block {
+    /// Offset in the body.
+    pub(super) start: u64,
+    pub(super) pieces: Vec<Bytes>,
+}
+
+/// A download that is read one verified block at a time.
+pub(super) struct BlockReader {
+    download: Download,
+    verifier: RowVerifier,
+    /// Received bytes that belong to later blocks.
+    buffered: Bytes,
+}
+
+/// Minimum bytes to verify at once.
+const MIN_BLOCK_BYTES: u64 = 256 << 10;
 
 impl RowVerifier {
-    pub(super) fn new(hashes: Arc<SliverHashes>) -> Self {
-        Self { hashes, unverified: BytesMut::new() }
+    /// Creates a verifier for `body`, a range of the blob that starts at a row.
+    pub(super) fn new(hashes: Arc<SliverHashes>, body: Range<u64>) -> Self {
+        Self { hashes, body, start: 0, unverified: Slicer::new(0..0) }.starting_at(0)
     }
 
-    /// Discards the incomplete row when the source changes, so that a corrupt row can be attributed to one source.
-    pub(super) fn discard_incomplete_row(&mut self) {
-        self.unverified.clear();
+    /// Returns a verifier for another source of the same body, which starts at the block that holds `offset`.
+    pub(super) fn starting_at(&self, offset: u64) -> Self {
+        let block = self.block_at(offset);
+        let (hashes, body) = (Arc::clone(&self.hashes), self.body.clone());
+        Self { hashes, body, start: block.start, unverified: Slicer::new(block) }
+    }
+
+    pub(super) fn block_len(&self) -> u64 {
+        MIN_BLOCK_BYTES.next_multiple_of(self.hashes.row_len() as u64)
+    }
+
+    /// Returns the range in the body of the block that holds `offset`.
+    pub(super) fn block_at(&self, offset: u64) -> Range<u64> {
+        let (start, length) = (offset - offset % self.block_len(), self.body.end - self.body.start);
+        start.min(length)..(start + self.block_len()).min(length)
+    }
+
+    /// Converts a range of the body to a range of the blob.
+    pub(super) fn in_blob(&self, range: &Range<u64>) -> Range<u64> {
+        self.body.start + range.start..self.body.start + range.end
+    }
+
+    /// Consumes `bytes` up to the end of the current block, and returns the block if it is complete.
+    ///
+    /// # Errors
+    /// [`Trouble::Lied`] if a row is corrupt, or the source sends more than the body.
+    async fn push(&mut self, task: &Task, bytes: &mut Bytes) -> Result<Option<Block>, Trouble> {
+        if self.unverified.remaining() == 0 {
+            return Err(Trouble::Lied);
+        }
+        self.unverified.extend(&bytes.split_to(self.unverified.remaining().min(bytes.len())));
+        if self.unverified.remaining() > 0 {
+            return Ok(None);
+        }
+        let (block, pieces) = (self.block_at(self.start), self.unverified.take_complete_slices());
+        let (hashes, range) = (Arc::clone(&self.hashes), self.in_blob(&block));
+        match task.shared.verifier.rows(task.fill.key.id, hashes, range, pieces.clone()).await {
+            Some(true) => {
+                *self = self.starting_at(block.start + self.block_len());
+                Ok(Some(Block { start: block.start, pieces }))
+            }
+            Some(false) => Err(Trouble::Lied),
+            None => Err(FillError::Shed(ShedReason::Verify).into()),
+        }
+    }
+}
+
+impl BlockReader {
+    /// Wraps a download whose first byte is at the position of `verifier`.
+    pub(super) fn new(download: Download, verifier: RowVerifier) -> Self {
+        Self { download, verifier, buffered: Bytes::new() }
+    }
+
+    /// Returns the offset of the next block in the body.
+    pub(super) fn position(&self) -> u64 {
+        self.verifier.start
+    }
+
+    /// Receives and verifies the next block.
+    ///
+    /// # Errors
+    /// If the source fails or ends, or a row is corrupt.
+    pub(super) async fn next_block(&mut self, task: &Task) -> Result<Block, Trouble> {
+        loop {
+            if self.buffered.is_empty() {
+                let short =
+                    BodyError::Short { received: self.position(), length: self.download.total() };
+                let piece = task.piece(&mut self.download).await?;
+                self.buffered = piece.ok_or(AttemptError::from(short))?;
+            }
+            if let Some(block) = self.verifier.push(task, &mut self.buffered).await? {
+                return Ok(block);
+            }
+        }
+    }
+
+    /// Reads the end of a complete response, which makes its connection reusable.
+    pub(super) async fn finish(mut self, task: &Task) {
+        let _end = task.piece(&mut self.download).await;
     }
 }
 
 impl Task {
-    /// Returns the state for streaming verification of a blob of `total` bytes, if the body is served before it is
+    /// Returns the hashes for streaming verification of a blob of `total` bytes, if the body is served before it is
     /// complete and the hashes arrive in time.
     ///
     /// # Errors
     /// [`Trouble::Lied`] if `total` is not the blob's length.
-    pub(super) async fn row_verifier_for(
+    pub(super) async fn hashes_for_streaming(
         &self,
         total: u64,
-    ) -> Result<Option<RowVerifier>, Trouble> {
+    ) -> Result<Option<Arc<SliverHashes>>, Trouble> {
         let limits = &self.shared.limits;
         let is_streamed = match self.fill.key.part {
             Part::Whole => total > limits.hold,
@@ -70,47 +169,24 @@ impl Task {
                 Err(Trouble::Stop(Stop::Failed(FillError::Unverifiable { total })))
             }
             Some(hashes) if hashes.length() != total => Err(Trouble::Lied),
-            hashes => Ok(hashes.map(RowVerifier::new)),
+            hashes => Ok(hashes),
         }
     }
 
-    /// Buffers `bytes`, verifies the complete rows, and passes them to readers.
+    /// Buffers `bytes`, verifies the complete blocks, and passes them to readers.
     ///
     /// # Errors
     /// [`Trouble::Lied`] if a row is corrupt. Readers never receive that row.
     pub(super) async fn verify_rows(
         &self,
         partial: &mut PartialBody,
-        bytes: &[u8],
+        mut bytes: Bytes,
     ) -> Result<(), Trouble> {
-        let (received, length) = (partial.got, partial.length);
-        let Some(RowVerifier { hashes, unverified }) = &mut partial.rows else {
-            return Ok(());
-        };
-        unverified.extend_from_slice(bytes);
-        let is_end = received + unverified.len() as u64 >= length;
-        let complete = match is_end {
-            true => unverified.len(),
-            false => unverified.len() - unverified.len() % hashes.row_len(),
-        };
-        if complete == 0 || complete < MIN_BATCH_BYTES && !is_end {
-            return Ok(());
-        }
-        let (rows, start) = (unverified.split_to(complete), partial.base + received);
-        let (hashes, range) = (Arc::clone(hashes), start..start + complete as u64);
-        let slices = slicing::split_into_slices(received, &rows);
-        drop(rows);
-        if unverified.is_empty() {
-            // Release the remainder, which would keep the whole buffer allocated during verification.
-            *unverified = BytesMut::new();
-        }
-        match self.shared.verifier.rows(self.fill.key.id, hashes, range, slices.clone()).await {
-            Some(true) => {
-                self.add(partial, slices);
-                Ok(())
+        while let Some(verifier) = partial.rows.as_mut().filter(|_| !bytes.is_empty()) {
+            if let Some(block) = verifier.push(self, &mut bytes).await? {
+                self.add(partial, block.pieces);
             }
-            Some(false) => Err(Trouble::Lied),
-            None => Err(Trouble::Stop(Stop::Failed(FillError::Shed(ShedReason::Verify)))),
         }
+        Ok(())
     }
 }

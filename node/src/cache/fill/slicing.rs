@@ -45,6 +45,11 @@ impl Slicer {
         }
     }
 
+    /// Returns the number of bytes until the end of the range.
+    pub(super) fn remaining(&self) -> usize {
+        usize::try_from(self.end.saturating_sub(self.offset)).unwrap_or(usize::MAX)
+    }
+
     /// Takes the buffers that have reached a slice boundary or the end of the range.
     pub(super) fn take_complete_slices(&mut self) -> Vec<Bytes> {
         mem::take(&mut self.complete)
@@ -67,7 +72,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(32))]
         #[test]
-        fn nothing_is_lost_and_nothing_lies_in_two_slices(
+        fn slices_are_lossless_and_aligned_to_slice_boundaries(
             at in 0u64..3 << 20,
             pieces in prop::collection::vec(0usize..1_500_000, 0..4),
         ) {

@@ -1,6 +1,6 @@
 //! How far a fill is: written by its task, read by everybody who waits.
 
-use std::{ops::Range, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use http::HeaderValue;
@@ -25,6 +25,10 @@ pub(super) struct State {
     pub(super) slices: Vec<Bytes>,
     pub(super) pieces: Vec<Bytes>,
     pub(super) got: u64,
+    /// Verified pieces that arrived before the bytes in front of them, by offset.
+    pub(super) ahead: BTreeMap<u64, Bytes>,
+    /// Whether the body can only arrive in order, so that a seek would wait for all bytes before it.
+    pub(super) is_sequential: bool,
     pub(super) tried: Tried,
     pub(super) outcome: Option<Outcome>,
 }
@@ -69,8 +73,48 @@ impl State {
         let head = self.head.as_ref()?;
         let kept_back = if head.holds_tail { TAIL } else { 0 };
         let end = self.got.min(range.end.saturating_sub(kept_back));
+        if range.start >= self.got {
+            // The reader may already have unverified bytes, so verified ones must not complete its response.
+            return self.piece_ahead(range).filter(|_| !head.holds_tail);
+        }
         let range = range.start..end.max(range.start);
         entry::piece(&self.slices, &range).or_else(|| self.growing_piece(&range))
+    }
+
+    fn piece_ahead(&self, range: &Range<u64>) -> Option<Bytes> {
+        let (start, piece) = self.ahead.range(..=range.start).next_back()?;
+        let from = usize::try_from(range.start - start).ok()?;
+        let to = usize::try_from(range.end - start).unwrap_or(usize::MAX).min(piece.len());
+        (from < to).then(|| piece.slice(from..to))
+    }
+
+    /// Adds the pieces of a verified block at offset `start`.
+    pub(super) fn insert_ahead(&mut self, mut start: u64, pieces: Vec<Bytes>) {
+        for piece in pieces {
+            let end = start + piece.len() as u64;
+            if start >= self.got {
+                self.ahead.insert(start, piece);
+            }
+            start = end;
+        }
+    }
+
+    /// Sets the number of bytes received in order, and drops the pieces ahead that they replace.
+    pub(super) fn advance_to(&mut self, got: u64) {
+        self.got = got;
+        while let Some(entry) = self.ahead.first_entry().filter(|entry| *entry.key() < got) {
+            entry.remove();
+        }
+    }
+
+    pub(super) fn has_block_at(&self, offset: u64) -> bool {
+        offset < self.got || self.ahead.contains_key(&offset)
+    }
+
+    /// Returns the number of bytes still to fetch, if the length is known.
+    pub(super) fn missing_bytes(&self) -> Option<u64> {
+        let ahead: u64 = self.ahead.values().map(|piece| piece.len() as u64).sum();
+        Some(self.length?.saturating_sub(self.got + ahead))
     }
 
     fn growing_piece(&self, range: &Range<u64>) -> Option<Bytes> {
@@ -146,6 +190,26 @@ mod tests {
             let clamp = |at: u64| usize::try_from(at).unwrap().min(body.len());
             prop_assert_eq!(read, &body[clamp(start)..clamp(start + len)]);
         }
+    }
+
+    #[test]
+    fn blocks_ahead_are_readable_until_the_body_reaches_them() {
+        let (mut state, _) = state(0, &[100], false);
+        state.length = Some(1_000);
+        state.insert_ahead(200, vec![Bytes::from_static(b"abc"), Bytes::from_static(b"de")]);
+        let read = |state: &State, range| state.piece(&range).unwrap_or_default();
+        assert_eq!([read(&state, 201..900), read(&state, 203..204)], ["bc", "d"]);
+        assert_eq!([read(&state, 199..900), read(&state, 205..900)], ["", ""]);
+        assert_eq!(state.missing_bytes(), Some(895));
+        state.advance_to(203);
+        assert_eq!((state.ahead.len(), state.missing_bytes()), (1, Some(795)));
+    }
+
+    #[test]
+    fn verified_blocks_do_not_complete_a_response_that_began_unverified() {
+        let (mut state, _) = state(1, &[], true);
+        state.insert_ahead(SLICE as u64, vec![vec![0; 100_000].into()]);
+        assert_eq!(state.piece(&(SLICE as u64..SLICE as u64 + 100_000)), None);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use wcdn_types::Position;
@@ -20,6 +21,9 @@ use super::{
     error::FillError,
     failover::Failover,
     from_redis::FromRedis,
+    handover::Handover,
+    hedge::PendingRequest,
+    ranges::MIN_SEEK_BYTES,
     request::{FillRequest, FillSource},
     state::{Outcome, State},
     upstream::Upstream,
@@ -27,7 +31,10 @@ use super::{
 };
 use crate::{
     cache::{fill::metrics::FillResult, length, negative::Refusal},
-    content::{Source, UnavailableReason, media_type::MediaType},
+    content::{
+        Source, UnavailableReason,
+        media_type::{self, MediaType, SNIFFED},
+    },
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
     storage_nodes::PendingHashes,
 };
@@ -56,6 +63,8 @@ pub(super) struct Task {
     pub(super) stalls: AtomicU32,
     /// Its part of what blobs that arrive may take together, until it ends.
     pub(super) share: Mutex<Option<Reservation>>,
+    /// A request that the fill of the whole blob sent before it knew that the blob is too large.
+    pub(super) handed_over: Mutex<Option<PendingRequest>>,
 }
 
 /// How long a body that is here waits for what it is proved by, before its id is computed: that takes as long,
@@ -78,6 +87,7 @@ impl Task {
         fill: Arc<Fill>,
         request: &FillRequest,
         charge: FillCharge,
+        handover: Option<Handover>,
     ) -> Self {
         shared.metrics.fills.inc();
         shared.running.fetch_add(1, Relaxed);
@@ -89,13 +99,14 @@ impl Task {
             total,
             least,
             began: Instant::now(),
-            asked: OnceLock::new(),
+            asked: handover.as_ref().map_or_else(OnceLock::new, |it| it.position.into()),
             adopted: OnceLock::new(),
             left_origin: OnceLock::new(),
             charge,
             proof: OnceLock::new(),
             stalls: AtomicU32::new(0),
             share: Mutex::default(),
+            handed_over: Mutex::new(handover.map(|it| it.request)),
         }
     }
 
@@ -131,7 +142,7 @@ impl Task {
                 self.remember_length(total, proves_slices);
                 (Outcome::Large { total, token: self.token() }, "large")
             }
-            Err(Stop::Ranges(_)) => {
+            Err(Stop::Ranges(..)) => {
                 unreachable!("a body that is better had by ranges is had by them")
             }
             Err(Stop::Failed(error)) => {
@@ -147,6 +158,7 @@ impl Task {
                 state.slices.clear();
                 state.pieces.clear();
             }
+            state.ahead.clear();
             state.outcome = Some(outcome);
         });
         self.shared.metrics.fills_total.get_or_create(&FillResult { result }).inc();
@@ -154,20 +166,28 @@ impl Task {
 
     /// Remembers how long a large blob is, so that the next viewer's request goes to its slices.
     fn remember_length(&self, total: u64, is_proved: bool) {
-        let id = self.fill.key.id;
-        let Some(held) = self.shared.cache.reserve(entry::cost(0)) else { return };
         let level = if is_proved { Level::Full } else { Level::Origin };
-        let record = Record {
-            length: 0,
-            total,
-            media: MediaType::OCTET_STREAM,
-            level,
-            digest: blake3::hash(&[]),
-            token: self.token(),
-            inserted: SystemTime::now(),
-        };
-        let entry = Entry::new(record, self.etag(level), Vec::new(), held);
-        self.shared.cache.admit(Key { id, part: Part::Probe }, Arc::new(entry));
+        self.remember(Part::Probe, Bytes::new(), MediaType::OCTET_STREAM, total, level);
+    }
+
+    /// Caches the verified length and media type of a blob, which every later seek needs.
+    pub(super) fn remember_beginning(&self, total: u64) {
+        let state = self.fill.state.borrow();
+        let media = media_type::sniff(state.beginning(), None).without_charset();
+        let bytes = state.beginning().iter().copied().take(SNIFFED).collect();
+        drop(state);
+        self.remember(Part::Beginning, bytes, media, total, Level::Full);
+        self.remember_length(total, true);
+    }
+
+    fn remember(&self, part: Part, bytes: Bytes, media: MediaType, total: u64, level: Level) {
+        let (length, digest) = (bytes.len() as u64, blake3::hash(&bytes));
+        let Some(held) = self.shared.cache.reserve(entry::cost(length)) else { return };
+        let (token, inserted) = (self.token(), SystemTime::now());
+        let record = Record { length, total, media, level, digest, token, inserted };
+        let slices = if bytes.is_empty() { Vec::new() } else { vec![bytes] };
+        let entry = Entry::new(record, self.etag(level), slices, held);
+        self.shared.cache.admit(Key { part, ..self.fill.key }, Arc::new(entry));
     }
 
     /// Remembers and logs a failure; says under which word it counts.
@@ -215,10 +235,7 @@ impl Task {
             }
             // A length not known yet is waited for: otherwise a slow origin and an impatient
             // viewer who tries again and again would never meet.
-            let much_left = {
-                let state = self.fill.state.borrow();
-                state.length.is_some_and(|length| length.saturating_sub(state.got) > LITTLE)
-            };
+            let much_left = self.fill.state.borrow().missing_bytes().is_some_and(|it| it > LITTLE);
             if much_left && self.shared.remove_if_idle(&self.fill) {
                 return;
             }
@@ -278,7 +295,18 @@ impl Task {
         }
         let mut suspects = Vec::new();
         loop {
-            let assembly = self.assemble(&mut route, &mut failover).await?;
+            let peer = route.first();
+            let seeks = async {
+                match peer {
+                    Some(peer) => Box::pin(self.serve_seeks_from(peer)).await,
+                    None => std::future::pending().await,
+                }
+            };
+            let assembly = tokio::select! {
+                biased;
+                assembly = self.assemble(&mut route, &mut failover) => assembly?,
+                never = seeks => match never {},
+            };
             match self.verify_body(assembly, &mut failover).await? {
                 BodyVerdict::Accepted(entry, sources, finding) => {
                     acquit_or_accuse(&id, &entry, suspects);
@@ -304,7 +332,14 @@ impl Task {
 
     /// The hashes of the blob, asked for once.
     pub(super) fn coming(&self) -> Option<&PendingHashes> {
-        self.proof.get_or_init(|| self.shared.verifier.ask(self.fill.key.id)).as_ref()
+        let request = || {
+            let pending = self.shared.verifier.ask(self.fill.key.id)?;
+            if self.fill.reads.has_seek_beyond(MIN_SEEK_BYTES) {
+                pending.hedge_now();
+            }
+            Some(pending)
+        };
+        self.proof.get_or_init(request).as_ref()
     }
 
     /// Whether slices of a large blob of `total` bytes can be proved: that is worth a wait, since it decides for all of them.

@@ -23,6 +23,8 @@ pub(super) enum Upstream {
     Peer(Arc<Peer>),
     /// The gateways of IPFS. What each of them did is noted by block.
     Ipfs,
+    /// Several origins and storage nodes. Each is credited or blamed for its own rows.
+    Rows,
 }
 
 /// A body that is being read.
@@ -48,7 +50,7 @@ impl Upstream {
         match self {
             Self::Origin(origin) => origin.lied(id),
             Self::Peer(peer) => peer.lied(id),
-            Self::Ipfs => {}
+            Self::Ipfs | Self::Rows => {}
         }
     }
 
@@ -57,7 +59,7 @@ impl Upstream {
         match self {
             Self::Origin(origin) => origin.suspected(),
             Self::Peer(peer) => peer.suspected(),
-            Self::Ipfs => {}
+            Self::Ipfs | Self::Rows => {}
         }
     }
 
@@ -66,14 +68,14 @@ impl Upstream {
         match self {
             Self::Origin(origin) => origin.served(),
             Self::Peer(peer) => peer.served(),
-            Self::Ipfs => {}
+            Self::Ipfs | Self::Rows => {}
         }
     }
 
     /// The word for it.
     pub(super) fn source(&self) -> Source {
         match self {
-            Self::Origin(_) => Source::Walrus,
+            Self::Origin(_) | Self::Rows => Source::Walrus,
             Self::Peer(_) => Source::Peer,
             Self::Ipfs => Source::Ipfs,
         }
@@ -83,7 +85,7 @@ impl Upstream {
     pub(super) fn origin(&self) -> Option<&Arc<Origin>> {
         match self {
             Self::Origin(origin) => Some(origin),
-            Self::Peer(_) | Self::Ipfs => None,
+            Self::Peer(_) | Self::Ipfs | Self::Rows => None,
         }
     }
 }

@@ -8,26 +8,22 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use wcdn_types::BlobId;
+use wcdn_types::{Backoff, BlobId, Breaker, BreakerPolicy};
 
 use super::record::Place;
 
 /// Circuits of a cluster.
 const CLUSTER_CIRCUITS: usize = 16;
 
-/// From the first failed probe to the next; doubled by each further one.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-
-/// The longest pause between two probes.
-const LONGEST_PAUSE: Duration = Duration::from_secs(2);
-
 /// How long a circuit must pass before it is trusted as before.
 const TRUST: Duration = Duration::from_secs(10);
 
-/// How long after so many probes the next one is due.
-fn pause(probes: u32) -> Duration {
-    FIRST_PAUSE.saturating_mul(1 << probes.min(8)).min(LONGEST_PAUSE)
-}
+/// The policy of each circuit. Its open periods are the delays between probes.
+const POLICY: BreakerPolicy = BreakerPolicy {
+    threshold: 1,
+    open_for: Backoff::new(Duration::from_millis(100), Duration::from_secs(2)),
+    reset_after: Some(TRUST),
+};
 
 /// The slot of a blob in a cluster: CRC-16/XMODEM of the hash tag (Redis Cluster specification).
 fn slot(id: &BlobId) -> u16 {
@@ -47,31 +43,19 @@ pub(super) struct CircuitBreaker {
     circuits: Vec<Circuit>,
 }
 
-#[derive(Debug, Clone, Copy)]
-enum Circuit {
-    Passing {
-        /// When it was restored, and how many probes that had taken.
-        restored: Option<(Instant, u32)>,
-        /// Since when no answer has come in time.
-        late: Option<Instant>,
-    },
-    Tripped {
-        /// A blob that was not answered for; probes ask for it.
-        id: BlobId,
-        probes: u32,
-        next: Instant,
-    },
+#[derive(Debug, Clone, Copy, Default)]
+struct Circuit {
+    breaker: Breaker<Instant>,
+    /// Since when no answer has come in time.
+    late: Option<Instant>,
+    /// The blob whose request last tripped the circuit. Probes request it.
+    probe: Option<BlobId>,
 }
 
 impl CircuitBreaker {
     /// All pass: one, or those of a cluster.
     pub(super) fn new(cluster: bool) -> Self {
-        Self {
-            circuits: vec![
-                Circuit::Passing { restored: None, late: None };
-                if cluster { CLUSTER_CIRCUITS } else { 1 }
-            ],
-        }
+        Self { circuits: vec![Circuit::default(); if cluster { CLUSTER_CIRCUITS } else { 1 }] }
     }
 
     /// The circuit of a blob.
@@ -84,90 +68,75 @@ impl CircuitBreaker {
 
     /// Whether Redis may be asked for this blob.
     pub(super) fn is_passing(&self, id: &BlobId) -> bool {
-        matches!(self.circuits[self.of(id)], Circuit::Passing { .. })
+        self.circuits[self.of(id)].breaker.is_closed()
     }
 
     /// Whether none is tripped.
     pub(super) fn all_passing(&self) -> bool {
-        self.circuits.iter().all(|circuit| matches!(circuit, Circuit::Passing { .. }))
+        self.circuits.iter().all(|circuit| circuit.breaker.is_closed())
     }
 
     /// Whether all are.
     pub(super) fn all_tripped(&self) -> bool {
-        self.circuits.iter().all(|circuit| matches!(circuit, Circuit::Tripped { .. }))
+        self.circuits.iter().all(|circuit| !circuit.breaker.is_closed())
     }
 
     /// The share of circuits that pass, 0 to 1.
     pub(super) fn share_passing(&self) -> f64 {
-        let restore = self
-            .circuits
-            .iter()
-            .filter(|circuit| matches!(circuit, Circuit::Passing { .. }))
-            .count();
+        let restore = self.circuits.iter().filter(|circuit| circuit.breaker.is_closed()).count();
         let of = |count: usize| f64::from(u32::try_from(count).unwrap_or(u32::MAX));
         of(restore) / of(self.circuits.len())
     }
 
     /// An answer about `id` came in time.
     pub(super) fn answered(&mut self, id: &BlobId) {
-        let circuit = self.of(id);
-        if let Circuit::Passing { late, .. } = &mut self.circuits[circuit] {
-            *late = None;
-        }
+        self.circuit(id).late = None;
     }
 
     /// One did not, after `patience`. Whether it was so for as long before: those asked at the same time are late together.
     pub(super) fn is_silent(&mut self, id: &BlobId, patience: Duration, now: Instant) -> bool {
-        let circuit = self.of(id);
-        match &mut self.circuits[circuit] {
-            Circuit::Passing { late, .. } => now - *late.get_or_insert(now) >= patience,
-            Circuit::Tripped { .. } => true,
-        }
+        let Circuit { breaker, late, .. } = self.circuit(id);
+        !breaker.is_closed() || now - *late.get_or_insert(now) >= patience
     }
 
     /// An operation for `id` was not answered; `true` if its circuit passed until now. One that was
     /// restored a moment ago is probed as rarely as before: it answers probes, but not more.
     pub(super) fn trip(&mut self, id: BlobId, now: Instant) -> bool {
-        let circuit = self.of(&id);
-        let Circuit::Passing { restored, .. } = self.circuits[circuit] else { return false };
-        let probes = match restored {
-            Some((since, probes)) if now < since + TRUST => probes,
-            _ => 0,
-        };
-        self.circuits[circuit] = Circuit::Tripped { id, probes, next: now + pause(probes) };
-        true
+        let circuit = self.circuit(&id);
+        let is_new = circuit.breaker.is_closed() && circuit.breaker.record_failure(&POLICY, now);
+        if is_new {
+            (circuit.probe, circuit.late) = (Some(id), None);
+        }
+        is_new
     }
 
-    /// Probes that are due: blobs to ask for. Each is put off until the next.
+    /// Begins the probes that are due, and returns the blobs to request. Each must end with [`Self::restore`] or
+    /// [`Self::probe_failed`].
     pub(super) fn due(&mut self, now: Instant) -> Vec<BlobId> {
-        let mut due = Vec::new();
-        for circuit in &mut self.circuits {
-            if let Circuit::Tripped { id, probes, next } = circuit
-                && *next <= now
-            {
-                due.push(*id);
-                *probes = probes.saturating_add(1);
-                *next = now + pause(*probes);
-            }
-        }
-        due
+        let due = self.circuits.iter_mut().filter_map(|Circuit { breaker, probe, .. }| {
+            probe.filter(|_| breaker.open_until(now).is_none() && breaker.begin_probe(now))
+        });
+        due.collect()
     }
 
     /// A probe for this blob was answered.
     pub(super) fn restore(&mut self, id: &BlobId, now: Instant) {
-        let circuit = self.of(id);
-        if let Circuit::Tripped { probes, .. } = self.circuits[circuit] {
-            self.circuits[circuit] = Circuit::Passing { restored: Some((now, probes)), late: None };
-        }
+        self.circuit(id).breaker.record_success(now);
+    }
+
+    /// Schedules the next probe, counting from the start of the one that failed.
+    pub(super) fn probe_failed(&mut self, id: &BlobId, started: Instant) {
+        self.circuit(id).breaker.record_failure(&POLICY, started);
     }
 
     /// When the next probe is due.
     pub(super) fn next(&self) -> Option<Instant> {
-        let tripped = self.circuits.iter().filter_map(|circuit| match circuit {
-            Circuit::Passing { .. } => None,
-            Circuit::Tripped { next, .. } => Some(*next),
-        });
-        tripped.min()
+        self.circuits.iter().filter_map(|circuit| circuit.breaker.retry_at()).min()
+    }
+
+    fn circuit(&mut self, id: &BlobId) -> &mut Circuit {
+        let index = self.of(id);
+        &mut self.circuits[index]
     }
 }
 
@@ -180,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn slots_are_those_of_a_cluster() {
+    fn slots_match_redis_cluster_keyslot() {
         // `CLUSTER KEYSLOT` of the record keys of these blobs, as redis-server 7.0 counts.
         for (n, expected) in [(0, 5_699), (1, 8_424), (255, 5_066)] {
             assert_eq!(slot(&id(n)), expected, "blob {n}");
@@ -188,13 +157,13 @@ mod tests {
     }
 
     #[test]
-    fn one_server_is_one_lane() {
+    fn standalone_server_has_one_circuit() {
         let circuits = CircuitBreaker::new(false);
         assert!((0..=255).all(|n| circuits.of(&id(n)) == 0));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn silence_lasts_once_a_second_round_is_late() {
+    async fn silence_is_detected_after_a_second_late_round() {
         let (mut circuits, patience) = (CircuitBreaker::new(true), Duration::from_millis(50));
         let (one, other) = (id(1), id(2));
         assert_ne!(circuits.of(&one), circuits.of(&other));
@@ -210,7 +179,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_silence_closes_its_lane_and_no_other() {
+    async fn tripping_one_circuit_leaves_the_others_passing() {
         let (mut circuits, now) = (CircuitBreaker::new(true), Instant::now());
         assert!(circuits.trip(id(1), now));
         assert!(!circuits.trip(id(1), now), "it is told once");
@@ -229,16 +198,19 @@ mod tests {
             let next = circuits.next().unwrap();
             assert!(circuits.due(next - Duration::from_millis(1)).is_empty());
             assert_eq!(circuits.due(next), [id(1)]);
+            circuits.probe_failed(&id(1), next);
             waits.push((next - now).as_millis());
             now = next;
         }
         assert_eq!(waits, [100, 200, 400, 800, 1_600, 2_000, 2_000]);
+        now = circuits.next().unwrap();
+        assert_eq!(circuits.due(now), [id(1)]);
         circuits.restore(&id(1), now);
         assert!(circuits.is_passing(&id(1)) && circuits.next().is_none());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_lane_that_answers_nothing_but_probes_is_probed_ever_more_rarely() {
+    async fn probe_backoff_grows_if_a_circuit_trips_again_after_each_probe() {
         let (mut circuits, mut now) = (CircuitBreaker::new(false), Instant::now());
         let mut waits = Vec::new();
         for _ in 0..4 {
@@ -251,6 +223,7 @@ mod tests {
         }
         assert_eq!(waits, [100, 200, 400, 800]);
         circuits.trip(id(1), now + TRUST);
-        assert_eq!(circuits.next(), Some(now + TRUST + FIRST_PAUSE), "it is trusted again");
+        let first_probe = now + TRUST + Duration::from_millis(100);
+        assert_eq!(circuits.next(), Some(first_probe), "it is trusted again");
     }
 }

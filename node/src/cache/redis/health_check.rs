@@ -10,14 +10,13 @@ use tokio::{
     sync::Notify,
     time::{Instant, sleep, sleep_until, timeout},
 };
-use wcdn_types::BlobId;
+use wcdn_types::{Backoff, BlobId};
 
 use super::{Shared, circuit_breaker::CircuitBreaker, connection::Connection, reading};
 use crate::cache::redis::metrics::{Operation, Result as Counted};
 
 /// From one attempt to connect to the next.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+const CONNECT_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(2));
 
 /// How long making every connection may take: a cluster is looked for at one node after another.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(5);
@@ -55,7 +54,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
 
 /// Connects, however long it takes; what it returns is woken when the connection ends.
 async fn connect(shared: &Shared, was_away: &mut bool) -> Arc<Notify> {
-    let mut pause = FIRST_PAUSE;
+    let mut backoff = CONNECT_BACKOFF;
     loop {
         // One for each attempt: connections that came to nothing end, too.
         let lost = Arc::new(Notify::new());
@@ -75,8 +74,7 @@ async fn connect(shared: &Shared, was_away: &mut bool) -> Arc<Notify> {
         }
         shared.tried.cancel();
         shared.metrics.count(Operation::Connect, Counted::Outage);
-        sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_PAUSE);
+        sleep(backoff.next_delay()).await;
     }
 }
 
@@ -134,10 +132,13 @@ async fn watch(shared: &Shared) {
 
 /// Asks for a blob of each circuit that is due, and restores those that answer.
 async fn probe(shared: &Shared) {
-    let due = shared.breaker.lock().due(Instant::now());
+    let started = Instant::now();
+    let due = shared.breaker.lock().due(started);
     let answers = due.into_iter().map(|id| async move {
         if answers(shared, &id).await {
             shared.breaker.lock().restore(&id, Instant::now());
+        } else {
+            shared.breaker.lock().probe_failed(&id, started);
         }
     });
     join_all(answers).await;

@@ -72,6 +72,13 @@ impl ServeError {
         Self::new(Code::BlobNotFound, message)
     }
 
+    /// A Walrus Site's blob is missing, and an update that the edge does not have yet may have replaced it.
+    pub(in crate::edge) fn site_update_pending() -> Self {
+        let message = "this file was not found on Walrus, and the edge could not load the site's latest version from \
+            Sui; try again shortly";
+        Self::new(Code::NameUnresolved, message)
+    }
+
     /// A Walrus Site's file does not have the digest that its owner recorded.
     pub(in crate::edge) fn hash_mismatch() -> Self {
         let message = "this file does not match the SHA-256 hash recorded on Sui, so the edge does not serve it; if the \

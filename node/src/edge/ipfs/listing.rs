@@ -149,7 +149,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_name_brings_an_element_of_its_own(name in "\\PC{1,40}") {
+        fn entry_names_cannot_inject_html(name in "\\PC{1,40}") {
             let page = render_page(&CID.parse().unwrap(), &[entry(&name)]);
             prop_assert_eq!(page.matches('<').count(), 11, "{}", page);
         }

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn the_query_tells_the_form_and_the_name() {
+    fn query_selects_the_format_and_file_name() {
         let sent = |query: &str| sent(&format!("/ipfs/{CID}/report?{query}"));
         let checked = |query: &str| {
             let checked = IpfsRequest::parse(&sent(query)).unwrap().validate(&HeaderMap::new());
@@ -239,7 +239,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_a_file_is_called_browsers_are_told(name in "\\PC{0,200}") {
+        fn any_file_name_is_encoded_for_browsers(name in "\\PC{0,200}") {
             let text = format_disposition("attachment", &name);
             let fields = OwnerHeaders::from_attributes([("content-disposition", text.as_str())].into_iter());
             prop_assert_eq!(fields.fields().count(), 1);

@@ -225,6 +225,11 @@ impl NamedHeaders {
         }
     }
 
+    /// Returns whether the file belongs to a Walrus Site.
+    pub(in crate::edge) fn is_walrus_file(&self) -> bool {
+        matches!(self.file, ServedFile::WalrusSite(..))
+    }
+
     /// Returns the status of a full, non-range response.
     pub(in crate::edge) fn status(&self) -> StatusCode {
         self.status

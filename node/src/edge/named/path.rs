@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_without_a_vault_and_names_that_no_file_has_are_told_apart() {
+    fn missing_vault_and_invalid_file_name_are_distinguished() {
         for path in ["/cdn/n/", "/cdn/n//a", "/cdn/n/a%2Fb/c", "/cdn/l/x", "/cdn/l/x/", "/cdn/x/a"]
         {
             assert_eq!(NamedUrlPath::parse(path), Err(PathError::Unknown), "{path}");
@@ -247,7 +247,7 @@ mod tests {
         }
 
         #[test]
-        fn any_path_is_read_or_refused(path in "/cdn/(n|l)/\\PC{0,80}") {
+        fn any_accepted_path_has_a_base_and_a_vault(path in "/cdn/(n|l)/\\PC{0,80}") {
             if let Ok(read) = NamedUrlPath::parse(&path) {
                 prop_assert!(path.starts_with(read.base) && !read.vault.is_empty());
             }

@@ -2,9 +2,11 @@
 //!
 //! - `fetch`: finds content that may be served for a file
 //! - `checker`: computes SHA-256 digests
+//! - `outdated`: distinguishes an expired blob from one that an update deleted
 
 mod checker;
 mod fetch;
+mod outdated;
 
 use std::sync::Arc;
 
@@ -17,7 +19,7 @@ use wcdn_types::walrus_site::{WalrusSiteName, subdomain_of_lookup_name};
 
 use self::checker::CheckedSite;
 pub(crate) use self::checker::HashChecker;
-pub(super) use self::fetch::fetch_checked;
+pub(super) use self::{fetch::fetch_checked, outdated::wait_for_update};
 use super::{NamedHeaders, NamedUrlRequest, ResolutionStep, hosted::find_manifest, path_and_query};
 use crate::{
     cache::Lookup,
@@ -125,7 +127,10 @@ impl ResolvedWalrusFile {
             Lookup::Hit(entry) if fetch::is_checked_entry(file, &entry) => {
                 Ok(self.respond(edge, request, Found::hit(content, entry)))
             }
-            Lookup::Refused(reason) => Ok(Err(self.explain(reason.into()))),
+            Lookup::Refused(reason) => {
+                let error = ServeError::from(reason);
+                if self.may_be_outdated(&error) { Err(self) } else { Ok(Err(self.explain(error))) }
+            }
             Lookup::Hit(_) | Lookup::Miss => Err(self),
         }
     }
@@ -151,6 +156,13 @@ impl ResolvedWalrusFile {
             reply.response.headers_mut().insert(STRICT_TRANSPORT_SECURITY, hsts);
         }
         reply
+    }
+
+    /// Returns whether a newer version of the site may be the cause of `error`.
+    pub(super) fn may_be_outdated(&self, error: &ServeError) -> bool {
+        error.code() == Code::BlobNotFound
+            && self.status == StatusCode::OK
+            && !self.file.is_expired()
     }
 
     /// Replaces the error for a missing blob. If that is the site's 404 page, the viewer's path is what is missing.

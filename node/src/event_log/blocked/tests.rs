@@ -26,7 +26,7 @@ fn end(at: Position) -> Word {
 }
 
 #[test]
-fn a_blocked_quilt_withholds_its_files_and_a_blocked_file_only_itself() {
+fn blocking_a_quilt_blocks_its_files_and_blocking_a_file_only_that_file() {
     let blocked = Blocked::default();
     blocked.hear(&[ContentId::Blob(blob(1)), ContentId::Patch(file(2, 7))], block(at(1, 1)));
     assert!(blocked.is_blocked(&blob(1)) && blocked.is_file_blocked(&file(1, 3)));
@@ -66,7 +66,7 @@ fn a_snapshot_does_not_undo_what_came_after_it() {
 
 proptest! {
     #[test]
-    fn the_latest_word_counts_in_whatever_order_it_comes(
+    fn latest_event_wins_in_any_arrival_order(
         says in prop::collection::vec((0u8..4, any::<bool>()), 1..20),
         order in prop::collection::vec(any::<prop::sample::Index>(), 1..40),
     ) {

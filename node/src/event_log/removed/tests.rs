@@ -88,7 +88,7 @@ fn apply(removed: Removed, step: &Step) -> Removed {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
     #[test]
-    fn what_was_removed_is_never_valid_and_what_was_not_is_as_long_as_it_is_recent(
+    fn purged_entries_are_never_valid_and_other_recent_ones_are(
         steps in prop::collection::vec(step(), 1..40),
     ) {
         let (mut removed, mut model) = (Removed::default(), Model::default());
@@ -151,7 +151,7 @@ fn a_purge_of_more_than_is_known_by_id_still_removes_all_of_it() {
 }
 
 #[test]
-fn nobody_sees_an_old_epoch_without_its_removals() {
+fn old_epoch_is_never_visible_without_its_removals() {
     let removed = Removed::default();
     removed.remove(&[id(1)], at(1, 50));
     std::thread::scope(|threads| {

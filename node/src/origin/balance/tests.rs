@@ -25,13 +25,13 @@ fn ejected(affinity: u64, until: Instant) -> Candidate {
 }
 
 #[test]
-fn among_equals_affinity_decides_and_small_differences_do_not() {
+fn affinity_decides_among_origins_of_similar_cost() {
     let candidates = [costing(1, 40), costing(3, 44), costing(2, 42)];
     assert_eq!(order(&candidates, 8), [1, 2, 0]);
 }
 
 #[test]
-fn of_many_the_cheapest_are_asked_first() {
+fn lowest_cost_origins_are_tried_first() {
     let candidates = [costing(9, 160), costing(1, 40), costing(2, 41), costing(8, 80)];
     assert_eq!(order(&candidates, 2), [2, 1, 3, 0]);
 }
@@ -59,13 +59,13 @@ async fn those_that_failed_come_last_in_the_order_of_their_time_outs() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_refuses_the_size_is_asked_after_all_others() {
+async fn origin_that_rejects_the_size_is_tried_last() {
     let refusing = Candidate { refuses: true, ..passing(9) };
     assert_eq!(order(&[refusing, ejected(1, Instant::now()), passing(1)], 8), [2, 1, 0]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_is_ejected_for_all_comes_after_those_that_failed_here() {
+async fn globally_ejected_origin_comes_after_locally_failed_ones() {
     let banned = Candidate { is_banned: true, ..passing(9) };
     assert_eq!(order(&[banned, ejected(1, Instant::now() + MS(9)), passing(1)], 8), [2, 1, 0]);
     let refusing = Candidate { refuses: true, ..passing(9) };
@@ -73,7 +73,7 @@ async fn one_that_is_ejected_for_all_comes_after_those_that_failed_here() {
 }
 
 #[test]
-fn the_heavier_is_drawn_to_more_strongly_but_affinity_still_counts() {
+fn higher_weight_is_preferred_but_affinity_still_counts() {
     let heavy = |affinity, weight| Candidate { weight, ..passing(affinity) };
     let half = u64::MAX / 2;
     assert_eq!(order(&[passing(half), heavy(half, 200)], 8), [1, 0]);
@@ -81,7 +81,7 @@ fn the_heavier_is_drawn_to_more_strongly_but_affinity_still_counts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn never_below_half_pass() {
+async fn at_least_half_of_the_origins_stay_in_rotation() {
     let now = Instant::now();
     let candidates =
         [ejected(9, now + MS(9)), ejected(8, now + MS(1)), ejected(7, now + MS(5)), passing(1)];
@@ -121,7 +121,7 @@ proptest! {
     }
 
     #[test]
-    fn the_first_has_no_more_than_its_share_under_way(
+    fn first_choice_never_exceeds_its_share_of_in_flight_requests(
         mut candidates in prop::collection::vec(candidate(Instant::now()), 1..60),
         spread in 1usize..10,
     ) {
@@ -155,7 +155,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_asked_before_the_others_is_at_least_half(
+    fn readmission_keeps_at_least_half_of_the_origins_preferred(
         mut candidates in prop::collection::vec(candidate(Instant::now()), 1..60),
     ) {
         for candidate in &mut candidates {

@@ -13,7 +13,7 @@ fn ejected_for(health: &Health, now: Instant) -> Option<Duration> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outage_ejects_at_once_and_each_failed_probe_twice_as_long() {
+async fn outage_ejects_immediately_and_each_failed_probe_doubles_the_time() {
     let (mut health, mut now) = (Health::default(), Instant::now());
     let mut spans = Vec::new();
     for _ in 0..8 {
@@ -45,7 +45,7 @@ async fn an_ejected_origin_gets_one_probe_after_its_time_out() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_asked_for_want_of_others_may_prove_itself_before_its_time_out_ends() {
+async fn ejected_origin_used_as_a_last_resort_can_recover_early() {
     let (mut health, now) = (Health::default(), Instant::now());
     health.note(Verdict::Outage, now);
     assert!(health.admit(now));
@@ -71,7 +71,7 @@ async fn answers_that_were_under_way_do_not_end_an_ejection() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn three_faults_in_a_row_eject_and_an_answer_between_forgives() {
+async fn three_consecutive_faults_eject_and_a_success_resets_the_count() {
     let (mut health, now) = (Health::default(), Instant::now());
     for verdict in [Verdict::Fault, Verdict::Fault, Verdict::Answered, Verdict::Fault] {
         health.note(verdict, now);
@@ -84,7 +84,7 @@ async fn three_faults_in_a_row_eject_and_an_answer_between_forgives() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn more_faults_than_answers_eject_once_ten_are_known() {
+async fn majority_of_faults_ejects_after_ten_samples() {
     let (mut health, now) = (Health::default(), Instant::now());
     let mut seen = 0;
     for verdict in [Verdict::Fault, Verdict::Fault, Verdict::Answered].into_iter().cycle() {
@@ -99,7 +99,7 @@ async fn more_faults_than_answers_eject_once_ten_are_known() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lie_ejects_for_a_minute_and_then_one_may_try() {
+async fn corrupt_data_ejects_for_a_minute_and_then_allows_one_probe() {
     let (mut health, start) = (Health::default(), Instant::now());
     health.note(Verdict::Outage, start);
     health.note(Verdict::Lie, start);
@@ -139,7 +139,7 @@ async fn a_busy_origin_is_backed_off_from_and_not_ejected() {
     assert_eq!(health.strikes(), 0);
     health.note(Verdict::Answered, now);
     health.note(Verdict::Busy(None), now);
-    assert_eq!(health.availability(now), Availability::BackingOff(now + FIRST_BACKOFF));
+    assert_eq!(health.availability(now), Availability::BackingOff(now + SECOND / 2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -179,7 +179,7 @@ fn verdict() -> impl Strategy<Value = Verdict> {
 
 proptest! {
     #[test]
-    fn whatever_happens_it_comes_back_in_time(
+    fn ejection_and_backoff_are_bounded_for_any_event_sequence(
         events in prop::collection::vec((verdict(), 0u64..3_000, any::<bool>()), 0..60),
     ) {
         let (mut health, mut now) = (Health::default(), Instant::now());

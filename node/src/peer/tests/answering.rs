@@ -15,10 +15,11 @@ use wcdn_types::{BlobId, ContentId};
 
 use super::{
     origin::Origin,
-    scene::{FakePeer, KEY, PATIENCE, Reply, Scene, at, blob},
+    scene::{FakePeer, KEY, PATIENCE, Reply, Scene, at, blob, without_timeouts},
 };
 use crate::{
     cache::fill::error::FillError,
+    config::Config,
     content::Source,
     entry::{Key, Level, Part},
     event_log::words::Word,
@@ -47,7 +48,11 @@ impl Pair {
 
     /// The same, with the owner in its turn taking the node at `peer` for the owner.
     async fn before(id: &BlobId, body: &Bytes, peer: SocketAddr) -> Self {
-        let (owner, origin) = Scene::new(id, body.clone(), peer).await;
+        Self::with(id, body, peer, |_| {}).await
+    }
+
+    async fn with(id: &BlobId, body: &Bytes, peer: SocketAddr, change: fn(&mut Config)) -> Self {
+        let (owner, origin) = Scene::with(id, body.clone(), peer, change).await;
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (_, tls) = tls::configs(&KEY, None).unwrap();
@@ -58,7 +63,7 @@ impl Pair {
         let trackers = (tasks.clone(), tasks.clone());
         let serving = serve(Arc::new(server), listener, trackers, refuse.clone(), cut.clone());
         tasks.spawn(serving);
-        let (asker, own_origin) = Scene::new(id, body.clone(), address).await;
+        let (asker, own_origin) = Scene::with(id, body.clone(), address, change).await;
         Self { owner, origin, asker, own_origin, refuse, _cut: cut.drop_guard() }
     }
 
@@ -164,7 +169,11 @@ async fn who_is_asked_asks_no_other_peer_in_turn() {
 async fn a_fill_that_waits_for_a_peer_goes_to_origins_once_it_is_asked_for_itself() {
     let (id, body) = blob(8, 5_000);
     let silent = FakePeer::start(&TaskTracker::new(), |_: &_| Reply::Nothing).await;
-    let pair = Pair::before(&id, &body, silent.address).await;
+    let never_gives_up = |config: &mut Config| {
+        without_timeouts(config);
+        config.fetch.hedge = 0.0;
+    };
+    let pair = Pair::with(&id, &body, silent.address, never_gives_up).await;
     let waiting = pair.owner.get(id);
     let asking = async {
         while silent.asked.lock().is_empty() {
@@ -172,12 +181,9 @@ async fn a_fill_that_waits_for_a_peer_goes_to_origins_once_it_is_asked_for_itsel
         }
         pair.asker.get(id).await
     };
-    let began = tokio::time::Instant::now();
     let (waited, asked) = tokio::join!(waiting, asking);
     assert_eq!((waited.unwrap().source, asked.unwrap().source), (Source::Walrus, Source::Peer));
     assert_eq!(pair.fetches(), (1, 0));
-    // It would have waited for a second before it asked an origin too.
-    assert!(began.elapsed() < std::time::Duration::from_millis(900), "{:?}", began.elapsed());
 }
 
 #[tokio::test]

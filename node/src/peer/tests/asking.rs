@@ -10,7 +10,10 @@ use wcdn_types::ContentId;
 
 use super::{
     origin::Asks,
-    scene::{FakePeer, KEY, PATIENCE, Piece, Reply, Scene, at, blob, found, honest, rest, vouched},
+    scene::{
+        FakePeer, KEY, PATIENCE, Piece, Reply, Scene, at, blob, found, honest, rest, vouched,
+        without_timeouts,
+    },
 };
 use crate::{
     cache::{
@@ -90,10 +93,8 @@ async fn an_owner_that_is_gone_costs_nothing_but_a_fetch_and_is_left_alone() {
 async fn an_owner_that_says_nothing_is_not_waited_for() {
     let (id, body) = blob(5, 1_000);
     let peer = FakePeer::start(&TaskTracker::new(), |_: &_| Reply::Nothing).await;
-    let (scene, origin) = Scene::new(&id, body.clone(), peer.address).await;
-    let began = tokio::time::Instant::now();
+    let (scene, origin) = Scene::with(&id, body.clone(), peer.address, without_timeouts).await;
     assert_eq!(scene.get(id).await.unwrap().source, Source::Walrus);
-    assert!(began.elapsed() < Duration::from_secs(8), "{:?}", began.elapsed());
     assert_eq!((peer.asked.lock().len(), origin.asked.lock().len()), (1, 1));
 }
 

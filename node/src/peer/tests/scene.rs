@@ -253,6 +253,12 @@ fn member(name: &str, peer: Option<SocketAddr>) -> Member {
     }
 }
 
+/// Lengthens the timeouts of a fetch beyond any test, so that only the behavior under test can end a wait.
+pub(super) fn without_timeouts(config: &mut Config) {
+    let hour = wcdn_types::Span::secs(3_600);
+    (config.fetch.head_timeout, config.fetch.first_byte_timeout) = (hour, hour);
+}
+
 impl Scene {
     /// A node that reads `id` through the peer at an address, and else from an origin that has `body`.
     pub(super) async fn new(id: &BlobId, body: Bytes, peer: SocketAddr) -> (Self, Origin) {
@@ -270,6 +276,7 @@ impl Scene {
         let mut config = Config::default();
         config.node.region = "here".parse().unwrap();
         config.verify.recheck = 0.0;
+        config.liveness = wcdn_types::Liveness::Relaxed;
         config.peer.connect_timeout = wcdn_types::Span::secs(5);
         change(&mut config);
         let scene = Self::of(config, id, peer, &origin, tasks);

@@ -26,7 +26,7 @@ fn bytes(records: &RecordQueue) -> u64 {
 }
 
 #[test]
-fn what_was_not_answered_is_told_again_under_the_same_numbers() {
+fn unacknowledged_records_are_resent_with_the_same_numbers() {
     let mut records = records();
     (0..3).for_each(|n| close(&mut records, n, 10 + n));
     assert_eq!(told(&mut records), [(1, 10), (2, 11), (3, 12)]);
@@ -40,7 +40,7 @@ fn what_was_not_answered_is_told_again_under_the_same_numbers() {
 }
 
 #[test]
-fn a_store_or_a_folder_that_was_put_back_begins_a_new_series_and_nothing_is_lost() {
+fn restored_store_or_spool_starts_a_new_series_without_loss() {
     let mut records = records();
     (0..4).for_each(|n| close(&mut records, n, 10 + n));
     told(&mut records);
@@ -57,7 +57,7 @@ fn a_store_or_a_folder_that_was_put_back_begins_a_new_series_and_nothing_is_lost
 }
 
 #[test]
-fn after_a_day_records_of_a_minute_are_put_together_and_those_with_numbers_stay() {
+fn full_queue_merges_unsent_records_by_minute_and_keeps_sent_ones() {
     let mut records = records();
     (0..100).for_each(|n| close(&mut records, n, 1));
     let first = told(&mut records);
@@ -78,7 +78,7 @@ fn after_a_day_records_of_a_minute_are_put_together_and_those_with_numbers_stay(
 }
 
 #[test]
-fn bytes_have_a_bound_as_well_and_in_the_end_all_is_one() {
+fn queue_bytes_are_bounded_by_merging_without_losing_requests() {
     const DAYS: u32 = 50;
     const CONTENTS: u32 = 20_000;
     let mut records = records();
@@ -162,7 +162,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 proptest! {
     #[test]
-    fn whatever_is_lost_on_the_way_the_store_has_each_record_once(
+    fn each_record_is_stored_once_despite_lost_messages(
         steps in prop::collection::vec(step(), 0..200),
     ) {
         let (mut records, mut closed) = (records(), 0);

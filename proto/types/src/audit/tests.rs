@@ -59,7 +59,7 @@ fn a_chain_that_nobody_touched_is_whole() {
 }
 
 #[test]
-fn a_log_that_lacks_its_beginning_shows_by_its_head() {
+fn missing_start_of_the_log_is_detected_from_the_head() {
     let (entries, mut head) = chain(20);
     let begins = |seq, expected| Err(BrokenChain::Begins { seq, expected });
     assert_eq!(follow(&entries[7..], &head), begins(8, 1));
@@ -78,7 +78,7 @@ fn a_log_that_lacks_its_beginning_shows_by_its_head() {
 }
 
 #[test]
-fn what_was_seen_elsewhere_must_be_in_it() {
+fn chain_must_contain_the_known_checkpoint() {
     let (entries, head) = chain(20);
     let from = |first: usize, last: usize, known: AuditLink| {
         let mut chain = AuditChain::after(known);
@@ -101,7 +101,7 @@ fn what_was_seen_elsewhere_must_be_in_it() {
 }
 
 #[test]
-fn a_line_is_read_as_it_was_written_and_whatever_it_does_not_know_is_refused() {
+fn line_round_trips_and_unknown_fields_are_rejected() {
     let (entries, head) = chain(2);
     let line = serde_json::to_string(&AuditLine::Entry(entries[1].clone())).unwrap();
     let Ok(AuditLine::Entry(read)) = AuditLine::parse(&line) else { panic!("{line}") };
@@ -163,7 +163,7 @@ proptest! {
     }
 
     #[test]
-    fn any_line_is_read_or_refused(line: String) {
+    fn line_parser_never_panics(line: String) {
         let _read_or_refused = AuditLine::parse(&line).is_ok();
     }
 

@@ -53,7 +53,7 @@ fn content() -> impl Strategy<Value = ContentId> {
 
 proptest! {
     #[test]
-    fn the_text_of_content_names_it_again(content in removable()) {
+    fn removal_target_round_trips(content in removable()) {
         prop_assert_eq!(RemovalTarget::named(&content.to_string()), Ok(content));
     }
 
@@ -74,7 +74,7 @@ proptest! {
     }
 
     #[test]
-    fn any_line_says_something_or_is_told(
+    fn any_line_parses_or_is_reported(
         lines in prop::collection::vec("!?(//|/ipfs/|/cdn/|/walrus/|https://a/v1/blobs/)?[!-~]{0,60}( .{0,20})?", 0..8),
     ) {
         let list = read(lines.join("\n").as_bytes());
@@ -83,7 +83,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_written_is_read_back(
+    fn denylist_round_trips(
         named in prop::collection::btree_map(removable(), "([^#\\s\\p{C}]\\P{C}{0,20})?", 0..8),
     ) {
         let written: String =
@@ -135,7 +135,7 @@ fn a_plain_list_has_ids_reasons_remarks_and_blank_lines() {
 }
 
 #[test]
-fn a_compact_denylist_names_content_of_both_and_some_that_nobody_can_tell() {
+fn compact_denylist_yields_walrus_and_ipfs_ids_and_counts_the_rest() {
     let text = format!(
         "version: 1\nname: IPFSCorp\nauthor: abuse@example.com\nhints:\n  gateway_status: 410\n---\n\
          # by CID\n\
@@ -175,7 +175,7 @@ fn the_last_line_on_an_id_counts() {
 }
 
 #[test]
-fn damaged_lines_are_told_with_their_numbers_and_a_remedy() {
+fn malformed_lines_are_reported_with_line_numbers_and_a_remedy() {
     let object = "/v1/blobs/by-object-id/0x2a";
     let text = format!(
         "{one}\nshort\n{one}x because\n/cdn/{one}/a/b.txt\n{object}\n/v1/blobs/{one}/byte-range\n\
@@ -202,7 +202,7 @@ fn damaged_lines_are_told_with_their_numbers_and_a_remedy() {
 }
 
 #[test]
-fn a_header_is_passed_over_and_never_takes_an_id_with_it() {
+fn header_is_skipped_without_dropping_any_id() {
     let one = blob(1);
     let list = read(format!("name: x\ndescription: >\n  many words\n---\n{one}\n").as_bytes());
     assert_eq!((blocks(&list), list.damaged, list.lines), (vec![(one, "")], 0, 5));
@@ -234,10 +234,10 @@ fn a_line_without_end_costs_no_memory_and_the_next_one_is_read() {
 
 #[test]
 fn a_list_that_does_not_end_is_refused() {
-    let mut reader = DenylistReader::default();
     let remark = format!("#{}\n", "x".repeat(1 << 20));
-    let end = (0..=MAX_BYTES / remark.len()).find_map(|_| reader.push(remark.as_bytes()).err());
-    assert_eq!(end, Some(DenylistTooLarge::Bytes));
+    let mut reader = DenylistReader { read: MAX_BYTES - 2 * remark.len(), ..Default::default() };
+    let pushed = [(); 3].map(|()| reader.push(remark.as_bytes()));
+    assert_eq!(pushed, [Ok(()), Ok(()), Err(DenylistTooLarge::Bytes)]);
 }
 
 /// Rows of ids 1 to 3, whichever way they are written.
@@ -279,7 +279,7 @@ fn ids_are_found_however_people_save_them() {
 }
 
 #[test]
-fn a_table_says_why_in_its_own_column_or_in_all_others() {
+fn reason_comes_from_its_own_column_or_from_all_other_columns() {
     let (one, two) = (blob(1), blob(2));
     let list = read(
         format!("blob_id,note,size\n{one},\"front page, \"\"0\"\"\",5\n{two},,7\n").as_bytes(),
@@ -312,7 +312,7 @@ fn an_id_never_becomes_a_reason() {
 }
 
 #[test]
-fn a_blank_text_or_one_that_is_all_damaged_is_no_list() {
+fn blank_or_fully_malformed_text_is_not_a_list() {
     for text in
         ["", "\n \r\n", ";;\n", "id,reason\n", "<html>\n# nothing\n", "id,reason\nshort,why\n"]
     {
@@ -383,7 +383,7 @@ fn no_cid_is_lost_behind_another_one() {
 }
 
 #[test]
-fn a_path_in_ipfs_names_nothing_here_and_a_damaged_cid_is_told() {
+fn ipfs_subpath_matches_nothing_and_a_malformed_cid_is_reported() {
     for form in ["/ipfs/CID/a.txt", "ipfs://CID/a/b", "https://a.example/cdn/CID/a%20b?x"] {
         let form = form.replace("CID", CID);
         assert_eq!(RemovalTarget::named(&form), Err(InvalidLine::IpfsPath), "{form}");

@@ -22,7 +22,7 @@ fn check(text: &str, path: &str, asked: SignedUrlRequest) -> Result<(), LinkRefu
 }
 
 #[test]
-fn a_link_to_a_file_is_good_for_that_file_until_its_end() {
+fn signed_file_url_is_valid_only_for_that_file_until_expiry() {
     let text = link(SignedUrlScope::File).sign(&secret(), "a/b.txt");
     assert_eq!(check(&text, "a/b.txt", NOW), Ok(()));
     for path in ["a/b", "a/b.txt/", "a/B.txt", "", "b.txt"] {
@@ -34,7 +34,7 @@ fn a_link_to_a_file_is_good_for_that_file_until_its_end() {
 }
 
 #[test]
-fn a_link_to_a_folder_is_good_for_all_below_and_nothing_beside() {
+fn signed_folder_url_is_valid_only_below_that_folder() {
     let text = link(SignedUrlScope::Folder(2)).sign(&secret(), "a/b");
     for path in ["a/b", "a/b/c", "a/b/c/d", "a/b/"] {
         assert_eq!(check(&text, path, NOW), Ok(()), "{path}");
@@ -47,7 +47,7 @@ fn a_link_to_a_folder_is_good_for_all_below_and_nothing_beside() {
 }
 
 #[test]
-fn a_network_and_a_method_can_be_named() {
+fn signed_url_can_be_restricted_by_network_and_method() {
     let only = Link {
         is_head_only: true,
         network: Some("10.0.0.0/8".parse().unwrap()),
@@ -65,7 +65,7 @@ fn a_network_and_a_method_can_be_named() {
 }
 
 #[test]
-fn other_secrets_and_ended_keys_are_told_apart() {
+fn wrong_secrets_and_expired_keys_are_distinguished() {
     let other = LinkSecret::new(&[7; 32], "vlt_2", 1);
     let text = link(SignedUrlScope::File).sign(&other, "a");
     assert_eq!(check(&text, "a", NOW), Err(LinkRefused::Changed));
@@ -133,7 +133,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_a_link_or_none(text: String, path: String) {
+    fn arbitrary_text_never_verifies(text: String, path: String) {
         prop_assert!(check(&text, &path, NOW).is_err());
     }
 }

@@ -30,7 +30,6 @@ impl DiskProcess {
         let data = tempfile::tempdir().unwrap();
         let fleet = Fleet::with(|topology| {
             topology.control_plane = true;
-            topology.control.healing.warm = false;
             topology.encoding = sliceable_encoding();
             topology.edges_per_region = 0;
             topology.max_body = 64 << 20;

@@ -82,8 +82,7 @@ async fn a_second_edge_serves_without_the_disk_until_the_first_releases_it() {
     let ids = fleet.held_everywhere(0..2).await;
     fleet.wait_until_written(0, 2).await;
     let directory = fleet.cache_file("us-west-1").parent().unwrap().to_owned();
-    let restart = fleet.cluster.restart_edge(1, |config| config.cache.disk.path = directory);
-    Box::pin(restart).await.unwrap();
+    fleet.restart_edge(1, |config| config.cache.disk.path = directory).await;
     eventually("the disk is locked", || async {
         fleet.metric_of(1, "wcdn_disk_state", "locked").await == 1.0
     })
@@ -91,8 +90,7 @@ async fn a_second_edge_serves_without_the_disk_until_the_first_releases_it() {
     let reply = fleet.client.get(&fleet.edge(1, &format!("/cdn/{}", ids[0]))).await;
     assert!(reply.status == StatusCode::OK && reply.header("x-source") != "disk", "{reply:?}");
 
-    let release = fleet.cluster.restart_edge(0, |config| config.cache.disk = Default::default());
-    Box::pin(release).await.unwrap();
+    fleet.restart_edge(0, |config| config.cache.disk = Default::default()).await;
     fleet.wait_until_ready(1).await;
     let reply = fleet.client.get(&fleet.edge(1, &format!("/cdn/{}", ids[1]))).await;
     assert_eq!(reply.header("x-source"), "disk");

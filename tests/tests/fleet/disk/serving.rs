@@ -37,10 +37,6 @@ async fn fill(fleet: &DiskFleet, path: &str, body: &[u8]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_blob_is_read_by_range_with_any_slice_size_and_around_damage() {
     let mut fleet = DiskFleet::start(small_memory).await;
-    eventually("the edge can verify slices", || async {
-        fleet.metric("wcdn_storage_nodes", "").await > 0.0
-    })
-    .await;
     let body = bytes(1, 9_000_000);
     let id = fleet.store(body.clone()).await;
     let path = format!("/cdn/{id}");

@@ -33,10 +33,6 @@ async fn operators_see_disk_contents_hits_and_failures() {
         topology.control.alerts.interval = Span::secs(1);
     })
     .await;
-    eventually("the edge can verify slices", || async {
-        fleet.metric("wcdn_storage_nodes", "").await > 0.0
-    })
-    .await;
     let [healthy, broken] = [0, 1].map(|n| format!("{}-1", fleet.cluster.edges()[n].region));
     let small = fleet.store(bytes(1, 5_000)).await.to_string();
     let large = fleet.store(bytes(2, 6_000_000)).await.to_string();
@@ -52,7 +48,7 @@ async fn operators_see_disk_contents_hits_and_failures() {
     // The cache directory of the second edge cannot be created, because its parent is a file.
     let not_a_directory = tempfile::NamedTempFile::new().unwrap();
     let path = not_a_directory.path().join("cache");
-    Box::pin(fleet.cluster.restart_edge(1, |config| config.cache.disk.path = path)).await.unwrap();
+    fleet.restart_edge(1, |config| config.cache.disk.path = path).await;
     let get = async |path: &str| api(&fleet, Method::GET, path, None).await;
 
     let holding = async |id: &str| {
@@ -106,7 +102,7 @@ async fn operators_see_disk_contents_hits_and_failures() {
     .await;
 
     // An edge reports its traffic when it stops.
-    Box::pin(fleet.cluster.restart_edge(0, |_| {})).await.unwrap();
+    fleet.restart_edge(0, |_| {}).await;
     eventually("analytics count the disk hit", || async {
         api(&fleet, Method::GET, "/analytics/traffic", None).await["total"]["diskHits"] == 1
     })

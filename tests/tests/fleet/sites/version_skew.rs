@@ -98,7 +98,7 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
     .await;
     let fleet = &far.fleet;
     let deployer = Deployer { operator: fleet.operator() };
-    deployer.operator.sees(3).await;
+    fleet.settle().await;
     deployer.create_site("blog").await;
     store_all_builds(&deployer).await;
     let mut deploys = vec![deployer.publish(&stage(&deployer, 0).await).await];

@@ -84,6 +84,35 @@ async fn owner_headers_are_sent_unless_they_are_invalid_or_unsafe() {
 }
 
 #[tokio::test]
+async fn nosniff_is_sent_only_if_the_owner_sets_it() {
+    const NAME: &str = "x-content-type-options";
+    let site = one_page("home")
+        .with_file(SiteFile::new("/a.cjs", "run()"))
+        .with_file(SiteFile::new("/b.cjs", "never()").with_header(NAME, "nosniff"));
+    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    chain.publish(SITE, &site).await.unwrap();
+    for (path, expected) in [("/a.cjs", &[][..]), ("/b.cjs", &["nosniff"][..])] {
+        // A miss, a hit and a range build their headers in different ways.
+        for headers in [&[][..], &[], &[("range", "bytes=0-1")]] {
+            let reply = get(&fleet, path, headers).await;
+            assert!(reply.status.is_success(), "{reply:?}");
+            assert_eq!(Vec::from_iter(reply.headers.get_all(NAME)), expected, "{path}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_route_to_the_error_page_has_status_404() {
+    let site = one_page("home")
+        .with_file(SiteFile::new("/404.html", "lost"))
+        .with_route("/*", "/404.html");
+    let (fleet, chain) = walrus_sites::fleet(|_| {}).await;
+    chain.publish(SITE, &site).await.unwrap();
+    let reply = get(&fleet, "/anything", &[]).await;
+    assert_eq!((reply.status.as_u16(), text(&reply)), (404, "lost"));
+}
+
+#[tokio::test]
 async fn files_support_compression_ranges_and_conditions() {
     let css = stylesheet();
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::none());
@@ -193,11 +222,7 @@ async fn no_byte_is_sent_unless_the_whole_file_matches_its_hash() {
         topology.edge.fetch.slice = ByteSize::mib(1);
     })
     .await;
-    // The video exceeds an eighth of the memory, so edges verify it in slices, with hashes from storage nodes.
-    for edge in 0..3 {
-        let has_nodes = async || fleet.metric_of(edge, "wcdn_storage_nodes", "").await > 0.0;
-        eventually("the edge knows the storage nodes", has_nodes).await;
-    }
+    // The video exceeds an eighth of the memory, so edges verify it in slices.
     let video = bytes(1, 3_000_000);
     let site = one_page("home")
         .with_plain_blobs()

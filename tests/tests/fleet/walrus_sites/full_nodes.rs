@@ -11,7 +11,7 @@ use wcdn_dev::standin::{
     sites::examples::PAGES,
 };
 use wcdn_tests::{
-    sites,
+    sites, timed,
     walrus_sites::{self, host},
 };
 
@@ -20,7 +20,7 @@ use super::{
 };
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_default_settings_an_update_appears_despite_thousands_of_unknown_names() {
+async fn timed_with_default_settings_an_update_appears_despite_thousands_of_unknown_names() {
     const UNKNOWN_NAMES: usize = 2_000;
     let (fleet, _) = sites::fleet(wcdn_dev::Topology::enable_walrus_sites).await;
     let (node, chain) = (full_node(&fleet, 0), &fleet.cluster.standin().unwrap().sites);
@@ -45,7 +45,7 @@ async fn with_default_settings_an_update_appears_despite_thousands_of_unknown_na
         () = wait_for_home_page(&fleet, DOCS_HOST, 200, "updated") => {}
         () = stream::iter(UNKNOWN_NAMES..).for_each(request_unknown) => unreachable!(),
     }
-    assert!(published.elapsed() < Duration::from_secs(30), "{:?}", published.elapsed());
+    timed::assert_within(published.elapsed(), Duration::from_secs(30));
 
     // A public full node allows 100 calls in 30 seconds.
     let (calls, elapsed) = (node.total_calls() - calls_before, started.elapsed());

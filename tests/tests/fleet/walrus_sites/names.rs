@@ -70,7 +70,7 @@ async fn blocking_a_cached_site_takes_it_down_on_every_host_name() {
         let blocked = [&PAGES.to_string(), "spam.sui"];
         config.walrus_sites.block = blocked.map(|name| name.parse().unwrap()).into();
     });
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
     for host in hosts.iter().map(String::as_str).chain(["spam.wal.localhost"]) {
         wait_for_home_page(&fleet, host, 404, NOT_ALLOWED).await;
     }

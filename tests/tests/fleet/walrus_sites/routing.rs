@@ -132,16 +132,16 @@ async fn without_a_full_node_known_sites_are_served_even_after_restarts() {
     full_node(&fleet, 0).set_faults(failing_with(StatusCode::BAD_GATEWAY));
     assert_outage(&fleet).await;
 
-    fleet.cluster.restart_edge(0, |_| {}).await.unwrap();
+    fleet.restart_edge(0, |_| {}).await;
     wait_for_home_page(&fleet, PAGES, 200, "A home").await;
     assert_outage(&fleet).await;
 
     fleet.cluster.stop_control_plane().await;
     assert_serves(&fleet, PAGES, "/", "A home\n").await;
-    fleet.cluster.start_control_plane(None).await.unwrap();
+    fleet.start_control_plane().await;
     // This edge can get the site only from the restarted control plane.
-    fleet.cluster.restart_edge(1, |_| {}).await.unwrap();
-    fleet.operator().sees(3).await;
+    fleet.restart_edge(1, |_| {}).await;
+    fleet.settle().await;
     wait_for_home_page(&fleet, PAGES, 200, "A home").await;
     assert_outage(&fleet).await;
 

@@ -22,7 +22,7 @@ use lettre::{
 use tokio::time::timeout;
 use wcdn_walrus::{DnsOptions, Resolver, Unresolved, is_public};
 
-use super::{AlertNotification, DeliveryFailure, settings::SettingsReader};
+use super::{AlertNotification, DeliveryFailure, failure::RetryDecision, settings::SettingsReader};
 
 /// Address resolution for SMTP servers, with the policy on private addresses.
 #[derive(Debug, Clone)]
@@ -67,6 +67,20 @@ pub(crate) enum MailError {
     /// The server rejected a command or violated the protocol.
     #[error(transparent)]
     Smtp(#[from] lettre::transport::smtp::Error),
+}
+
+impl From<MailError> for DeliveryFailure {
+    fn from(error: MailError) -> Self {
+        let retry = match &error {
+            MailError::PrivateAddress { .. } => RetryDecision::Never,
+            // In SMTP, 5xx is permanent and 4xx is transient. A client error means that the server lacks STARTTLS or AUTH.
+            MailError::Smtp(error) if error.is_permanent() || error.is_client() => {
+                RetryDecision::Never
+            }
+            _ => RetryDecision::Backoff,
+        };
+        Self { problem: error.to_string(), retry }
+    }
 }
 
 /// Timeouts for the whole transaction, and for each connection attempt.

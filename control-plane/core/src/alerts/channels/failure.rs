@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use http::StatusCode;
 
-use super::email::MailError;
 use crate::webhooks::{OutboundResponse, SendError};
 
 /// Why a recipient did not get a message.
@@ -54,20 +53,6 @@ impl From<SendError> for DeliveryFailure {
         let retry = match error {
             SendError::InsecureUrl | SendError::PrivateAddress { .. } => RetryDecision::Never,
             SendError::Timeout { .. } | SendError::Transport { .. } => RetryDecision::Backoff,
-        };
-        Self { problem: error.to_string(), retry }
-    }
-}
-
-impl From<MailError> for DeliveryFailure {
-    fn from(error: MailError) -> Self {
-        let retry = match &error {
-            MailError::PrivateAddress { .. } => RetryDecision::Never,
-            // In SMTP, 5xx is permanent and 4xx is transient. A client error means that the server lacks STARTTLS or AUTH.
-            MailError::Smtp(error) if error.is_permanent() || error.is_client() => {
-                RetryDecision::Never
-            }
-            _ => RetryDecision::Backoff,
         };
         Self { problem: error.to_string(), retry }
     }

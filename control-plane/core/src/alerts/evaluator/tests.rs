@@ -120,7 +120,7 @@ fn texts(texts: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn each_region_has_its_own_alert_that_is_told_to_whoever_listens() {
+fn each_region_fires_its_own_alert_and_notifies_subscribers() {
     let mut scene = Scene::new(vec![errors()]);
     let bad = [("eu", 50.0), ("us", 0.1)];
     assert_eq!([scene.errors(&bad), scene.errors(&bad)], [Changed::default(), Changed::default()]);
@@ -134,7 +134,7 @@ fn each_region_has_its_own_alert_that_is_told_to_whoever_listens() {
 }
 
 #[test]
-fn what_was_silenced_is_told_once_the_silence_ends_if_it_goes_on() {
+fn alert_still_firing_notifies_when_its_silence_expires() {
     let mut scene = Scene::new(vec![errors()]);
     let until_ms = scene.now_ms + 5 * PAUSE_MS;
     let silence = |subject: &str| {
@@ -147,7 +147,7 @@ fn what_was_silenced_is_told_once_the_silence_ends_if_it_goes_on() {
 }
 
 #[test]
-fn a_channel_that_fails_is_told_by_the_others() {
+fn failing_channel_is_reported_through_other_channels() {
     let on = rule(DetectionMethod::Threshold, AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0);
     let rules = vec![Rule { severity: admin::Severity::Critical, ..on }];
     let mut scene = Scene::new(rules);
@@ -168,7 +168,7 @@ fn an_alert_ends_with_its_rule() {
 }
 
 #[test]
-fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
+fn anomaly_fires_only_once_a_baseline_exists() {
     let mut scene = Scene::new(vec![rule(
         DetectionMethod::Anomaly,
         AlertMetric::Requests,
@@ -187,7 +187,7 @@ fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
 }
 
 #[test]
-fn entries_of_the_audit_log_are_wrong_at_once() {
+fn audit_log_rules_fire_immediately() {
     let (action, within) = ("key.refused".to_owned(), Duration::from_secs(600));
     let on = RuleCondition::AuditEntries { action, count: 3.0, window: within };
     let mut scene = Scene::new(vec![Rule { condition: on, ..errors() }]);
@@ -214,7 +214,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn whoever_takes_over_tells_what_the_other_would_have_told(
+    fn new_leader_sends_pending_notifications(
         values in prop::collection::vec((0.0_f64..12.0, 0.0_f64..12.0, any::<bool>()), 0..200),
     ) {
         let (mut one, mut many) = (Scene::new(vec![errors()]), Scene::new(vec![errors()]));
@@ -229,7 +229,7 @@ proptest! {
 }
 
 #[test]
-fn an_origin_that_comes_and_goes_is_told_three_times_in_an_hour_at_the_most() {
+fn flapping_origin_notifies_at_most_three_times_an_hour() {
     let rules = crate::alerts::defaults::built_in_rules();
     let rule = rules.into_iter().find(|rule| rule.name == "origin-lost").unwrap();
     for rhythm in 1..=20_u32 {

@@ -67,7 +67,7 @@ pub async fn set(
         created_by,
     };
     let author = caller.author();
-    let set = records.store.in_time(records.store.set_channel(&channel, &author)).await?;
+    let set = records.store.set_channel(&channel, &author).await?;
     set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
         what: "alert channels",
         most: limit,
@@ -81,7 +81,7 @@ pub async fn delete(
     request: admin::DeleteChannelRequest,
 ) -> Result<admin::DeleteChannelResponse, Refusal> {
     let (store, author) = (&records.store, caller.author());
-    match store.in_time(store.remove_channel(&request.name, &author)).await? {
+    match store.remove_channel(&request.name, &author).await? {
         true => Ok(admin::DeleteChannelResponse {}),
         false => Err(Refusal::NoChannel { channel: request.name }),
     }

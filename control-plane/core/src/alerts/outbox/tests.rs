@@ -111,7 +111,7 @@ proptest! {
         let mut outbox = load(&[notice("a", false, 0)], &["ann"], &[]);
         let (mut now_ms, mut retries) = (30_000, 0);
         while let AlertDeliveryOutcome::RetryAt(next) = send(&mut outbox, &[Some(RetryDecision::Backoff)], now_ms)[0].outcome {
-            prop_assert!(next > now_ms && next - now_ms <= MAX_BACKOFF_MS);
+            prop_assert!(next > now_ms && Duration::from_millis(next - now_ms) <= MAX_BACKOFF);
             (now_ms, retries) = (next + jitter, retries + 1);
         }
         prop_assert!((5..=12).contains(&retries) && now_ms >= RETRY_WINDOW_MS);

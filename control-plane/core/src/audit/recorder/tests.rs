@@ -27,7 +27,7 @@ fn count(drafts: &[AuditDraft]) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_happens_often_is_told_at_once_and_then_once_a_minute() {
+async fn frequent_events_are_logged_at_once_then_every_minute() {
     let recorder = Recorder::default();
     let begin = Instant::now();
     for _ in 0..100 {
@@ -44,7 +44,7 @@ async fn what_happens_often_is_told_at_once_and_then_once_a_minute() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_there_is_no_room_for_is_counted() {
+async fn dropped_entries_are_counted() {
     let recorder = Recorder::default();
     for _ in 0..MAX_WAITING + 7 {
         recorder.note(used());
@@ -55,7 +55,7 @@ async fn what_there_is_no_room_for_is_counted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_customer_is_one_however_many_addresses_they_have() {
+async fn addresses_in_one_ipv6_network_count_as_one_client() {
     let (recorder, now) = (Recorder::default(), Instant::now());
     for host in 0..500 {
         recorder.note_often(refused("API_KEY_MISSING", address(7, host)), now);
@@ -67,7 +67,7 @@ async fn a_customer_is_one_however_many_addresses_they_have() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_beyond_a_limit_is_one_kind_from_wherever_it_comes() {
+async fn over_limit_events_aggregate_across_sources() {
     let (recorder, now) = (Recorder::default(), Instant::now());
     for reason in BEYOND_LIMITS {
         for network in 0..500 {
@@ -80,7 +80,7 @@ async fn what_is_beyond_a_limit_is_one_kind_from_wherever_it_comes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_flood_of_strangers_is_some_entries_and_takes_nobody_the_room() {
+async fn anonymous_flood_is_aggregated_and_displaces_no_entries() {
     let (recorder, now) = (Recorder::default(), Instant::now());
     let flood = 200_000;
     for network in 0..flood {
@@ -101,7 +101,7 @@ async fn a_flood_of_strangers_is_some_entries_and_takes_nobody_the_room() {
 
 /// As when the store is away for an hour.
 #[tokio::test(start_paused = true)]
-async fn while_nothing_can_be_written_noise_leaves_room_for_operations() {
+async fn anonymous_events_do_not_displace_operations_during_a_store_outage() {
     let (recorder, begin) = (Recorder::default(), Instant::now());
     let mut waiting = Vec::new();
     for minute in 0..60 {
@@ -124,7 +124,7 @@ async fn while_nothing_can_be_written_noise_leaves_room_for_operations() {
 
 proptest! {
     #[test]
-    fn whatever_comes_nothing_is_told_twice_and_nothing_is_lost_unsaid(
+    fn events_are_never_duplicated_or_silently_dropped(
         calls in proptest::collection::vec((0..400_u32, 0..3_u16, 0..4_usize, 0..3_u64), 0..1_500),
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();

@@ -9,10 +9,7 @@ use wcdn_store::audit::{
 use super::*;
 use crate::testing::{Backend, author, on_both};
 
-on_both!(
-    whoever_leaves_while_entries_are_written_takes_none_with_them,
-    a_write_whose_end_nobody_heard_of_is_there_once
-);
+on_both!(cancelled_caller_loses_no_entries, unacknowledged_write_is_stored_once);
 
 fn draft(action: &'static str, name: &str) -> AuditDraft {
     AuditDraft::new_successful(
@@ -32,7 +29,7 @@ async fn actions(store: &Store) -> Vec<String> {
         .collect()
 }
 
-async fn whoever_leaves_while_entries_are_written_takes_none_with_them(on: Backend) {
+async fn cancelled_caller_loses_no_entries(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (recorder, writer) = (Recorder::default(), Writer::new("a".to_owned()));
     recorder.note(draft("first", "ci"));
@@ -47,7 +44,7 @@ async fn whoever_leaves_while_entries_are_written_takes_none_with_them(on: Backe
     assert_eq!(actions(&store).await, ["first", "second"]);
 }
 
-async fn a_write_whose_end_nobody_heard_of_is_there_once(on: Backend) {
+async fn unacknowledged_write_is_stored_once(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (recorder, writer) = (Recorder::default(), Writer::new("a".to_owned()));
     // As if the store had answered too late: it is there, and the writer does not know.

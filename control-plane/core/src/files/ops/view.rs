@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_a_path_whatever_a_file_is_called() {
+    fn named_url_percent_encodes_the_file_name() {
         for (name, path) in [
             ("2026/cat.jpg", "2026/cat.jpg"),
             ("a b?.txt", "a%20b%3F.txt"),
@@ -259,14 +259,14 @@ mod tests {
     }
 
     #[test]
-    fn a_vault_whose_name_urls_leave_out_has_its_id_there() {
+    fn named_url_uses_the_vault_id_if_the_name_is_a_dot_segment() {
         let file = file("..", "a");
         assert_eq!(named_url_path(&file), format!("/cdn/n/{}/a", file.vault));
     }
 
     proptest! {
         #[test]
-        fn every_name_comes_back_as_it_was(
+        fn any_name_round_trips_through_the_named_url(
             vault in "[^/\\pC]{3,20}",
             name in "[^/\\pC]{3,20}(/[^/\\pC]{3,20}){0,3}",
         ) {

@@ -319,14 +319,14 @@ impl HealingController {
         };
         tracing::warn!(%node, reason, "edge cordoned");
         let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
-        store.in_time(store.set_cordon(&cordon, &author, Some(self.fence))).await?;
+        store.set_cordon(&cordon, &author, Some(self.fence)).await?;
         self.shared.cordons.refresh().await
     }
 
     async fn uncordon(&self, node: &NodeId, reason: &str) -> Result<(), StoreError> {
         tracing::info!(%node, reason, "edge uncordoned");
         let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
-        store.in_time(store.lift_cordon(node, reason, &author, Some(self.fence))).await?;
+        store.lift_cordon(node, reason, &author, Some(self.fence)).await?;
         self.shared.cordons.refresh().await
     }
 }

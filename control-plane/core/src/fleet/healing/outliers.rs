@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use wcdn_proto::{NodeId, Region};
+use wcdn_proto::{Backoff, NodeId, Region};
 
 /// The current observed state of a node.
 #[derive(Debug, Clone)]
@@ -61,8 +61,7 @@ const HEALTHY_ERROR_RATE: f64 = 0.05;
 const MIN_FAILING_MS: u64 = 30_000;
 
 /// Initial and maximum duration of a cordon.
-const BASE_CORDON_TIME: Duration = Duration::from_secs(300);
-const MAX_CORDON_TIME: Duration = Duration::from_secs(3_600);
+const CORDON_TIME: Backoff = Backoff::new(Duration::from_secs(300), Duration::from_secs(3_600));
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -159,8 +158,7 @@ impl OutlierDetector {
     /// Returns how long the node stays cordoned.
     fn cordon_duration(&self, node: &NodeId) -> Duration {
         let times = self.cordoned_at_ms.get(node).map_or(1, Vec::len);
-        let doublings = u32::try_from(times.saturating_sub(1)).unwrap_or(u32::MAX);
-        BASE_CORDON_TIME.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_CORDON_TIME)
+        CORDON_TIME.delay(u32::try_from(times.saturating_sub(1)).unwrap_or(u32::MAX))
     }
 }
 

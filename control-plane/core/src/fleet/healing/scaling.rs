@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn more_is_wanted_soon_and_less_after_half_an_hour() {
+    fn scales_up_quickly_and_down_after_half_an_hour() {
         let day = [vec![1.0; 5], vec![2.9; 10], vec![0.5; 40]].concat();
         assert_eq!(told(day), [(7, 5), (45, 1)]);
         assert!(told([1.0, 5.0, 1.0, 5.0, 1.0, 5.0]).is_empty(), "it never lasts");
@@ -115,7 +115,7 @@ mod tests {
         }
 
         #[test]
-        fn any_number_has_nodes(busy: f64) {
+        fn recommended_node_count_stays_within_bounds_for_any_load(busy: f64) {
             prop_assert!(told([1.0, busy, busy, busy]).iter().all(|(_, nodes)| (1..=MAX_RECOMMENDED_NODES).contains(nodes)));
         }
     }

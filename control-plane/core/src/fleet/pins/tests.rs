@@ -86,7 +86,7 @@ fn a_pin_goes_from_requested_to_filling_to_held() {
 }
 
 #[test]
-fn three_holders_of_one_region_do_not_make_up_for_another_region() {
+fn extra_replicas_in_one_region_do_not_count_for_another() {
     let mut scene = Scene::new();
     scene.hold(&[1, 2, 3]);
     let standing = scene.standing(1);
@@ -127,7 +127,7 @@ fn a_pin_that_lost_a_holder_is_degraded_until_another_holds_it() {
 }
 
 #[test]
-fn over_budget_is_said_whatever_else_is_wrong() {
+fn over_budget_status_takes_precedence() {
     let mut scene = Scene::new();
     scene.tell(1, vec![state(1, Keeping::OverBudget, "64 MiB are full")]);
     scene.tell(2, vec![state(1, Keeping::Failed, "gone")]);
@@ -155,7 +155,7 @@ fn a_restarted_node_holds_nothing_and_a_reconnected_one_what_it_held() {
 }
 
 #[test]
-fn no_node_tells_of_more_than_may_be_pinned_or_of_what_is_no_blob() {
+fn excess_or_invalid_pin_reports_are_ignored() {
     let mut scene = Scene::new();
     let states = (0..11).map(|n| state(n, Keeping::Filling, "")).collect();
     let told = edge::Pins { begins: true, states };
@@ -171,7 +171,7 @@ fn no_node_tells_of_more_than_may_be_pinned_or_of_what_is_no_blob() {
 proptest! {
     /// However reports came, what counts is what each node said last.
     #[test]
-    fn only_the_last_word_of_each_node_counts(
+    fn only_the_latest_report_of_each_node_counts(
         words in prop::collection::vec((1_u64..5, 1_u8..3, 0_i32..5), 0..60),
     ) {
         let mut scene = Scene::new();

@@ -61,7 +61,7 @@ fn a_few_blobs_are_shared_by_the_nodes_of_each_region() {
 }
 
 #[test]
-fn what_one_node_is_to_fetch_is_taken_by_no_other() {
+fn assigned_blob_is_not_given_to_another_node() {
     let mut preloads = preloads();
     let ids: Vec<_> = (0..4).map(id).collect();
     let job = preloads.begin_at(&ids, &name("a2"), Instant::now(), 0).unwrap();
@@ -75,7 +75,7 @@ fn what_one_node_is_to_fetch_is_taken_by_no_other() {
 }
 
 #[test]
-fn a_node_takes_no_more_than_it_may_before_it_tells_what_became_of_it() {
+fn node_gets_a_bounded_number_of_blobs_until_it_reports_results() {
     let mut preloads = preloads();
     begin(&mut preloads, 1_000, &["b"]).unwrap();
     let pieces: Vec<_> = std::iter::from_fn(|| preloads.take(&name("b1"), 3)).collect();
@@ -86,7 +86,7 @@ fn a_node_takes_no_more_than_it_may_before_it_tells_what_became_of_it() {
 }
 
 #[test]
-fn what_failed_is_named_and_what_another_took_is_not_its_to_tell() {
+fn failures_are_listed_and_only_the_assignee_can_report_them() {
     let mut preloads = preloads();
     let job = begin(&mut preloads, 1, &["a"]).unwrap();
     let piece = preloads.take(&name("a1"), 1).unwrap();
@@ -102,7 +102,7 @@ fn what_failed_is_named_and_what_another_took_is_not_its_to_tell() {
 }
 
 #[test]
-fn no_preload_begins_where_there_is_no_node_or_no_room() {
+fn preload_is_rejected_without_nodes_or_at_the_job_limit() {
     let mut preloads = preloads();
     assert_eq!(begin(&mut preloads, 1, &["c"]), Err(Refused::NoNodes(Some(region("c")))));
     assert_eq!(begin(&mut Preloads::default(), 1, &[]), Err(Refused::NoNodes(None)));
@@ -123,7 +123,7 @@ fn no_preload_begins_where_there_is_no_node_or_no_room() {
 proptest! {
     /// Nodes take, tell, leave and come again; in the end each blob is done once.
     #[test]
-    fn every_blob_is_done_once_whoever_comes_and_goes(
+    fn every_blob_is_preloaded_once_despite_node_churn(
         count in 1_u32..300,
         steps in prop::collection::vec((0_usize..2, 0_u8..4), 0..60),
     ) {

@@ -65,8 +65,7 @@ pub async fn add_secret(
         return Err(Refusal::invalid("copies", "must include a copy for the recovery key"));
     }
     let author = caller.author();
-    let insert = records.store.add_secret(&vault.id, &secret, &copies, &author);
-    records.store.in_time(insert).await??;
+    records.store.add_secret(&vault.id, &secret, &copies, &author).await??;
     let sealed_to = copies.into_iter().map(|copy| copy.recipient).collect();
     Ok(admin::AddVaultSecretResponse { secret: Some(secret.to_wire(sealed_to, Vec::new())) })
 }
@@ -93,8 +92,7 @@ pub async fn seal_secrets(
         }
     }
     let author = caller.author();
-    let update = records.store.seal_secrets(&vault.id, &copies, may_replace, &author);
-    records.store.in_time(update).await??;
+    records.store.seal_secrets(&vault.id, &copies, may_replace, &author).await??;
     Ok(admin::SealVaultSecretsResponse {})
 }
 

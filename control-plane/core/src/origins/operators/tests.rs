@@ -32,7 +32,7 @@ fn names(pool: &OriginPool) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn public_origins_come_and_go_and_keep_what_was_set_of_them() {
+async fn merge_adds_and_removes_public_origins_and_keeps_their_settings() {
     let mut a = origin("a.example", "a & co");
     (a.weight, a.ejected, a.reason) = (50, true, "by hand".to_owned());
     let origins = vec![
@@ -54,7 +54,7 @@ async fn public_origins_come_and_go_and_keep_what_was_set_of_them() {
 }
 
 #[tokio::test]
-async fn a_list_that_would_take_most_away_is_refused_unless_by_force() {
+async fn list_that_removes_most_origins_requires_force() {
     let public = ["a.example", "b.example", "c.example"].map(|name| origin(name, "x"));
     let before = OriginPool { origins: public.to_vec(), ..OriginPool::default() };
     let lists = lists(WalrusNetwork::Mainnet);
@@ -68,7 +68,7 @@ async fn a_list_that_would_take_most_away_is_refused_unless_by_force() {
 }
 
 #[tokio::test]
-async fn a_network_of_ones_own_has_no_list_and_plain_http_is_not_trusted() {
+async fn local_network_has_no_list_and_insecure_list_urls_are_rejected() {
     let local = lists(WalrusNetwork::Local);
     let refused = local.merge(&mut OriginPool::default(), &operators(&["a"]), true).unwrap_err();
     assert!(matches!(refused, ListError::NoNetwork));
@@ -81,7 +81,7 @@ async fn a_network_of_ones_own_has_no_list_and_plain_http_is_not_trusted() {
 
 proptest! {
     #[test]
-    fn whatever_the_list_names_stay_unique_and_ones_own_stay_as_they_are(
+    fn merge_keeps_names_unique_and_custom_origins_unchanged(
         present in prop::collection::btree_map("[a-d]{1,2}(\\.example)?", any::<bool>(), 0..8),
         list in prop::collection::btree_set("[a-d]{1,2}", 1..8),
     ) {

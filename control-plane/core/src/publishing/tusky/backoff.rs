@@ -7,7 +7,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_proto::OriginName;
+use wcdn_proto::{Backoff, Breaker, BreakerPolicy, OriginName};
 use wcdn_store::{
     now_ms,
     publishing::{blob_key::BlobKey, pending::PendingBlob},
@@ -21,21 +21,19 @@ use crate::publishing::{
     worker::MIN_PUBLISH_ATTEMPTS,
 };
 
-/// Backoff state, by name, of the endpoints that have failed since their last success.
+/// The breaker and the failure cause, by name, of the endpoints that have failed since their last success.
 #[derive(Debug, Default)]
-pub(super) struct EndpointBackoffs(Mutex<HashMap<String, EndpointBackoff>>);
+pub(super) struct EndpointBackoffs(Mutex<HashMap<String, (Breaker<Instant>, String)>>);
 
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 struct EndpointBackoff {
     until: Instant,
-    delay: Duration,
     /// Human-readable cause.
     reason: String,
 }
 
-/// Initial backoff. It doubles after each failure, up to `MAX_BACKOFF`.
-const INITIAL_BACKOFF: Duration = Duration::from_secs(10);
-const MAX_BACKOFF: Duration = Duration::from_secs(300);
+const POLICY: BreakerPolicy =
+    BreakerPolicy::new(Backoff::new(Duration::from_secs(10), Duration::from_secs(300)));
 
 /// Failure reasons that affect a whole endpoint rather than one file.
 const ENDPOINT_FAILURE_REASONS: [&str; 4] = ["silent", "unreachable", "broken", "failing"];
@@ -51,20 +49,20 @@ impl EndpointBackoffs {
         failure: &ClassifiedFailure,
         now: Instant,
     ) {
-        let mut backoffs = self.0.lock();
-        let before = backoffs.get(name.as_str());
-        // Concurrent requests fail together; count them as one failure.
-        let is_active = before.is_some_and(|backoff| now < backoff.until);
-        if is_active || !ENDPOINT_FAILURE_REASONS.contains(&failure.reason) {
+        if !ENDPOINT_FAILURE_REASONS.contains(&failure.reason) {
             return;
         }
-        let delay = before.map_or(INITIAL_BACKOFF, |backoff| (backoff.delay * 2).min(MAX_BACKOFF));
-        let reason = format!("{name} {}", failure.description);
-        backoffs.insert(name.to_string(), EndpointBackoff { until: now + delay, delay, reason });
+        let mut backoffs = self.0.lock();
+        let (breaker, reason) = backoffs.entry(name.to_string()).or_default();
+        if breaker.record_failure(&POLICY, now) {
+            *reason = format!("{name} {}", failure.description);
+        }
     }
 
     fn active_backoff(&self, backend: &str, now: Instant) -> Option<EndpointBackoff> {
-        self.0.lock().get(backend).filter(|backoff| now < backoff.until).cloned()
+        let backoffs = self.0.lock();
+        let (breaker, reason) = backoffs.get(backend)?;
+        Some(EndpointBackoff { until: breaker.open_until(now)?, reason: reason.clone() })
     }
 }
 
@@ -97,7 +95,7 @@ impl PublishingLeader {
         let is_old = |blob: &PendingBlob| {
             Duration::from_millis(now_ms.saturating_sub(blob.received_at_ms)) >= give_up_after
         };
-        for (EndpointBackoff { until, reason, .. }, blobs) in waiting.into_values() {
+        for (EndpointBackoff { until, reason }, blobs) in waiting.into_values() {
             let (old, young): (Vec<_>, Vec<_>) = blobs.into_iter().partition(is_old);
             for blob in old {
                 // Count this as if the attempts had been made.
@@ -128,10 +126,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_endpoint_that_is_silent_rests_ever_longer_until_it_answers() {
+    fn unresponsive_endpoint_backs_off_exponentially_until_a_success() {
         let (rests, name) = (EndpointBackoffs::default(), "tusky".parse::<OriginName>().unwrap());
-        let silent =
-            ClassifiedFailure::from_tusky_error(&TuskyError::Silent { waited: INITIAL_BACKOFF });
+        let silent = ClassifiedFailure::from_tusky_error(&TuskyError::Silent {
+            waited: Duration::from_secs(10),
+        });
         let mut now = Instant::now();
         for seconds in [10, 20, 40, 80, 160, 300, 300] {
             for _ in 0..4 {
@@ -145,11 +144,14 @@ mod tests {
         }
         rests.record_success(&name);
         rests.record_failure(&name, &silent, now);
-        assert_eq!(rests.active_backoff("tusky", now).unwrap().delay, INITIAL_BACKOFF);
+        assert_eq!(
+            rests.active_backoff("tusky", now).unwrap().until - now,
+            Duration::from_secs(10)
+        );
     }
 
     #[test]
-    fn what_is_wrong_with_one_file_or_the_account_is_no_reason_to_rest() {
+    fn file_or_account_errors_do_not_trigger_backoff() {
         let (rests, name) = (EndpointBackoffs::default(), "tusky".parse::<OriginName>().unwrap());
         for error in [TuskyError::TooLarge, TuskyError::Quota { message: String::new() }] {
             rests.record_failure(

@@ -77,8 +77,7 @@ pub async fn create(
     };
     let token = Token::generate();
     let (hash, by) = (access.keyring.hook(&token), caller.author());
-    let adding = records.store.add_hook(&hook, hash, &by);
-    match records.store.in_time(adding).await? {
+    match records.store.add_hook(&hook, hash, &by).await? {
         Ok(()) => {}
         Err(HookRefused::NameTaken) => return Err(Refusal::HookNameTaken { name: hook.name }),
         Err(HookRefused::Full { most }) => {
@@ -105,8 +104,7 @@ pub async fn delete(
     request: admin::DeleteHookRequest,
 ) -> Result<admin::DeleteHookResponse, Refusal> {
     let by = caller.author();
-    let removing = records.store.remove_hook(&request.id, &by);
-    match records.store.in_time(removing).await? {
+    match records.store.remove_hook(&request.id, &by).await? {
         true => Ok(admin::DeleteHookResponse {}),
         false => Err(Refusal::NoHook),
     }
@@ -272,7 +270,7 @@ impl HookCall<'_> {
         let request = admin::PurgeRequest { ids, all, force, idempotency_token, files, dry_run };
         let purged = ops::purge(records, nodes, walrus_sites, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.
-        if let Err(error) = records.store.in_time(records.store.hook_used(&hook)).await {
+        if let Err(error) = records.store.hook_used(&hook).await {
             tracing::warn!(
                 error = &error as &dyn std::error::Error,
                 "cannot record the last use of a purge hook"

@@ -56,7 +56,7 @@ pub async fn complete(
             let is_repeat = request.etag().is_some_and(|etag| etag == completion.etag);
             return if is_repeat { Ok(completion) } else { Err(MultipartRefused::NotOpen.into()) };
         }
-        match store.in_time(store.acquire_completion_lease(id, s3.intake.next_expiry_ms())).await? {
+        match store.acquire_completion_lease(id, s3.intake.next_expiry_ms()).await? {
             Ok(lease) => break (upload, lease),
             // The next lookup shows whether the other request completed the upload.
             Err(_) => sleep(ACQUIRE_INTERVAL).await,
@@ -65,7 +65,7 @@ pub async fn complete(
     let attempt = async {
         let details = write_object(s3, caller, vault, &upload, &lease, request).await?.details;
         let completion = Completion { etag: details.etag, checksum: details.checksum };
-        let entries = store.in_time(store.finish_multipart_upload(id, &completion)).await?;
+        let entries = store.finish_multipart_upload(id, &completion).await?;
         S3Result::Ok((completion, entries))
     };
     match with_lease(s3, &lease, Box::pin(attempt)).await {
@@ -78,7 +78,7 @@ pub async fn complete(
             let is_interrupted = lease.follows_interruption
                 || matches!(error.code, S3Code::InternalError | S3Code::ServiceUnavailable);
             // If this fails, the lease expires.
-            drop(store.in_time(store.release_completion_lease(&lease, is_interrupted)).await);
+            drop(store.release_completion_lease(&lease, is_interrupted).await);
             Err(error)
         }
     }
@@ -122,7 +122,7 @@ async fn with_lease<T>(s3: &S3Api, lease: &CompletionLease, work: impl Future<Ou
     loop {
         let renew = async {
             sleep(RENEW_INTERVAL).await;
-            store.in_time(store.renew_completion_lease(lease, s3.intake.next_expiry_ms())).await
+            store.renew_completion_lease(lease, s3.intake.next_expiry_ms()).await
         };
         tokio::select! {
             output = work.as_mut() => return output,

@@ -140,7 +140,7 @@ async fn store_part(
     let expires_at_ms = intake.next_expiry_ms();
     let reservation =
         PartReservation { upload, api_key, number, spool: &spool, size, expires_at_ms };
-    store.in_time(store.reserve_part(reservation, limits)).await??;
+    store.reserve_part(reservation, limits).await??;
 
     if let Err(error) = intake.spool_part(&spool, &mut payload, stalled).await {
         discard(s3, &spool).await;
@@ -150,7 +150,7 @@ async fn store_part(
     let (md5, checksum) = (digests.md5, digests.checksum);
     let part = Part { number, spool, size, md5, checksum, created_at_ms: now_ms() };
     // After a database failure the part may still have been committed. Otherwise its reservation expires.
-    match store.in_time(store.commit_part(upload, &part, intake.next_expiry_ms())).await? {
+    match store.commit_part(upload, &part, intake.next_expiry_ms()).await? {
         Ok(replaced) => {
             remove_entries(s3, replaced).await;
             Ok(part)
@@ -167,7 +167,7 @@ async fn discard(s3: &S3Api, spool: &str) {
     s3.intake.remove_spooled(spool).await;
     let store = &s3.records.store;
     // If this fails, the reservation expires.
-    drop(store.in_time(store.remove_upload(spool, None)).await);
+    drop(store.remove_upload(spool, None).await);
 }
 
 fn stalled() -> S3Error {

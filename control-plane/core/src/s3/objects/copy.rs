@@ -106,7 +106,7 @@ async fn copy_by_reference(
         (write.details.checksum, write.details.parts) = (digests.checksum, Vec::new());
     }
     let target = CopyTarget { vault: vault.id.clone(), media_type: None, author: caller.author() };
-    match store.in_time(store.copy_object(content, &target, write)).await? {
+    match store.copy_object(content, &target, write).await? {
         Err(ObjectRefused::NeedsBytes) => Ok(None),
         written => finish(s3, caller, written).await.map(Some),
     }

@@ -205,8 +205,7 @@ impl Upload {
         }
         self.record_digests(&payload);
         let (store, spec) = (&self.s3.records.store, &self.spec);
-        let put = store.put_folder_marker(&spec.vault.id, &self.write, &body, &spec.author);
-        Ok(store.in_time(put).await??)
+        Ok(store.put_folder_marker(&spec.vault.id, &self.write, &body, &spec.author).await??)
     }
 
     async fn commit(self, version: NewVersion) -> S3Result<Object> {

@@ -135,10 +135,7 @@ pub async fn delete(
 ) -> Result<admin::DeleteDeployResponse, Refusal> {
     let site = find_site(records, caller, &request.site).await?;
     let deploy = find(records, &site, &request.deploy).await?;
-    records
-        .store
-        .in_time(records.store.remove_deploy(&site, &deploy.id, &caller.author()))
-        .await??;
+    records.store.remove_deploy(&site, &deploy.id, &caller.author()).await??;
     Ok(admin::DeleteDeployResponse { change: try_notify_edges(records, caller).await })
 }
 
@@ -155,7 +152,7 @@ async fn switch(
 ) -> Result<(Site, Deploy), Refusal> {
     let (store, author) = (&records.store, caller.author());
     if let Some(live) = replaces.filter(|live| !live.is_empty() && *live != deploy.id) {
-        store.in_time(store.announce_deploy(site, &deploy.id, live)).await??;
+        store.announce_deploy(site, &deploy.id, live).await??;
         sites.wait_for_edges(&notify_edges(records, caller).await?.id).await;
     }
     let retained = sites.config.retained_deploys;

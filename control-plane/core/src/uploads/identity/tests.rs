@@ -11,7 +11,10 @@ use crate::{
     testing::{Backend, TestStore, on_both},
 };
 
-on_both!(an_id_is_the_same_wherever_the_bytes_are, an_id_is_the_same_however_much_was_seen_ahead);
+on_both!(
+    spooled_file_hashes_to_the_expected_id_at_any_size,
+    incremental_hashing_gives_the_same_id_for_any_declared_length
+);
 
 const LARGE: usize = (8 << 20) + 77_777;
 
@@ -45,7 +48,7 @@ fn expected(encoding: Encoding, bytes: &Bytes) -> ContentHashes {
     }
 }
 
-async fn an_id_is_the_same_wherever_the_bytes_are(on: Backend) {
+async fn spooled_file_hashes_to_the_expected_id_at_any_size(on: Backend) {
     let (_fresh, spool) = spool(on).await;
     for (length, encoding) in [
         (0, Encoding::PUBLIC),
@@ -61,7 +64,7 @@ async fn an_id_is_the_same_wherever_the_bytes_are(on: Backend) {
     }
 }
 
-async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
+async fn incremental_hashing_gives_the_same_id_for_any_declared_length(on: Backend) {
     let ((_fresh, spool), bytes) = (spool(on).await, bytes(LARGE));
     let (length, expected) = (LARGE as u64, expected(Encoding::PUBLIC, &bytes));
     let identifier = identifier(Encoding::PUBLIC);
@@ -83,7 +86,7 @@ async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
 }
 
 #[tokio::test]
-async fn those_who_follow_have_room_of_their_own_and_give_it_back() {
+async fn background_hash_tasks_have_their_own_disk_budget_and_release_it() {
     let ((_fresh, spool), name) = (spool(Backend::Sqlite).await, Spool::new_entry_name());
     let (identifier, bytes) = (identifier(Encoding::new(100).unwrap()), bytes(LARGE));
     append(&spool, &name, 0, &bytes).await;

@@ -14,8 +14,8 @@ use crate::{
 };
 
 on_both!(
-    an_upload_whose_bytes_are_gone_begins_anew,
-    nothing_is_known_ahead_of_bytes_that_were_replaced
+    upload_restarts_from_zero_if_its_spooled_bytes_are_lost,
+    incremental_hash_is_discarded_when_bytes_are_replaced
 );
 
 async fn intake(on: Backend) -> (TestStore, UploadPipeline) {
@@ -58,7 +58,7 @@ async fn send(writing: &mut UploadWriter, at: u64, text: &'static str) -> Result
     writing.receive_part(PartParams { offset: at, ..PartParams::default() }, bytes).await
 }
 
-async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
+async fn upload_restarts_from_zero_if_its_spooled_bytes_are_lost(on: Backend) {
     let (_fresh, intake) = intake(on).await;
     let mut writing = begin(&intake, 10).await;
     send(&mut writing, 0, "some ").await.unwrap();
@@ -87,7 +87,7 @@ enum Second {
     Elsewhere,
 }
 
-async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
+async fn incremental_hash_is_discarded_when_bytes_are_replaced(on: Backend) {
     const PART: u64 = 3 << 20;
     let (_fresh, here) = intake(on).await;
     let there = intake_of(here.0.store.clone(), here.0.spool.clone());
@@ -138,7 +138,7 @@ async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
 }
 
 #[tokio::test]
-async fn a_turn_is_renewed_while_what_it_is_for_writes_to_the_store() {
+async fn lease_renewal_does_not_deadlock_with_a_write_transaction() {
     let (_fresh, intake) = intake(Backend::Sqlite).await;
     let writing = begin(&intake, 10).await;
     let work = async {

@@ -27,7 +27,7 @@ pub(super) async fn claim(
         }
     };
     let directory = SpoolDirectory { id, path: std::path::absolute(path)?.display().to_string() };
-    if !store.in_time(store.record_spool_directory(&directory)).await.map_err(io::Error::other)? {
+    if !store.record_spool_directory(&directory).await.map_err(io::Error::other)? {
         // Another control plane has just recorded its own directory.
         let other = recorded(store).await?.unwrap_or_else(|| directory.clone());
         return Err(mismatch(path, &other));

@@ -45,8 +45,7 @@ impl Spool {
         let (store, mut is_replaced) = (&self.store, false);
         for name in store.in_time(store.spool_entries_of_blob(vault, duplicate)).await? {
             if name.is_empty() || !self.has_entry(&name, duplicate.length).await.unwrap_or(false) {
-                let replace = store.replace_lost_spool_entry(vault, duplicate, &name);
-                is_replaced |= store.in_time(replace).await?;
+                is_replaced |= store.replace_lost_spool_entry(vault, duplicate, &name).await?;
             }
         }
         Ok(is_replaced)

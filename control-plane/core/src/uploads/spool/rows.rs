@@ -61,8 +61,7 @@ impl TableSpool {
             return Ok(());
         }
         let _permit = self.write_permits.acquire().await.expect("nobody closes it");
-        let insert = self.store.add_spool_chunk(name, offset, bytes, lease);
-        if !self.store.in_time(insert).await? {
+        if !self.store.add_spool_chunk(name, offset, bytes, lease).await? {
             return Err(SpoolError::Superseded);
         }
         self.usage.lock().bytes += count;
@@ -86,8 +85,7 @@ impl TableSpool {
         offset: u64,
         lease: Option<&UploadLease>,
     ) -> Result<u64, SpoolError> {
-        let length =
-            self.store.in_time(self.store.truncate_spool_chunks(name, offset, lease)).await?;
+        let length = self.store.truncate_spool_chunks(name, offset, lease).await?;
         length.ok_or(SpoolError::Superseded)
     }
 

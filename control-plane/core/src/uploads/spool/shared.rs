@@ -74,7 +74,7 @@ impl SharedDirectory {
         let in_table = self.store.in_time(self.store.spool_size_bytes()).await?;
         let total = files.iter().map(|(_, length)| *length).fold(in_table, u64::saturating_add);
         let mut reported = self.reported.lock().await;
-        self.store.in_time(self.store.set_spool_usage(total)).await?;
+        self.store.set_spool_usage(total).await?;
         let bytes = i64::try_from(total).unwrap_or(i64::MAX);
         self.folder.adjust_used_bytes(bytes - self.folder.used_bytes());
         *reported = ReportedUsage { bytes, at: Instant::now() };
@@ -113,7 +113,7 @@ impl SharedDirectory {
                 None => return Err(SpoolError::Superseded),
             }
         };
-        let is_held = self.store.in_time(self.store.renew_upload_lease(lease)).await?;
+        let is_held = self.store.renew_upload_lease(lease).await?;
         if is_held { Ok(file) } else { Err(SpoolError::Superseded) }
     }
 }

@@ -15,10 +15,10 @@ use crate::{
 };
 
 on_both!(
-    bytes_are_there_as_they_were_added_until_they_are_removed,
-    what_was_never_acknowledged_is_cut_and_written_anew,
-    there_is_a_most_and_room_again_once_something_is_removed,
-    a_file_has_all_of_it,
+    appended_bytes_are_readable_until_removed,
+    unacknowledged_bytes_are_truncated_and_rewritten,
+    spool_enforces_its_limit_and_removal_frees_space,
+    opened_entry_contains_all_appended_bytes,
 );
 
 async fn spool(on: Backend, most: u64) -> (TestStore, Spool) {
@@ -39,7 +39,7 @@ pub(super) async fn all(spool: &Spool, name: &str) -> Vec<u8> {
     }
 }
 
-async fn bytes_are_there_as_they_were_added_until_they_are_removed(on: Backend) {
+async fn appended_bytes_are_readable_until_removed(on: Backend) {
     let (_fresh, spool) = spool(on, 100).await;
     let (one, two) = (Spool::new_entry_name(), Spool::new_entry_name());
     spool.append(&one, 0, "some ".into()).await.unwrap();
@@ -57,7 +57,7 @@ async fn bytes_are_there_as_they_were_added_until_they_are_removed(on: Backend) 
     assert!(spool.list_orphans(u64::MAX >> 16).await.unwrap().is_empty());
 }
 
-async fn what_was_never_acknowledged_is_cut_and_written_anew(on: Backend) {
+async fn unacknowledged_bytes_are_truncated_and_rewritten(on: Backend) {
     let (_fresh, spool) = spool(on, 100).await;
     let (name, turn) = (Spool::new_entry_name(), begin(&spool.store, &upload("one")).await);
     spool.append(&name, 0, "kept".into()).await.unwrap();
@@ -70,7 +70,7 @@ async fn what_was_never_acknowledged_is_cut_and_written_anew(on: Backend) {
     assert_eq!(spool.truncate(&turn, &name, 5).await.unwrap(), 0, "there is no hole instead");
 }
 
-async fn there_is_a_most_and_room_again_once_something_is_removed(on: Backend) {
+async fn spool_enforces_its_limit_and_removal_frees_space(on: Backend) {
     let (_fresh, spool) = spool(on, 10).await;
     let (one, two) = (Spool::new_entry_name(), Spool::new_entry_name());
     spool.append(&one, 0, "12345678".into()).await.unwrap();
@@ -84,7 +84,7 @@ async fn there_is_a_most_and_room_again_once_something_is_removed(on: Backend) {
     }
 }
 
-async fn a_file_has_all_of_it(on: Backend) {
+async fn opened_entry_contains_all_appended_bytes(on: Backend) {
     use std::os::unix::fs::FileExt as _;
     let (_fresh, spool) = spool(on, 1 << 20).await;
     let name = Spool::new_entry_name();
@@ -100,7 +100,7 @@ async fn a_file_has_all_of_it(on: Backend) {
 }
 
 #[tokio::test]
-async fn nobody_else_reads_them_and_what_was_left_counts_if_it_is_needed() {
+async fn spool_is_private_and_needed_leftovers_count_toward_usage() {
     use std::os::unix::fs::PermissionsExt as _;
     let (fresh, first) = spool(Backend::Sqlite, 10).await;
     let (name, left) = (Spool::new_entry_name(), Spool::new_entry_name());
@@ -121,7 +121,7 @@ async fn nobody_else_reads_them_and_what_was_left_counts_if_it_is_needed() {
 }
 
 #[tokio::test]
-async fn a_disk_that_is_full_is_told_apart_and_what_is_there_stays() {
+async fn disk_full_is_a_distinct_error_and_keeps_existing_data() {
     let (fresh, spool) = spool(Backend::Sqlite, 100).await;
     let (kept, lost) = (Spool::new_entry_name(), Spool::new_entry_name());
     spool.append(&kept, 0, "kept".into()).await.unwrap();
@@ -136,7 +136,7 @@ async fn a_disk_that_is_full_is_told_apart_and_what_is_there_stays() {
 }
 
 #[tokio::test]
-async fn a_hole_is_no_file() {
+async fn append_beyond_the_end_of_an_entry_fails() {
     let (_fresh, spool) = spool(Backend::Sqlite, 10).await;
     let behind = spool.append(&Spool::new_entry_name(), 5, "words".into()).await;
     assert!(matches!(behind, Err(SpoolError::File(_))), "{behind:?}");

@@ -1,8 +1,9 @@
 //! The rate limit of one full node, and its division between priorities.
 //!
 //! All calls draw on one token bucket. Lower priorities stop before it is empty: new discoveries at one half, the
-//! calls of admitted discoveries and background work at one third, and updates at one fifth. So each priority finds a
-//! reserve that the lower ones cannot use, and while it uses that reserve, they get none of the refill.
+//! calls of admitted discoveries, version checks and background work at one third, and updates at one fifth. So each
+//! priority finds a reserve that the lower ones cannot use, and while it uses that reserve, they get none of the
+//! refill.
 
 use std::time::Duration;
 
@@ -18,6 +19,8 @@ pub enum Priority {
     Update,
     /// Loads that viewers trigger.
     Discovery,
+    /// Version checks that viewers trigger by requesting a missing blob.
+    Check,
     /// Expiry checks.
     Background,
 }
@@ -38,6 +41,9 @@ pub(super) struct Budget {
     /// Background calls. Their own limit keeps them from blocking the admission of discoveries.
     background: Spent,
     background_rate: Rate,
+    /// Version checks. They have their own limit for the same reason.
+    checks: Spent,
+    check_rate: Rate,
 }
 
 /// Size of the bucket, in seconds of its rate.
@@ -48,7 +54,7 @@ impl Priority {
     pub(super) fn max_wait(self) -> Duration {
         Duration::from_secs(match self {
             Self::Sync => 10,
-            Self::Discovery => 5,
+            Self::Discovery | Self::Check => 5,
             Self::Update | Self::Background => 30,
         })
     }
@@ -62,6 +68,8 @@ impl Budget {
         };
         // A third of the rate, with a third of the burst.
         let background = Rate::per_minute(per_second.saturating_mul(20));
+        // A quarter of the rate, with a quarter of the burst.
+        let checks = Rate::per_minute(per_second.saturating_mul(15));
         // Two thirds of the rate.
         let updates = Rate::per_minute(per_second.saturating_mul(40));
         Self {
@@ -76,26 +84,25 @@ impl Budget {
             admission_rate: rate(BURST_SECS / 3),
             background: Spent::default(),
             background_rate: background.expect("the rate is not 0").half().half(),
+            checks: Spent::default(),
+            check_rate: checks.expect("the rate is not 0").half().half(),
         }
     }
 
     /// Takes a token, or returns the time until there is one.
     pub(super) fn take(&self, priority: Priority, now: Instant) -> Result<(), Duration> {
         let now = self.nanos(now);
-        match priority {
-            Priority::Sync => self.calls.take(self.sync_rate, now),
-            Priority::Update => {
-                self.updates.take(self.update_share, now)?;
-                let result = self.calls.take(self.update_rate, now);
-                result.inspect_err(|_| self.updates.refund(self.update_share))
-            }
-            Priority::Discovery => self.calls.take(self.low_priority_rate, now),
+        let (share, share_rate, rate) = match priority {
+            Priority::Sync => return self.calls.take(self.sync_rate, now),
+            Priority::Discovery => return self.calls.take(self.low_priority_rate, now),
+            Priority::Update => (&self.updates, self.update_share, self.update_rate),
+            Priority::Check => (&self.checks, self.check_rate, self.low_priority_rate),
             Priority::Background => {
-                self.background.take(self.background_rate, now)?;
-                let result = self.calls.take(self.low_priority_rate, now);
-                result.inspect_err(|_| self.background.refund(self.background_rate))
+                (&self.background, self.background_rate, self.low_priority_rate)
             }
-        }
+        };
+        share.take(share_rate, now)?;
+        self.calls.take(rate, now).inspect_err(|_| share.refund(share_rate))
     }
 
     /// Admits one discovery if the bucket has capacity for its calls.
@@ -177,6 +184,21 @@ mod tests {
     }
 
     #[test]
+    fn a_flood_of_version_checks_gets_a_quarter_of_the_rate_and_blocks_no_discovery() {
+        let start = Instant::now();
+        let (budget, mut checks) = (Budget::new(2, start), 0);
+        for tick in 0..=600 {
+            let now = start + TICK * tick;
+            checks += drain(&budget, Check, now);
+            if tick % 10 == 0 {
+                assert!(budget.admit_discovery(now), "tick {tick}");
+                assert_eq!(budget.take(Discovery, now), Ok(()));
+            }
+        }
+        assert_eq!(checks, 8 + 30);
+    }
+
+    #[test]
     fn simultaneous_admissions_are_limited_before_any_call_is_made() {
         let now = Instant::now();
         let budget = Budget::new(2, now);
@@ -186,13 +208,13 @@ mod tests {
     proptest! {
         #[test]
         fn the_default_rate_stays_within_the_limit_of_a_public_node(
-            steps in prop::collection::vec((0..20_000_u64, 0..4_usize), 1..100),
+            steps in prop::collection::vec((0..20_000_u64, 0..5_usize), 1..100),
         ) {
             let mut now = Instant::now();
             let (budget, mut calls) = (Budget::new(2, now), Vec::new());
             for (delay_ms, priority) in steps {
                 now += Duration::from_millis(delay_ms);
-                calls.extend(vec![now; drain(&budget, [Sync, Update, Discovery, Background][priority], now)]);
+                calls.extend(vec![now; drain(&budget, [Sync, Update, Discovery, Check, Background][priority], now)]);
                 calls.retain(|at| now - *at <= Duration::from_secs(30));
                 prop_assert!(calls.len() <= 90);
             }

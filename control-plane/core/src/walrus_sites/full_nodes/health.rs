@@ -3,6 +3,7 @@
 use std::{fmt, time::Duration};
 
 use tokio::time::Instant;
+use wcdn_proto::{Backoff, Breaker, BreakerPolicy};
 use wcdn_walrus::{
     Network,
     sites::{ServiceInfo, SuiError},
@@ -36,9 +37,7 @@ pub(super) struct NodeState {
     pub(super) checkpoint: Option<u64>,
     /// [`Health::Failing`] or [`Health::RateLimited`], until the node responds normally again.
     failure: Option<Health>,
-    /// Consecutive failures, which set the backoff.
-    failures: u32,
-    retry_at: Instant,
+    breaker: Breaker<Instant>,
     last_failed_call: Option<Instant>,
 }
 
@@ -53,16 +52,16 @@ struct CheckResult {
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 const FAILING_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-const MAX_CHECKPOINT_AGE: Duration = Duration::from_secs(60);
+pub(super) const MAX_CHECKPOINT_AGE: Duration = Duration::from_secs(60);
 
 /// About 45 seconds of checkpoints. Nodes are checked at different times, which accounts for up to a third of it.
 const MAX_CHECKPOINTS_BEHIND: u64 = 200;
 
 /// First and longest backoff after a failure.
-const FAILURE_BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(2));
+const FAILURE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(2));
 
 /// First and longest backoff after a rate limit response. Public nodes count calls in windows of 30 seconds.
-const RATE_LIMIT_BACKOFF: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+const RATE_LIMIT_BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
 
 /// Time for which other healthy nodes are preferred after a failed call. A node can pass health checks and still time
 /// out on calls.
@@ -94,21 +93,20 @@ pub(super) fn select(states: &[NodeState], tried: &[usize], now: Instant) -> Opt
         .min_by_key(|(_, (state, health))| {
             let is_demoted = state.last_failed_call.is_some_and(|at| now < at + DEMOTION);
             // Among failing nodes, the one that has waited longest goes first.
-            let retry_at = state.failure.as_ref().map(|_| state.retry_at);
+            let retry_at = state.failure.as_ref().map(|_| state.breaker.retry_at());
             (retry_at, *health != Health::Healthy, is_demoted)
         })
         .map(|(index, _)| index)
 }
 
 impl NodeState {
-    pub(super) fn new(network: Option<Network>, now: Instant) -> Self {
+    pub(super) fn new(network: Option<Network>) -> Self {
         Self {
             network,
             last_check: None,
             checkpoint: None,
             failure: None,
-            failures: 0,
-            retry_at: now,
+            breaker: Breaker::default(),
             last_failed_call: None,
         }
     }
@@ -130,7 +128,7 @@ impl NodeState {
 
     /// Returns the remaining time for which the node gets no calls.
     pub(super) fn backoff(&self, now: Instant) -> Duration {
-        self.retry_at.saturating_duration_since(now)
+        self.breaker.open_until(now).map_or(Duration::ZERO, |until| until - now)
     }
 
     pub(super) fn is_check_due(&self, checked_at: Instant, now: Instant) -> bool {
@@ -145,7 +143,7 @@ impl NodeState {
     /// Restarts the backoff of a failing node, so that waiting calls do not all try it at once.
     pub(super) fn begin_call(&mut self, now: Instant) {
         if self.failure.is_some() {
-            self.retry_at = now + self.backoff_delay();
+            self.breaker.reopen(&self.policy(), now);
         }
     }
 
@@ -161,7 +159,7 @@ impl NodeState {
             }
             // These depend on the request. A viewer must not be able to take a node out of service with one.
             Some(_) => {}
-            None => self.recover(now),
+            None => self.recover(),
         }
     }
 
@@ -180,7 +178,7 @@ impl NodeState {
                     checkpoint: info.checkpoint,
                     checkpoint_age: Duration::from_millis(age_ms),
                 });
-                self.recover(now);
+                self.recover();
             }
             Err(error @ SuiError::RateLimited) => self.fail(error, now),
             // Frequent failed checks would otherwise keep the node in backoff, and no call would ever try it.
@@ -199,18 +197,17 @@ impl NodeState {
             SuiError::RateLimited => Health::RateLimited,
             error => Health::Failing(error.to_string()),
         });
-        self.failures = self.failures.saturating_add(1);
-        self.retry_at = now + self.backoff_delay();
+        self.breaker.open(&self.policy(), now);
     }
 
-    fn recover(&mut self, now: Instant) {
-        (self.failure, self.failures, self.retry_at) = (None, 0, now);
+    fn recover(&mut self) {
+        self.failure = None;
+        self.breaker.reset();
     }
 
-    fn backoff_delay(&self) -> Duration {
+    fn policy(&self) -> BreakerPolicy {
         let is_rate_limited = self.failure == Some(Health::RateLimited);
-        let (first, max) = if is_rate_limited { RATE_LIMIT_BACKOFF } else { FAILURE_BACKOFF };
-        first.saturating_mul(2_u32.saturating_pow(self.failures.saturating_sub(1))).min(max)
+        BreakerPolicy::new(if is_rate_limited { RATE_LIMIT_BACKOFF } else { FAILURE_BACKOFF })
     }
 }
 

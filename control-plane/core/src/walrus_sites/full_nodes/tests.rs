@@ -96,7 +96,7 @@ async fn the_only_node_is_retried_with_a_growing_backoff() {
 #[tokio::test(start_paused = true)]
 async fn calls_in_flight_neither_extend_nor_end_a_backoff() {
     let sent_at = Instant::now();
-    let (mut state, now) = (NodeState::new(None, sent_at), sent_at + Duration::from_millis(50));
+    let (mut state, now) = (NodeState::new(None), sent_at + Duration::from_millis(50));
     for error in [Some(&SuiError::RateLimited), Some(&SuiError::RateLimited), None] {
         state.record_call(error, sent_at, now);
         assert_eq!(state.backoff(now), Duration::from_secs(1));
@@ -143,7 +143,7 @@ async fn a_lagging_node_is_used_only_if_no_other_responds() {
 async fn a_failing_node_is_checked_sooner_and_a_rate_limited_one_after_its_backoff() {
     let now = Instant::now();
     let due_after_secs = |errors: Vec<SuiError>| {
-        let mut state = NodeState::new(None, now);
+        let mut state = NodeState::new(None);
         errors.into_iter().for_each(|error| state.record_check(&Err(error), now, NOW_MS));
         (0..).find(|secs| state.is_check_due(now, now + Duration::from_secs(*secs)))
     };
@@ -195,4 +195,39 @@ async fn a_response_without_a_checkpoint_gets_the_last_known_height_of_its_node(
     assert_eq!(observe(None).await, Some(110));
     assert_eq!(call(&pool, vec![down()]).await, Ok(1));
     assert_eq!(observe(None).await, Some(50));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_is_repeated_until_a_replica_has_reached_the_checkpoint() {
+    let pool = local_pool(1);
+    let observe = async |heights: &[u64]| {
+        let heights = Mutex::new(heights.iter().copied().cycle());
+        let request =
+            |_| std::future::ready(Ok(Observed { value: (), checkpoint: heights.lock().next() }));
+        pool.call_since(Priority::Sync, Some(100), request).await.map(|it| it.checkpoint)
+    };
+    assert_eq!(observe(&[5, 99, 100]).await, Ok(Some(100)));
+    let error = observe(&[5, 99]).await.unwrap_err().to_string();
+    assert!(error.contains("older than checkpoint 100"), "{error}");
+    assert_eq!((pool.known_checkpoint(), healths(&pool)), (Some(100), vec![Health::Healthy]));
+}
+
+#[tokio::test]
+async fn a_health_check_reports_the_most_advanced_replica_that_it_reaches() {
+    let best = async |known, replicas: &[(u64, u64)]| {
+        let replicas = Mutex::new(replicas.iter().copied());
+        let probe = || {
+            let (checkpoint, age_ms) = replicas.lock().next().expect("no further probe is needed");
+            let timestamp_ms = Some(now_ms() - age_ms);
+            std::future::ready(Some(Ok(ServiceInfo {
+                chain: String::new(),
+                checkpoint,
+                timestamp_ms,
+            })))
+        };
+        replicas::best_probe(known, probe).await.unwrap().unwrap().checkpoint
+    };
+    assert_eq!(best(Some(100), &[(100, 0)]).await, 100);
+    assert_eq!(best(None, &[(5, 300_000), (100, 0)]).await, 100);
+    assert_eq!(best(Some(100), &[(98, 0), (99, 0), (5, 0), (97, 0)]).await, 99);
 }

@@ -207,3 +207,18 @@ fn a_poll_of_the_pending_sites_is_enough_to_settle_them() {
     let loads: Vec<_> = loads.iter().map(|(_, it)| (it.settled_version, it.is_indexed)).collect();
     assert_eq!(loads, [(Some(6), true)]);
 }
+
+#[test]
+fn a_version_is_current_only_if_an_up_to_date_response_confirms_it() {
+    let freshness = |site, served, version, checkpoint| {
+        Snapshot { sites: vec![site], ..polled(1, version, checkpoint) }.freshness(&id(1), served)
+    };
+    assert_eq!(freshness(site(1), 5, Some(5), 101), Freshness::Current);
+    assert_eq!(freshness(site(1), 5, Some(5), 99), Freshness::Unspecified);
+    assert_eq!(freshness(site(1), 5, Some(6), 101), Freshness::Outdated);
+    assert_eq!(freshness(site(1), 5, None, 101), Freshness::Outdated);
+    assert_eq!(freshness(site(1), 4, Some(5), 101), Freshness::Outdated);
+    assert_eq!(freshness(site(2), 5, Some(5), 101), Freshness::Outdated);
+    let too_large = WatchedSite { rejected_version: 6, ..site(1) };
+    assert_eq!(freshness(too_large, 5, Some(6), 101), Freshness::Current);
+}

@@ -1,4 +1,3 @@
-use http::HeaderValue;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpListener,
@@ -38,7 +37,7 @@ async fn answered(bytes: &[u8], patience: Duration) -> Result<OutboundResponse, 
 }
 
 #[tokio::test]
-async fn any_status_is_an_answer_and_its_beginning_is_kept_as_text() {
+async fn any_status_is_returned_with_a_truncated_text_body() {
     let ok = answered(b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\na\0\xffb", PATIENCE).await;
     let ok = ok.unwrap();
     assert_eq!((ok.status, ok.body.as_str()), (StatusCode::OK, "a\u{fffd}\u{fffd}b"));
@@ -52,7 +51,7 @@ async fn any_status_is_an_answer_and_its_beginning_is_kept_as_text() {
 }
 
 #[tokio::test]
-async fn whoever_says_nothing_or_nonsense_has_not_answered() {
+async fn silent_or_malformed_response_is_a_failure() {
     let silent = answered(b"", Duration::from_millis(200)).await.unwrap_err();
     assert!(matches!(silent, SendError::Timeout { .. }), "{silent}");
     let broken = answered(b"what?\r\n\r\n", PATIENCE).await.unwrap_err();
@@ -60,7 +59,7 @@ async fn whoever_says_nothing_or_nonsense_has_not_answered() {
 }
 
 #[tokio::test]
-async fn what_only_this_program_can_reach_is_not_asked_and_the_message_names_the_key() {
+async fn internal_address_is_rejected_and_the_error_names_the_setting() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     for host in ["127.0.0.1", "localhost", "[::1]", "[::ffff:127.0.0.1]", "0.0.0.0"] {
@@ -75,17 +74,4 @@ async fn what_only_this_program_can_reach_is_not_asked_and_the_message_names_the
     assert!(matches!(courier(false).check_url(&plain), Err(SendError::InsecureUrl)));
     assert!(courier(false).check_url(&"https://example.com/".parse().unwrap()).is_ok());
     assert!(courier(true).check_url(&plain).is_ok());
-}
-
-#[test]
-fn when_to_come_back_is_a_number_or_a_date() {
-    let told = |text: &'static str| {
-        let mut headers = HeaderMap::new();
-        headers.insert(RETRY_AFTER, HeaderValue::from_static(text));
-        parse_retry_after(&headers, 784_111_770_000)
-    };
-    assert_eq!(told("120"), Some(Duration::from_secs(120)));
-    assert_eq!(told("Sun, 06 Nov 1994 08:49:37 GMT"), Some(Duration::from_secs(7)));
-    assert_eq!(told("Sun, 06 Nov 1994 08:49:00 GMT"), Some(Duration::ZERO));
-    assert_eq!((told("-1"), told("soon")), (None, None));
 }

@@ -53,9 +53,7 @@ pub async fn send_test_delivery(
     };
     let delivery = Delivery { state, attempts: 1, last_attempt, ..delivery };
     // The message was sent, so failing to record it is not an error.
-    if let Err(error) =
-        records.store.in_time(records.store.record_unqueued_delivery(&delivery)).await
-    {
+    if let Err(error) = records.store.record_unqueued_delivery(&delivery).await {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
             "cannot record a webhook test delivery"
@@ -105,7 +103,7 @@ pub async fn resend(
         webhook => webhook?,
     };
     check_event_scopes(caller, &webhook)?;
-    records.store.in_time(records.store.schedule_redelivery(&id)).await?;
+    records.store.schedule_redelivery(&id).await?;
     let delivery = records.store.in_time(records.store.find_delivery(&id)).await?;
     Ok(admin::ResendDeliveryResponse { delivery: delivery.as_ref().map(Delivery::to_wire) })
 }

@@ -120,7 +120,9 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_read(text in "\\PC{0,60}", parameter in "filename\\*?=\\PC{0,30}") {
+        fn disposition_parser_never_panics(
+            text in "\\PC{0,60}", parameter in "filename\\*?=\\PC{0,30}",
+        ) {
             let _said = (ContentDisposition::from_header(&text), ContentDisposition::from_header(&format!("a;{parameter}")));
         }
     }

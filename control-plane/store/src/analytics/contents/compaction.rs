@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    Store, StoreError, Tx,
+    Commit, Store, StoreError, Tx,
     analytics::{
         TrafficWatermarks,
         buckets::{BucketKey, BucketSize, RecentTrafficTable, TrafficDimension},
@@ -65,10 +65,10 @@ impl Store {
         if compacted_ms < open_ms {
             let closed = self.read_closed_batches(compacted_ms, open_ms).await?;
             let _guard = self.traffic.write_lock.lock().await;
-            self.in_time(self.write_compacted(closed, open_ms, fence)).await?;
+            self.write_compacted(closed, open_ms, fence).await?;
         }
         for table in RecentTrafficTable::ALL {
-            while self.in_time(self.delete_compacted(table, fence)).await? {}
+            while self.delete_compacted(table, fence).await? {}
         }
         Ok(())
     }
@@ -95,16 +95,15 @@ impl Store {
             false => now_ms,
         };
         let _guard = self.traffic.write_lock.lock().await;
-        self.in_time(async {
-            let (mut tx, head) = self.begin_traffic_write().await?;
+        self.transaction(None, |mut tx| async {
+            let head = TrafficWatermarks::lock(&mut tx).await?;
             fence.hold(&mut tx).await?;
             let open_ms = cutoff_ms.max(head.open_ms);
             sqlx::query("UPDATE traffic_head SET open_ms = $1")
                 .bind(sql(open_ms))
                 .execute(&mut *tx)
                 .await?;
-            tx.commit().await?;
-            Ok(TrafficWatermarks { open_ms, ..head })
+            Ok(Commit(tx, TrafficWatermarks { open_ms, ..head }))
         })
         .await
     }
@@ -152,26 +151,29 @@ impl Store {
         open_ms: u64,
         fence: FencingToken,
     ) -> Result<(), StoreError> {
-        let (mut tx, _) = self.begin_traffic_write().await?;
-        fence.hold(&mut tx).await?;
         let (keys, additions): (Vec<BucketKey>, Vec<TopList>) = additions.into_iter().unzip();
-        let mut all: Vec<TopList> = rows::read_rows(&mut tx, &keys).await?;
-        for ((key, top_list), additions) in keys.iter().zip(&mut all).zip(additions) {
-            top_list.add(additions.contents);
-            top_list.keep_top(match (key.subject, key.step) {
-                (TrafficDimension::VaultContents | TrafficDimension::VaultNames, _) => {
-                    TOP_ENTRIES_PER_VAULT
-                }
-                (_, BucketSize::Day) => TOP_ENTRIES_FOR_CURRENT_DAY,
-                _ => TOP_ENTRIES_PER_REGION,
-            });
-        }
-        rows::upsert_rows(&mut tx, &keys, &all).await?;
-        sqlx::query("UPDATE traffic_head SET packed_ms = $1")
-            .bind(sql(open_ms))
-            .execute(&mut *tx)
-            .await?;
-        Ok(tx.commit().await?)
+        self.transaction(None, |mut tx| async {
+            TrafficWatermarks::lock(&mut tx).await?;
+            fence.hold(&mut tx).await?;
+            let mut all: Vec<TopList> = rows::read_rows(&mut tx, &keys).await?;
+            for ((key, top_list), additions) in keys.iter().zip(&mut all).zip(&additions) {
+                top_list.add(additions.contents.iter().cloned());
+                top_list.keep_top(match (key.subject, key.step) {
+                    (TrafficDimension::VaultContents | TrafficDimension::VaultNames, _) => {
+                        TOP_ENTRIES_PER_VAULT
+                    }
+                    (_, BucketSize::Day) => TOP_ENTRIES_FOR_CURRENT_DAY,
+                    _ => TOP_ENTRIES_PER_REGION,
+                });
+            }
+            rows::upsert_rows(&mut tx, &keys, &all).await?;
+            sqlx::query("UPDATE traffic_head SET packed_ms = $1")
+                .bind(sql(open_ms))
+                .execute(&mut *tx)
+                .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 
     /// Deletes one batch of compacted rows. Returns whether more may remain.
@@ -180,26 +182,26 @@ impl Store {
         table: RecentTrafficTable,
         fence: FencingToken,
     ) -> Result<bool, StoreError> {
-        let mut tx = self.write().await?;
-        fence.hold(&mut tx).await?;
-        let mut select = Statement::new(&tx, "SELECT batch, hour, region, content FROM ");
-        select.push(table.name()).push(" WHERE batch < (SELECT packed_ms FROM traffic_head)");
-        select
-            .push(" ORDER BY batch, hour, region, content LIMIT 1 OFFSET ")
-            .bind(DELETE_BATCH_SIZE);
-        let next: Option<SortKey> = select.build_as().fetch_optional(&mut *tx).await?;
-        let has_more = next.is_some();
-        let mut delete = Statement::new(&tx, "DELETE FROM ");
-        delete.push(table.name());
-        match next {
-            Some(next) => {
-                delete.push(" WHERE (batch, hour, region, content) <= ").rows([next], bind_sort_key)
-            }
-            None => delete.push(" WHERE batch < (SELECT packed_ms FROM traffic_head)"),
-        };
-        delete.build().execute(&mut *tx).await?;
-        tx.commit().await?;
-        Ok(has_more)
+        self.transaction(fence, |mut tx| async {
+            let mut select = Statement::new(&tx, "SELECT batch, hour, region, content FROM ");
+            select.push(table.name()).push(" WHERE batch < (SELECT packed_ms FROM traffic_head)");
+            select
+                .push(" ORDER BY batch, hour, region, content LIMIT 1 OFFSET ")
+                .bind(DELETE_BATCH_SIZE);
+            let next: Option<SortKey> = select.build_as().fetch_optional(&mut *tx).await?;
+            let has_more = next.is_some();
+            let mut delete = Statement::new(&tx, "DELETE FROM ");
+            delete.push(table.name());
+            match next {
+                Some(next) => delete
+                    .push(" WHERE (batch, hour, region, content) <= ")
+                    .rows([next], bind_sort_key),
+                None => delete.push(" WHERE batch < (SELECT packed_ms FROM traffic_head)"),
+            };
+            delete.build().execute(&mut *tx).await?;
+            Ok(Commit(tx, has_more))
+        })
+        .await
     }
 }
 

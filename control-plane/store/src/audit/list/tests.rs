@@ -11,8 +11,8 @@ use crate::{
 
 on_both!(
     no_list_looks_at_the_whole_log_or_sorts_it,
-    a_list_has_what_fits_and_nothing_else,
-    what_was_forgotten_while_it_was_read_is_no_hole,
+    list_returns_exactly_the_entries_matching_the_filter,
+    pruning_during_a_read_is_not_a_gap,
 );
 
 const ID: &str = "0123456789";
@@ -148,7 +148,7 @@ fn fits(filter: &Filter, entry: &AuditEntry) -> bool {
         && (is(&filter.key, &entry.key_id) || is(&filter.key, &entry.key_name))
 }
 
-async fn a_list_has_what_fits_and_nothing_else(on: Backend) {
+async fn list_returns_exactly_the_entries_matching_the_filter(on: Backend) {
     let (_fresh, store) = on.store().await;
     for (number, drafts) in (1..).zip(drafts().chunks(9)) {
         write(&store, number, drafts).await;
@@ -178,7 +178,7 @@ async fn a_list_has_what_fits_and_nothing_else(on: Backend) {
     }
 }
 
-async fn what_was_forgotten_while_it_was_read_is_no_hole(on: Backend) {
+async fn pruning_during_a_read_is_not_a_gap(on: Backend) {
     let (_fresh, store) = on.store().await;
     write(&store, 1, &drafts()).await;
     let all = Filter::default();

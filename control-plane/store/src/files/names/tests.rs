@@ -35,13 +35,13 @@ use crate::{
 
 on_both!(
     no_statement_looks_through_all_files,
-    each_way_to_move_a_name_tells_where_it_leads_by_now,
-    a_name_leads_to_the_latest_version_that_walrus_has_up_to_the_present_one,
-    what_walrus_loses_and_has_again_moves_every_name_of_it,
-    names_that_many_move_at_once_are_told_as_they_are_in_the_end,
-    whoever_asks_for_a_receipt_has_one_whoever_told_of_the_names,
-    whoever_asks_for_a_receipt_waits_for_no_backlog,
-    a_vault_has_changed_however_its_name_is_written,
+    every_name_change_announces_the_current_target,
+    name_resolves_to_the_newest_certified_version_up_to_the_current_one,
+    losing_and_restoring_a_blob_updates_all_its_names,
+    concurrent_name_changes_announce_the_final_state,
+    receipt_is_returned_whichever_writer_announced_the_names,
+    receipt_request_does_not_wait_for_the_backlog,
+    vault_change_is_announced_for_raw_and_normalized_names,
 );
 
 /// What names lead to.
@@ -156,7 +156,7 @@ impl Scene {
     }
 }
 
-async fn each_way_to_move_a_name_tells_where_it_leads_by_now(on: Backend) {
+async fn every_name_change_announces_the_current_target(on: Backend) {
     let scene = scene(on).await;
     let store = &scene.store;
     let file = scene.add("a.txt", 1).await;
@@ -211,7 +211,7 @@ async fn each_way_to_move_a_name_tells_where_it_leads_by_now(on: Backend) {
     assert_eq!(folded.position(), store.head().await.unwrap());
 }
 
-async fn a_name_leads_to_the_latest_version_that_walrus_has_up_to_the_present_one(on: Backend) {
+async fn name_resolves_to_the_newest_certified_version_up_to_the_current_one(on: Backend) {
     let scene = scene(on).await;
     let (store, vault) = (&scene.store, &scene.first.vault);
     let file = scene.add("a.txt", 1).await;
@@ -241,7 +241,7 @@ async fn a_name_leads_to_the_latest_version_that_walrus_has_up_to_the_present_on
     assert_eq!(version(1).await.leads_to, None);
 }
 
-async fn what_walrus_loses_and_has_again_moves_every_name_of_it(on: Backend) {
+async fn losing_and_restoring_a_blob_updates_all_its_names(on: Backend) {
     let scene = scene(on).await;
     let (one, two) = (scene.add("1.txt", 1).await, scene.add("2.txt", 1).await);
     let both = Led::from([scene.to("1.txt", &one, 1, 1), scene.to("2.txt", &two, 1, 1)]);
@@ -258,7 +258,7 @@ async fn what_walrus_loses_and_has_again_moves_every_name_of_it(on: Backend) {
     assert_eq!(scene.told().await, all);
 }
 
-async fn names_that_many_move_at_once_are_told_as_they_are_in_the_end(on: Backend) {
+async fn concurrent_name_changes_announce_the_final_state(on: Backend) {
     let scene = scene(on).await;
     let store = &scene.store;
     let paths: Vec<String> = (0..6).map(|n| format!("{n}.txt")).collect();
@@ -295,7 +295,7 @@ async fn names_that_many_move_at_once_are_told_as_they_are_in_the_end(on: Backen
     assert_eq!(store.count_pending_names(9).await.unwrap(), 0);
 }
 
-async fn whoever_asks_for_a_receipt_has_one_whoever_told_of_the_names(on: Backend) {
+async fn receipt_is_returned_whichever_writer_announced_the_names(on: Backend) {
     let scene = scene(on).await;
     scene.add("a.txt", 1).await;
     scene.certify(1).await;
@@ -311,7 +311,7 @@ async fn whoever_asks_for_a_receipt_has_one_whoever_told_of_the_names(on: Backen
     assert!(scene.append(&[by_itself]).await.new.is_empty());
 }
 
-async fn whoever_asks_for_a_receipt_waits_for_no_backlog(on: Backend) {
+async fn receipt_request_does_not_wait_for_the_backlog(on: Backend) {
     /// Names that moved with their blobs, later than all others.
     const BACKLOG: &str = "INSERT INTO moved_names (id, vault, name) \
         WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2500) \
@@ -334,7 +334,7 @@ async fn whoever_asks_for_a_receipt_waits_for_no_backlog(on: Backend) {
     );
 }
 
-async fn a_vault_has_changed_however_its_name_is_written(on: Backend) {
+async fn vault_change_is_announced_for_raw_and_normalized_names(on: Backend) {
     let (_fresh, store) = on.store().await;
     let mut tx = store.write().await.unwrap();
     enqueue_vault(&mut tx, &["u\u{308}"]).await.unwrap();

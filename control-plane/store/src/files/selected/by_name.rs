@@ -1,10 +1,10 @@
 //! The content behind a file name, for requests that identify content by URL.
 
-use wcdn_proto::ContentId;
+use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
 use crate::{
     Store, StoreError,
-    db::statement::Statement,
+    db::{statement::Statement, states::with_states},
     files::{CORRUPT_FILE_ERROR, list::prefix_upper_bound},
     sql,
     vaults::model::VaultId,
@@ -19,19 +19,21 @@ impl Store {
         name: &str,
         version: Option<u32>,
     ) -> Result<Option<(ContentId, bool)>, StoreError> {
-        let row: Option<(Vec<u8>, i64)> = sqlx::query_as(
+        let row: Option<(Vec<u8>, i64)> = sqlx::query_as(with_states!(
             "SELECT b.content, b.state FROM files f JOIN versions r ON r.file = f.id \
-             JOIN blobs b ON b.id = r.blob WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 \
-             AND LENGTH(b.content) > 0 AND (r.number = $3 OR $3 < 0 AND r.number <= f.current) \
-             ORDER BY b.state = 3 DESC, r.number DESC LIMIT 1",
-        )
+             JOIN blobs b ON b.id = r.blob \
+             WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND LENGTH(b.content) > 0 \
+             AND (r.number = $3 OR $3 < 0 AND r.number <= f.current) \
+             ORDER BY b.state = {blob.certified} DESC, r.number DESC LIMIT 1"
+        ))
         .bind(vault.as_str())
         .bind(name.as_bytes())
         .bind(version.map_or(-1, i64::from))
         .fetch_optional(&self.readers)
         .await?;
         let Some((content, state)) = row else { return Ok(None) };
-        Ok(Some((content[..].try_into().map_err(|_| CORRUPT_FILE_ERROR)?, state == 3)))
+        let is_certified = state == VersionState::Certified as i64;
+        Ok(Some((content[..].try_into().map_err(|_| CORRUPT_FILE_ERROR)?, is_certified)))
     }
 
     /// Returns up to `limit` file names that start with `prefix`, excluding the trash.

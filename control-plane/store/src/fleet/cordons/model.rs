@@ -28,7 +28,7 @@ pub enum CordonCause {
 
 impl CordonCause {
     /// Returns the value stored in the database.
-    pub fn to_db_value(self) -> i64 {
+    pub const fn to_db_value(self) -> i64 {
         match self {
             Self::Manual => 1,
             Self::ColdCache => 2,

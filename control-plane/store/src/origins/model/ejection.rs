@@ -166,7 +166,7 @@ mod tests {
     const DEAD: Option<EjectionReason> = Some(EjectionReason::Dead);
 
     #[test]
-    fn who_is_guilty_is_ejected_with_why_and_returns_when_it_is_not_any_more() {
+    fn faulty_origin_is_ejected_with_a_reason_and_restored_on_recovery() {
         let mut pool = pool(&["a", "b", "c"]);
         let ejections = Ejections::apply(&mut pool, &[case("a", LIED), case("b", None)]);
         assert_eq!(ejections.ejected, ["a"]);
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn never_below_half_and_a_liar_before_the_dead() {
+    fn at_most_half_are_ejected_and_corrupt_origins_go_before_dead_ones() {
         let mut pool = pool(&["a", "b", "c", "d"]);
         let dead = [case("a", DEAD), case("b", DEAD), case("c", DEAD)];
         let ejections = Ejections::apply(&mut pool, &dead);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn half_is_half_of_the_weight_too() {
+    fn ejection_keeps_half_of_the_total_weight() {
         let mut pool = pool(&["a", "b", "c"]);
         pool.origins[0].weight = 1_000;
         let ejections = Ejections::apply(&mut pool, &[case("a", LIED)]);
@@ -204,13 +204,13 @@ mod tests {
     }
 
     #[test]
-    fn the_only_one_stays() {
+    fn only_origin_is_never_ejected() {
         let mut pool = pool(&["a"]);
         assert_eq!(Ejections::apply(&mut pool, &[case("a", LIED)]).spared, ["a"]);
     }
 
     #[test]
-    fn who_was_ejected_by_hand_returns_by_hand_and_counts_as_gone() {
+    fn manually_ejected_origin_needs_manual_restore_and_counts_as_down() {
         let mut pool = pool(&["a", "b", "c", "d"]);
         (pool.origins[0].ejected, pool.origins[0].reason) = (true, "by hand".to_owned());
         let before = pool.origins[0].clone();
@@ -225,7 +225,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_they_did_half_are_left_and_doing_it_again_changes_nothing(
+        fn ejection_keeps_half_of_the_pool_and_is_idempotent(
             given in prop::collection::vec(
                 (0_u32..4, prop::option::of(any::<bool>()), any::<bool>(), any::<bool>()),
                 1..12,

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn worse_is_believed_at_once_and_better_once_it_lasts() {
+    fn health_degrades_immediately_and_recovers_only_after_stable_rounds() {
         use Level::{Degraded, Healthy, Unhealthy};
         assert_eq!(levels([100, 60, 10]), [Healthy, Degraded, Unhealthy]);
         assert_eq!(levels([0, 100, 100, 100]), [Unhealthy, Unhealthy, Healthy, Healthy]);
@@ -136,14 +136,14 @@ mod tests {
     }
 
     #[test]
-    fn what_it_cannot_exceed_holds_whatever_the_score() {
+    fn standing_cap_applies_regardless_of_score() {
         let mut standing = Standing::default();
         standing.note(100, Level::Degraded, 1, INTERVAL);
         assert_eq!(standing.level(), Level::Degraded);
     }
 
     #[test]
-    fn a_day_of_calm_is_forgiven() {
+    fn flap_penalty_resets_after_a_stable_day() {
         let day = vec![100; 290];
         let scores = [vec![0, 100, 100, 0, 100, 100, 100, 100], day, vec![0, 100, 100]].concat();
         let levels = levels(scores);
@@ -153,7 +153,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn however_it_flaps_its_state_changes_a_few_times_only(
+        fn flapping_causes_a_bounded_number_of_state_changes(
             bad in 1_usize..40,
             good in 1_usize..40,
         ) {
@@ -164,7 +164,7 @@ mod tests {
         }
 
         #[test]
-        fn noise_around_a_bound_changes_nothing_more_than_once(
+        fn noise_around_a_threshold_changes_the_state_at_most_once(
             scores in prop::collection::vec(66_u8..88, 1..300),
         ) {
             prop_assert!(changes(&[vec![Level::Healthy], levels(scores)].concat()) <= 1);

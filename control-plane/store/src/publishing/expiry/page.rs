@@ -8,7 +8,7 @@ use wcdn_proto::BlobId;
 use super::{DAY_MS, ExpiringFiles, UpcomingExpiry};
 use crate::{
     Store, StoreError,
-    db::{row::from_row, statement::Statement},
+    db::{row::from_row, statement::Statement, states::with_states},
     number,
     publishing::{CORRUPT_BLOB_ERROR, RequestedEpochs, content_id_upper_bound},
 };
@@ -158,7 +158,10 @@ pub(super) fn contents_statement(
     start: &[u8],
     rows: u32,
 ) -> Statement {
-    let mut select = Statement::new(conn, "SELECT content FROM blobs WHERE state = 3 AND ");
+    let mut select = Statement::new(
+        conn,
+        with_states!("SELECT content FROM blobs WHERE state = {blob.certified} AND "),
+    );
     if conn.backend_name() == "SQLite" {
         select
             .push("end_epoch = ")
@@ -187,13 +190,15 @@ pub(super) fn file_counts_statement(
     let mut select = Statement::new(
         conn,
         // An older row that several vaults share has the longest term of them all.
-        "SELECT b.content, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 FROM versions s \
-         CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
-         THEN v.epochs ELSE b.epochs END AS epochs, b.spool, b.certified_at_ms, v.id AS vault, \
-         v.name AS vault_name, v.renews, COUNT(*) AS files \
-         FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-         WHERE r.blob = b.id AND f.id = r.file AND f.current = r.number AND f.trashed_at_ms = 0 \
-         AND v.id = f.vault AND b.state = 3 AND b.end_epoch = ",
+        with_states!(
+            "SELECT b.content, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 FROM versions s \
+             CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
+             THEN v.epochs ELSE b.epochs END AS epochs, b.spool, b.certified_at_ms, v.id AS vault, \
+             v.name AS vault_name, v.renews, COUNT(*) AS files FROM blobs b CROSS JOIN versions r \
+             CROSS JOIN files f CROSS JOIN vaults v WHERE r.blob = b.id AND f.id = r.file \
+             AND f.current = r.number AND f.trashed_at_ms = 0 AND v.id = f.vault \
+             AND b.state = {blob.certified} AND b.end_epoch = "
+        ),
     );
     select.bind(i64::from(epoch)).push(" AND b.content > ").bind(start.to_vec());
     select.push(" AND b.content < ").bind(content_id_upper_bound(last));

@@ -4,14 +4,14 @@ use wcdn_ipfs::{Cid, import};
 
 use super::*;
 
-on_both!(bytes_are_found_by_either_name_once_walrus_has_them_as_a_blob_of_their_own);
+on_both!(certified_standalone_blob_maps_between_cid_and_blob_id);
 
 /// That of a file with this byte.
 pub(super) fn cid(n: u8) -> Cid {
     import::file(&[n], &mut |_, _| {})
 }
 
-async fn bytes_are_found_by_either_name_once_walrus_has_them_as_a_blob_of_their_own(on: Backend) {
+async fn certified_standalone_blob_maps_between_cid_and_blob_id(on: Backend) {
     let scene = scene(on, false, false).await;
     let store = &scene.store;
     scene.upload("a", 1, 0).await;

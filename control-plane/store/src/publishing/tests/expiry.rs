@@ -4,11 +4,11 @@ use super::*;
 use crate::publishing::expiry::{ExpiryTotals, UpcomingExpiry};
 
 on_both!(
-    an_end_is_told_once_and_renewals_are_those_that_are_wanted,
-    an_end_that_nobody_knows_is_a_matter_of_asking,
+    expiry_is_announced_once_and_only_requested_renewals_are_listed,
+    blob_with_unknown_end_epoch_is_listed_for_renewal_and_not_expired,
 );
 
-async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend) {
+async fn expiry_is_announced_once_and_only_requested_renewals_are_listed(on: Backend) {
     for renews in [false, true] {
         let scene = scene(on, renews, false).await;
         for n in 1..=2 {
@@ -46,7 +46,7 @@ async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend)
     }
 }
 
-async fn an_end_that_nobody_knows_is_a_matter_of_asking(on: Backend) {
+async fn blob_with_unknown_end_epoch_is_listed_for_renewal_and_not_expired(on: Backend) {
     let scene = scene(on, true, false).await;
     for (n, end_epoch) in [(1, 0), (2, 40), (3, 41)] {
         scene.upload(&n.to_string(), n, 0).await;

@@ -6,7 +6,7 @@ use crate::{
     vaults::model::VaultScope,
 };
 
-on_both!(a_file_is_found_by_what_one_of_its_versions_is);
+on_both!(file_is_found_by_the_content_id_of_any_version);
 
 async fn names(scene: &Scene, content: ContentId, reach: VaultScope) -> Vec<String> {
     let (vault, prefix, text, tag, trashed, ids) = Default::default();
@@ -16,7 +16,7 @@ async fn names(scene: &Scene, content: ContentId, reach: VaultScope) -> Vec<Stri
     files.iter().map(|file| file.name.as_str().to_owned()).collect()
 }
 
-async fn a_file_is_found_by_what_one_of_its_versions_is(on: Backend) {
+async fn file_is_found_by_the_content_id_of_any_version(on: Backend) {
     let scene = scene(on, false, true).await;
     for (name, n) in [("a", 1), ("b", 2), ("c", 1), ("a", 3)] {
         scene.upload(name, n, 0).await;

@@ -6,8 +6,8 @@ use super::*;
 use crate::testing::StoreExt as _;
 
 on_both!(
-    what_every_publisher_refuses_is_told_once_for_each_reason,
-    somebody_is_needed_for_as_long_as_the_last_try_said_so
+    rejection_by_all_publishers_is_reported_once_per_reason,
+    needs_operator_flag_follows_the_last_attempt
 );
 
 /// What webhooks are to hear: why a file is not stored.
@@ -25,7 +25,7 @@ async fn told(store: &Store) -> Vec<String> {
     bodies.into_iter().map(problem).collect()
 }
 
-async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) {
+async fn rejection_by_all_publishers_is_reported_once_per_reason(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.store.run("UPDATE audit_head SET wanted = 'file.delayed'").await;
     let refuse = async |problem: &str, at_ms| {
@@ -54,7 +54,7 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
     assert_eq!((next_try().await, told(&scene.store).await.len()), (0, 2));
 }
 
-async fn somebody_is_needed_for_as_long_as_the_last_try_said_so(on: Backend) {
+async fn needs_operator_flag_follows_the_last_attempt(on: Backend) {
     let scene = scene(on, false, false).await;
     let (store, fence, ids) = (&scene.store, scene.fence, [key(1)]);
     let needs_operator = async || scene.version("a").await.stored.needs_operator;

@@ -4,8 +4,8 @@ use super::*;
 use crate::vaults::change::VaultChange;
 
 on_both!(
-    what_lies_at_tusky_is_known_there_until_walrus_has_it,
-    whoever_was_told_an_id_keeps_it_whoever_stores_the_vault_from_then_on,
+    tusky_location_is_tracked_until_walrus_has_the_blob,
+    announced_id_survives_a_change_of_storage_backend,
 );
 
 /// Has this endpoint store the vault; publishers, if it has no name.
@@ -15,7 +15,7 @@ async fn is_stored_by(scene: &Scene, backend: &str) {
     scene.store.update_vault(&scene.vault.id, 0, change, &by).await.unwrap().unwrap();
 }
 
-async fn what_lies_at_tusky_is_known_there_until_walrus_has_it(on: Backend) {
+async fn tusky_location_is_tracked_until_walrus_has_the_blob(on: Backend) {
     let scene = scene(on, false, false).await;
     let (store, fence, id) = (&scene.store, scene.fence, key(1));
     is_stored_by(&scene, "tusky").await;
@@ -42,7 +42,7 @@ async fn what_lies_at_tusky_is_known_there_until_walrus_has_it(on: Backend) {
     assert_eq!((stored.state, stored.problem.as_str()), (VersionState::Certified, ""));
 }
 
-async fn whoever_was_told_an_id_keeps_it_whoever_stores_the_vault_from_then_on(on: Backend) {
+async fn announced_id_survives_a_change_of_storage_backend(on: Backend) {
     let scene = scene(on, false, false).await;
     let ids = |open: Vec<PendingBlob>| open.into_iter().map(|it| it.id).collect::<Vec<_>>();
     scene.upload("told", 1, 0).await;

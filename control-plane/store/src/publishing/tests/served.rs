@@ -8,8 +8,8 @@ use super::*;
 use crate::{db::query_plan, publishing::served::select_unserved, testing::StoreExt as _};
 
 on_both!(
-    what_a_region_lacks_is_found_without_looking_through_all_versions,
-    a_version_is_told_to_be_everywhere_once
+    blobs_missing_from_a_region_are_found_without_a_full_scan,
+    availability_in_all_regions_is_announced_once
 );
 
 /// What webhooks are to hear, by the names of files and the numbers of their versions.
@@ -29,7 +29,7 @@ async fn told(store: &Store) -> Vec<(String, u64)> {
 }
 
 /// It is looked for every minute, however many versions there are.
-async fn what_a_region_lacks_is_found_without_looking_through_all_versions(on: Backend) {
+async fn blobs_missing_from_a_region_are_found_without_a_full_scan(on: Backend) {
     let (_fresh, store) = query_plan::seeded(on).await;
     let mut readers = store.readers.acquire().await.unwrap();
     let select = select_unserved(&readers, 10);
@@ -38,7 +38,7 @@ async fn what_a_region_lacks_is_found_without_looking_through_all_versions(on: B
     plan.assert_reads_at_most(10, &on);
 }
 
-async fn a_version_is_told_to_be_everywhere_once(on: Backend) {
+async fn availability_in_all_regions_is_announced_once(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.store.run("UPDATE audit_head SET wanted = 'file.served'").await;
     let regions = BTreeSet::from(["eu", "us"].map(str::to_owned));

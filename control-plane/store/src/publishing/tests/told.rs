@@ -4,11 +4,11 @@ use super::*;
 use crate::testing::StoreExt as _;
 
 on_both!(
-    storing_is_told_once_however_many_tries_it_takes,
-    a_failure_counts_from_when_it_was_given_up
+    storing_is_announced_once_across_retries,
+    failure_metric_counts_from_when_the_upload_was_given_up
 );
 
-async fn storing_is_told_once_however_many_tries_it_takes(on: Backend) {
+async fn storing_is_announced_once_across_retries(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.store.run("UPDATE audit_head SET wanted = 'file.failed\nfile.storing'").await;
     scene.upload("a", 1, 0).await;
@@ -25,7 +25,7 @@ async fn storing_is_told_once_however_many_tries_it_takes(on: Backend) {
     assert_eq!(kinds, ["file.storing", "file.failed", "file.storing"]);
 }
 
-async fn a_failure_counts_from_when_it_was_given_up(on: Backend) {
+async fn failure_metric_counts_from_when_the_upload_was_given_up(on: Backend) {
     let scene = scene(on, false, false).await;
     let failed = async |at_ms| scene.store.alert_metrics(at_ms).await.unwrap().uploads_failed;
     scene.upload("a", 1, 0).await;

@@ -12,8 +12,8 @@ use crate::log::{
 };
 
 on_both!(
-    bytes_are_withheld_by_every_name_whichever_was_said_and_so_they_are_no_longer,
-    what_was_withheld_before_it_was_uploaded_is_so_by_its_new_names,
+    block_and_unblock_by_any_id_apply_to_all_aliases,
+    block_before_upload_applies_to_the_new_names,
 );
 
 /// What edges are told.
@@ -43,9 +43,7 @@ fn ids(names: &[RemovalTarget]) -> BTreeSet<ContentId> {
     names.iter().map(RemovalTarget::id).collect()
 }
 
-async fn bytes_are_withheld_by_every_name_whichever_was_said_and_so_they_are_no_longer(
-    on: Backend,
-) {
+async fn block_and_unblock_by_any_id_apply_to_all_aliases(on: Backend) {
     let scene = scene(on, false, true).await;
     for n in 1..=3 {
         scene.upload(&n.to_string(), n, 0).await;
@@ -75,7 +73,7 @@ async fn bytes_are_withheld_by_every_name_whichever_was_said_and_so_they_are_no_
     }
 }
 
-async fn what_was_withheld_before_it_was_uploaded_is_so_by_its_new_names(on: Backend) {
+async fn block_before_upload_applies_to_the_new_names(on: Backend) {
     let scene = scene(on, false, false).await;
     let (named, own) = (RemovalTarget::Ipfs(cid(1)), ContentId::Blob(blob(1)));
     told(&scene, block(&named)).await;

@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_is_believed_that_is_signed_and_recent() {
+    fn only_signed_and_recent_calls_are_accepted() {
         let secret = secret();
         let verify = |headers: &HeaderMap, body: &[u8]| secret.verify(headers, body, NOW);
         let good = signed(&secret, "msg_1", "1700000299", b"{}");
@@ -283,7 +283,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_headers_are_believed_or_not(id in "[ -~]{0,120}", at: String, signatures in "[ -~]{0,80}") {
+        fn arbitrary_headers_never_verify(
+            id in "[ -~]{0,120}", at: String, signatures in "[ -~]{0,80}",
+        ) {
             let mut headers = HeaderMap::new();
             for (name, value) in
                 [("webhook-id", &id), ("webhook-timestamp", &at), ("webhook-signature", &signatures)]
@@ -296,7 +298,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_a_token_or_none(text: String) {
+        fn any_accepted_token_round_trips(text: String) {
             prop_assert!(Token::parse(&text).is_none_or(|token| token.expose() == text));
         }
     }

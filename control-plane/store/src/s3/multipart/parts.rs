@@ -7,7 +7,7 @@
 use serde_json::json;
 
 use super::{CORRUPT_UPLOAD_ERROR, MultipartRefused, decode, lock_and_extend};
-use crate::{Store, StoreError, Tx, number, s3::model::ObjectChecksum, sql};
+use crate::{Commit, Rollback, Store, StoreError, Tx, number, s3::model::ObjectChecksum, sql};
 
 /// A part that was received completely.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,28 +58,29 @@ impl Store {
         part: PartReservation<'_>,
         limits: PartLimits,
     ) -> Result<Result<(), MultipartRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Err(refused) = lock_and_extend(&mut tx, part.upload, part.expires_at_ms).await? {
-            return Ok(Err(refused));
-        }
-        if !has_space(&mut tx, part, limits).await? {
-            return Ok(Err(MultipartRefused::NoSpace));
-        }
-        sqlx::query(
-            "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, spool, \
-             expires_at_ms, writer, writer_until_ms, file) \
-             VALUES ($1, $2, $3, '', $4, 0, 1, $5, $1, $6, '', 0, '')",
-        )
-        .bind(part.spool)
-        .bind(part.api_key)
-        .bind(Vec::<u8>::new())
-        .bind(sql(part.size))
-        .bind(part.upload)
-        .bind(sql(part.expires_at_ms))
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(Ok(()))
+        self.transaction(None, |mut tx| async {
+            if let Err(refused) = lock_and_extend(&mut tx, part.upload, part.expires_at_ms).await? {
+                return Ok(Rollback(Err(refused)));
+            }
+            if !has_space(&mut tx, part, limits).await? {
+                return Ok(Rollback(Err(MultipartRefused::NoSpace)));
+            }
+            sqlx::query(
+                "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, \
+                 spool, expires_at_ms, writer, writer_until_ms, file) \
+                 VALUES ($1, $2, $3, '', $4, 0, 1, $5, $1, $6, '', 0, '')",
+            )
+            .bind(part.spool)
+            .bind(part.api_key)
+            .bind(Vec::<u8>::new())
+            .bind(sql(part.size))
+            .bind(part.upload)
+            .bind(sql(part.expires_at_ms))
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     /// Adds a reserved part to its upload. Returns the spool entry of the part that it replaces.
@@ -89,41 +90,43 @@ impl Store {
         part: &Part,
         expires_at_ms: u64,
     ) -> Result<Result<Option<String>, MultipartRefused>, StoreError> {
-        let mut tx = self.write().await?;
-        if let Err(refused) = lock_and_extend(&mut tx, upload, expires_at_ms).await? {
-            return Ok(Err(refused));
-        }
-        let kept = sqlx::query(
-            "UPDATE uploads SET length = $1, received = $1, expires_at_ms = $2 WHERE id = $3",
-        );
-        let kept = kept.bind(sql(part.size)).bind(i64::MAX).bind(&part.spool);
-        if kept.execute(&mut *tx).await?.rows_affected() == 0 {
-            // The reservation expired while the part was arriving.
-            return Ok(Err(MultipartRefused::NotOpen));
-        }
-        let replaced: Option<String> = sqlx::query_scalar(
-            "DELETE FROM uploads WHERE id IN (SELECT entry FROM s3_parts WHERE upload = $1 AND number = $2) \
-             RETURNING spool",
-        )
-        .bind(upload)
-        .bind(i64::from(part.number))
-        .fetch_optional(&mut *tx)
-        .await?;
-        sqlx::query(
-            "INSERT INTO s3_parts (upload, number, entry, md5, checksum, created_at_ms) \
-             VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (upload, number) DO UPDATE SET entry = excluded.entry, \
-             md5 = excluded.md5, checksum = excluded.checksum, created_at_ms = excluded.created_at_ms",
-        )
-        .bind(upload)
-        .bind(i64::from(part.number))
-        .bind(&part.spool)
-        .bind(&part.md5[..])
-        .bind(json!(part.checksum).to_string())
-        .bind(sql(part.created_at_ms))
-        .execute(&mut *tx)
-        .await?;
-        tx.commit().await?;
-        Ok(Ok(replaced))
+        self.transaction(None, |mut tx| async {
+            if let Err(refused) = lock_and_extend(&mut tx, upload, expires_at_ms).await? {
+                return Ok(Rollback(Err(refused)));
+            }
+            let kept = sqlx::query(
+                "UPDATE uploads SET length = $1, received = $1, expires_at_ms = $2 WHERE id = $3",
+            );
+            let kept = kept.bind(sql(part.size)).bind(i64::MAX).bind(&part.spool);
+            if kept.execute(&mut *tx).await?.rows_affected() == 0 {
+                // The reservation expired while the part was arriving.
+                return Ok(Rollback(Err(MultipartRefused::NotOpen)));
+            }
+            let replaced: Option<String> = sqlx::query_scalar(
+                "DELETE FROM uploads WHERE id IN \
+                 (SELECT entry FROM s3_parts WHERE upload = $1 AND number = $2) RETURNING spool",
+            )
+            .bind(upload)
+            .bind(i64::from(part.number))
+            .fetch_optional(&mut *tx)
+            .await?;
+            sqlx::query(
+                "INSERT INTO s3_parts (upload, number, entry, md5, checksum, created_at_ms) \
+                 VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (upload, number) DO UPDATE SET \
+                 entry = excluded.entry, md5 = excluded.md5, checksum = excluded.checksum, \
+                 created_at_ms = excluded.created_at_ms",
+            )
+            .bind(upload)
+            .bind(i64::from(part.number))
+            .bind(&part.spool)
+            .bind(&part.md5[..])
+            .bind(json!(part.checksum).to_string())
+            .bind(sql(part.created_at_ms))
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, Ok(replaced)))
+        })
+        .await
     }
 
     /// Lists up to `limit` parts with numbers above `after`, in order. Parts whose data was lost are omitted.

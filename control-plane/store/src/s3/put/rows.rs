@@ -7,7 +7,7 @@ use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 use super::AcceptedPut;
 use crate::{
     StoreError, Tx,
-    db::statement::Statement,
+    db::{statement::Statement, states::with_states},
     files::{add::rules::blob_media_type, model::NewVersion},
     now_ms, publishing,
     publishing::{
@@ -114,8 +114,9 @@ pub(super) async fn inherit_batch_deadlines(
     for (put, blob) in puts.iter().zip(blobs).filter(|(_, blob)| blob.needs_spool) {
         let pending = put.pruned.iter().filter(|it| it.state == VersionState::Received);
         if let Some(received_at_ms) = pending.map(|it| it.received_at_ms).min() {
-            let update =
-                sqlx::query("UPDATE blobs SET received_at_ms = $1 WHERE id = $2 AND state = 1");
+            let update = sqlx::query(with_states!(
+                "UPDATE blobs SET received_at_ms = $1 WHERE id = $2 AND state = {blob.received}"
+            ));
             update.bind(sql(received_at_ms)).bind(blob.key.to_vec()).execute(&mut **tx).await?;
         }
     }

@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_event_is_of_something_that_is_written_down_and_is_in_the_manual() {
+    fn every_event_type_is_documented() {
         let manual = include_str!("../../../../../docs/reference/events.md");
         for (_, kinds) in EVENTS_BY_ACTION {
             for kind in *kinds {
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_webhook_wants_one_type_a_class_or_all() {
+    fn event_pattern_matches_one_type_a_category_or_all() {
         for (pattern, kind, matches) in [
             ("file.certified", "file.certified", true),
             ("file.certified", "file.deleted", false),
@@ -223,7 +223,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_somebody_may_send_somebody_may_want(name in "[a-z0-9_.A*-]{0,70}") {
+        fn every_valid_custom_event_type_can_be_subscribed_to(name in "[a-z0-9_.A*-]{0,70}") {
             match custom_event_type(&name) {
                 Some(kind) => prop_assert!(kind.parse::<EventPattern>().unwrap().matches(&kind)),
                 None => {

@@ -83,7 +83,12 @@ fn the_patch_header_selects_the_content() {
         content(&[("X-Wal-Quilt-Patch-Internal-ID", "0x010A000b01")]),
         Some([&[0x11; 32][..], &[1, 10, 0, 11, 1]].concat())
     );
-    for invalid in ["", "0x", "0101000200", "0x01010002", "0x0201000200", "0x0102000200", "0xü"] {
+    for valid in ["0x0101000200", "0X0101000200", "0101000200"] {
+        let expected = [&[0x11; 32][..], &[1, 1, 0, 2, 0]].concat();
+        assert_eq!(content(&[(PATCH_HEADER, valid)]), Some(expected), "{valid}");
+    }
+    for invalid in ["", "0x", "0x0x0101000200", "0x01010002", "0x0201000200", "0x0102000200", "0xü"]
+    {
         assert_eq!(content(&[(PATCH_HEADER, invalid)]), None, "{invalid}");
     }
 }

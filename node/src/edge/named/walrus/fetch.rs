@@ -49,6 +49,8 @@ pub(in crate::edge::named) async fn fetch_checked(
             return Err(ServeError::hash_mismatch());
         }
         let mut found = lookup::content(edge, &request, source.content).await?;
+        // The owner may have stored an expired blob again.
+        file.set_expired(false);
         // The fetch for the check fills the cache, but this request is still a miss.
         match (found.facts.result, missed_at) {
             (CacheResult::Hit(level), Some(origin)) => {

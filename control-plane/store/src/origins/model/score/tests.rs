@@ -39,13 +39,13 @@ fn region(name: &str, requests: u64, timed_out: u64) -> (Region, Seen) {
 }
 
 #[test]
-fn one_that_answers_fast_has_all_and_one_of_which_nothing_is_known_too() {
+fn fast_and_unmeasured_origins_get_the_full_score() {
     assert_eq!(value(&rounds(20, 90, None)), 100);
     assert_eq!(value(&[]), 100);
 }
 
 #[test]
-fn a_dead_one_loses_all_within_some_rounds_and_a_single_failure_is_forgiven() {
+fn score_falls_to_zero_on_repeated_failures_and_recovers_from_one() {
     let good = rounds(20, 90, None);
     let after = |failures: u64| {
         let mut probes = rounds(failures, 5_000, Some(FaultKind::Timeout));
@@ -59,7 +59,7 @@ fn a_dead_one_loses_all_within_some_rounds_and_a_single_failure_is_forgiven() {
 }
 
 #[test]
-fn one_that_is_slow_stays_usable() {
+fn slow_origin_stays_usable() {
     assert_eq!(value(&rounds(20, 5_000, None)), 60);
     assert!((75..90).contains(&value(&rounds(20, 1_000, None))));
     let told = known(&rounds(20, 3_000, None), &[]).score();
@@ -67,7 +67,7 @@ fn one_that_is_slow_stays_usable() {
 }
 
 #[test]
-fn a_lie_weighs_most() {
+fn corrupt_data_lowers_the_score_most() {
     let probes = rounds(20, 90, None);
     let lied = Known { lies: 1.0, ..known(&probes, &[]) }.score();
     assert_eq!(
@@ -79,13 +79,13 @@ fn a_lie_weighs_most() {
 }
 
 #[test]
-fn one_without_room_is_better_than_one_that_fails() {
+fn throttled_origin_scores_higher_than_a_failing_one() {
     assert_eq!(value(&rounds(20, 90, Some(FaultKind::Throttled))), 50);
     assert_eq!(value(&rounds(20, 90, Some(FaultKind::Error))), 0);
 }
 
 #[test]
-fn what_says_nothing_about_it_does_not_count() {
+fn inconclusive_results_are_ignored() {
     for kind in [FaultKind::Unknown, FaultKind::Skipped] {
         assert_eq!(value(&[rounds(3, 90, Some(kind)), rounds(20, 90, None)].concat()), 100);
     }
@@ -106,7 +106,7 @@ fn one_region_that_gets_nothing_degrades_it_and_no_more() {
 }
 
 #[test]
-fn the_reason_is_the_failure_that_lasts() {
+fn score_reason_names_the_latest_failure() {
     let mut probes = rounds(20, 90, None);
     probes[0].outcome = Err(Fault::new(FaultKind::Tls, "its certificate expired"));
     assert_eq!(known(&probes, &[]).score().reason, "its certificate expired");
@@ -129,7 +129,7 @@ fn any_probe() -> impl Strategy<Value = Probe> {
 
 proptest! {
     #[test]
-    fn a_success_never_lowers_the_score_and_a_failure_or_a_lie_never_raises_it(
+    fn success_never_lowers_the_score_and_failure_never_raises_it(
         probes in prop::collection::vec(any_probe(), 0..20),
         lies in 0.0..5.0_f64,
     ) {
@@ -143,7 +143,7 @@ proptest! {
     }
 
     #[test]
-    fn what_edges_say_alone_never_makes_a_good_origin_unhealthy(
+    fn edge_reports_alone_never_make_a_good_origin_unhealthy(
         counts in prop::collection::vec((0_u64..1_000, 0_u64..1_000), 0..6),
     ) {
         let regions: Vec<_> = (0..)

@@ -29,7 +29,7 @@ fn requests(traffic: &Traffic, now: Instant) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_what_is_new_counts_and_only_for_a_while() {
+async fn only_counter_deltas_within_the_window_count() {
     let now = Instant::now();
     let mut traffic = Traffic::new(5 * MINUTE, now);
     let node = who("n", 7);
@@ -58,7 +58,7 @@ async fn only_what_is_new_counts_and_only_for_a_while() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lie_is_told_once() {
+async fn mismatch_is_reported_once() {
     let now = Instant::now();
     let mut traffic = Traffic::new(MINUTE, now);
     let lie = |seq| Lie { origin: "a".to_owned(), content: vec![7; 32].into(), seq, at_ms: 0 };
@@ -71,7 +71,7 @@ async fn a_lie_is_told_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_tells_of_very_many_lies_is_heard_for_some_and_others_as_before() {
+async fn mismatch_reports_are_capped_per_node() {
     let (mut traffic, now) = (Traffic::new(MINUTE, Instant::now()), Instant::now());
     let lie = |seq| Lie { origin: "a".to_owned(), content: vec![7; 32].into(), seq, at_ms: 0 };
     let lies: Vec<Lie> = (1..=1_000).map(lie).collect();
@@ -89,7 +89,7 @@ async fn a_node_that_tells_of_very_many_lies_is_heard_for_some_and_others_as_bef
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_asks_others_than_these_is_found() {
+async fn node_using_different_origins_is_detected() {
     let now = Instant::now();
     let mut traffic = Traffic::new(MINUTE, now);
     assert_eq!(traffic.agreement(&BTreeSet::from(["a"])), Agreement::Unknown);
@@ -102,7 +102,7 @@ async fn who_asks_others_than_these_is_found() {
 proptest! {
     /// Reports of a node that counts up, as they may arrive: some lost, some twice, some late.
     #[test]
-    fn nothing_is_counted_twice_or_more_than_there_was(
+    fn duplicate_and_reordered_reports_are_not_double_counted(
         steps in prop::collection::vec(0_u64..50, 1..20),
         arrivals in prop::collection::vec(any::<prop::sample::Index>(), 0..40),
     ) {

@@ -1,0 +1,87 @@
+//! Cold reads with the mainnet latency profile. The simulator, the edges and the clients run in this process.
+//!
+//! The edges have no Redis, peers or preloading, and each edge reads a blob only once. It therefore has none of the blob's
+//! bytes or hashes, and does not know its length.
+
+pub(crate) mod reads;
+pub(crate) mod site;
+pub(crate) mod video;
+
+use std::time::Duration;
+
+use anyhow::ensure;
+use futures_util::future::join_all;
+use http::HeaderMap;
+use tokio::time::{sleep, timeout};
+use wcdn_dev::Latency;
+use wcdn_tests::{Fleet, bytes};
+use wcdn_walrus::Encoding;
+
+use crate::figures::{Figures, Rounds, Unit};
+
+/// Size of an unrelated blob that each edge reads first, so that it has measured its origins like an edge in service.
+const WARM_UP_BYTES: usize = 8 << 20;
+
+/// Maximum wait for the requests that an edge continues after its viewer has left.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Starts a control plane and at least `edges` edges. The publisher is instant, because it only stores the test data.
+async fn start(aggregators: u16, edges: u16) -> Fleet {
+    Fleet::with(|topology| {
+        topology.latency = Latency::MAINNET.with_instant_publisher();
+        (topology.encoding, topology.max_body) = (Encoding::PUBLIC, usize::MAX);
+        (topology.aggregators, topology.edges_per_region) = (aggregators, edges.div_ceil(3));
+        topology.control_plane = true;
+    })
+    .await
+}
+
+/// Reads an unrelated blob through the first `edges` edges.
+async fn warm_up(fleet: &Fleet, edges: u16) -> anyhow::Result<()> {
+    let path = format!("/cdn/{}", fleet.store(bytes(u64::MAX, WARM_UP_BYTES)).await);
+    let read = async |edge: u16| fleet.client.get(&fleet.edge(edge.into(), &path)).await;
+    for reply in join_all((0..edges).map(read)).await {
+        let is_complete = reply.status.is_success() && reply.complete;
+        ensure!(is_complete, "the warm-up read failed, with status {}", reply.status);
+    }
+    wait_until_idle(fleet).await;
+    Ok(())
+}
+
+/// Returns the sum of a counter over all aggregators. `pointer` is a JSON pointer into `/_stats`.
+async fn aggregator_stat(fleet: &Fleet, pointer: &str) -> f64 {
+    let mut sum = 0.0;
+    for url in fleet.cluster.standin().iter().flat_map(|simulator| &simulator.aggregator_urls) {
+        let stats = fleet.client.get(&format!("http://{}/_stats", url.authority())).await.json();
+        sum += stats.pointer(pointer).and_then(|count| count.as_f64()).unwrap_or(0.0);
+    }
+    sum
+}
+
+/// Waits until the aggregators have no open request, so that one read does not disturb the next.
+async fn wait_until_idle(fleet: &Fleet) {
+    let idle = async {
+        while aggregator_stat(fleet, "/in_flight").await > 0.0 {
+            sleep(Duration::from_millis(50)).await;
+        }
+    };
+    if timeout(IDLE_TIMEOUT, idle).await.is_err() {
+        eprintln!("the aggregators are still busy {IDLE_TIMEOUT:?} after the last read");
+    }
+}
+
+/// Returns whether an edge reports that it verified a response itself.
+fn is_verified(headers: &HeaderMap) -> bool {
+    let status = headers.get("cache-status").and_then(|value| value.to_str().ok());
+    status.is_some_and(|status| status.contains("detail=full"))
+}
+
+/// Adds the ratio of two medians of seconds, with an upper limit if it has one.
+fn compare(figures: &mut Figures, what: &str, edge: &Rounds, direct: &Rounds, limit: Option<f64>) {
+    let (edge, direct) = (edge.median(), direct.median());
+    match limit {
+        Some(limit) => figures.at_most(what, edge / direct, limit, Unit::Times),
+        None => figures.context(what, edge / direct, Unit::Times),
+    }
+    figures.detail(format!("edge {edge:.2} s, aggregator {direct:.2} s"));
+}
