@@ -5,7 +5,8 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 ARGS ?=
 
 # What is run here and what is tested is one build: the same profile, and the same features.
-PROGRAMS := wcdn-dev wcdn-node wcdn-control-plane wcdn
+SERVERS := wcdn-dev wcdn-node wcdn-control-plane
+PROGRAMS := $(SERVERS) wcdn
 TRIED := --locked --features wcdn-dev/as-tested
 
 # With huge pages, where Linux has them, the compiler is quicker: its tables are gigabytes.
@@ -34,9 +35,9 @@ dashboard: ## build the web dashboard
 
 run: cargo-is-here dashboard ## build and run three local regions with a Walrus simulator; ARGS="--help" lists options
 	@scripts/estimate
-	$(COMPILE) build $(TRIED) $(PROGRAMS:%=-p %)
-	@scripts/link-programs $(PROGRAMS)
-	@exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
+	$(COMPILE) build $(TRIED) $(PROGRAMS:%=-p %) $(SERVERS:%=--bin %)
+	@scripts/link-programs $(SERVERS)
+	@COMPILE="$(COMPILE)" scripts/build-cli $(TRIED) $(PROGRAMS:%=-p %) & exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
 
 build: cargo-is-here dashboard ## build optimized binaries into target/release
 	$(COMPILE) build --release --locked $(PROGRAMS:%=-p %)
@@ -66,13 +67,20 @@ upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit
 check: cargo-is-here ## check formatting, lints, docs, file lengths and generated files
 	$(CARGO) fmt --all --check
 	@scripts/file-lengths
-	@dashboard/scripts/make check --needed
+	@scripts/phase "dashboard lints" dashboard/scripts/make check --needed
 	@python3 libs/python/generate.py --check
-	$(LINTED) $(COMPILE) check $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets
-	$(LINTED) $(COMPILE) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
-	$(BUILD_CLI)
+ifdef SHARED_BUILD # Set by .ci/run, whose compiler is Clippy.
+	@dashboard/scripts/make build --needed
+	scripts/phase "build with Clippy" env $(COMPILE) build $(TRIED) --workspace --all-targets --timings
+	scripts/phase "OTLP build with Clippy" env $(COMPILE) build --locked --workspace --features wcdn-daemon/otlp --test otlp
+	scripts/phase "OTLP documentation" $(CARGO) test --locked -p wcdn-daemon --features otlp --doc
+else
+	scripts/phase Clippy env $(LINTED) $(COMPILE) check $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets
+	scripts/phase rustdoc env $(LINTED) $(COMPILE) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
+	scripts/phase "CLI build" env $(BUILD_CLI)
+endif
 	@scripts/references --check
-	@scripts/lint
+	@scripts/phase "Python and shell lints" scripts/lint
 
 references: cargo-is-here ## regenerate the CLI, configuration and Helm values references
 	$(BUILD_CLI)
@@ -83,16 +91,18 @@ bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches,
 	$(COMPILE) bench --locked -p wcdn-bench
 	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
+	@[ -n "$(ARGS)" ] || WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) fleet ::timed_
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
 # any other; what they may reject grows with the cases.
-fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests with more cases
+fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests and the API fuzzer with more cases
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 \
 	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-gossip -p wcdn-daemon -p wcdn-node \
 		-p wcdn-control-plane-config -p wcdn-control-plane-store -p wcdn-control-plane-core -p wcdn-control-plane-grpc -p wcdn-control-plane-rest -p wcdn-control-plane-s3
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --tests -p wcdn-encoding
+	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer
 
 release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release
