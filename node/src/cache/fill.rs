@@ -11,6 +11,7 @@ mod charge;
 mod coalesce;
 mod completion;
 mod cross_check;
+mod demand;
 pub mod error;
 pub(crate) mod failover;
 mod from_disk;
@@ -43,15 +44,12 @@ use std::{
     ops::Range,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicUsize, Ordering::Relaxed},
     },
 };
 
 use parking_lot::Mutex;
-use tokio::{
-    sync::{Notify, watch},
-    time::Instant,
-};
+use tokio::{sync::watch, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::Instrument as _;
 use wcdn_types::{BlobId, CertifiedBlob, Position};
@@ -63,8 +61,8 @@ pub(crate) use self::request::FillSource;
 #[doc(hidden)]
 pub use self::{Context as Means, Obtained as Had};
 use self::{
-    charge::FillCharge, error::FillError, handover::Handover, limits::Limits, metrics::FillMetrics,
-    reads::Reads, request::FillRequest, state::State, task::Task,
+    charge::FillCharge, demand::Demand, error::FillError, handover::Handover, limits::Limits,
+    metrics::FillMetrics, reads::Reads, request::FillRequest, state::State, task::Task,
 };
 pub use self::{
     coalesce::{Obtained, Want},
@@ -151,12 +149,7 @@ struct Fill {
     state: watch::Sender<State>,
     started_at: Instant,
     reads: Reads,
-    /// Readers now; raised only under the table's lock.
-    readers: AtomicUsize,
-    /// Wakes the task when the last reader left.
-    left: Notify,
-    /// Whether a reader got all that it wanted, and is likely to want more.
-    is_between_ranges: AtomicBool,
+    demand: Demand,
     /// Cancelled once a peer asked for it: who is asked asks no other peer in turn, or two nodes that
     /// take each other for the owner would wait for each other.
     by_itself: CancellationToken,
@@ -268,9 +261,7 @@ impl Fills {
             state: watch::Sender::new(State::default()),
             started_at: Instant::now(),
             reads: Reads::default(),
-            readers: AtomicUsize::new(0),
-            left: Notify::new(),
-            is_between_ranges: AtomicBool::new(false),
+            demand: Demand::default(),
             by_itself: CancellationToken::new(),
         });
         if request.is_from_peer {

@@ -1,6 +1,6 @@
 //! Completion of a fill: sharing its result, and removing it from the table of active fills.
 
-use std::sync::{Arc, atomic::Ordering::Acquire};
+use std::sync::Arc;
 
 use super::{Fill, Shared, Table};
 use crate::entry::{Entry, Key, Part};
@@ -26,9 +26,9 @@ impl Shared {
     }
 
     /// Removes a fill that has no readers from the table. Returns `false` if it has gained a reader.
-    pub(super) fn remove_if_idle(&self, fill: &Fill) -> bool {
+    pub(super) fn remove_if_idle(&self, fill: &Fill, is_idle: impl Fn() -> bool) -> bool {
         let mut table = self.table.lock();
-        let idle = fill.readers.load(Acquire) == 0;
+        let idle = is_idle();
         if idle {
             remove_fill_unless_replaced(&mut table, fill);
         }

@@ -1,13 +1,6 @@
 //! Somebody who waits for a fill, or reads along.
 
-use std::{
-    ops::Range,
-    sync::{
-        Arc,
-        atomic::Ordering::{AcqRel, Relaxed},
-    },
-    time::Duration,
-};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures_util::{Stream, stream};
@@ -29,7 +22,8 @@ pub struct Reader {
     state: watch::Receiver<State>,
     /// The range that is registered with the fill.
     read: Option<Range<u64>>,
-    is_range_request: bool,
+    /// Whether the client is likely to request another range. A player seeks by closing one request and sending another.
+    may_return: bool,
 }
 
 /// What a reader can answer its viewer with.
@@ -61,10 +55,10 @@ impl Ready {
 
 impl Reader {
     pub(super) fn new(fill: Arc<Fill>, request: &FillRequest) -> Self {
-        fill.readers.fetch_add(1, AcqRel);
+        fill.demand.join();
         request.read.iter().for_each(|read| fill.reads.add(read));
         let (state, read) = (fill.state.subscribe(), request.read.clone());
-        Self { fill, state, read, is_range_request: request.is_range_request }
+        Self { fill, state, read, may_return: request.is_range_request }
     }
 
     /// Has the fill fetch `range` first, instead of this reader's previous range.
@@ -136,9 +130,7 @@ impl Reader {
                 return Ok(None);
             };
             range.start += piece.len() as u64;
-            if range.is_empty() {
-                reader.fill.is_between_ranges.store(true, Relaxed);
-            }
+            reader.may_return |= range.is_empty();
             Ok(Some((piece, (reader, range))))
         })
     }
@@ -190,10 +182,6 @@ impl Reader {
 impl Drop for Reader {
     fn drop(&mut self) {
         self.read.iter().for_each(|read| self.fill.reads.remove(read));
-        // A player seeks by closing one request and sending another.
-        self.fill.is_between_ranges.fetch_or(self.is_range_request, Relaxed);
-        if self.fill.readers.fetch_sub(1, AcqRel) == 1 {
-            self.fill.left.notify_one();
-        }
+        self.fill.demand.leave(self.may_return);
     }
 }

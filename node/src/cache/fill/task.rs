@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use wcdn_types::Position;
 
 use super::{
@@ -73,10 +73,6 @@ pub(super) const PROOF_PATIENCE: Duration = Duration::from_millis(200);
 
 /// The same where more depends on it.
 pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
-
-/// How long a fill goes on that nobody reads, if the last who did got all that it wanted: players, and caches that ask for
-/// slices, read a blob range by range.
-const BETWEEN_RANGES: Duration = Duration::from_secs(2);
 
 /// Bytes that are fetched to the end even if nobody waits: the next viewer will thank us.
 const LITTLE: u64 = 1 << 20;
@@ -150,6 +146,7 @@ impl Task {
                 (Outcome::Failed(Arc::new(error)), result)
             }
         };
+        self.shared.metrics.fills_total.get_or_create(&FillResult { result }).inc();
         // First, so that whoever hears of a failure may try another way at once, and does not join this one again.
         self.shared.remove_finished(&self.fill);
         self.fill.state.send_modify(|state| {
@@ -161,7 +158,6 @@ impl Task {
             state.ahead.clear();
             state.outcome = Some(outcome);
         });
-        self.shared.metrics.fills_total.get_or_create(&FillResult { result }).inc();
     }
 
     /// Remembers how long a large blob is, so that the next viewer's request goes to its slices.
@@ -225,21 +221,15 @@ impl Task {
 
     /// Ends when nobody reads for some time, and more than a little is left to fetch.
     async fn abandoned(&self) {
-        loop {
-            self.fill.left.notified().await;
-            while self.fill.is_between_ranges.swap(false, Relaxed) {
-                let length = self.fill.state.borrow().length.unwrap_or_default();
-                let Some(_room) = self.shared.unread.reserve(length) else { break };
-                // Unless somebody reads by then, or has read another one meanwhile.
-                let _another = timeout(BETWEEN_RANGES, self.fill.left.notified()).await.is_ok();
-            }
+        let Self { shared, fill, .. } = self;
+        let reserve = || shared.unread.reserve(fill.state.borrow().length.unwrap_or_default());
+        let remove = |is_idle: &dyn Fn() -> bool| {
             // A length not known yet is waited for: otherwise a slow origin and an impatient
             // viewer who tries again and again would never meet.
-            let much_left = self.fill.state.borrow().missing_bytes().is_some_and(|it| it > LITTLE);
-            if much_left && self.shared.remove_if_idle(&self.fill) {
-                return;
-            }
-        }
+            let much_left = fill.state.borrow().missing_bytes().is_some_and(|it| it > LITTLE);
+            much_left && shared.remove_if_idle(fill, is_idle)
+        };
+        fill.demand.abandoned(reserve, remove).await;
     }
 
     /// Notes how much is fetched. Whether it is worth going on without readers can be told only now.
@@ -251,7 +241,7 @@ impl Task {
             false
         });
         if !was_known && length > LITTLE {
-            self.fill.left.notify_one();
+            self.fill.demand.recheck();
         }
     }
 
