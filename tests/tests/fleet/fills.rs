@@ -1,14 +1,39 @@
 //! One fetch for many viewers, and what becomes of it when they leave.
 
-use std::time::Duration;
-
 use futures_util::future::join_all;
 use http::{Method, StatusCode};
 use http_body_util::BodyExt;
 use serde_json::json;
 use wcdn_proto::{ByteSize, Span};
-use wcdn_tests::{Fleet, bytes, eventually};
+use wcdn_tests::{Fleet, bytes, client::Reply, eventually, relay::Relay};
 use wcdn_walrus::Encoding;
+
+/// Holds the first edge's requests to aggregators until the returned relays are healed. The fleet must have no control plane.
+pub(crate) async fn hold_origin_requests(fleet: &Fleet) -> Vec<Relay> {
+    let node = fleet.cluster.edges()[0].node();
+    let (mut config, mut relays) = (node.config().clone(), Vec::new());
+    for (n, origin) in config.origins.iter_mut().enumerate() {
+        let relay = Relay::bind().await.unwrap();
+        relay.cut();
+        relay.lead_to(fleet.aggregator(n).trim_start_matches("http://").parse().unwrap());
+        origin.url = format!("http://{}", relay.address()).parse().unwrap();
+        relays.push(relay);
+    }
+    assert!(node.reload(&config).unwrap().needs_restart.is_empty());
+    relays
+}
+
+/// Cancels a request once its fill has started, and then releases the held origin requests.
+async fn cancel_during_fill(relays: &[Relay], request: impl Future<Output = Reply>) {
+    let started = eventually("the edge connects to an origin", || async {
+        relays.iter().any(|relay| relay.clients() > 0)
+    });
+    tokio::select! {
+        reply = request => panic!("the edge responded without an origin: {reply:?}"),
+        () = started => {}
+    }
+    relays.iter().for_each(Relay::heal);
+}
 
 #[tokio::test]
 async fn a_herd_after_one_blob_costs_one_fetch() {
@@ -18,11 +43,18 @@ async fn a_herd_after_one_blob_costs_one_fetch() {
     fleet.fault_all(json!({"latency_ms": 200})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     let herd = (0..100).map(|_| fleet.client.get(&url));
-    let replies = join_all(herd).await;
+    let relays = hold_origin_requests(&fleet).await;
+    let release = async {
+        eventually("the whole herd is connected", || async {
+            fleet.metric("wcdn_connections", "").await >= 100.0
+        })
+        .await;
+        relays.iter().for_each(Relay::heal);
+    };
+    let (replies, ()) = tokio::join!(join_all(herd), release);
     assert!(replies.iter().all(|reply| reply.status == StatusCode::OK && reply.body == body));
     assert_eq!(fleet.fetches(&id).await, 1);
-    let collapsed =
-        |reply: &&wcdn_tests::client::Reply| reply.header("cache-status").contains("collapsed");
+    let collapsed = |reply: &&Reply| reply.header("cache-status").contains("collapsed");
     assert_eq!(replies.iter().filter(collapsed).count(), 99);
 }
 
@@ -51,9 +83,8 @@ async fn a_small_fill_survives_its_first_viewer() {
     let id = fleet.store(bytes(3, 100_000)).await;
     fleet.fault_all(json!({"latency_ms": 300})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let impatient = fleet.client.get(&url);
-    let gave_up = tokio::time::timeout(Duration::from_millis(50), impatient).await;
-    assert!(gave_up.is_err());
+    let relays = hold_origin_requests(&fleet).await;
+    cancel_during_fill(&relays, fleet.client.get(&url)).await;
     eventually("the fill ends by itself", || async {
         fleet.metric("wcdn_fills_total", "result=\"filled\"").await == 1.0
     })
@@ -100,8 +131,8 @@ async fn a_large_fill_whose_viewer_left_before_it_began_is_given_up() {
     let id = fleet.store(bytes(14, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 1_500_000})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let impatient = tokio::time::timeout(Duration::from_millis(50), fleet.client.get(&url));
-    assert!(impatient.await.is_err());
+    let relays = hold_origin_requests(&fleet).await;
+    cancel_during_fill(&relays, fleet.client.get(&url)).await;
     eventually("the fill is given up", || async {
         fleet.metric("wcdn_fills_total", "result=\"abandoned\"").await == 1.0
     })
@@ -115,9 +146,9 @@ async fn a_look_at_the_length_of_a_large_blob_is_not_given_up() {
     let id = fleet.store(bytes(15, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 0})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let impatient = fleet.client.range(&url, "bytes=10-19");
-    assert!(tokio::time::timeout(Duration::from_millis(50), impatient).await.is_err());
-    eventually("an origin is asked", || async { fleet.fetches(&id).await == 1 }).await;
+    let relays = hold_origin_requests(&fleet).await;
+    cancel_during_fill(&relays, fleet.client.range(&url, "bytes=10-19")).await;
+    eventually("an origin is asked", || async { fleet.fetches(&id).await >= 1 }).await;
     fleet.fault_all(json!({})).await;
     eventually("another one tells the length", || async {
         fleet.metric("wcdn_fills_total", "result=\"filled\"").await == 1.0

@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures_util::{StreamExt, stream};
-use http::{Method, StatusCode};
+use http::StatusCode;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -19,8 +19,12 @@ use wcdn_proto::{BlobId, ByteSize};
 use wcdn_tests::{
     Fleet, bytes,
     client::{Client, Protocol},
-    eventually, timed,
+    eventually,
+    relay::Relay,
+    timed,
 };
+
+use crate::fills::hold_origin_requests;
 
 /// Another address of this machine.
 fn neighbour(n: u8) -> IpAddr {
@@ -181,13 +185,14 @@ async fn an_http2_client_turned_away_is_told_so_in_its_own_words() {
 #[tokio::test]
 async fn requests_under_way_of_one_client_have_a_limit_over_http2() {
     let fleet = Fleet::single(|topology| topology.edge.limits.max_streams_per_client = 2).await;
-    let id = fleet.store(bytes(1, 1_000)).await;
-    fleet.fault_all(json!({"latency_ms": 500})).await;
-    let url = fleet.edge(0, &format!("/cdn/{id}"));
+    // With two blobs, the number of fills shows that both requests have arrived.
+    let ids = [fleet.store(bytes(1, 1_000)).await, fleet.store(bytes(2, 1_000)).await];
+    let [url, other_url] = ids.map(|id| fleet.edge(0, &format!("/cdn/{id}")));
+    let relays = hold_origin_requests(&fleet).await;
     let (one, another) = (Client::http2(), Client::http2());
-    let running = async { tokio::join!(one.get(&url), another.get(&url)) };
+    let running = async { tokio::join!(one.get(&url), another.get(&other_url)) };
     let refused = async {
-        eventually("both run", || async { fleet.metric("wcdn_fills_in_flight", "").await == 1.0 })
+        eventually("both run", || async { fleet.metric("wcdn_fills_in_flight", "").await == 2.0 })
             .await;
         eventually("a third is refused", || async {
             let reply = one.get(&fleet.edge(0, "/status")).await;
@@ -196,6 +201,7 @@ async fn requests_under_way_of_one_client_have_a_limit_over_http2() {
         .await;
         let elsewhere = Client::at(neighbour(2), Protocol::Http2);
         assert_eq!(elsewhere.get(&fleet.edge(0, "/status")).await.status, StatusCode::OK);
+        relays.iter().for_each(Relay::heal);
     };
     let ((first, second), ()) = tokio::join!(running, refused);
     assert_eq!((first.status, second.status), (StatusCode::OK, StatusCode::OK));
@@ -313,7 +319,7 @@ async fn a_large_blob_slows_down_with_its_viewers_budget_but_is_not_cut() {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
         let limits = &mut topology.edge.limits;
-        (limits.misses_per_client, limits.miss_burst_per_client) = (20, 3);
+        (limits.misses_per_client, limits.miss_burst_per_client) = (4, 3);
     })
     .await;
     let body = bytes(4, 8_000_000);
@@ -327,12 +333,13 @@ async fn a_large_blob_slows_down_with_its_viewers_budget_but_is_not_cut() {
 async fn a_large_blob_waits_for_the_budget_of_the_node_and_is_not_cut() {
     let fleet = Fleet::single(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
-        topology.edge.fetch.slice = ByteSize::new(64 << 10);
+        topology.edge.fetch.slice = ByteSize::new(192 << 10);
         let limits = &mut topology.edge.limits;
-        (limits.misses_per_client, limits.misses_per_second) = (0, 20);
+        // Twelve slices exceed the burst of eight, even if a busy host fetches them slowly.
+        (limits.misses_per_client, limits.misses_per_second) = (0, 2);
     })
     .await;
-    let body = bytes(5, 8_000_000);
+    let body = bytes(5, 2_200_000);
     let id = fleet.store(body.clone()).await;
     let reply = fleet.get(&format!("/cdn/{id}")).await;
     assert!(reply.complete && reply.body == body, "{} bytes came", reply.body.len());
@@ -350,7 +357,7 @@ async fn a_client_with_many_fills_under_way_leaves_room_for_others() {
         let id = fleet.store(bytes(200 + n, 1_000)).await;
         urls.push(fleet.edge(0, &format!("/cdn/{id}")));
     }
-    fleet.fault_all(json!({"latency_ms": 500})).await;
+    let relays = hold_origin_requests(&fleet).await;
     let greedy = Client::at(neighbour(3), Protocol::Http2);
     let modest = Client::at(neighbour(4), Protocol::Http2);
     let asked = futures_util::future::join_all(urls[..11].iter().map(|url| greedy.get(url)));
@@ -361,7 +368,15 @@ async fn a_client_with_many_fills_under_way_leaves_room_for_others() {
         .await;
         modest.get(&urls[11]).await.status
     };
-    let (replies, status) = tokio::join!(asked, another);
+    let release = async {
+        eventually("every request has a fill or is rejected", || async {
+            let fills = fleet.metric("wcdn_fills_in_flight", "").await;
+            fills + fleet.metric("wcdn_shed_total", "").await >= 12.0
+        })
+        .await;
+        relays.iter().for_each(Relay::heal);
+    };
+    let (replies, status, ()) = tokio::join!(asked, another, release);
     assert_eq!(status, StatusCode::OK);
     let served = replies.iter().filter(|reply| reply.status == StatusCode::OK).count();
     let refused =
@@ -377,13 +392,17 @@ async fn all_clients_together_have_a_budget_of_the_node() {
         (limits.misses_per_client, limits.misses_per_second) = (0, 1);
     })
     .await;
-    let mut statuses = Vec::new();
+    let mut viewers = Vec::new();
     for n in 0..6u8 {
         let client = Client::at(neighbour(10 + n), Protocol::Http1);
         let id = fleet.store(bytes(100 + u64::from(n), 100)).await;
-        let asking = client.request(Method::GET, &fleet.edge(0, &format!("/cdn/{id}")));
-        statuses.push(asking.send().await.status.as_u16());
+        viewers.push((client, fleet.edge(0, &format!("/cdn/{id}"))));
     }
+    // The requests are concurrent, so that the budget does not refill between them.
+    let requests = viewers.iter().map(|(client, url)| client.get(url));
+    let replies = futures_util::future::join_all(requests).await;
+    let mut statuses: Vec<_> = replies.iter().map(|reply| reply.status.as_u16()).collect();
+    statuses.sort_unstable();
     assert_eq!(statuses[..4], [200; 4]);
     assert_eq!(statuses[5], 503);
     assert!(fleet.metric("wcdn_shed_total", "reason=\"misses\"").await >= 1.0);
