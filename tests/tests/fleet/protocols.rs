@@ -17,6 +17,8 @@ use wcdn_tests::{
     tls::{Deployed, Issued},
 };
 
+use crate::operations::fleet_with_paused_origin;
+
 #[tokio::test]
 async fn one_port_speaks_http1_and_http2() {
     let fleet = Fleet::single(|_| {}).await;
@@ -186,6 +188,10 @@ async fn a_certificate_is_exchanged_under_load_and_nothing_is_dropped() {
     let url = fleet.tls(&format!("/cdn/{id}"));
     let client = |protocol, issued: &Issued| Client::over_tls(protocol, &issued.der, &[&TLS13]);
     let old = [client(Protocol::Http1, &first), client(Protocol::Http2, &first)];
+    // Both must be connected before the swap, but one alone can generate the load that the swap waits for.
+    for client in &old {
+        assert_eq!(client.get(&url).await.body, body);
+    }
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let load = join_all(old.iter().map(|client| async {
         let mut count = 0;
@@ -291,7 +297,7 @@ async fn a_viewer_that_says_nothing_after_its_handshake_is_cut() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
     let fleet = Fleet::single(|topology| {
-        quick(topology);
+        topology.edge.limits.first_byte_timeout = Span::millis(200);
         // What would end it if silence did not.
         topology.edge.limits.idle_timeout = Span::secs(600);
         deployed.serve(topology);
@@ -341,7 +347,7 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
     let fleet = Fleet::with(|topology| {
-        quick(topology);
+        topology.edge.limits.send_timeout = Span::millis(400);
         topology.edge.limits.min_send_rate = wcdn_proto::ByteSize::mib(1);
         deployed.serve(topology);
         topology.max_body = 64 << 20;
@@ -362,7 +368,12 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
 
 #[tokio::test]
 async fn an_idle_http2_connection_is_told_to_go() {
-    let fleet = Fleet::with(quick).await;
+    let fleet = Fleet::with(|topology| {
+        topology.edge.limits.idle_timeout = Span::millis(400);
+        // The time between the GOAWAY and the close.
+        topology.edge.limits.head_timeout = Span::millis(300);
+    })
+    .await;
     let mut line = Line::open(fleet.address(), &[]).await;
     let block = get(Some("a"), "/status", &[]);
     line.send(&frame(kind::HEADERS, END, 1, &block)).await.unwrap();
@@ -373,10 +384,9 @@ async fn an_idle_http2_connection_is_told_to_go() {
 
 #[tokio::test]
 async fn a_drain_lets_http2_requests_finish_and_begins_none() {
-    let fleet = Fleet::single(|_| {}).await;
+    let (fleet, relay) = fleet_with_paused_origin().await;
     let body = bytes(6, 60_000);
     let id = fleet.store(body.clone()).await;
-    fleet.fault_all(serde_json::json!({"latency_ms": 400})).await;
     let (client, url) = (Client::http2(), fleet.edge(0, &format!("/cdn/{id}")));
     let running = join_all((0..5).map(|_| client.get(&url)));
     let draining = async {
@@ -385,6 +395,11 @@ async fn a_drain_lets_http2_requests_finish_and_begins_none() {
         })
         .await;
         fleet.cluster.edges()[0].drain();
+        eventually("the edge is draining", || async {
+            TcpStream::connect(fleet.address()).await.is_err()
+        })
+        .await;
+        relay.heal();
     };
     let (replies, ()) = tokio::join!(running, draining);
     assert!(replies.iter().all(|reply| reply.status == StatusCode::OK && reply.body == body));
