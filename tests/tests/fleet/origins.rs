@@ -68,8 +68,12 @@ async fn one_honest_origin_of_three_suffices() {
     for (n, fault) in faults.iter().enumerate() {
         let other = &faults[(n + 4) % faults.len()];
         let body = bytes(1_000 + n as u64, 50_000 + n);
+        // A short timeout can also hit the only honest origin, so it is set only where a fault needs it.
+        let needs_timeout =
+            [fault, other].iter().any(|it| it["latency_ms"].is_u64() || it["stall_at"].is_u64());
         for honest in 0..3 {
-            let fleet = Fleet::with(impatient).await;
+            let fleet =
+                if needs_timeout { Fleet::with(impatient).await } else { Fleet::start().await };
             let id = fleet.store(body.clone()).await;
             fleet.fault((honest + 1) % 3, fault.clone()).await;
             fleet.fault((honest + 2) % 3, other.clone()).await;
@@ -210,7 +214,6 @@ async fn before(origins: &[&ScriptedOrigin], change: impl FnOnce(&mut Topology))
     });
     let specs: Vec<_> = specs.collect();
     Fleet::with(|topology| {
-        impatient(topology);
         topology.edge.origins = specs;
         change(topology);
     })
@@ -263,6 +266,7 @@ async fn an_origin_that_trickles_is_left_for_another() {
     let good = ScriptedOrigin::start(move |_| answer.clone()).await;
     for origins in [[&slow, &good], [&good, &slow]] {
         let fleet = before(&origins, |topology| {
+            impatient(topology);
             topology.edge.fetch.min_rate_window = Span::millis(500);
         })
         .await;

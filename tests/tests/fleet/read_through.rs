@@ -112,8 +112,10 @@ async fn only_the_owner_writes_to_redis_and_redis_is_asked_first() {
     assert_eq!(get(&fleet, third, &id, 7, 60_000).await.header("x-source"), "peer");
     eventually("the region has the blob", || redis.has(&id)).await;
     assert_eq!(get(&fleet, second, &id, 7, 60_000).await.header("x-source"), "redis");
-    let stored = in_region(&fleet, "wcdn_redis_operations_total", "result=\"stored\"").await;
-    assert_eq!((stored, fleet.fetches(&id).await), (1.0, 1));
+    let stored =
+        async || in_region(&fleet, "wcdn_redis_operations_total", "result=\"stored\"").await;
+    eventually("the write is counted", async || stored().await > 0.0).await;
+    assert_eq!((stored().await, fleet.fetches(&id).await), (1.0, 1));
 }
 
 #[tokio::test]
@@ -144,7 +146,8 @@ async fn a_purge_while_nodes_read_through_each_other_leaves_nothing_old() {
 async fn a_block_while_nodes_read_through_each_other_ends_it_everywhere() {
     let fleet = peered(|_| {}).await;
     let operator = fleet.operator();
-    let id = fleet.store(bytes(9, 3_000_000)).await;
+    // The owner resumes from another origin after each stall. Two stalls leave 5 s for the block; one leaves 1 s.
+    let id = fleet.store(bytes(9, 5_000_000)).await;
     let third = owners(&id)[2];
     fleet.fault_all(json!({"stall_at": 2_000_000})).await;
     let url = fleet.edge(third, &format!("/cdn/{id}"));

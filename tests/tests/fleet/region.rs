@@ -191,8 +191,10 @@ async fn a_restarted_redis_is_given_back_what_nodes_hold() {
     for seed in 20..25 {
         ids.push(shared(&fleet, &redis, seed, 30_000).await);
     }
+    // A blob cannot show that Redis lost its data, because an edge may write it back at once.
+    redis.ask::<()>(redis::cmd("SET").arg("marker").arg(1)).await;
     redis.restart().await;
-    assert!(!redis.has(&ids[0]).await, "it came back empty");
+    assert!(!redis.ask::<bool>(redis::cmd("EXISTS").arg("marker")).await, "it came back empty");
     // Nodes notice when they next use it.
     let fresh = fleet.store(bytes(30, 100)).await;
     get(&fleet, 0, &fresh).await;

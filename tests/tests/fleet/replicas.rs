@@ -99,6 +99,8 @@ async fn eventually_writes(fleet: &Fleet) {
 async fn purges_through_two_hold_when_one_is_killed_among_them() {
     let mut topology = Topology::for_tests();
     replicas(&mut topology);
+    // The database never fails here, so short timeouts could only fail a slow query.
+    topology.control.store = Topology::for_tests().control.store;
     let apart = ProcessCluster::start(&topology).await.unwrap();
     let [one, two] = apart.control_planes() else { panic!("there are two") };
     let told = Banner::of_apart(&apart).text(None);

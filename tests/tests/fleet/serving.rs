@@ -155,7 +155,8 @@ async fn a_missing_blob_is_404_and_origins_are_asked_twice_at_most_for_it() {
 
 #[tokio::test]
 async fn a_blob_asked_for_too_early_is_served_soon_after_it_appears() {
-    let window = std::time::Duration::from_millis(300);
+    // As long as `cache.negative_ttl`, which the test waits for anyway.
+    let window = std::time::Duration::from_secs(2);
     let fleet = Fleet::single(|topology| topology.visible_after = window).await;
     let body = bytes(8, 500);
     let id = fleet.store(body.clone()).await;
