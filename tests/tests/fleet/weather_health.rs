@@ -228,6 +228,7 @@ async fn a_node_with_bad_memory_that_accuses_everybody_ejects_nobody() {
     fleet.fault(1, json!({"corrupt": true})).await;
     meet_a_lie(&fleet, 0, 5_000).await;
     operator.sees_origin("aggregator-2", OriginState::Ejected).await;
+    eventually("the claim is counted", || async { claims("true").await > 0.0 }).await;
     assert_eq!(claims("true").await, 1.0);
 }
 

@@ -131,6 +131,9 @@ async fn timed_a_region_that_is_cut_off_for_half_a_minute_is_lost_and_misses_not
         changes.push(operator.begin_purge(std::slice::from_ref(id)).await);
     }
     let last = changes.last().unwrap();
+    for name in ["us-west-1", "eu-west-1"] {
+        operator.applied_by(name, last).await;
+    }
     for id in &ids {
         assert_fetched_again(&far, 0..LAST, id).await;
     }
@@ -174,6 +177,14 @@ async fn assert_converges(far: &Far, operator: &Operator, id: &BlobId, change: &
 #[tokio::test]
 async fn timed_a_strict_region_that_is_cut_off_serves_nothing_and_is_fenced_in_receipts() {
     let far = with_a_short_lease(true).await;
+    // A strict edge returns 503 until its first confirmation, which can come after its session opens.
+    let probe = far.fleet.store(bytes(1_000, 9)).await;
+    for edge in 0..=LAST {
+        eventually("the head is confirmed", || async {
+            get(&far, edge, &probe).await.0 == StatusCode::OK
+        })
+        .await;
+    }
     let (operator, id) = (far.fleet.operator(), far.fleet.held_everywhere(0..1).await[0]);
     far.cut_off(LAST);
     let change = operator.begin_purge(&[id]).await;

@@ -148,6 +148,13 @@ async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
     let uncached = store(&fleet, 1..2).await.remove(0);
     let path = format!("/cdn/{}", uncached.0);
     fleet.fault_all(json!({"status": 429})).await;
+    // The first backoff lasts 500 ms, which is too short to observe on a busy host. The third lasts two seconds.
+    for _ in 0..2 {
+        assert_eq!(fleet.get(&path).await.code(), "ORIGINS_BUSY");
+        for n in 0..3 {
+            eventually("the backoff ends", || async { state(&fleet, n).await == "passing" }).await;
+        }
+    }
     let reply = fleet.get(&path).await;
     assert_eq!(reply.status, StatusCode::SERVICE_UNAVAILABLE);
     assert_eq!(reply.code(), "ORIGINS_BUSY");
@@ -166,7 +173,13 @@ async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
 async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
     let fleet = Fleet::single(|topology| topology.edge.fetch.hedge = 0.0).await;
     fleet.fault(0, json!({"refuse": true})).await;
-    all_served(&fleet, 0..10).await;
+    // The first ejection lasts a second, which further requests could outlast.
+    for seed in 0..10 {
+        all_served(&fleet, seed..seed + 1).await;
+        if requests(&fleet, 0).await > 0 {
+            break;
+        }
+    }
     assert_eq!(state(&fleet, 0).await, "ejected");
     let blobs = store(&fleet, 100..130).await;
     fleet.fault(0, json!({"latency_ms": 700})).await;
@@ -184,7 +197,8 @@ async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
 async fn no_origin_is_asked_more_at_once_than_it_may_be() {
     let fleet = Fleet::single(|topology| topology.edge.fetch.max_per_origin = 2).await;
     let blobs = store(&fleet, 0..12).await;
-    fleet.fault_all(json!({"latency_ms": 500})).await;
+    // All twelve requests must reach the edge before an origin responds.
+    fleet.fault_all(json!({"latency_ms": 2_000})).await;
     let paths: Vec<_> = blobs.iter().map(|(id, _)| format!("/cdn/{id}")).collect();
     let replies = join_all(paths.iter().map(|path| fleet.get(path))).await;
     let (served, busy): (Vec<_>, Vec<_>) =

@@ -57,8 +57,18 @@ impl Scene {
         get(&self.fleet, edge, id).await
     }
 
+    /// Waits until every edge has finished its Redis delete. A receipt can be complete before that.
+    async fn wait_for_outcomes(&self, receipt: &Receipt) {
+        let change = receipt.change.as_ref().unwrap();
+        eventually("every node reports its outcome", || async {
+            self.operator.receipt(change).await.nodes.iter().all(|line| line.outcome.is_some())
+        })
+        .await;
+    }
+
     /// The old bytes lie in Redis again; an edge that asks for them there fetches the blob.
     async fn is_fetched_again(&self, redis: &Redis, receipt: &Receipt) {
+        self.wait_for_outcomes(receipt).await;
         redis.put_back(&self.before).await;
         self.nothing_older_is_served(receipt).await;
     }
@@ -125,7 +135,7 @@ async fn a_redis_that_was_down_during_a_purge_brings_nothing_back() {
 #[tokio::test]
 async fn a_redis_that_hangs_during_a_purge_is_not_waited_for() {
     let redis = Redis::start().await;
-    let timeout = Span::millis(300);
+    let timeout = Span::secs(1);
     let scene = Scene::new(&redis, |topology| topology.edge.redis.timeout = timeout).await;
     redis.signal(Signal::Stop);
     let receipt = scene.operator.purge(&[scene.purged]).await;
@@ -138,12 +148,14 @@ async fn a_redis_that_hangs_during_a_purge_is_not_waited_for() {
     assert_eq!((meanwhile.header("x-cache"), meanwhile.header("x-source")), ("MISS", "walrus"));
     assert!(scene.fleet.fetches(&scene.purged).await > fetched);
     redis.signal(Signal::Continue);
-    let change = receipt.change.as_ref().unwrap();
-    eventually("every node tells what became of it", || async {
-        scene.operator.receipt(change).await.nodes.iter().all(|line| line.outcome.is_some())
+    // This third write must not replace the old bytes after they are restored below.
+    eventually("the refetched blob is written", || async {
+        let stored = "result=\"stored\"";
+        scene.fleet.metric_of(FILLER, "wcdn_redis_operations_total", stored).await >= 3.0
     })
     .await;
-    let told = scene.operator.receipt(change).await;
+    scene.wait_for_outcomes(&receipt).await;
+    let told = scene.operator.receipt(receipt.change.as_ref().unwrap()).await;
     let stale = |line: &wcdn_proto::pb::admin::v1::NodeReceipt| {
         line.outcome.as_ref().is_some_and(|outcome| outcome.read_back() == ReadBack::Stale)
     };

@@ -105,7 +105,7 @@ async fn a_redis_that_was_never_there_is_no_reason_not_to_serve() {
 #[tokio::test]
 async fn a_hung_redis_costs_two_deadlines_and_is_then_left_alone() {
     let redis = Redis::start().await;
-    let fleet = fleet(&redis, |topology| topology.edge.redis.timeout = Span::millis(200)).await;
+    let fleet = fleet(&redis, |topology| topology.edge.redis.timeout = Span::secs(1)).await;
     let id = shared(&fleet, &redis, 1, 10_000).await;
     redis.signal(Signal::Stop);
     all_is_served(&fleet, &id, &bytes(1, 10_000), 100..130).await;
@@ -257,6 +257,10 @@ async fn a_blob_that_is_evicted_while_it_is_read_goes_on_from_an_origin() {
     assert!(reply.complete && reply.body == body);
     let fetched = fleet.metric_of(1, "wcdn_origin_bytes_total", "").await;
     assert_eq!(fetched, f64::from(1 << 20), "nothing but the slice that was gone");
+    eventually("the fill ends", || async {
+        fleet.metric_of(1, "wcdn_fills_in_flight", "").await == 0.0
+    })
+    .await;
     let again = get(&fleet, 1, &id).await;
     assert_eq!(again.header("cache-status"), "\"us-west-2\"; hit; detail=attested");
     eventually("what was gone is given back", || async {

@@ -119,7 +119,12 @@ fn quick(topology: &mut Topology) {
 
 #[tokio::test]
 async fn a_viewer_that_gives_no_window_is_cut_and_its_memory_returned() {
-    let fleet = Fleet::with(quick).await;
+    let fleet = Fleet::with(|topology| {
+        quick(topology);
+        // The download that fills the cache must not be cut if this thread pauses.
+        topology.edge.limits.send_timeout = Span::millis(1_500);
+    })
+    .await;
     let id = fleet.store(bytes(1, 20_000_000)).await;
     let url = format!("/cdn/{id}");
     fleet.get(&url).await;
@@ -209,7 +214,8 @@ async fn a_viewer_may_leave_at_any_stage_and_nothing_stays_behind() {
     drop(stream);
     nothing_is_left(&fleet, "in the middle of a body").await;
 
-    fleet.fault_all(json!({"latency_ms": 300})).await;
+    // The fill must last until a metrics request has seen it.
+    fleet.fault_all(json!({"latency_ms": 2_000})).await;
     let small = fleet.store(bytes(4, 1_000)).await;
     let mut line = Line::open(fleet.address(), &[]).await;
     let block = get(Some("a"), &format!("/cdn/{small}"), &[]);
