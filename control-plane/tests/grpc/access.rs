@@ -230,7 +230,8 @@ async fn a_stream_ends_at_the_callers_deadline() {
     let change = stage.admin.barrier(stage.keyed(BarrierRequest {})).await.unwrap().into_inner();
     let change_id = change.change.unwrap().id;
     let mut request = stage.keyed(WatchReceiptRequest { change_id });
-    request.set_timeout(Duration::from_millis(300));
+    // Long enough for the response headers, and shorter than the lease that would settle the receipt.
+    request.set_timeout(Duration::from_secs(2));
     let stream = stage.admin.watch_receipt(request).await.unwrap().into_inner();
     let ended = all(stream).await.unwrap_err();
     assert_eq!((ended.code(), reason(&ended)), (Code::DeadlineExceeded, "DEADLINE".to_owned()));

@@ -225,7 +225,8 @@ async fn a_key_is_good_from_its_networks_and_until_its_end() {
         KeySettings { networks: vec!["192.0.2.0/24".to_owned()], ..scoped(&["cache:read"]) };
     let (_, text) = make(&stage, "elsewhere", elsewhere).await.unwrap();
     assert_eq!(refused(&stage, &text).await, "ADDRESS_NOT_ALLOWED");
-    let soon = KeySettings { expires_at_ms: now_ms() + 400, ..scoped(&["cache:read"]) };
+    // The expiry must still be in the future when the request is validated.
+    let soon = KeySettings { expires_at_ms: now_ms() + 2_000, ..scoped(&["cache:read"]) };
     let (_, text) = make(&stage, "soon", soon).await.unwrap();
     let waiting = async {
         while refused(&stage, &text).await.is_empty() {
@@ -340,7 +341,8 @@ async fn a_stream_ends_with_the_key_that_began_it() {
     let (_, text, _) = rotate(&stage, "rotated", Some(0)).await.unwrap();
     assert_eq!(end(&mut old).await, "API_KEY_ROTATED");
 
-    let (_, _, _) = rotate(&stage, "rotated", Some(300)).await.unwrap();
+    // The grace period must outlast the commit and the opening of the stream.
+    let (_, _, _) = rotate(&stage, "rotated", Some(2_500)).await.unwrap();
     assert_eq!(end(&mut tail(&stage, &text).await).await, "API_KEY_ROTATED", "by its time");
 }
 

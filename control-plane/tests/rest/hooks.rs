@@ -106,7 +106,8 @@ async fn whoever_calls_a_hook_that_was_ended_is_a_stranger_again() {
 #[tokio::test]
 async fn a_hook_ends_with_the_time_of_the_key_that_made_it() {
     let stage = Stage::begin().await;
-    let soon = SystemTime::now() + Duration::from_millis(1_500);
+    // The key must outlast two commits and the first call.
+    let soon = SystemTime::now() + Duration::from_secs(4);
     let soon = jiff::Timestamp::try_from(soon).unwrap().to_string();
     let asked =
         json!({"name": "brief", "scopes": ["hooks:admin", "cache:purge"], "expiresAt": soon});
