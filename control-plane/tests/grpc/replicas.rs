@@ -29,11 +29,16 @@ pub(crate) async fn server() -> Postgres {
 
 /// Two control planes on this database.
 pub(crate) async fn two(url: &str) -> (Stage, Stage) {
+    two_with_store_timeout(url, "30s").await
+}
+
+/// Starts two control planes with this timeout for database connections and statements.
+async fn two_with_store_timeout(url: &str, store_timeout: &str) -> (Stage, Stage) {
     let url = url.to_owned();
     let first = Stage::with(|config| {
         config.store.url = Some(url.parse().unwrap());
-        config.store.acquire_timeout = "2s".parse().unwrap();
-        config.store.statement_timeout = "2s".parse().unwrap();
+        config.store.acquire_timeout = store_timeout.parse().unwrap();
+        config.store.statement_timeout = store_timeout.parse().unwrap();
         config.receipts.lease = "30s".parse().unwrap();
         config.receipts.lost_after = "60s".parse().unwrap();
     })
@@ -180,7 +185,7 @@ async fn a_standby_that_lacks_something_begins_a_new_log_when_it_is_promoted() {
     standby.listen(&[("fsync", "off")]).await.unwrap();
     let ports = (primary.port(), standby.port());
     let url = format!("postgres://wcdn@127.0.0.1:{},127.0.0.1:{}/postgres", ports.0, ports.1);
-    let (mut first, mut second) = two(&url).await;
+    let (mut first, mut second) = two_with_store_timeout(&url, "2s").await;
     let mut edges = [first.edge_named("a", None).await, second.edge_named("a", None).await];
     let known = purge(&mut first, 1).await.last.unwrap();
 
@@ -221,7 +226,7 @@ async fn a_standby_that_lacks_something_begins_a_new_log_when_it_is_promoted() {
 #[tokio::test]
 async fn a_server_that_starts_again_loses_nothing_and_begins_nothing() {
     let mut server = server().await;
-    let (mut first, mut second) = two(&server.url("postgres")).await;
+    let (mut first, mut second) = two_with_store_timeout(&server.url("postgres"), "2s").await;
     let before = purge(&mut first, 1).await.last.unwrap();
     server.stop();
     server.listen(&[]).await.unwrap();
