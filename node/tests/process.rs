@@ -228,10 +228,9 @@ async fn probes_meet_only_the_new_process_while_the_old_one_drains() {
     })
     .await;
     old.signal(rustix::process::Signal::TERM);
-    let mut in_a_row = 0;
+    old.says("draining connections").await;
     eventually("all of many probes meet the new one", || {
-        in_a_row = if answers(ports.admin(), "/readyz", "200") { in_a_row + 1 } else { 0 };
-        in_a_row == 50
+        (0..50).all(|_| answers(ports.admin(), "/readyz", "200"))
     })
     .await;
     assert!(!old.has_ended(), "it still drains");
