@@ -42,9 +42,7 @@ async fn burst(fleet: &Fleet, edge: usize, ids: &[BlobId]) -> Vec<Reply> {
 async fn burst_of_new_blobs_is_verified_despite_a_corrupt_origin() {
     let fleet = fleet(|_| {}).await;
     let ids = stored(&fleet).await;
-    // The hashes need a head start: a complete body waits only 200 ms for them before its ID is computed.
-    fleet.fault_all(json!({"latency_ms": 1_000})).await;
-    fleet.fault(0, json!({"latency_ms": 1_000, "corrupt": true})).await;
+    fleet.fault(0, json!({"corrupt": true})).await;
     for (seed, reply) in (0..).zip(burst(&fleet, 0, &ids).await) {
         assert_eq!(reply.body, bytes(seed, 10_000), "{seed}");
         assert!(reply.header("cache-status").ends_with("detail=full"), "{reply:?}");

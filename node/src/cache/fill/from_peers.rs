@@ -10,7 +10,7 @@ use super::{
     assemble::Stop,
     error::FillError,
     failover::Failover,
-    task::{PROOF_PATIENCE, Task},
+    task::Task,
     upstream::{Download, Opened, Upstream, UpstreamError},
 };
 use crate::{
@@ -265,7 +265,7 @@ impl Task {
         let id = self.fill.key.id;
         let checking = async {
             let hashes = match self.proof.get() {
-                Some(Some(coming)) => coming.within(PROOF_PATIENCE).await,
+                Some(Some(coming)) => coming.within(self.shared.limits.hash_wait).await,
                 _ => None,
             };
             self.shared.verifier.prove(id, Arc::clone(entry), hashes).await

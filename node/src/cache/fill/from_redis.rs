@@ -83,7 +83,7 @@ impl Task {
             let Some(more) = self.make_room(cost) else { return Ok(FromRedis::Nothing) };
             held = more;
         }
-        let mut rest = None;
+        let (mut rest, mut last) = (None, None);
         let mut slices =
             pin!(stream::iter(0..count).map(|n| found.slice(n)).buffered(SLICES_AHEAD).enumerate());
         while let Some((n, slice)) = slices.next().await {
@@ -91,9 +91,13 @@ impl Task {
                 Some(slice) => slice,
                 None => self.fetch_slice(&mut rest, found, n).await?,
             };
-            self.show_slice(slice, (count > 1).then_some(&record));
+            // Readers get the last slice from the cached entry, so that their next request is a hit.
+            match n + 1 < count {
+                true => self.show_slice(slice, &record),
+                false => last = Some(slice),
+            }
         }
-        let slices = self.fill.state.borrow().slices.clone();
+        let slices = self.fill.state.borrow().slices.iter().cloned().chain(last).collect();
         let entry = Arc::new(Entry::new(record.clone(), self.etag(record.level), slices, held));
         self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
         if rest.is_some() {
@@ -104,16 +108,12 @@ impl Task {
     }
 
     /// Shows readers a slice; with the first one, what they are promised.
-    fn show_slice(&self, slice: Bytes, promised: Option<&Record>) {
-        if let Some(record) = promised {
-            self.has_length(record.length);
-        }
+    fn show_slice(&self, slice: Bytes, record: &Record) {
+        self.has_length(record.length);
         self.fill.state.send_modify(|state| {
             state.got += slice.len() as u64;
             state.slices.push(slice);
-            if let Some(record) = promised {
-                state.head.get_or_insert_with(|| self.attested_head(record));
-            }
+            state.head.get_or_insert_with(|| self.attested_head(record));
         });
     }
 

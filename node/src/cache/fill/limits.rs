@@ -1,5 +1,7 @@
 //! The sizes that decide how a blob is fetched.
 
+use std::time::Duration;
+
 use wcdn_walrus::Encoding;
 
 use super::request::FillRequest;
@@ -28,6 +30,8 @@ pub(super) struct Limits {
     pub(super) strict: bool,
     /// The share of blobs attested by others that are checked again.
     pub(super) recheck: f64,
+    /// How long a received body waits for its hashes before its blob ID is computed instead.
+    pub(super) hash_wait: Duration,
     /// Fills at once.
     fills: usize,
 }
@@ -48,6 +52,9 @@ const SHORT: u64 = 64 << 10;
 /// With fewer, as in networks for tests, a row is a large part of a blob, and there is nothing to gain by it.
 const MANY_ROWS: u16 = 64;
 
+/// About the time that computing a blob ID takes.
+const HASH_WAIT: Duration = Duration::from_millis(200);
+
 impl Limits {
     pub(super) fn of(config: &Config, encoding: Encoding) -> Self {
         let checks = config.verify.mode != Mode::Off;
@@ -64,6 +71,7 @@ impl Limits {
             proves_rows: checks && encoding.rows() >= MANY_ROWS,
             strict: config.verify.mode == Mode::Strict,
             recheck: if checks { config.verify.recheck } else { 0.0 },
+            hash_wait: config.liveness.scale(HASH_WAIT),
             fills: config.fetch.max_fills,
         }
     }

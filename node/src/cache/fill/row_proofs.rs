@@ -13,7 +13,7 @@ use super::{
     error::FillError,
     receive::PartialBody,
     slicing::Slicer,
-    task::{LONG_PROOF_PATIENCE, PROOF_PATIENCE, Task},
+    task::{LONG_PROOF_PATIENCE, Task},
     upstream::Download,
 };
 use crate::{cache::length, entry::Part, origin::attempt::AttemptError, overload::ShedReason};
@@ -158,7 +158,7 @@ impl Task {
         let must_verify = matches!(self.fill.key.part, Part::Slice(_))
             && length::cached(&self.shared.cache, self.fill.key.id)
                 .is_some_and(|(_, level)| level.is_verified());
-        let timeout = if must_verify { LONG_PROOF_PATIENCE } else { PROOF_PATIENCE };
+        let timeout = if must_verify { LONG_PROOF_PATIENCE } else { limits.hash_wait };
         match pending_hashes.wait_until_overdue(timeout).await {
             // `/byte-range` does not state the length, so a slice's wrong length came from another origin.
             Some(hashes)

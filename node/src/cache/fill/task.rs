@@ -67,11 +67,7 @@ pub(super) struct Task {
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
 }
 
-/// How long a body that is here waits for what it is proved by, before its id is computed: that takes as long,
-/// and a core besides.
-pub(super) const PROOF_PATIENCE: Duration = Duration::from_millis(200);
-
-/// The same where more depends on it.
+/// How long a fill waits for hashes that it cannot do without.
 pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Bytes that are fetched to the end even if nobody waits: the next viewer will thank us.
@@ -149,7 +145,10 @@ impl Task {
         self.shared.metrics.fills_total.get_or_create(&FillResult { result }).inc();
         // First, so that whoever hears of a failure may try another way at once, and does not join this one again.
         self.shared.remove_finished(&self.fill);
-        self.fill.state.send_modify(|state| {
+        // Releases the client's fill slot before it can send its next request.
+        let fill = Arc::clone(&self.fill);
+        drop(self);
+        fill.state.send_modify(|state| {
             if !matches!(outcome, Outcome::Done(..)) {
                 // Their room has been given back.
                 state.slices.clear();
@@ -352,7 +351,7 @@ impl Task {
     pub(super) async fn is_long(&self, total: u64) -> bool {
         match self.coming() {
             Some(coming) => coming
-                .wait_until_overdue(PROOF_PATIENCE)
+                .wait_until_overdue(self.shared.limits.hash_wait)
                 .await
                 .is_some_and(|hashes| hashes.length() == total),
             None => false,
