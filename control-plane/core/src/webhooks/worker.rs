@@ -4,9 +4,9 @@
 //! after a second, so an unresponsive receiver delays only its own deliveries. Such a receiver gets one request at a
 //! time until it recovers.
 
-use std::{collections::BTreeSet, future::pending, time::Duration};
+use std::{collections::BTreeSet, future::pending, pin::pin, time::Duration};
 
-use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use futures_util::stream::{self, FuturesUnordered, StreamExt as _};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use wcdn_store::{
     Store, StoreError,
@@ -79,13 +79,19 @@ impl DeliveryWorker {
         let (mut in_flight, mut active) = (FuturesUnordered::new(), BTreeSet::new());
         let mut poll = interval(POLL_INTERVAL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // Deliveries must be polled during this query: they may hold the database connections that it waits for.
+        let mut due_webhooks = pin!(stream::unfold(poll, |mut poll| async move {
+            poll.tick().await;
+            let due =
+                self.retry_forever("webhooks due", || self.store.webhooks_due(now_ms())).await;
+            Some((due, poll))
+        }));
         loop {
             tokio::select! {
                 Some(finished) = in_flight.next() => {
                     active.remove(&finished);
                 }
-                _ = poll.tick() => {
-                    let due = self.retry_forever("webhooks due", || self.store.webhooks_due(now_ms())).await;
+                Some(due) = due_webhooks.next() => {
                     for webhook in due {
                         if active.insert(webhook.clone()) {
                             in_flight.push(self.drain_webhook_deliveries(webhook));
