@@ -15,7 +15,7 @@ pub mod ops;
 mod presence;
 mod reading;
 
-use std::{fmt, future::pending, sync::Arc, time::Duration};
+use std::{fmt, sync::Arc, time::Duration};
 
 use tokio::{
     sync::Notify,
@@ -23,7 +23,7 @@ use tokio::{
 };
 use wcdn_config::Config;
 use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
-use wcdn_store::{Store, StoreError, imports::model::Import, jobs::FencingToken};
+use wcdn_store::{Store, imports::model::Import, jobs::FencingToken};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
@@ -83,9 +83,6 @@ enum ImportStopReason {
 /// Polling interval for new imports. One started through another control plane does not wake this one.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Delay between retries of a database operation.
-const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
-
 /// Timeout for Tusky to start a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -137,7 +134,11 @@ impl Importer {
 impl ImportWorker {
     async fn run(self) {
         loop {
-            match self.retry_forever(|| self.store().next_unfinished_import()).await {
+            match self
+                .store()
+                .retry_forever("find next import", || self.store().next_unfinished_import())
+                .await
+            {
                 Some(import) => Box::pin(self.run_or_resume_import(&import)).await,
                 None => drop(timeout(POLL_INTERVAL, self.shared.wake.notified()).await),
             }
@@ -146,7 +147,11 @@ impl ImportWorker {
 
     /// Runs or resumes an import, and records its outcome.
     async fn run_or_resume_import(&self, import: &Import) {
-        while self.retry_forever(|| self.store().prune_old_imports(self.fence, import)).await {}
+        while self
+            .store()
+            .retry_forever("prune imports", || self.store().prune_old_imports(self.fence, import))
+            .await
+        {}
         let (state, problem) = match self.shared.accounts.get(&import.publisher) {
             None => (
                 ImportState::Failed,
@@ -159,10 +164,11 @@ impl ImportWorker {
             },
         };
         tracing::info!(import = %import.id, publisher = import.publisher, problem, "import finished");
-        self.retry_forever(|| {
-            self.store().set_import_state(self.fence, &import.id, state, &problem)
-        })
-        .await;
+        self.store()
+            .retry_forever("finish import", || {
+                self.store().set_import_state(self.fence, &import.id, state, &problem)
+            })
+            .await;
     }
 
     async fn run_phases(&self, account: &Tusky, import: &Import) -> Result<(), ImportStopReason> {
@@ -224,27 +230,10 @@ impl ImportWorker {
         problem: &str,
     ) -> Result<(), ImportStopReason> {
         let update = || self.store().set_import_state(self.fence, &import.id, state, problem);
-        if self.retry_forever(update).await { Ok(()) } else { Err(ImportStopReason::Stopped) }
-    }
-
-    /// Retries a database operation until it succeeds. If another control plane has taken over the job, waits here to
-    /// be cancelled.
-    async fn retry_forever<T, W>(&self, work: impl Fn() -> W) -> T
-    where
-        W: Future<Output = Result<T, StoreError>> + Send,
-    {
-        loop {
-            match self.store().in_time(work()).await {
-                Ok(value) => return value,
-                Err(StoreError::Superseded { .. }) => pending().await,
-                Err(error) => {
-                    tracing::warn!(
-                        error = &error as &dyn std::error::Error,
-                        "database operation for an import failed; retrying"
-                    );
-                    sleep(STORE_RETRY_DELAY).await;
-                }
-            }
+        if self.store().retry_forever("update import", update).await {
+            Ok(())
+        } else {
+            Err(ImportStopReason::Stopped)
         }
     }
 }

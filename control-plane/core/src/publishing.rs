@@ -25,7 +25,7 @@ pub(crate) mod sources;
 mod tusky;
 mod worker;
 
-use std::{collections::BTreeSet, future::pending, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -37,7 +37,7 @@ use tokio::{
 use wcdn_config as config;
 use wcdn_config::Config;
 use wcdn_store::{
-    Store, StoreError,
+    Store,
     jobs::FencingToken,
     publishing::{blob_key::BlobKey, expiry::ExpiryCounts, pending::BackendKind},
 };
@@ -199,10 +199,11 @@ impl PublishingLeader {
     }
 
     async fn run(self) {
-        self.retry_forever("take over storing", || {
-            self.store().take_over_pending_uploads(self.fence)
-        })
-        .await;
+        self.store()
+            .retry_forever("take over storing", || {
+                self.store().take_over_pending_uploads(self.fence)
+            })
+            .await;
         let (leader, concurrency) = (&self, self.shared.config.at_once);
         let workers = [BackendKind::Publishers, BackendKind::Tusky]
             .into_iter()
@@ -221,31 +222,15 @@ impl PublishingLeader {
         &self.shared.records.store
     }
 
-    /// Runs a database operation, and retries until it succeeds. If leadership was lost, it never returns and waits to
-    /// be cancelled.
-    async fn retry_forever<T, W>(&self, operation: &'static str, work: impl Fn() -> W) -> T
-    where
-        W: Future<Output = Result<T, StoreError>> + Send,
-    {
-        loop {
-            match self.store().in_time(work()).await {
-                Ok(value) => return value,
-                Err(StoreError::Superseded { .. }) => pending().await,
-                Err(error) => {
-                    log_store_error(operation, &error);
-                    sleep(RETRY_DELAY).await;
-                }
-            }
-        }
-    }
-
     async fn update_pending_gauge(&self) {
         loop {
             let count = self
+                .store()
                 .retry_forever("count pending blobs", || self.store().count_pending_blobs())
                 .await;
             self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
             let bytes = self
+                .store()
                 .retry_forever("sum suspended uploads", || self.store().suspended_upload_bytes())
                 .await;
             self.shared.metrics.suspended_bytes.set(i64::try_from(bytes).unwrap_or(i64::MAX));
@@ -263,9 +248,4 @@ impl Drop for PublishingLeader {
         self.shared.metrics.clear_publisher_failing_gauges();
         self.shared.publishers.clear_history();
     }
-}
-
-fn log_store_error(what: &'static str, error: &StoreError) {
-    let error = error as &dyn std::error::Error;
-    tracing::warn!(what, error, "database operation for storing uploads failed; retrying");
 }

@@ -7,6 +7,7 @@ pub(crate) mod listen;
 pub(crate) mod location;
 pub(crate) mod lock;
 mod migrations;
+mod retry;
 pub(crate) mod row;
 pub mod seed;
 pub(crate) mod statement;

@@ -23,7 +23,10 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 use self::blob_key::{BlobKey, is_placeholder};
 pub(crate) use self::served::content_id_upper_bound;
-use crate::{StoreError, Tx, files::model::NewVersion, now_ms, sql, vaults::model::Vault};
+use crate::{
+    StoreError, Tx, db::states::BATCHING_REQUIRED, files::model::NewVersion, now_ms, sql,
+    vaults::model::Vault,
+};
 
 const CORRUPT_BLOB_ERROR: StoreError = StoreError::Damaged { what: "uploaded blob" };
 
@@ -61,9 +64,9 @@ pub(crate) async fn enqueue_received_blob(
     let blob = &new.blob;
     let epochs = if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs };
     // The content ID is known now, unless the file may join a quilt. It is then set when the quilt is planned.
-    // `batches` is 1 if the file may join a quilt, and 2 if it must, because its own blob ID is unknown.
     let is_placeholder = is_placeholder(&key.blob(), &blob.digest);
-    let batches = if is_placeholder { 2 } else { i64::from(vault.settings.batches) };
+    let batches =
+        if is_placeholder { BATCHING_REQUIRED } else { i64::from(vault.settings.batches) };
     let has_content_id = batches == 0 && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     let spool: String = sqlx::query_scalar(

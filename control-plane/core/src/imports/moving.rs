@@ -36,7 +36,7 @@ impl ImportWorker {
         loop {
             let next =
                 || self.store().next_import_files(self.fence, import, MAX_CONCURRENT_TRANSFERS);
-            let files = self.retry_forever(next).await;
+            let files = self.store().retry_forever("list import files", next).await;
             if files.is_empty() {
                 return Ok(());
             }
@@ -50,10 +50,11 @@ impl ImportWorker {
                     Err(halt) => halted = Err(halt),
                 }
             }
-            self.retry_forever(|| {
-                self.store().record_import_outcomes(self.fence, import, &outcomes)
-            })
-            .await;
+            self.store()
+                .retry_forever("record import results", || {
+                    self.store().record_import_outcomes(self.fence, import, &outcomes)
+                })
+                .await;
             halted?;
             // Check for a stop request after each batch.
             self.record_state(import, TRANSFER_PHASE_STATE, "").await?;
@@ -66,7 +67,11 @@ impl ImportWorker {
         import: &Import,
         file: &ImportFile,
     ) -> Result<FileImportResult, ImportStopReason> {
-        let Some(vault) = self.retry_forever(|| self.store().vault(&file.vault)).await else {
+        let Some(vault) = self
+            .store()
+            .retry_forever("read import vault", || self.store().vault(&file.vault))
+            .await
+        else {
             let problem =
                 format!("the vault {:?} was renamed or deleted during the import", file.vault);
             return Ok(FileImportResult::Failed(problem));

@@ -77,7 +77,7 @@ impl ImportWorker {
             let local_vault = new_vault(import, vault, name);
             let ensure_vault =
                 || self.store().ensure_import_vault(self.fence, import, &local_vault);
-            let is_writable = self.retry_forever(ensure_vault).await;
+            let is_writable = self.store().retry_forever("create import vault", ensure_vault).await;
             let (folders, keys) =
                 (self.fetch_folder_tree(account, import, vault).await?, BTreeMap::new());
             let target =
@@ -163,7 +163,11 @@ impl ImportWorker {
                 .iter()
                 .map(|file| build_import_file_record(file, target, needs_id_suffix(file)));
             let planned: Vec<ImportFile> = planned.collect();
-            self.retry_forever(|| self.store().plan_import(self.fence, import, &planned)).await;
+            self.store()
+                .retry_forever("plan import", || {
+                    self.store().plan_import(self.fence, import, &planned)
+                })
+                .await;
         }
     }
 

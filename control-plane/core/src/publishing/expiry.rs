@@ -71,10 +71,11 @@ impl PublishingLeader {
             let (started, current_epoch) = (Instant::now(), self.shared.committees.epoch());
             if let Some(current_epoch) = current_epoch {
                 let counts = self.warn_of_expiry(current_epoch).await;
-                self.retry_forever("set expiry counts", || {
-                    self.store().set_expiry_counts(self.fence, counts)
-                })
-                .await;
+                self.store()
+                    .retry_forever("set expiry counts", || {
+                        self.store().set_expiry_counts(self.fence, counts)
+                    })
+                    .await;
                 self.shared.metrics.set_expiry_gauges(counts);
             }
             let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_CHECK_TIME_RATIO);
@@ -91,6 +92,7 @@ impl PublishingLeader {
         let (now, committees, mut total) =
             (now_ms(), &self.shared.committees, ExpiryCounts::default());
         for epoch in self
+            .store()
             .retry_forever("end epochs", || self.store().list_expiry_epochs(current_epoch))
             .await
         {
@@ -104,7 +106,7 @@ impl PublishingLeader {
             let mut last = None;
             loop {
                 let read_page = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
-                let page = self.retry_forever("read", read_page).await;
+                let page = self.store().retry_forever("read", read_page).await;
                 totals.add(&page);
                 last = page.last;
                 if last.is_none() {
@@ -121,6 +123,7 @@ impl PublishingLeader {
     async fn warn_vaults(&self, totals: &ExpiryTotals, days: u32) {
         loop {
             let warned = self
+                .store()
                 .retry_forever("record expiry warnings", || {
                     self.store().record_expiry_warnings(
                         self.fence,
@@ -145,8 +148,9 @@ impl PublishingLeader {
 
     async fn empty_trash(&self) {
         let before = now_ms().saturating_sub(TRASH_RETENTION_MS);
-        self.retry_forever("must have", || self.store().must_have(self.fence)).await;
+        self.store().retry_forever("must have", || self.store().must_have(self.fence)).await;
         let files = self
+            .store()
             .retry_forever("count trashed before", || self.store().count_trashed_before(before))
             .await;
         if files == 0 {

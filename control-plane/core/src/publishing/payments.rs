@@ -53,7 +53,7 @@ impl UnconfirmedPurchases {
 impl PublishingLeader {
     pub(super) async fn load_purchases(&self, upload: &PublishRequest) -> UnconfirmedPurchases {
         let listing = || self.store().unconfirmed_purchases(&upload.blob, &upload.payer);
-        UnconfirmedPurchases(self.retry_forever("list purchases", listing).await)
+        UnconfirmedPurchases(self.store().retry_forever("list purchases", listing).await)
     }
 
     /// Describes the next request to a publisher, with its expected cost.
@@ -109,10 +109,11 @@ impl PublishingLeader {
             }
             PaymentState::Unknown => (FailedAttemptCost::ServerError, has_retries),
         };
-        self.retry_forever("record failure", || {
-            self.store().fail_attempt(self.fence, attempt, outcome)
-        })
-        .await;
+        self.store()
+            .retry_forever("record failure", || {
+                self.store().fail_attempt(self.fence, attempt, outcome)
+            })
+            .await;
         is_sticky
     }
 

@@ -62,6 +62,7 @@ impl PublishingLeader {
     pub(super) async fn run_preloads(&self) {
         let since = now_ms().saturating_sub(MAX_RECENT_BLOB_AGE_MS);
         let recent = self
+            .store()
             .retry_forever("certified since", || {
                 self.store().blobs_certified_since(since, MAX_RECENT_BLOBS)
             })
@@ -84,7 +85,7 @@ impl PublishingLeader {
         let (mut budget, mut admitted) = (self.preload_budget(), Vec::new());
         for blob in recent {
             let uploader =
-                self.retry_forever("uploader of", || self.store().uploader_of(&blob)).await;
+                self.store().retry_forever("uploader of", || self.store().uploader_of(&blob)).await;
             if uploader
                 .is_some_and(|(owner, bytes)| budget.try_consume(&owner, bytes, Instant::now()))
             {
@@ -101,6 +102,7 @@ impl PublishingLeader {
             for queued in self.preloads.submitted.wait_for_batch(PRELOAD_ADMISSION_BATCH_SIZE).await
             {
                 let uploader = self
+                    .store()
                     .retry_forever("uploader of", || self.store().uploader_of(&queued.blob))
                     .await;
                 let Some((owner, bytes)) = uploader else { continue };
@@ -129,6 +131,7 @@ impl PublishingLeader {
                 continue;
             }
             let missing = self
+                .store()
                 .retry_forever("unserved blobs", || self.store().unserved_blobs(MAX_RECENT_BLOBS))
                 .await;
             self.preloads.requeue_missing_blobs(missing);
@@ -142,6 +145,7 @@ impl PublishingLeader {
             let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
             // Deleted blobs have been purged from the edges, and must not come back.
             let blobs = self
+                .store()
                 .retry_forever("referenced blobs", || self.store().referenced_blobs(&blobs))
                 .await;
             if blobs.is_empty() {
@@ -182,7 +186,7 @@ impl PublishingLeader {
                 let fetched: Vec<BlobId> =
                     blobs.iter().filter(|blob| !failed.contains(blob)).copied().collect();
                 let record = || self.store().mark_served_in_region(self.fence, name, &fetched);
-                self.retry_forever("record regions", record).await;
+                self.store().retry_forever("record regions", record).await;
                 missing.failed.extend(failed);
             }
             let active = preloads.lock().known_regions();
@@ -210,10 +214,11 @@ impl PublishingLeader {
             nodes.iter().filter(|node| !matches!(node.state, State::Lost) && node.applied >= head);
         let ready: BTreeSet<String> = ready.map(|node| node.who.region.to_string()).collect();
         for region in &ready {
-            self.retry_forever("record regions", || {
-                self.store().mark_served_in_region(self.fence, region, blobs)
-            })
-            .await;
+            self.store()
+                .retry_forever("record regions", || {
+                    self.store().mark_served_in_region(self.fence, region, blobs)
+                })
+                .await;
         }
         self.record_served_blobs(blobs, &ready, MissingBlobs::default()).await
     }
@@ -234,7 +239,7 @@ impl PublishingLeader {
             blobs.iter().filter(|blob| !missing.contains_blob(blob)).copied().collect();
         if !everywhere.is_empty() {
             let record = || self.store().mark_served_everywhere(self.fence, &active, &everywhere);
-            self.retry_forever("record regions", record).await;
+            self.store().retry_forever("record regions", record).await;
         }
         missing
     }

@@ -78,6 +78,7 @@ impl PublishingLeader {
         for (index, publisher) in candidates.iter().enumerate() {
             let attempt = self.build_publish_attempt(upload, &publisher.name);
             match self
+                .store()
                 .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
                 .await
             {

@@ -44,7 +44,7 @@ impl PublishingLeader {
                 let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
                 let assign =
                     || self.store().assign_patch_ids(self.fence, &first.vault, &assignments);
-                if self.retry_forever("assign patch ids", assign).await {
+                if self.store().retry_forever("assign patch ids", assign).await {
                     return self.publish_quilt(&files, parts, quilt).await;
                 }
             }
@@ -59,6 +59,7 @@ impl PublishingLeader {
         let count = files.len();
         if count > 0 {
             *files = self
+                .store()
                 .retry_forever("wanted blobs", || self.store().filter_wanted_blobs(files))
                 .await;
         }
@@ -68,6 +69,7 @@ impl PublishingLeader {
     /// Stores a quilt that was planned earlier.
     pub(super) async fn store_planned_quilt(&self, id: BlobId) {
         let files = self
+            .store()
             .retry_forever("pending blobs in quilt", || self.store().pending_blobs_in_quilt(&id))
             .await;
         if files.is_empty() {
@@ -80,15 +82,17 @@ impl PublishingLeader {
         }
         // A file was deleted or moved to another vault, so the others form a new quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
-        self.retry_forever("discard quilt", || {
-            self.store().charge_abandoned_quilt_purchases(self.fence, &id, payer, &ids)
-        })
-        .await;
+        self.store()
+            .retry_forever("discard quilt", || {
+                self.store().charge_abandoned_quilt_purchases(self.fence, &id, payer, &ids)
+            })
+            .await;
         let assignments: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
-        self.retry_forever("assign patch ids", || {
-            self.store().assign_patch_ids(self.fence, payer, &assignments)
-        })
-        .await;
+        self.store()
+            .retry_forever("assign patch ids", || {
+                self.store().assign_patch_ids(self.fence, payer, &assignments)
+            })
+            .await;
         self.prune_s3_versions(&ids).await;
     }
 

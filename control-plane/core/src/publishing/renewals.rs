@@ -41,7 +41,7 @@ impl PublishingLeader {
         let mut last = None;
         loop {
             let read_page = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
-            let page = self.retry_forever("read", read_page).await;
+            let page = self.store().retry_forever("read", read_page).await;
             let renewals = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
             let renewing = |renewal| Box::pin(self.renew_blob(renewal, end_epoch > 0, next_epoch));
@@ -61,7 +61,7 @@ impl PublishingLeader {
             return;
         }
         let digest =
-            self.retry_forever("digest of", || self.store().blob_blake3_digest(blob)).await;
+            self.store().retry_forever("digest of", || self.store().blob_blake3_digest(blob)).await;
         let Some((info, content)) = self.fetch_for_renewal(blob, digest).await else {
             tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
             return;
@@ -79,8 +79,10 @@ impl PublishingLeader {
         };
         match self.publish(&upload).await {
             Ok(certificate) => {
-                let files =
-                    self.retry_forever("certified in", || self.store().uploads_in_blob(blob)).await;
+                let files = self
+                    .store()
+                    .retry_forever("certified in", || self.store().uploads_in_blob(blob))
+                    .await;
                 // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
                 self.append_certification_to_log(
                     info,
@@ -114,7 +116,8 @@ impl PublishingLeader {
             return !can_wait;
         };
         let Some(end) = committees.guaranteed_end_epoch(status) else { return true };
-        self.retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
+        self.store()
+            .retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
             .await;
         end <= next_epoch
     }

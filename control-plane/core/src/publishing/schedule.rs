@@ -102,7 +102,7 @@ impl PublishingLeader {
             }
             round_started_at = Some(Instant::now());
             let vaults = || self.store().due_vaults(kind, now_ms());
-            queue.start_round(self.retry_forever("due vaults", vaults).await, now_ms());
+            queue.start_round(self.store().retry_forever("due vaults", vaults).await, now_ms());
         }
     }
 
@@ -119,14 +119,14 @@ impl PublishingLeader {
         let in_flight = self.in_flight.lock().clone();
         let limit = UPLOADS_PER_TURN + in_flight.len();
         let read = || self.store().due_blobs_in_vault(kind, &vault.id, now_ms(), limit);
-        let due = self.retry_forever("due blobs", read).await;
+        let due = self.store().retry_forever("due blobs", read).await;
         let has_more = due.len() == limit;
         let (trashed, due): (Vec<_>, Vec<_>) =
             due.into_iter().partition(|blob| blob.is_trashed && !in_flight.contains(&blob.id));
         if !trashed.is_empty() {
             let ids: Vec<BlobKey> = trashed.iter().map(|blob| blob.id).collect();
             let suspend = || self.store().suspend_trashed_uploads(self.fence, &ids);
-            self.retry_forever("suspend trashed uploads", suspend).await;
+            self.store().retry_forever("suspend trashed uploads", suspend).await;
         }
         let due = self.postpone_backed_off(due, &in_flight).await;
         if has_more && (due.is_empty() || !trashed.is_empty()) {

@@ -131,7 +131,8 @@ impl PublishingLeader {
                         vec![CertificationEntry { id: blob.id, content: ContentId::Blob(info.id) }]
                     }
                     Some(quilt) => {
-                        self.retry_forever("certified in", || self.store().uploads_in_blob(quilt))
+                        self.store()
+                            .retry_forever("certified in", || self.store().uploads_in_blob(quilt))
                             .await
                     }
                 };
@@ -150,7 +151,7 @@ impl PublishingLeader {
         if is_lost {
             tracing::warn!(blob = %blob.id, "an upload is missing from the spool; skipping it");
             let fail = || self.store().fail_lost_upload(self.fence, blob);
-            self.retry_forever("fail lost upload", fail).await;
+            self.store().retry_forever("fail lost upload", fail).await;
         }
         is_lost
     }
@@ -214,10 +215,11 @@ impl PublishingLeader {
 
     /// Keeps the existing copy on Walrus, and preloads it because a region may have evicted it.
     pub(super) async fn keep_existing_copy(&self, blob: &PendingBlob) {
-        self.retry_forever("keep existing copy", || {
-            self.store().finish_already_stored_upload(self.fence, blob)
-        })
-        .await;
+        self.store()
+            .retry_forever("keep existing copy", || {
+                self.store().finish_already_stored_upload(self.fence, blob)
+            })
+            .await;
         self.preloads.submit(blob.quilt.unwrap_or(blob.id.blob()));
         self.release_spooled_uploads(&[blob]).await;
     }
@@ -227,7 +229,7 @@ impl PublishingLeader {
     async fn keep_other_members(&self, blob: &PendingBlob, current_epoch: u32) {
         let Some(quilt) = &blob.quilt else { return };
         let members = || self.store().pending_members(quilt);
-        for member in self.retry_forever("pending blobs in quilt", members).await {
+        for member in self.store().retry_forever("pending blobs in quilt", members).await {
             let epochs = member.epochs.longest_with_default(self.shared.config.epochs);
             let is_covered = |end| covers_requested_epochs(end, current_epoch, epochs);
             if member.backend.is_empty() && member.end_epoch.is_some_and(is_covered) {
@@ -245,7 +247,7 @@ impl PublishingLeader {
     ) {
         let PublishFailure { problem, retry, needs_operator, attempts_made } = failure;
         let unreplaced = || self.store().omit_replaced_blobs(blobs);
-        let blobs = &self.retry_forever("replaced blobs", unreplaced).await;
+        let blobs = &self.store().retry_forever("replaced blobs", unreplaced).await;
         if blobs.is_empty() {
             return;
         }
@@ -276,11 +278,11 @@ impl PublishingLeader {
             let refusing = || {
                 self.store().postpone_rejected_blobs(self.fence, blob, &ids, problem, next_at_ms)
             };
-            return self.retry_forever("postpone", refusing).await;
+            return self.store().retry_forever("postpone", refusing).await;
         }
         let postponing =
             || self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, next_at_ms);
-        self.retry_forever("postpone", postponing).await;
+        self.store().retry_forever("postpone", postponing).await;
     }
 
     /// Gives up on the uploads. Their data is retained for a retry.
@@ -288,14 +290,14 @@ impl PublishingLeader {
         let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
         let payer = blobs.first().map_or("", |blob| &blob.vault);
         let giving_up = || self.store().give_up_blobs(self.fence, blob, payer, &ids, problem);
-        self.retry_forever("give up", giving_up).await;
+        self.store().retry_forever("give up", giving_up).await;
     }
 
     /// Removes the S3 versions that were kept only until these uploads were certified or abandoned.
     pub(super) async fn prune_s3_versions(&self, ids: &[BlobKey]) {
         let author = Author::internal(AUDIT_AUTHOR);
         let prune = || self.store().prune_s3_versions(ids, &author);
-        for name in self.retry_forever("prune versions", prune).await {
+        for name in self.store().retry_forever("prune versions", prune).await {
             self.remove_from_spool(&name).await;
         }
     }
@@ -305,6 +307,7 @@ impl PublishingLeader {
         self.prune_s3_versions(&Vec::from_iter(blobs.iter().map(|blob| blob.id))).await;
         let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
         let needed = self
+            .store()
             .retry_forever("needed in spool", || self.store().filter_needed_spool_names(&names))
             .await;
         for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {

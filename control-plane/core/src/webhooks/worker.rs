@@ -4,12 +4,12 @@
 //! after a second, so an unresponsive receiver delays only its own deliveries. Such a receiver gets one request at a
 //! time until it recovers.
 
-use std::{collections::BTreeSet, future::pending, pin::pin, time::Duration};
+use std::{collections::BTreeSet, pin::pin, time::Duration};
 
 use futures_util::stream::{self, FuturesUnordered, StreamExt as _};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use wcdn_store::{
-    Store, StoreError,
+    Store,
     jobs::FencingToken,
     now_ms,
     webhooks::{
@@ -52,9 +52,6 @@ const DELIVERY_RETENTION_MS: u64 = 30 * 86_400 * 1_000;
 /// Maximum number of pending deliveries per webhook.
 const MAX_PENDING_DELIVERIES: u64 = 1_000_000;
 
-/// Delay before retrying a failed database operation.
-const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
-
 impl DeliveryWorker {
     pub(super) async fn run(self) {
         tokio::join!(
@@ -67,7 +64,10 @@ impl DeliveryWorker {
     /// Fans events out to the subscribed webhooks, in order.
     async fn run_fan_out(&self) {
         loop {
-            if !self.retry_forever("fan out events", || self.store.fan_out_events(self.fence)).await
+            if !self
+                .store
+                .retry_forever("fan out events", || self.store.fan_out_events(self.fence))
+                .await
             {
                 sleep(POLL_INTERVAL).await;
             }
@@ -82,8 +82,10 @@ impl DeliveryWorker {
         // Deliveries must be polled during this query: they may hold the database connections that it waits for.
         let mut due_webhooks = pin!(stream::unfold(poll, |mut poll| async move {
             poll.tick().await;
-            let due =
-                self.retry_forever("webhooks due", || self.store.webhooks_due(now_ms())).await;
+            let due = self
+                .store
+                .retry_forever("webhooks due", || self.store.webhooks_due(now_ms()))
+                .await;
             Some((due, poll))
         }));
         loop {
@@ -106,12 +108,14 @@ impl DeliveryWorker {
     async fn drain_webhook_deliveries(&self, id: WebhookId) -> WebhookId {
         loop {
             let webhook = self
+                .store
                 .retry_forever("live webhook", || self.store.active_webhook(&id, now_ms()))
                 .await;
             let Some(webhook) = webhook else { return id };
             let limit =
                 if webhook.failures < UNHEALTHY_AFTER_FAILURES { MAX_BATCH_DELIVERIES } else { 1 };
             let due = self
+                .store
                 .retry_forever("due deliveries", || self.store.due_deliveries(&id, now_ms(), limit))
                 .await;
             if due.is_empty() {
@@ -119,10 +123,11 @@ impl DeliveryWorker {
             }
             let results = self.attempt_batch(&webhook, due).await;
             let batch = build_delivery_batch(webhook, results);
-            self.retry_forever("record delivery batch", || {
-                self.store.record_delivery_batch(self.fence, &batch)
-            })
-            .await;
+            self.store
+                .retry_forever("record delivery batch", || {
+                    self.store.record_delivery_batch(self.fence, &batch)
+                })
+                .await;
         }
     }
 
@@ -170,37 +175,16 @@ impl DeliveryWorker {
         loop {
             let before_ms = now_ms().saturating_sub(DELIVERY_RETENTION_MS);
             let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
-            while self.retry_forever("delete", prune).await {}
+            while self.store.retry_forever("delete", prune).await {}
             let disable_full =
                 || self.store.disable_backlogged_webhooks(self.fence, MAX_PENDING_DELIVERIES);
-            for name in self.retry_forever("count", disable_full).await {
+            for name in self.store.retry_forever("count", disable_full).await {
                 tracing::warn!(
                     webhook = name,
                     "webhook disabled because too many deliveries are pending"
                 );
             }
             sleep(CLEANUP_INTERVAL).await;
-        }
-    }
-
-    /// Retries a database operation until it succeeds. If this worker has lost the job, waits to be cancelled instead.
-    async fn retry_forever<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
-    where
-        W: Future<Output = Result<T, StoreError>> + Send,
-    {
-        loop {
-            match self.store.in_time(work()).await {
-                Ok(value) => return value,
-                Err(StoreError::Superseded { .. }) => pending().await,
-                Err(error) => {
-                    tracing::warn!(
-                        what,
-                        error = &error as &dyn std::error::Error,
-                        "database operation for webhooks failed; retrying"
-                    );
-                    sleep(STORE_RETRY_DELAY).await;
-                }
-            }
         }
     }
 }

@@ -8,9 +8,13 @@ use wcdn_proto::pb::admin::v1::{
 
 use crate::{fleet::cordons::model::CordonCause, imports::model::OUTCOME_IN_PROGRESS};
 
+/// The value of `blobs.batches` for a file that must join a quilt, because its own blob ID is unknown.
+pub(crate) const BATCHING_REQUIRED: i64 = 2;
+
 /// Each name and its value. Statements also depend on the order of values, as in `state < {import.done}`.
 const STATES: &[(&str, i64)] = &[
     ("access.public", VaultAccess::Public as i64),
+    ("batches.required", BATCHING_REQUIRED),
     ("blob.received", VersionState::Received as i64),
     ("blob.storing", VersionState::Storing as i64),
     ("blob.certified", VersionState::Certified as i64),
@@ -98,7 +102,7 @@ mod tests {
         assert_eq!(with_states!("{import.reading} {import.done} {import.stopped}"), "1 3 5");
         assert_eq!(with_states!("{outcome.in_progress} {outcome.left}"), "0 1");
         assert_eq!(with_states!("{s3.none} {s3.created} {s3.deleted}"), "0 1 2");
-        assert_eq!(with_states!("{access.public} {cordon.manual}"), "1 1");
+        assert_eq!(with_states!("{access.public} {cordon.manual} {batches.required}"), "1 1 2");
     }
 
     #[test]

@@ -100,12 +100,12 @@ from_row! {
     }
 }
 
-/// SQL for the endpoint that stores a row. A certified row (state 3) also has a content ID, but may have expired since.
-/// A placeholder row (`batches` 2) never goes to Tusky, which would store it under a blob ID that cannot be verified.
+/// SQL for the endpoint that stores a row. A certified row also has a content ID, but may have expired since.
+/// A placeholder row never goes to Tusky, which would store it under a blob ID that cannot be verified.
 /// Use it inside `with_states!`.
 macro_rules! backend {
     () => {
-        "CASE WHEN b.batches = 2 OR (LENGTH(b.content) > 0 AND b.state <> {blob.certified}) \
+        "CASE WHEN b.batches = {batches.required} OR (LENGTH(b.content) > 0 AND b.state <> {blob.certified}) \
          THEN '' ELSE COALESCE((SELECT MIN(v.backend) FROM versions r \
          JOIN files f ON f.id = r.file JOIN vaults v ON v.id = f.vault \
          WHERE r.blob = b.id), '') END"

@@ -113,7 +113,7 @@ impl PublishingLeader {
             let next_at_ms = now_ms.saturating_add(delay_ms);
             let postponing =
                 || self.store().postpone_blobs(self.fence, &ids, &reason, false, next_at_ms);
-            self.retry_forever("postpone", postponing).await;
+            self.store().retry_forever("postpone", postponing).await;
         }
         others
     }

@@ -68,8 +68,11 @@ impl PublishingLeader {
         blob: &PendingBlob,
     ) -> Result<Option<Upload>, TuskyUploadError> {
         let lookup = || self.store().remote_destination(&blob.id, &blob.backend);
-        let destination =
-            self.retry_forever("read", lookup).await.ok_or(TuskyUploadError::NoDestination)?;
+        let destination = self
+            .store()
+            .retry_forever("read", lookup)
+            .await
+            .ok_or(TuskyUploadError::NoDestination)?;
         let key = (account.name.clone(), destination.vault);
         let cached = match self.tusky_state.vaults.lookup(&key) {
             CacheEntryState::Hit(id) => Ok(id),
@@ -100,7 +103,7 @@ impl PublishingLeader {
         let (endpoint, id) = (account.name.as_str(), upload.id().as_str());
         let record =
             || self.store().set_remote_file(self.fence, &blob.id, endpoint, id, &destination.file);
-        self.retry_forever("record", record).await;
+        self.store().retry_forever("record", record).await;
         Ok(Some(upload))
     }
 
@@ -124,6 +127,7 @@ impl PublishingLeader {
             estimated_cost_frost: 0,
         };
         match self
+            .store()
             .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
             .await
         {
