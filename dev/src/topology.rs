@@ -231,6 +231,7 @@ impl Topology {
         edge.cache.disk.timeout = Span::secs(20);
         edge.fetch.connect_timeout = Span::secs(8);
         edge.peer.connect_timeout = Span::secs(5);
+        edge.verify.wait = Span::secs(20);
         edge.redis.timeout = Span::secs(2);
     }
 

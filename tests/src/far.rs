@@ -69,6 +69,7 @@ impl Far {
         let control_plane = far.fleet.cluster.control_plane().expect("it runs").grpc;
         far.ways.iter().for_each(|way| way.lead_to(control_plane));
         far.all_know_all().await;
+        Box::pin(far.fleet.settle()).await;
         far
     }
 

@@ -27,6 +27,7 @@ use self::runtime::ClusterRuntime;
 use crate::{
     client::{Client, Reply},
     operator::Operator,
+    relay::Relay,
 };
 
 /// A system on free ports, driven through the doors its users have.
@@ -42,6 +43,7 @@ pub struct Fleet {
     /// A publisher stores eight at once, lets eight wait, and refuses more.
     storing: Semaphore,
     expects_committee: bool,
+    has_rerouted_sessions: bool,
     runtime: ClusterRuntime,
     _home: TempDir,
 }
@@ -126,14 +128,12 @@ impl Fleet {
             held: None,
             storing,
             expects_committee,
+            has_rerouted_sessions: !topology.control_ways.is_empty()
+                || !topology.edge.control.endpoints.is_empty(),
             runtime,
             _home: home,
         };
-        // A test that reroutes the edges' sessions decides when they connect.
-        match topology.control_ways.is_empty() && topology.edge.control.endpoints.is_empty() {
-            true => Box::pin(fleet.settle()).await,
-            false => fleet.wait_until_ready().await,
-        }
+        fleet.settle_after_start().await;
         fleet
     }
 
@@ -306,6 +306,26 @@ impl Fleet {
         }
     }
 
+    /// Holds the first edge's requests to aggregators until the returned relays are healed.
+    ///
+    /// # Panics
+    /// If the fleet has a control plane, which would replace the edge's origins.
+    pub async fn hold_origin_requests(&self) -> Vec<Relay> {
+        assert!(self.cluster.control_plane().is_none());
+        let node = self.cluster.edges()[0].node();
+        let (mut config, mut relays) = (node.config().clone(), Vec::new());
+        for (n, origin) in config.origins.iter_mut().enumerate() {
+            let relay = Relay::bind().await.expect("a free port");
+            relay.cut();
+            let address = self.aggregator(n).trim_start_matches("http://").parse();
+            relay.lead_to(address.expect("an address"));
+            origin.url = format!("http://{}", relay.address()).parse().expect("a URL");
+            relays.push(relay);
+        }
+        assert!(node.reload(&config).expect("the origins are valid").needs_restart.is_empty());
+        relays
+    }
+
     /// Makes every storage node misbehave alike.
     ///
     /// # Panics
@@ -360,7 +380,7 @@ impl Fleet {
         self.held = Some(Held { tcp: tcp.map(hold), udp });
     }
 
-    /// Starts it again where it was, with what it knew.
+    /// Starts it again where it was, with what it knew, and waits until the fleet has settled.
     ///
     /// # Panics
     /// When it does not come up.
@@ -368,7 +388,8 @@ impl Fleet {
         // `Cluster::stop_control_plane` holds no ports.
         let Some(Held { tcp, udp }) = self.held.take() else {
             let starting = self.runtime.run(self.cluster.start_control_plane(None));
-            return starting.await.expect("the control plane starts");
+            starting.await.expect("the control plane starts");
+            return self.settle_after_start().await;
         };
         // It gets this very socket: had it to bind another, a process that is just being started anywhere might still have
         // the port. What came meanwhile came to nobody.
@@ -380,6 +401,7 @@ impl Fleet {
         let starting = self.runtime.run(self.cluster.start_control_plane(Some(place)));
         starting.await.expect("the control plane starts");
         drop(tcp);
+        self.settle_after_start().await;
     }
 
     /// Drains and stops everything.

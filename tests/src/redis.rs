@@ -105,7 +105,11 @@ impl Redis {
 
     async fn connect(&self) -> MultiplexedConnection {
         let client = redis::Client::open(self.url()).expect("a URL");
-        client.get_multiplexed_async_connection().await.expect("redis accepts")
+        let timeout = Some(std::time::Duration::from_secs(30));
+        let config = redis::AsyncConnectionConfig::new()
+            .set_connection_timeout(timeout)
+            .set_response_timeout(timeout);
+        client.get_multiplexed_async_connection_with_config(&config).await.expect("redis accepts")
     }
 
     /// Whether it has the record of a blob.

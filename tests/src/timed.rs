@@ -1,4 +1,4 @@
-//! Checks that need an idle host. `make bench` runs the tests whose names start with `timed_`, one at a time, with these enabled.
+//! Checks that need an idle host. `make test-timed` runs the tests whose names start with `timed_`, one at a time, with these enabled.
 
 use std::{env, time::Duration};
 
@@ -6,7 +6,7 @@ fn is_benchmark() -> bool {
     env::var_os("WCDN_BENCH").is_some()
 }
 
-/// Checks a time limit, only under `make bench`.
+/// Checks a time limit, only under `make test-timed`.
 ///
 /// # Panics
 /// If `elapsed` is not below `limit`.
@@ -15,7 +15,7 @@ pub fn assert_within(elapsed: Duration, limit: Duration) {
     assert!(!is_benchmark() || elapsed < limit, "took {elapsed:?}; the limit is {limit:?}");
 }
 
-/// Returns the size of a scale test: `full` under `make bench`, and `small` otherwise.
+/// Returns the size of a scale test: `full` under `make test-timed`, and `small` otherwise.
 pub fn size<T>(small: T, full: T) -> T {
     if is_benchmark() { full } else { small }
 }

@@ -23,10 +23,9 @@ pub struct Uploader {
     pub key: String,
 }
 
-/// Enables the control plane, with short publisher timeouts.
-pub fn short_timeouts(topology: &mut Topology) {
+/// Enables the control plane, with quick retries of failed publishing.
+pub fn quick_retries(topology: &mut Topology) {
     topology.control_plane = true;
-    topology.control.storing.timeout = Span::secs(2);
     topology.control.storing.retry_after = Span::millis(50);
 }
 
@@ -114,7 +113,7 @@ impl Uploader {
 /// Starts a fleet with a control plane, and waits until its three edges are registered.
 pub async fn fleet(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
     let fleet = Fleet::with(|topology| {
-        short_timeouts(topology);
+        quick_retries(topology);
         change(topology);
     })
     .await;

@@ -7,7 +7,8 @@ use crate::eventually;
 
 impl Fleet {
     /// Waits until every edge is ready. If a control plane is running, every edge must also have a session, have applied
-    /// the whole event log, and know the storage nodes. A fleet is settled when it starts.
+    /// the whole event log, and know the storage nodes, which a session sends after the origin pool and the API keys.
+    /// A fleet settles when it starts, and when an edge or the control plane restarts.
     ///
     /// # Panics
     /// If that does not happen, for example because the test has cut off an edge.
@@ -30,16 +31,24 @@ impl Fleet {
         }
     }
 
-    /// Restarts an edge with a changed configuration, and waits until it is ready.
+    /// Restarts an edge with a changed configuration, and waits until the fleet has settled.
     ///
     /// # Panics
     /// If it does not start.
     pub async fn restart_edge(&mut self, n: usize, change: impl FnOnce(&mut wcdn_node::Config)) {
         self.runtime.run(self.cluster.restart_edge(n, change)).await.expect("the edge starts");
-        self.wait_until_ready().await;
+        self.settle_after_start().await;
     }
 
-    pub(super) async fn wait_until_ready(&self) {
+    pub(super) async fn settle_after_start(&self) {
+        // A test that reroutes the edges' sessions decides when they connect.
+        match self.has_rerouted_sessions {
+            true => self.wait_until_ready().await,
+            false => Box::pin(self.settle()).await,
+        }
+    }
+
+    async fn wait_until_ready(&self) {
         for edge in self.cluster.edges() {
             let url = format!("{}/readyz", edge.admin_url);
             let is_ready = async || self.client.get(&url).await.status == StatusCode::OK;

@@ -92,7 +92,7 @@ async fn metric_lists_and_dashboards_match_the_exported_metrics() {
 
 /// So lists are whole, also of what no test makes happen; that is written into them by hand.
 #[test]
-fn lists_have_what_is_registered_and_nothing_else() {
+fn metric_lists_match_the_registered_metrics() {
     let lists = LISTS.map(listed);
     let listed: BTreeSet<&str> = lists
         .iter()

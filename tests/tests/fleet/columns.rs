@@ -217,7 +217,7 @@ async fn file_is_served_unverified_when_hashes_are_unavailable() {
 }
 
 #[tokio::test]
-async fn an_edge_that_serves_only_what_is_verified_refuses_what_is_not() {
+async fn strict_edge_rejects_content_that_it_cannot_verify() {
     let fleet = Fleet::with(|topology| {
         small_memory(topology);
         topology.edge.verify.mode = wcdn_node::config::Mode::Strict;

@@ -155,7 +155,7 @@ async fn each_faulty_aggregator_is_named_with_its_fault() {
 }
 
 #[tokio::test]
-async fn a_blob_of_another_network_is_told_from_an_outage() {
+async fn blob_of_another_network_is_not_reported_as_an_outage() {
     let (fleet, _) = start(|_| {}).await;
     // One ID in 64 starts with a hyphen.
     let missing = BlobId::from_bytes([0xf8; 32]).to_string();
@@ -190,7 +190,6 @@ async fn an_expired_certificate_fails_on_the_edge_and_at_its_public_url() {
     .await;
     let url = fleet.tls("").parse().unwrap();
     fleet.restart_edge(1, |config| config.node.url = Some(url)).await;
-    fleet.settle().await;
     let report = doctor(&fleet, &[]).await;
     report.assert("fail", "certificate", "us-west", "expired at 2020-01-02T00:00:00Z");
     report.assert("fail", "certificate", "public URL", "expired at 2020-01-02T00:00:00Z");

@@ -8,21 +8,6 @@ use wcdn_proto::{ByteSize, Span};
 use wcdn_tests::{Fleet, bytes, client::Reply, eventually, relay::Relay};
 use wcdn_walrus::Encoding;
 
-/// Holds the first edge's requests to aggregators until the returned relays are healed. The fleet must have no control plane.
-pub(crate) async fn hold_origin_requests(fleet: &Fleet) -> Vec<Relay> {
-    let node = fleet.cluster.edges()[0].node();
-    let (mut config, mut relays) = (node.config().clone(), Vec::new());
-    for (n, origin) in config.origins.iter_mut().enumerate() {
-        let relay = Relay::bind().await.unwrap();
-        relay.cut();
-        relay.lead_to(fleet.aggregator(n).trim_start_matches("http://").parse().unwrap());
-        origin.url = format!("http://{}", relay.address()).parse().unwrap();
-        relays.push(relay);
-    }
-    assert!(node.reload(&config).unwrap().needs_restart.is_empty());
-    relays
-}
-
 /// Cancels a request once its fill has started, and then releases the held origin requests.
 async fn cancel_during_fill(relays: &[Relay], request: impl Future<Output = Reply>) {
     let started = eventually("the edge connects to an origin", || async {
@@ -43,7 +28,7 @@ async fn a_herd_after_one_blob_costs_one_fetch() {
     fleet.fault_all(json!({"latency_ms": 200})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
     let herd = (0..100).map(|_| fleet.client.get(&url));
-    let relays = hold_origin_requests(&fleet).await;
+    let relays = fleet.hold_origin_requests().await;
     let release = async {
         eventually("the whole herd is connected", || async {
             fleet.metric("wcdn_connections", "").await >= 100.0
@@ -83,7 +68,7 @@ async fn a_small_fill_survives_its_first_viewer() {
     let id = fleet.store(bytes(3, 100_000)).await;
     fleet.fault_all(json!({"latency_ms": 300})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let relays = hold_origin_requests(&fleet).await;
+    let relays = fleet.hold_origin_requests().await;
     cancel_during_fill(&relays, fleet.client.get(&url)).await;
     eventually("the fill ends by itself", || async {
         fleet.metric("wcdn_fills_total", "result=\"filled\"").await == 1.0
@@ -131,7 +116,7 @@ async fn a_large_fill_whose_viewer_left_before_it_began_is_given_up() {
     let id = fleet.store(bytes(14, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 1_500_000})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let relays = hold_origin_requests(&fleet).await;
+    let relays = fleet.hold_origin_requests().await;
     cancel_during_fill(&relays, fleet.client.get(&url)).await;
     eventually("the fill is given up", || async {
         fleet.metric("wcdn_fills_total", "result=\"abandoned\"").await == 1.0
@@ -146,7 +131,7 @@ async fn a_look_at_the_length_of_a_large_blob_is_not_given_up() {
     let id = fleet.store(bytes(15, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 0})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let relays = hold_origin_requests(&fleet).await;
+    let relays = fleet.hold_origin_requests().await;
     cancel_during_fill(&relays, fleet.client.range(&url, "bytes=10-19")).await;
     eventually("an origin is asked", || async { fleet.fetches(&id).await >= 1 }).await;
     fleet.fault_all(json!({})).await;

@@ -15,7 +15,7 @@ use tokio::{
 };
 use wcdn_daemon::proxy::ClientHeader;
 use wcdn_dev::Topology;
-use wcdn_proto::{BlobId, ByteSize};
+use wcdn_proto::{BlobId, ByteSize, Span};
 use wcdn_tests::{
     Fleet, bytes,
     client::{Client, Protocol},
@@ -23,8 +23,6 @@ use wcdn_tests::{
     relay::Relay,
     timed,
 };
-
-use crate::fills::hold_origin_requests;
 
 /// Another address of this machine.
 fn neighbour(n: u8) -> IpAddr {
@@ -188,7 +186,7 @@ async fn requests_under_way_of_one_client_have_a_limit_over_http2() {
     // With two blobs, the number of fills shows that both requests have arrived.
     let ids = [fleet.store(bytes(1, 1_000)).await, fleet.store(bytes(2, 1_000)).await];
     let [url, other_url] = ids.map(|id| fleet.edge(0, &format!("/cdn/{id}")));
-    let relays = hold_origin_requests(&fleet).await;
+    let relays = fleet.hold_origin_requests().await;
     let (one, another) = (Client::http2(), Client::http2());
     let running = async { tokio::join!(one.get(&url), another.get(&other_url)) };
     let refused = async {
@@ -236,8 +234,13 @@ async fn the_rate_of_requests_is_limited_and_a_reload_changes_it() {
 
 #[tokio::test]
 async fn timed_the_body_of_a_request_is_not_waited_for_within_a_limit_or_beyond_it() {
-    let fleet =
-        Fleet::single(|topology| topology.edge.limits.requests_per_second_per_client = 1).await;
+    let fleet = Fleet::single(|topology| {
+        let limits = &mut topology.edge.limits;
+        limits.requests_per_second_per_client = 1;
+        // An edge that waited for the body would never respond.
+        (limits.head_timeout, limits.idle_timeout) = (Span::secs(3_600), Span::secs(3_600));
+    })
+    .await;
     let upload = request("content-length: 100000\r\n");
     let mut served = Vec::new();
     for _ in 0..2 {
@@ -357,7 +360,7 @@ async fn a_client_with_many_fills_under_way_leaves_room_for_others() {
         let id = fleet.store(bytes(200 + n, 1_000)).await;
         urls.push(fleet.edge(0, &format!("/cdn/{id}")));
     }
-    let relays = hold_origin_requests(&fleet).await;
+    let relays = fleet.hold_origin_requests().await;
     let greedy = Client::at(neighbour(3), Protocol::Http2);
     let modest = Client::at(neighbour(4), Protocol::Http2);
     let asked = futures_util::future::join_all(urls[..11].iter().map(|url| greedy.get(url)));

@@ -3,20 +3,8 @@
 use http::{Method, StatusCode};
 use http_body_util::BodyExt;
 use serde_json::json;
-use wcdn_node::config::OriginSpec;
 use wcdn_proto::Span;
 use wcdn_tests::{Fleet, bytes, eventually, relay::Relay};
-
-/// Starts one edge whose only origin is behind a cut relay, so that a fill lasts until the test heals the relay.
-pub(crate) async fn fleet_with_paused_origin() -> (Fleet, Relay) {
-    let relay = Relay::bind().await.unwrap();
-    let url = format!("http://{}", relay.address());
-    let origin = OriginSpec::new("aggregator-1".parse().unwrap(), url.parse().unwrap());
-    let fleet = Fleet::single(|topology| topology.edge.origins = vec![origin]).await;
-    relay.cut();
-    relay.lead_to(fleet.aggregator(0).trim_start_matches("http://").parse().unwrap());
-    (fleet, relay)
-}
 
 #[tokio::test]
 async fn a_ready_edge_says_so_and_tells_its_metrics() {
@@ -40,7 +28,8 @@ async fn a_ready_edge_says_so_and_tells_its_metrics() {
 
 #[tokio::test]
 async fn draining_finishes_what_runs_and_refuses_what_is_new() {
-    let (fleet, relay) = fleet_with_paused_origin().await;
+    let fleet = Fleet::single(|_| {}).await;
+    let relays = fleet.hold_origin_requests().await;
     let body = bytes(1, 60_000);
     let id = fleet.store(body.clone()).await;
     let (url, admin) =
@@ -62,7 +51,7 @@ async fn draining_finishes_what_runs_and_refuses_what_is_new() {
             tokio::net::TcpStream::connect(&address).await.is_err()
         })
         .await;
-        relay.heal();
+        relays.iter().for_each(Relay::heal);
     };
     let (reply, ()) = tokio::join!(running, draining);
     assert_eq!((reply.status, reply.body), (StatusCode::OK, body));

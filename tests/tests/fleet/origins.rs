@@ -266,7 +266,7 @@ async fn an_origin_that_trickles_is_left_for_another() {
     let good = ScriptedOrigin::start(move |_| answer.clone()).await;
     for origins in [[&slow, &good], [&good, &slow]] {
         let fleet = before(&origins, |topology| {
-            impatient(topology);
+            topology.edge.fetch.hedge = 0.0;
             topology.edge.fetch.min_rate_window = Span::millis(500);
         })
         .await;

@@ -198,7 +198,8 @@ async fn suffix_range_does_not_wait_for_an_in_flight_fill() {
 
 #[tokio::test]
 async fn timed_stalled_body_resumes_promptly_from_another_origin() {
-    let fleet = fleet(|_| {}).await;
+    // The request fails before this timeout, unless the edge detects the stall sooner.
+    let fleet = fleet(|edge| edge.fetch.idle_timeout = Span::secs(600)).await;
     fleet.fault(0, json!({"stall_at": 2_000})).await;
     for seed in 0..6 {
         let body = bytes(seed, 10_000);

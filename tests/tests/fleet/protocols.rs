@@ -14,10 +14,9 @@ use wcdn_tests::{
     client::{Client, Protocol, Reply},
     eventually,
     frames::{END, Line, frame, get, kind},
+    relay::Relay,
     tls::{Deployed, Issued},
 };
-
-use crate::operations::fleet_with_paused_origin;
 
 #[tokio::test]
 async fn one_port_speaks_http1_and_http2() {
@@ -384,7 +383,8 @@ async fn an_idle_http2_connection_is_told_to_go() {
 
 #[tokio::test]
 async fn a_drain_lets_http2_requests_finish_and_begins_none() {
-    let (fleet, relay) = fleet_with_paused_origin().await;
+    let fleet = Fleet::single(|_| {}).await;
+    let relays = fleet.hold_origin_requests().await;
     let body = bytes(6, 60_000);
     let id = fleet.store(body.clone()).await;
     let (client, url) = (Client::http2(), fleet.edge(0, &format!("/cdn/{id}")));
@@ -399,7 +399,7 @@ async fn a_drain_lets_http2_requests_finish_and_begins_none() {
             TcpStream::connect(fleet.address()).await.is_err()
         })
         .await;
-        relay.heal();
+        relays.iter().for_each(Relay::heal);
     };
     let (replies, ()) = tokio::join!(running, draining);
     assert!(replies.iter().all(|reply| reply.status == StatusCode::OK && reply.body == body));

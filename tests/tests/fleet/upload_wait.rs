@@ -6,7 +6,6 @@ use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use wcdn_proto::Span;
-use wcdn_tests::timed;
 
 use crate::uploads::{Uploader, fault, fleet};
 
@@ -57,12 +56,12 @@ async fn every_url_works_when_an_upload_that_waits_returns() {
 }
 
 #[tokio::test]
-async fn timed_a_wait_ends_as_soon_as_a_file_fails() {
+async fn a_wait_ends_as_soon_as_a_file_fails() {
     let (fleet, uploader) = fleet(|it| it.control.storing.give_up_after = Span::secs(1)).await;
     uploader.has_vault(json!({"name": "photos"})).await;
     fault(&fleet.publisher(), json!({"status": 400})).await;
     let start = Instant::now();
     let files = upload_and_wait(&uploader, "photos", &[("a", "one")]).await;
-    timed::assert_within(start.elapsed(), Duration::from_secs(25));
+    assert!(start.elapsed() < Duration::from_secs(25), "the wait ran until its timeout");
     assert_eq!(files[0]["status"], "failed", "{files:?}");
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use wcdn_dev::{ProcessCluster, Topology};
 use wcdn_proto::{BlobId, Span};
 pub(crate) use wcdn_tests::uploader::{Uploader, fault, fleet};
-use wcdn_tests::{bytes, client::Client, eventually, uploader::short_timeouts};
+use wcdn_tests::{bytes, client::Client, eventually, uploader::quick_retries};
 use wcdn_walrus::{Encoding, blob_id};
 
 use crate::{
@@ -85,7 +85,7 @@ async fn small_files_share_a_quilt_and_keep_their_content_types() {
 
 #[tokio::test]
 async fn whatever_a_publisher_does_a_file_is_stored_in_the_end_and_paid_for_once() {
-    let (fleet, uploader) = fleet(|_| {}).await;
+    let (fleet, uploader) = fleet(|it| it.control.storing.timeout = Span::secs(2)).await;
     let publisher = fleet.publisher();
     uploader.has_vault(json!({"name": "photos"})).await;
     for (seed, (faults, why)) in (0..).zip([
@@ -227,7 +227,7 @@ async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
 async fn publishing_resumes_after_a_control_plane_kill_without_paying_twice() {
     let data = tempfile::tempdir().unwrap();
     let mut topology = Topology::for_tests();
-    short_timeouts(&mut topology);
+    quick_retries(&mut topology);
     topology.control.storing.timeout = Span::secs(60);
     topology.data = Some(data.path().to_owned());
     let apart = ProcessCluster::start(&topology).await.unwrap();

@@ -99,14 +99,17 @@ async fn an_address_that_refuses_is_passed_over() {
 }
 
 #[tokio::test]
-async fn an_ipv6_address_that_swallows_connections_costs_a_moment() {
+async fn timed_an_ipv6_address_that_swallows_connections_costs_a_moment() {
     let named = Named::start().await;
     let _hole = BlackHole::at(&format!("[::1]:{}", named.port())).await;
     named.dns.name("origin.test", &["::1", "127.0.0.1"]);
     let fleet = named.fleet(Span::secs(2)).await;
     named.is_served_everywhere(&fleet).await;
     let waited = fleet.metric("wcdn_origin_latency_seconds", "").await;
-    assert!(waited < 0.9, "{waited} s, where the other family is tried after 0.25");
+    // Without Happy Eyeballs, the first address would use up at least half of the connect timeout.
+    let timeout = fleet.cluster.edges()[0].node().config().fetch.connect_timeout.duration();
+    assert!(waited < timeout.as_secs_f64() / 2.0, "{waited} s");
+    timed::assert_within(Duration::from_secs_f64(waited), Duration::from_millis(900));
 }
 
 /// A listener that accepts nothing and whose queue is full: the kernel drops what else comes.

@@ -166,7 +166,7 @@ async fn store_requires_a_valid_unexpired_jwt_with_matching_claims() {
 }
 
 #[tokio::test]
-async fn the_publisher_says_what_is_too_large_however_large_it_is() {
+async fn publisher_rejects_an_oversized_body_of_any_size() {
     let walrus = walrus(|options| {
         options.max_body = 1_000;
         options.max_quilt_body = 1_000;

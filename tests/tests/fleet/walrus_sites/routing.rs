@@ -141,7 +141,6 @@ async fn without_a_full_node_known_sites_are_served_even_after_restarts() {
     fleet.start_control_plane().await;
     // This edge can get the site only from the restarted control plane.
     fleet.restart_edge(1, |_| {}).await;
-    fleet.settle().await;
     wait_for_home_page(&fleet, PAGES, 200, "A home").await;
     assert_outage(&fleet).await;
 
