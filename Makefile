@@ -21,13 +21,14 @@ LINTED := RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings RUSTDOCFL
 BUILD_CLI := $(COMPILE) build $(TRIED) --workspace --bin wcdn
 
 .DEFAULT_GOAL := help
-.PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy upgrade check references bench fuzz release cargo-is-here
+.PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release cargo-is-here
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 21
 
 cargo-is-here:
 	@command -v $(CARGO) >/dev/null || { echo "cargo is missing; install Rust with rustup (https://rustup.rs) or your distribution's package"; exit 1; }
+	@[ -n "$$CI" ] || ! cmp -s .ci/cargo.toml .cargo/config.toml || { echo ".cargo/config.toml holds CI's settings; wait for .ci/run, or delete the file if that was killed"; exit 1; }
 
 # The control plane takes the pages in that are there when it is built; without Node it has none.
 dashboard: ## build the web dashboard
@@ -56,6 +57,9 @@ test-clients: cargo-is-here ## test the dashboard, the SDKs and third-party clie
 
 test-deploy: cargo-is-here ## test the Helm chart, images, packages and the lab
 	@$(TEST) deploy $(ARGS)
+
+test-timed: cargo-is-here ## check documented time limits and run scale tests at full size; needs an idle host
+	@WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) fleet ::timed_
 
 upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit; set FROM=<commit>
 	@scripts/install deploy
@@ -91,7 +95,7 @@ bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches,
 	$(COMPILE) bench --locked -p wcdn-bench
 	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
-	@[ -n "$(ARGS)" ] || WCDN_BENCH=1 RUST_TEST_THREADS=1 NEXTEST_TEST_THREADS=1 $(TEST) fleet ::timed_
+	@[ -n "$(ARGS)" ] || $(MAKE) test-timed
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
 # any other; what they may reject grows with the cases.
