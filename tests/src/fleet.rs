@@ -385,11 +385,19 @@ impl Fleet {
     /// # Panics
     /// When it does not come up.
     pub async fn start_control_plane(&mut self) {
+        self.start_control_plane_unsettled().await;
+        self.settle_after_start().await;
+    }
+
+    /// Starts the control plane again, for a test whose edges cannot reconnect.
+    ///
+    /// # Panics
+    /// If it does not start.
+    pub async fn start_control_plane_unsettled(&mut self) {
         // `Cluster::stop_control_plane` holds no ports.
         let Some(Held { tcp, udp }) = self.held.take() else {
             let starting = self.runtime.run(self.cluster.start_control_plane(None));
-            starting.await.expect("the control plane starts");
-            return self.settle_after_start().await;
+            return starting.await.expect("the control plane starts");
         };
         // It gets this very socket: had it to bind another, a process that is just being started anywhere might still have
         // the port. What came meanwhile came to nobody.
@@ -401,7 +409,6 @@ impl Fleet {
         let starting = self.runtime.run(self.cluster.start_control_plane(Some(place)));
         starting.await.expect("the control plane starts");
         drop(tcp);
-        self.settle_after_start().await;
     }
 
     /// Drains and stops everything.

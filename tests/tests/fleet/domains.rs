@@ -309,7 +309,8 @@ async fn certificates_are_renewed_on_request_and_survive_a_cluster_key_rotation(
     for previous in [Some(previous), None] {
         fleet.cluster.stop_control_plane().await;
         fleet.cluster.reconfigure_control_plane(|it| it.cluster.previous_key_file = previous);
-        fleet.start_control_plane().await;
+        // The edges keep the old key.
+        fleet.start_control_plane_unsettled().await;
         let before = api.domain("blog", HOST).await;
         eventually("the job checks the domain", async || api.domain("blog", HOST).await != before)
             .await;
