@@ -265,7 +265,7 @@ fn assemble(
         peers: peering.peers.clone(),
         notes: peering.notes.clone(),
         pool: Pool::new(config.origins(), &http, config.fetch.clone(), &metrics.origin),
-        verifier: Verifier::start(&config.verify, encoding, &metrics.verify)?
+        verifier: Verifier::start_with(&config.verify, encoding, &metrics.verify, config.liveness)?
             .with_storage_nodes(storage_nodes.clone()),
         metrics: Arc::clone(&metrics.fill),
         tasks: work.clone(),

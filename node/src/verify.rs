@@ -12,7 +12,7 @@ use std::{ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use tokio::time::timeout;
-use wcdn_types::BlobId;
+use wcdn_types::{BlobId, Liveness};
 use wcdn_walrus::{Encoding, SliverHashes};
 
 pub use self::queue::Finding;
@@ -69,16 +69,28 @@ impl Verifier {
         encoding: Encoding,
         metrics: &Arc<VerifyMetrics>,
     ) -> std::io::Result<Self> {
+        Self::start_with(config, encoding, metrics, Liveness::Production)
+    }
+
+    /// Starts the threads. With [`Liveness::Relaxed`] they keep their normal priority, because other tests on the host would
+    /// starve them.
+    pub(crate) fn start_with(
+        config: &config::Verify,
+        encoding: Encoding,
+        metrics: &Arc<VerifyMetrics>,
+        liveness: Liveness,
+    ) -> std::io::Result<Self> {
+        let is_low_priority = liveness == Liveness::Production;
         let workers = workers(config);
         let queue = Queue::new(config.max_queue, workers, encoding, Arc::clone(metrics));
         let queue = Arc::new(queue);
         for n in 0..workers {
             let queue = Arc::clone(&queue);
             std::thread::Builder::new().name(format!("verify-{n}")).spawn(move || {
-                if let Err(error) = rustix::process::nice(NICENESS) {
+                if is_low_priority && let Err(error) = rustix::process::nice(NICENESS) {
                     tracing::warn!(%error, "cannot lower the priority of a verification thread");
                 }
-                queue.work();
+                queue.work(is_low_priority);
             })?;
         }
         let wait = config.wait.duration();

@@ -235,8 +235,8 @@ impl Queue {
     }
 
     /// Takes turns until the queue is closed and empty.
-    pub(super) fn work(&self) {
-        let (mut skipped, mut yielding) = (0, Yielding::new());
+    pub(super) fn work(&self, is_low_priority: bool) {
+        let (mut skipped, mut yielding) = (0, Yielding::new(is_low_priority));
         let mut seen = self.jobs.lock().changes;
         loop {
             let mut jobs = self.jobs.lock();

@@ -110,7 +110,7 @@ async fn a_late_check_keeps_its_place_as_long_as_somebody_waits() {
     drop(verifier.check(id, entry(body, &budget)).await);
     assert_eq!(verifier.metrics.verify_queue.get(), 1);
     verifier.queue.close();
-    verifier.queue.work();
+    verifier.queue.work(true);
     assert_eq!(found(wanted).await, Some(true));
     assert_eq!(budget.used(), 0);
     assert!(

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 /// gives it.
 #[derive(Debug)]
 pub(super) struct Yielding {
+    is_enabled: bool,
     since: Instant,
     /// Processor time of the thread by then.
     used: Duration,
@@ -32,8 +33,8 @@ const ROOM: u32 = 6;
 
 impl Yielding {
     /// For a thread that begins to work now.
-    pub(super) fn new() -> Self {
-        Self { since: Instant::now(), used: used(), offers: true }
+    pub(super) fn new(is_enabled: bool) -> Self {
+        Self { is_enabled, since: Instant::now(), used: used(), offers: true }
     }
 
     /// Leaves out a time in which the thread wanted no core: what it did not use, nobody took from it.
@@ -43,7 +44,7 @@ impl Yielding {
 
     /// Lets others have the core, if any want it.
     pub(super) fn yield_core(&mut self) {
-        if self.offers {
+        if self.is_enabled && self.offers {
             thread::yield_now();
         }
         let passed = self.since.elapsed();

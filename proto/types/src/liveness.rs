@@ -9,7 +9,8 @@ pub enum Liveness {
     /// The documented timeouts.
     #[default]
     Production,
-    /// Ten times as long, so that a test on a busy host does not mistake a slow peer for a dead one.
+    /// Ten times as long, so that a test on a busy host does not mistake a slow peer for a dead one. The edge also
+    /// verifies blobs at normal thread priority.
     Relaxed,
 }
 

@@ -320,7 +320,13 @@ impl Scene {
             redis: None,
             peers: Some(peers.clone()),
             notes: Some(notes.clone()),
-            verifier: Verifier::start(&config.verify, encoding(), &metrics.verify).unwrap(),
+            verifier: Verifier::start_with(
+                &config.verify,
+                encoding(),
+                &metrics.verify,
+                config.liveness,
+            )
+            .unwrap(),
             metrics: Arc::clone(&metrics.fill),
             tasks: tasks.clone(),
             shutdown: shutdown.clone(),
