@@ -106,7 +106,7 @@ impl PublishingLeader {
             let mut last = None;
             loop {
                 let read_page = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
-                let page = self.store().retry_forever("read", read_page).await;
+                let page = self.store().retry_forever("list expiring blobs", read_page).await;
                 totals.add(&page);
                 last = page.last;
                 if last.is_none() {
@@ -148,7 +148,9 @@ impl PublishingLeader {
 
     async fn empty_trash(&self) {
         let before = now_ms().saturating_sub(TRASH_RETENTION_MS);
-        self.store().retry_forever("must have", || self.store().must_have(self.fence)).await;
+        self.store()
+            .retry_forever("check publishing lease", || self.store().must_have(self.fence))
+            .await;
         let files = self
             .store()
             .retry_forever("count trashed before", || self.store().count_trashed_before(before))

@@ -41,7 +41,7 @@ impl PublishingLeader {
         let mut last = None;
         loop {
             let read_page = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
-            let page = self.store().retry_forever("read", read_page).await;
+            let page = self.store().retry_forever("list renewals", read_page).await;
             let renewals = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
             let renewing = |renewal| Box::pin(self.renew_blob(renewal, end_epoch > 0, next_epoch));

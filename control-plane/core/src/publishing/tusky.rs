@@ -238,7 +238,7 @@ impl PublishingLeader {
         let next_at_ms = now_ms().saturating_add(delay_ms);
         let schedule =
             || self.store().schedule_remote_check(self.fence, &blob.id, problem, next_at_ms);
-        self.store().retry_forever("schedule", schedule).await;
+        self.store().retry_forever("schedule Tusky poll", schedule).await;
     }
 
     /// Increments a file's poll count and returns it, starting at 1.
@@ -264,7 +264,7 @@ impl PublishingLeader {
             }
             TuskyUploadError::Mismatch(classified) => {
                 let clear = || self.store().clear_remote_file(self.fence, &blob.id);
-                self.store().retry_forever("delete", clear).await;
+                self.store().retry_forever("clear Tusky file", clear).await;
                 classified
             }
             TuskyUploadError::NoDestination => {

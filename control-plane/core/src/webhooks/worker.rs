@@ -175,10 +175,10 @@ impl DeliveryWorker {
         loop {
             let before_ms = now_ms().saturating_sub(DELIVERY_RETENTION_MS);
             let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
-            while self.store.retry_forever("delete", prune).await {}
+            while self.store.retry_forever("prune deliveries", prune).await {}
             let disable_full =
                 || self.store.disable_backlogged_webhooks(self.fence, MAX_PENDING_DELIVERIES);
-            for name in self.store.retry_forever("count", disable_full).await {
+            for name in self.store.retry_forever("disable webhooks", disable_full).await {
                 tracing::warn!(
                     webhook = name,
                     "webhook disabled because too many deliveries are pending"

@@ -70,7 +70,7 @@ impl PublishingLeader {
         let lookup = || self.store().remote_destination(&blob.id, &blob.backend);
         let destination = self
             .store()
-            .retry_forever("read", lookup)
+            .retry_forever("read Tusky destination", lookup)
             .await
             .ok_or(TuskyUploadError::NoDestination)?;
         let key = (account.name.clone(), destination.vault);
@@ -103,7 +103,7 @@ impl PublishingLeader {
         let (endpoint, id) = (account.name.as_str(), upload.id().as_str());
         let record =
             || self.store().set_remote_file(self.fence, &blob.id, endpoint, id, &destination.file);
-        self.store().retry_forever("record", record).await;
+        self.store().retry_forever("record Tusky upload", record).await;
         Ok(Some(upload))
     }
 
