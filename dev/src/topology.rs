@@ -235,7 +235,7 @@ impl Topology {
         edge.redis.timeout = Span::secs(2);
     }
 
-    /// Restores the production pings and leases, for a test of how a dead node is detected.
+    /// Restores the production pings, leases and verification priority, for a test of how a dead node is detected.
     pub fn use_production_liveness(&mut self) {
         (self.edge.liveness, self.control.liveness) = (Liveness::Production, Liveness::Production);
         self.control.receipts = wcdn_control_plane::Config::default().receipts;

@@ -38,7 +38,7 @@
 //! - [`monitoring`]: what operators watch a network with, made of what programs tell
 //! - [`ipfs`]: the IPFS gateways behind the edges of a fleet
 //! - [`wan`]: a network that takes time, loses and cuts
-//! - [`timed`]: time limits and full sizes, for `make bench`
+//! - [`timed`]: time limits and full sizes, for `make test-timed`
 //! - [`eventually`]: the only waiting there is
 
 pub mod acme;

@@ -7,8 +7,8 @@ use crate::eventually;
 
 impl Fleet {
     /// Waits until every edge is ready. If a control plane is running, every edge must also have a session, have applied
-    /// the whole event log, and know the storage nodes, which a session sends after the origin pool and the API keys.
-    /// A fleet settles when it starts, and when an edge or the control plane restarts.
+    /// the whole event log, and know the storage nodes, which its first session sends after the origin pool and API keys.
+    /// A fleet settles when it starts, and when an edge or the control plane restarts, unless the test reroutes sessions.
     ///
     /// # Panics
     /// If that does not happen, for example because the test has cut off an edge.

@@ -25,7 +25,7 @@ impl Shared {
         }
     }
 
-    /// Removes a fill that has no readers from the table. Returns `false` if it has gained a reader.
+    /// Removes a fill from the table if `is_idle`, which runs under the table's lock. Returns whether it did.
     pub(super) fn remove_if_idle(&self, fill: &Fill, is_idle: impl Fn() -> bool) -> bool {
         let mut table = self.table.lock();
         let idle = is_idle();

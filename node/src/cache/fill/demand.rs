@@ -47,7 +47,7 @@ impl Demand {
 
     /// Returns once the fill has no readers, the grace period is over, and `remove` has returned `true`.
     ///
-    /// The grace period applies only while `reserve` grants memory for the unread bytes. `remove` must call its argument
+    /// The grace period applies only while `reserve` grants memory for the fill's body. `remove` must call its argument
     /// under the lock of the fill table, to confirm that no reader has joined since.
     pub(super) async fn abandoned<R>(
         &self,

@@ -67,7 +67,7 @@ pub(super) struct Task {
     pub(super) handed_over: Mutex<Option<PendingRequest>>,
 }
 
-/// How long a fill waits for hashes that it cannot do without.
+/// How long a fill waits for the hashes of a blob that is served in slices.
 pub(super) const LONG_PROOF_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Bytes that are fetched to the end even if nobody waits: the next viewer will thank us.
@@ -145,8 +145,8 @@ impl Task {
         self.shared.metrics.fills_total.get_or_create(&FillResult { result }).inc();
         // First, so that whoever hears of a failure may try another way at once, and does not join this one again.
         self.shared.remove_finished(&self.fill);
-        // Releases the client's fill slot before it can send its next request.
         let fill = Arc::clone(&self.fill);
+        // Releases the client's fill slot before it can send its next request.
         drop(self);
         fill.state.send_modify(|state| {
             if !matches!(outcome, Outcome::Done(..)) {
