@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::Context;
-use tokio::net::{TcpListener, TcpSocket, UdpSocket};
+use tokio::net::{TcpListener, UdpSocket};
 
 /// A gossip member's socket and its advertised address.
 #[derive(Debug)]
@@ -55,14 +55,6 @@ impl GossipSocket {
 pub(crate) async fn listen_tcp(port: u16) -> anyhow::Result<TcpListener> {
     let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
     bound.with_context(|| port_in_use_message("TCP", port))
-}
-
-/// Reserves a port without accepting connections on it. Returns `None` if it is already in use.
-pub(crate) fn reserve_port(port: u16) -> Option<TcpSocket> {
-    let socket = TcpSocket::new_v4().ok()?;
-    socket.set_reuseaddr(true).ok()?;
-    socket.bind((Ipv4Addr::LOCALHOST, port).into()).ok()?;
-    Some(socket)
 }
 
 fn port_in_use_message(protocol: &str, port: u16) -> String {

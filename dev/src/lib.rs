@@ -27,7 +27,6 @@ pub mod latency;
 pub mod network_check;
 mod old_names;
 mod origins;
-pub mod ports;
 pub mod process;
 pub mod process_cluster;
 mod read_only_key;
@@ -39,6 +38,8 @@ pub mod topology;
 pub mod tusky;
 pub mod walrus;
 mod watchdog;
+
+pub use wcdn_postgres::ports;
 
 pub use cluster::Cluster;
 pub use edge::Edge;

@@ -14,7 +14,7 @@ use wcdn_proto::Region;
 use crate::{
     cluster::{Cluster, ControlPlanePorts},
     control_plane::{self, ConnectionInfo},
-    gossip_socket, ports,
+    ports,
     process::Process,
     topology::{PEER_PORT, Ports, Topology},
 };
@@ -102,13 +102,10 @@ impl ProcessCluster {
             cluster.infrastructure.host_sites_at(edge.port());
             first_addresses = Some((edge, admin));
         }
-        let reserved = first_addresses
-            .map(|(edge, admin)| [edge.port(), admin.port()].map(gossip_socket::reserve_port));
         for n in cluster.infrastructure.control_plane_numbers() {
             let control_plane = cluster.start_control_plane(&dir, n).await?;
             cluster.control_planes.push(control_plane);
         }
-        drop(reserved);
         for (region, number, port) in topology.edges() {
             let addresses = match first_addresses.take() {
                 Some(addresses) => addresses,

@@ -11,10 +11,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::{
-    net::{TcpSocket, UdpSocket},
-    sync::Semaphore,
-};
+use tokio::{net::UdpSocket, sync::Semaphore};
 use wcdn_dev::{Cluster, GossipPlace, Topology};
 use wcdn_node::config::OriginSpec;
 use wcdn_proto::BlobId;
@@ -39,20 +36,14 @@ pub struct Fleet {
     pub cluster: Cluster,
     /// The code of its blobs.
     pub encoding: Encoding,
-    held: Option<Held>,
+    /// The gossip socket of a stopped control plane.
+    held: Option<UdpSocket>,
     /// A publisher stores eight at once, lets eight wait, and refuses more.
     storing: Semaphore,
     expects_committee: bool,
     has_rerouted_sessions: bool,
     runtime: ClusterRuntime,
     _home: TempDir,
-}
-
-/// The ports of a control plane that does not run: nobody answers there, and nobody else gets them.
-#[derive(Debug)]
-struct Held {
-    tcp: [TcpSocket; 2],
-    udp: UdpSocket,
 }
 
 /// `length` bytes that do not repeat, different for each `seed`.
@@ -366,18 +357,9 @@ impl Fleet {
     /// # Panics
     /// When there is none.
     pub async fn stop_control_plane(&mut self) {
-        let control_plane = self.cluster.control_plane().expect("a control plane");
-        let (tcp, udp) = ([control_plane.grpc, control_plane.admin], control_plane.gossip);
+        let gossip = self.cluster.control_plane().expect("a control plane").gossip;
         self.cluster.stop_control_plane().await;
-        let hold = |address| {
-            let socket = TcpSocket::new_v4().expect("a socket");
-            // Whoever says so, too, may listen at the port of one that does not.
-            socket.set_reuseaddr(true).expect("an option");
-            socket.bind(address).expect("the port is still free");
-            socket
-        };
-        let udp = UdpSocket::bind(udp).await.expect("the port is still free");
-        self.held = Some(Held { tcp: tcp.map(hold), udp });
+        self.held = Some(UdpSocket::bind(gossip).await.expect("the port is still free"));
     }
 
     /// Starts it again where it was, with what it knew, and waits until the fleet has settled.
@@ -395,7 +377,7 @@ impl Fleet {
     /// If it does not start.
     pub async fn start_control_plane_unsettled(&mut self) {
         // `Cluster::stop_control_plane` holds no ports.
-        let Some(Held { tcp, udp }) = self.held.take() else {
+        let Some(udp) = self.held.take() else {
             let starting = self.runtime.run(self.cluster.start_control_plane(None));
             return starting.await.expect("the control plane starts");
         };
@@ -408,7 +390,6 @@ impl Fleet {
         let place = GossipPlace { socket, advertise };
         let starting = self.runtime.run(self.cluster.start_control_plane(Some(place)));
         starting.await.expect("the control plane starts");
-        drop(tcp);
     }
 
     /// Drains and stops everything.

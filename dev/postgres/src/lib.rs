@@ -5,6 +5,7 @@
 //! A shell holds each server, and stops it when the process that started it is gone, however it went.
 
 mod account;
+pub mod ports;
 mod programs;
 mod shared;
 
@@ -12,7 +13,6 @@ use std::{
     ffi::OsStr,
     fs::File,
     io::{Read as _, Seek as _, SeekFrom, Write as _},
-    net::TcpListener,
     os::unix::process::CommandExt as _,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
@@ -157,18 +157,10 @@ impl Postgres {
     /// # Errors
     /// As [`Self::start`].
     pub async fn listen(&mut self, settings: &[(&str, &str)]) -> anyhow::Result<()> {
-        let is_new = self.port.is_none();
-        for _ in 0..10 {
-            if is_new {
-                self.port = Some(TcpListener::bind("127.0.0.1:0")?.local_addr()?.port());
-            }
-            match self.run(settings, "127.0.0.1").await {
-                // The port was taken meanwhile. Matches third-party error text: only the server log gives the cause.
-                Err(error) if is_new && error.to_string().contains("in use") => {}
-                done => return done,
-            }
+        if self.port.is_none() {
+            self.port = Some(ports::quiet()?);
         }
-        bail!("cannot find a free port for PostgreSQL")
+        self.run(settings, "127.0.0.1").await
     }
 
     async fn run(&mut self, settings: &[(&str, &str)], addresses: &str) -> anyhow::Result<()> {

@@ -3,13 +3,12 @@
 use std::net::Ipv4Addr;
 
 use anyhow::Context;
-use tokio::net::TcpSocket;
-use wcdn_postgres::Postgres;
+use wcdn_postgres::{Postgres, ports::quiet};
 
 use super::{Cluster, Home};
 use crate::{
     control_plane::{ConnectionInfo, ControlPlane, ControlPlaneFiles, Sockets},
-    gossip_socket::{self, GossipSocket, listen_tcp},
+    gossip_socket::{GossipSocket, listen_tcp},
     topology::{CONTROL_ADMIN_PORT, CONTROL_PORT, Ports, S3_PORT, Topology},
 };
 
@@ -39,8 +38,6 @@ struct ControlPlaneSlot {
     control_plane: Option<ControlPlane>,
     /// The ports that it used, if it has ever run.
     ports: Option<ControlPlanePorts>,
-    /// Sockets that reserve its ports while it is stopped.
-    reserved: Vec<TcpSocket>,
 }
 
 impl ControlPlanePorts {
@@ -110,9 +107,6 @@ impl Cluster {
         bound_socket: Option<GossipSocket>,
     ) -> anyhow::Result<()> {
         let ports = self.control_plane_ports(n)?;
-        if let Some(slot) = self.control_planes.slots.get_mut(n) {
-            slot.reserved.clear();
-        }
         let (grpc, bound_socket) = match bound_socket {
             Some(bound_socket) => (listen_tcp(ports.grpc).await?, bound_socket),
             None => GossipSocket::bind_with_tcp(ports.grpc).await?,
@@ -141,11 +135,8 @@ impl Cluster {
         self.control_planes
             .slots
             .resize_with(self.control_planes.slots.len().max(n + 1), Default::default);
-        self.control_planes.slots[n] = ControlPlaneSlot {
-            control_plane: Some(control_plane),
-            ports: Some(ports),
-            reserved: Vec::new(),
-        };
+        self.control_planes.slots[n] =
+            ControlPlaneSlot { control_plane: Some(control_plane), ports: Some(ports) };
         Ok(())
     }
 
@@ -154,11 +145,11 @@ impl Cluster {
             return Ok(ports);
         }
         if let Some((grpc, admin)) = self.topology.control_ports.filter(|_| n == 0) {
-            return Ok(ControlPlanePorts { grpc, admin, http: 0 });
+            return Ok(ControlPlanePorts { grpc, admin, http: quiet()? });
         }
         Ok(match self.topology.ports {
             Ports::Documented => ControlPlanePorts::default_ports_for_instance(n)?,
-            Ports::Any => ControlPlanePorts::default(),
+            Ports::Any => ControlPlanePorts { grpc: quiet()?, http: quiet()?, admin: quiet()? },
         })
     }
 
@@ -211,9 +202,6 @@ impl Cluster {
         let Some(slot) = self.control_planes.slots.get_mut(n) else { return };
         if let Some(control_plane) = slot.control_plane.take() {
             control_plane.stop().await;
-            let ports = slot.ports.map(|ports| [ports.grpc, ports.http, ports.admin]);
-            slot.reserved =
-                ports.into_iter().flatten().filter_map(gossip_socket::reserve_port).collect();
         }
     }
 

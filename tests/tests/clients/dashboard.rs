@@ -6,7 +6,7 @@ use wcdn_tests::{
     Fleet,
     browser::Browser,
     bytes,
-    control_plane::{Seat, quiet_ports},
+    control_plane::Seat,
     dns::NameServer,
     eventually,
     operator::Operator,
@@ -114,7 +114,6 @@ async fn no_page_has_a_fault_in_light_dark_or_on_a_phone_and_texts_of_users_stay
 async fn first_visit_covers_upload_purge_keys_and_a_control_plane_outage() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, mut uploader) = fleet(|topology| {
-        topology.control_ports = Some(quiet_ports());
         topology.data = Some(data.path().to_owned());
     })
     .await;

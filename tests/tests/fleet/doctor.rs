@@ -6,12 +6,7 @@ use tokio::process::Command;
 use wcdn_dev::{Topology, standin::full_node::FullNodeFaults};
 use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
-use wcdn_tests::{
-    Fleet, bytes,
-    control_plane::{Seat, quiet_ports},
-    operator::Operator,
-    program::program,
-};
+use wcdn_tests::{Fleet, bytes, control_plane::Seat, operator::Operator, program::program};
 use wcdn_walrus::blob_id;
 
 /// The output of one run.
@@ -223,7 +218,6 @@ async fn a_skewed_clock_fails() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, _) = start(|topology| {
         topology.data = Some(data.path().to_owned());
-        topology.control_ports = Some(quiet_ports());
     })
     .await;
     let mut seat = Seat::of(fleet.cluster.control_plane().unwrap(), data.path());

@@ -12,7 +12,7 @@ use wcdn_tests::{
     Fleet,
     acme::{Authority, Pebble},
     client::{Client, Reply},
-    control_plane::{Seat, quiet_ports},
+    control_plane::Seat,
     dns::NameServer,
     eventually,
     relay::Relay,
@@ -107,7 +107,6 @@ async fn start(
     let certificate = Deployed::new(&Issued::new());
     let (fleet, deployer) = sites::fleet(|topology| {
         certificate.serve(topology);
-        topology.control_ports = Some(quiet_ports());
         topology.control.sites.dns_servers = vec![dns.address()];
         topology.control.sites.acme.retry = Span::secs(1);
         change(topology);

@@ -4,13 +4,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_proto::Span;
-use wcdn_tests::{
-    Fleet,
-    client::Reply,
-    control_plane::{Seat, quiet_ports},
-    eventually,
-    operator::Operator,
-};
+use wcdn_tests::{Fleet, client::Reply, control_plane::Seat, eventually, operator::Operator};
 use wcdn_walrus::blob_id;
 
 use crate::{
@@ -201,7 +195,6 @@ async fn signed_url_is_valid_within_its_scope_until_expired_or_revoked() {
 async fn signed_urls_expire_by_the_control_plane_clock_despite_edge_skew() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, owner) = uploads::fleet(|topology| {
-        topology.control_ports = Some(quiet_ports());
         topology.data = Some(data.path().to_owned());
     })
     .await;

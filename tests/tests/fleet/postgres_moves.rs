@@ -49,7 +49,6 @@ async fn a_migrated_store_keeps_names_signed_urls_keys_uploads_audit_log_and_cac
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, owner) = uploads::fleet(|topology| {
         topology.data = Some(data.path().to_owned());
-        topology.control_ports = Some(quiet_ports());
     })
     .await;
     owner.has_vault(json!({"name": "photos"})).await;
@@ -136,7 +135,6 @@ impl Replicated {
         replicate_to(&primary, "*").await;
         let (fleet, _) = uploads::fleet(|topology| {
             topology.data = Some(data.path().to_owned());
-            topology.control_ports = Some(quiet_ports());
             topology.control.store.url = url.parse().ok();
             topology.control.store.keep_epoch_on_failover = true;
             topology.control.store.acquire_timeout = Span::secs(5);

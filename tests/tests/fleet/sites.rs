@@ -12,7 +12,7 @@ use wcdn_proto::pb::admin::v1::{CreateDeployRequest, DeployState};
 use wcdn_tests::{
     Fleet,
     client::Reply,
-    control_plane::{Seat, quiet_ports},
+    control_plane::Seat,
     eventually,
     operator::Operator,
     sites::{self, manifest},
@@ -201,7 +201,6 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
 async fn an_interrupted_deploy_changes_nothing_and_can_be_repeated() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, deployer) = sites::fleet(|topology| {
-        topology.control_ports = Some(quiet_ports());
         topology.data = Some(data.path().to_owned());
     })
     .await;

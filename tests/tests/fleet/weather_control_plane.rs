@@ -9,7 +9,7 @@ use wcdn_control_plane::{commands, config};
 use wcdn_proto::{BlobId, Span, pb::admin::v1::NodeReceipt};
 use wcdn_tests::{
     Fleet, bytes,
-    control_plane::{Seat, quiet_ports, wall_clock},
+    control_plane::{Seat, wall_clock},
     eventually,
     frames::{Line, frame, kind},
     operator::Operator,
@@ -28,7 +28,6 @@ async fn fleet() -> (Fleet, TempDir) {
     let data = tempfile::tempdir().unwrap();
     let fleet = Fleet::with(|topology| {
         topology.control_plane = true;
-        topology.control_ports = Some(quiet_ports());
         topology.data = Some(data.path().to_owned());
         topology.edge.cluster.lease = Span::secs(2);
         topology.control.receipts.lease = Span::secs(2);

@@ -11,7 +11,7 @@ use std::{
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_tests::{
-    control_plane::{Seat, quiet_ports},
+    control_plane::Seat,
     receiver::{Posted, Receiver},
 };
 
@@ -37,7 +37,6 @@ async fn change(owner: &Uploader, method: Method, path: &str, body: Value) -> Va
 async fn events_missed_during_an_hour_long_outage_arrive_in_order() {
     let data = tempfile::tempdir().unwrap();
     let (mut fleet, owner) = fleet(|topology| {
-        topology.control_ports = Some(quiet_ports());
         topology.data = Some(data.path().to_owned());
     })
     .await;

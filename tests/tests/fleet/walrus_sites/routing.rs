@@ -1,7 +1,7 @@
 //! The responses of the three example sites. They equal the reference portal's, except where a comment says otherwise.
 
 use http::{Method, StatusCode};
-use wcdn_tests::{Fleet, control_plane::quiet_ports, sites, walrus_sites};
+use wcdn_tests::{Fleet, sites, walrus_sites};
 
 use super::{
     APP_HOST, DOCS_HOST, assert_error_page, assert_serves, failing_with, full_node,
@@ -119,7 +119,7 @@ async fn with_glob_routing_a_star_matches_one_segment() {
 
 #[tokio::test]
 async fn without_a_full_node_known_sites_are_served_even_after_restarts() {
-    let (mut fleet, _) = walrus_sites::fleet(|it| it.control_ports = Some(quiet_ports())).await;
+    let (mut fleet, _) = walrus_sites::fleet(|_| {}).await;
     // The other edges first see the site during the outage.
     for host in [PAGES, DOCS_HOST] {
         assert_eq!(sites::get(&fleet, 0, host, "/").await.body, "A home\n");
