@@ -110,7 +110,8 @@ pub async fn update(
         FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
     let author = caller.author();
     let file = records.store.update_file(&before.id, request.revision, change, &author).await??;
-    let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name);
+    let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name)
+        || had_concurrent_write(&before, &file);
     let change =
         notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
@@ -131,6 +132,12 @@ async fn check_rename(
     media_types
         .iter()
         .try_for_each(|media| intake.check_media_type_on_rename(&vault, media, &file.name, name))
+}
+
+/// Returns whether another write came between reading `before` and the write that produced `after`. Comparing the two then
+/// does not show what the later write changed.
+fn had_concurrent_write(before: &File, after: &File) -> bool {
+    after.revision > before.revision + 1
 }
 
 /// Notifies edges if a name changed, and returns the change. Trashed files have no name that resolves.
@@ -196,7 +203,8 @@ pub async fn set_current_version(
     let before = find(records, caller, &request.file).await?;
     let author = caller.author();
     let file = records.store.set_current_version(&before.id, request.number, &author).await??;
-    let is_moved = file.current.number != before.current.number;
+    let is_moved =
+        file.current.number != before.current.number || had_concurrent_write(&before, &file);
     let change =
         notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UseVersionResponse { file: Some(view.file(&file)), change })
@@ -299,6 +307,11 @@ async fn trash_or_restore_files(
                 let set: Result<_, StoreError> = update.await;
                 let set = set?.map_err(|error: FileRefused| error.into());
                 is_moved |= set.is_ok() && (file.trashed_at_ms > 0) != is_trashed;
+                if set.is_ok() && !is_moved {
+                    // A concurrent request may have reversed the state after `file` was read.
+                    let after = find(records, caller, file.id.as_str()).await;
+                    is_moved = !after.is_ok_and(|after| after.revision == file.revision);
+                }
                 set.map(|()| file.id)
             }
             Err(refusal) => Err(refusal),
