@@ -96,6 +96,26 @@ async fn a_name_that_moves_a_thousand_times_ends_everywhere_where_it_was_moved_l
 }
 
 #[tokio::test]
+async fn the_later_of_two_racing_rollbacks_returns_a_change() {
+    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    owner.has_vault(json!({"name": "notes"})).await;
+    for content in ["one", "two"] {
+        filled(&fleet, &owner, "notes", &[("a.txt", content)]).await;
+    }
+    let file = "/files/notes%2Fa.txt";
+    let use_version = async |number: u8| {
+        let body = json!({"version": number}).to_string();
+        owner.ask(Method::PUT, &format!("{file}/current"), "application/json", body).await.json()
+    };
+    for _ in 0..20 {
+        let (one, two) = tokio::join!(use_version(1), use_version(2));
+        let current = owner.ask(Method::GET, file, "text/plain", "").await.json();
+        let later = if current["version"] == 1 { one } else { two };
+        assert!(later["change"]["id"].is_string(), "{later}");
+    }
+}
+
+#[tokio::test]
 async fn name_guessing_is_rate_limited_and_spares_the_control_plane() {
     const GUESSES: usize = 300;
     let (fleet, owner) = uploads::fleet(|topology| {
