@@ -120,6 +120,8 @@ async fn with_glob_routing_a_star_matches_one_segment() {
 #[tokio::test]
 async fn without_a_full_node_known_sites_are_served_even_after_restarts() {
     let (mut fleet, _) = walrus_sites::fleet(|_| {}).await;
+    // A first request would load the site too, but its event could invalidate the edges' routes during the outage.
+    walrus_sites::refresh(&fleet.operator(), "docs.sui").await;
     // The other edges first see the site during the outage.
     for host in [PAGES, DOCS_HOST] {
         assert_eq!(sites::get(&fleet, 0, host, "/").await.body, "A home\n");
