@@ -49,6 +49,8 @@ pub(super) async fn seed_account(account: &Arc<Account>, files: usize) -> anyhow
         let group =
             if n.is_multiple_of(FILES_PER_STANDALONE_BLOB) { &mut single } else { &mut batched };
         group.push((id, content));
+        // A large account takes minutes, and Ctrl-C can cancel the start only at an await.
+        tokio::task::yield_now().await;
     }
     // A quilt holds two files for every three shards, minus the space for its index.
     for batch in batched.chunks(usize::from(account.walrus.encoding.n_shards() / 2)) {
