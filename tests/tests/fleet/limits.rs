@@ -257,11 +257,12 @@ async fn timed_the_body_of_a_request_is_not_waited_for_within_a_limit_or_beyond_
 #[tokio::test]
 async fn timed_random_ids_from_one_address_reach_no_origin_beyond_its_budget() {
     const BURST: u32 = 200;
-    const RATE: u32 = 50;
+    // The client must exceed this rate, even on a busy host.
+    let rate: u32 = timed::size(2, 50);
     let requests: u32 = timed::size(3_000, 20_000);
     let fleet = Fleet::single(|topology| {
         let limits = &mut topology.edge.limits;
-        (limits.misses_per_client, limits.miss_burst_per_client) = (RATE, BURST);
+        (limits.misses_per_client, limits.miss_burst_per_client) = (rate, BURST);
     })
     .await;
     let body = bytes(1, 10_000);
@@ -287,7 +288,7 @@ async fn timed_random_ids_from_one_address_reach_no_origin_beyond_its_budget() {
             assert_eq!((other.status, other.header("x-cache")), (StatusCode::OK, "MISS"));
         }
     }
-    let most = f64::from(BURST) + f64::from(RATE) * began.elapsed().as_secs_f64();
+    let most = f64::from(BURST) + f64::from(rate) * began.elapsed().as_secs_f64();
     let fills = fleet.metric("wcdn_fills_total", "").await;
     assert!(fills >= f64::from(BURST) && fills <= most + 2.0, "{fills} fills, {most} allowed");
     let expected = [StatusCode::NOT_FOUND, StatusCode::TOO_MANY_REQUESTS];
