@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tokio::time::Instant;
 use tonic::{Code, Request};
 use tonic_types::StatusExt as _;
 use wcdn_proto::pb::admin::v1::{
@@ -19,6 +20,7 @@ async fn who_is_beyond_the_minutes_requests_is_told_how_long_to_wait() {
     let settings = KeySettings { per_minute: 5, ..scoped(&["*"]) };
     let (_, text) = make(&stage, "more", settings).await.unwrap();
     let mut keys = KeyServiceClient::new(stage.channel());
+    let started = Instant::now();
     for n in (0..5).rev() {
         let asked = with_key(&text, GetCallerRequest {});
         let answer = keys.get_caller(asked).await.unwrap();
@@ -33,8 +35,13 @@ async fn who_is_beyond_the_minutes_requests_is_told_how_long_to_wait() {
         (Code::ResourceExhausted, "RATE_LIMITED".into())
     );
     let wait = refused.get_error_details().retry_info().unwrap().retry_delay.unwrap();
-    assert!(wait > Duration::from_secs(8) && wait <= Duration::from_secs(12), "{wait:?}");
-    assert_eq!(refused.metadata().get("retry-after").unwrap(), "12");
+    // The budget regains one request 12 seconds after the first request.
+    let retry_after = refused.metadata().get("retry-after").unwrap().to_str().unwrap();
+    let retry_after = Duration::from_secs(retry_after.parse().unwrap());
+    let interval = Duration::from_secs(12);
+    let expected = interval.saturating_sub(started.elapsed())..=interval;
+    assert!(expected.contains(&wait), "{wait:?} is not in {expected:?}");
+    assert!((wait..=interval).contains(&retry_after), "{retry_after:?} for {wait:?}");
     // Another key has its own budget, of which one request is spent.
     for n in 0..3 {
         let mut request = Request::new(GetCallerRequest {});

@@ -1,7 +1,11 @@
 //! Who may ask, and what is told to those who may not.
 
 use serde_json::{Value, json};
-use tokio::{io::AsyncWriteExt as _, net::TcpStream, time::timeout};
+use tokio::{
+    io::AsyncWriteExt as _,
+    net::TcpStream,
+    time::{Instant, timeout},
+};
 
 use crate::stage::{PATIENCE, Stage, blob};
 
@@ -148,6 +152,7 @@ async fn bodies_have_a_kind_and_a_bound() {
 #[tokio::test]
 async fn what_is_left_of_the_budget_is_told() {
     let stage = Stage::with(|config| config.limits.key_per_minute = 3).await;
+    let started = Instant::now();
     for left in ["2", "1", "0"] {
         let answer = stage.ask("GET", "/me").send().await;
         assert_eq!(answer.header("ratelimit-policy"), "\"key\";q=3;w=60");
@@ -158,7 +163,10 @@ async fn what_is_left_of_the_budget_is_told() {
     }
     let refused = stage.ask("GET", "/me").send().await;
     assert_eq!((refused.status.as_u16(), refused.code()), (429, "RATE_LIMITED".into()));
-    assert_eq!(refused.header("retry-after"), "20");
+    // The budget regains one request 20 seconds after the first request.
+    let expected = 20_u64.saturating_sub(started.elapsed().as_secs())..=20;
+    let retry_after: u64 = refused.header("retry-after").parse().unwrap();
+    assert!(expected.contains(&retry_after), "{retry_after} is not in {expected:?}");
     assert!(refused.header("ratelimit").starts_with("\"key\";r=0;t="), "{refused:?}");
     let described = stage.bare("GET", "/api/v1/openapi.json").send().await;
     assert_eq!(described.header("ratelimit-policy"), "\"anonymous\";q=100;w=60");

@@ -10,12 +10,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, header};
 use http_body_util::{BodyExt, Full};
 use hyper::{body::Incoming, server::conn::http2, service::service_fn};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use tokio::{
-    net::TcpListener,
-    process::Command,
-    sync::mpsc,
-    time::{Instant, timeout},
-};
+use tokio::{net::TcpListener, process::Command, sync::mpsc, time::timeout};
 use tokio_util::task::TaskTracker;
 
 /// For anything that should take milliseconds, or two seconds if a collector is in the way.
@@ -57,12 +52,10 @@ async fn take(
     Ok(response.body(body).unwrap())
 }
 
-async fn end_of(args: &[&str]) -> (Output, Duration) {
-    let start = Instant::now();
+async fn end_of(args: &[&str]) -> Output {
     let mut specimen = Command::new(env!("CARGO_BIN_EXE_daemon-specimen"));
     let specimen = specimen.args(args).env_clear().kill_on_drop(true).output();
-    let output = timeout(DEADLINE, specimen).await.expect("the process ends").unwrap();
-    (output, start.elapsed())
+    timeout(DEADLINE, specimen).await.expect("the process ends").unwrap()
 }
 
 fn contains(bytes: &[u8], text: &str) -> bool {
@@ -75,7 +68,7 @@ async fn our_spans_reach_the_collector_before_the_process_ends() {
         let (endpoint, mut batches) = collector().await;
         let args = ["--then", "trace", "--log", "off", "--threads", threads];
         let traces = ["--otlp-endpoint", &endpoint, "--otlp-sample", "1"];
-        let (output, _) = end_of(&[&args[..], &traces].concat()).await;
+        let output = end_of(&[&args[..], &traces].concat()).await;
         assert_eq!(output.status.code(), Some(0));
         let (path, batch) = batches.try_recv().expect("a batch came before the end");
         assert_eq!(path, EXPORT);
@@ -92,7 +85,7 @@ async fn our_spans_reach_the_collector_before_the_process_ends() {
 async fn unsampled_spans_are_not_exported() {
     let (endpoint, mut batches) = collector().await;
     let traces = ["--otlp-endpoint", &endpoint, "--otlp-sample", "0"];
-    let (output, _) = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
+    let output = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
     assert_eq!(output.status.code(), Some(0));
     assert!(batches.try_recv().is_err());
 }
@@ -102,9 +95,12 @@ async fn a_silent_collector_delays_the_end_by_no_more_than_the_deadline() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = format!("http://{}", silent.local_addr().unwrap());
     let traces = ["--otlp-endpoint", &endpoint, "--otlp-sample", "1", "--threads", "1"];
-    let (output, took) = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
+    let output = end_of(&[&["--then", "trace", "--log", "debug"][..], &traces].concat()).await;
     assert_eq!(output.status.code(), Some(0));
-    assert!(took < Duration::from_secs(4), "{took:?}");
+    // The flush timeout must end the wait, not the longer export timeout.
+    let log = String::from_utf8(output.stderr).unwrap();
+    let failure = log.lines().find(|line| line.contains("cannot flush the remaining traces"));
+    assert!(failure.is_some_and(|line| line.contains("Timeout(2s)")), "{log}");
 }
 
 #[tokio::test]
@@ -113,7 +109,7 @@ async fn collector_outage_is_logged_once_and_is_not_fatal() {
     let endpoint = format!("http://{}", gone.local_addr().unwrap());
     drop(gone);
     let traces = ["--otlp-endpoint", &endpoint, "--otlp-sample", "1"];
-    let (output, _) = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
+    let output = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
     assert_eq!(output.status.code(), Some(0));
     let log = String::from_utf8(output.stderr).unwrap();
     assert_eq!(log.matches("cannot export traces to the collector").count(), 1, "{log}");
@@ -123,7 +119,7 @@ async fn collector_outage_is_logged_once_and_is_not_fatal() {
 #[tokio::test]
 async fn traces_that_make_no_sense_exit_with_2() {
     for args in [["--otlp-endpoint", "localhost:4317"], ["--otlp-sample", "2"]] {
-        let (output, _) = end_of(&args).await;
+        let output = end_of(&args).await;
         assert_eq!(output.status.code(), Some(2), "{args:?}");
         assert!(!output.stderr.is_empty() && output.stdout.is_empty(), "{args:?}");
     }
@@ -131,7 +127,7 @@ async fn traces_that_make_no_sense_exit_with_2() {
 
 #[tokio::test]
 async fn without_a_collector_nothing_is_sent_and_all_goes_on() {
-    let (output, _) = end_of(&["--then", "trace", "--otlp-sample", "1"]).await;
+    let output = end_of(&["--then", "trace", "--otlp-sample", "1"]).await;
     assert_eq!(output.status.code(), Some(0));
     assert!(String::from_utf8(output.stderr).unwrap().contains("started"));
 }

@@ -4,7 +4,8 @@ use bytes::Bytes;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpListener,
-    time::Instant,
+    task::spawn_blocking,
+    time::{Instant, advance},
 };
 use wcdn_walrus::{BaseUrl, HttpClient, HttpOptions};
 
@@ -24,6 +25,7 @@ enum Does {
     Give,
     Lack,
     Lie,
+    /// Never responds, and advances the paused clock past the hedging delay.
     Hang,
 }
 
@@ -53,6 +55,8 @@ async fn node(does: Does) -> (BaseUrl, Arc<AtomicUsize>) {
             );
             if does == Does::Hang {
                 held.push(stream);
+                let hedge_delay = latency::LatencyEstimator::default().hedge_delay();
+                advance(hedge_delay + Duration::from_millis(10)).await;
             } else {
                 stream.write_all(&[head.as_bytes(), &body].concat()).await.unwrap();
             }
@@ -72,8 +76,11 @@ async fn found(urls: &[BaseUrl]) -> Option<Arc<SliverHashes>> {
     proofs(urls).request_hashes(hashes().blob_id()).unwrap().within(Duration::from_secs(9)).await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_good_node_suffices_when_others_miss_corrupt_or_hang() {
+    // A blocking task keeps the paused clock from auto-advancing during socket I/O. It ends with the test.
+    let (_running, finished) = std::sync::mpsc::sync_channel::<()>(0);
+    let _clock_guard = spawn_blocking(move || finished.recv_timeout(Duration::from_secs(30)));
     for others in [Does::Lack, Does::Lie, Does::Hang] {
         let mut urls = vec![node(Does::Give).await.0];
         for _ in 0..2 {

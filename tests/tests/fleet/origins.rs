@@ -18,6 +18,13 @@ fn impatient(topology: &mut Topology) {
     topology.edge.fetch.idle_timeout = Span::millis(300);
 }
 
+/// Starts a fleet with short timeouts only if a fault needs them, because they can also hit a healthy origin.
+async fn fleet_for(faults: &[&Value]) -> Fleet {
+    let needs_timeout =
+        faults.iter().any(|it| it["latency_ms"].is_u64() || it["stall_at"].is_u64());
+    if needs_timeout { Fleet::with(impatient).await } else { Fleet::start().await }
+}
+
 /// Every way of failing that the stand-in knows.
 fn faults() -> Vec<Value> {
     vec![
@@ -47,7 +54,7 @@ async fn one_bad_origin_of_three_is_never_seen_by_viewers() {
         let body = bytes(n as u64, 60_000 + n);
         let mut asked = 0;
         for bad in 0..3 {
-            let fleet = Fleet::with(impatient).await;
+            let fleet = fleet_for(&[&fault]).await;
             let id = fleet.store(body.clone()).await;
             fleet.fault(bad, fault.clone()).await;
             let reply = fleet.get(&format!("/cdn/{id}")).await;
@@ -68,12 +75,8 @@ async fn one_honest_origin_of_three_suffices() {
     for (n, fault) in faults.iter().enumerate() {
         let other = &faults[(n + 4) % faults.len()];
         let body = bytes(1_000 + n as u64, 50_000 + n);
-        // A short timeout can also hit the only honest origin, so it is set only where a fault needs it.
-        let needs_timeout =
-            [fault, other].iter().any(|it| it["latency_ms"].is_u64() || it["stall_at"].is_u64());
         for honest in 0..3 {
-            let fleet =
-                if needs_timeout { Fleet::with(impatient).await } else { Fleet::start().await };
+            let fleet = fleet_for(&[fault, other]).await;
             let id = fleet.store(body.clone()).await;
             fleet.fault((honest + 1) % 3, fault.clone()).await;
             fleet.fault((honest + 2) % 3, other.clone()).await;
@@ -98,7 +101,7 @@ async fn a_large_blob_from_bad_origins_is_right_or_cut_but_never_ended_wrong() {
     {
         let body = bytes(2_000 + n as u64, 2_500_000);
         for bad in 0..3 {
-            let fleet = Fleet::with(impatient).await;
+            let fleet = fleet_for(&[&fault]).await;
             let id = fleet.store(body.clone()).await;
             fleet.fault(bad, fault.clone()).await;
             let path = format!("/cdn/{id}");
@@ -112,7 +115,7 @@ async fn a_large_blob_from_bad_origins_is_right_or_cut_but_never_ended_wrong() {
 
 #[tokio::test]
 async fn a_blob_continues_at_the_byte_reached() {
-    let fleet = Fleet::single(impatient).await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(1, 4_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"truncate_at": 3_000_000})).await;
@@ -123,7 +126,7 @@ async fn a_blob_continues_at_the_byte_reached() {
 
 #[tokio::test]
 async fn where_every_origin_breaks_off_again_and_again_a_blob_still_gets_done() {
-    let fleet = Fleet::single(impatient).await;
+    let fleet = Fleet::single(|_| {}).await;
     let body = bytes(3, 7_000_000);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"truncate_at": 1_000_000})).await;
