@@ -61,6 +61,30 @@ pub(crate) async fn append(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), Sto
     }
 }
 
+/// Like [`append`], but records only the webhook events if the head is damaged. That error occurs only on SQLite, which has no
+/// queue, and where a failed statement does not abort the transaction.
+pub(crate) async fn append_unless_damaged(
+    tx: &mut Tx,
+    drafts: &[AuditDraft],
+) -> Result<(), StoreError> {
+    match append(tx, drafts).await {
+        Err(error) if is_damaged_head(&error) => {
+            tracing::error!(%error, "the audit chain's head is damaged; entries were not recorded");
+        }
+        result => return result,
+    }
+    let head = lock_head(tx).await?;
+    Box::pin(outbox::enqueue_for_audit(tx, drafts, &head.wanted, head.clock_ms)).await
+}
+
+/// Returns whether extending the chain failed because its head is rewound or malformed.
+fn is_damaged_head(error: &StoreError) -> bool {
+    match error {
+        StoreError::Database(sqlx::Error::Database(error)) => error.is_unique_violation(),
+        error => matches!(error, StoreError::Damaged { what: "audit head" }),
+    }
+}
+
 /// Chains entries without queueing them. Holds the lock on the head until `tx` ends.
 async fn append_to_chain(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), StoreError> {
     let head = lock_head(tx).await?;
@@ -253,7 +277,9 @@ impl Store {
     /// Where the chain ends and begins, and what is there of an entry.
     pub async fn audit_ends(&self, known: u64) -> Result<Ends, StoreError> {
         type Row = (i64, Vec<u8>, i64, Vec<u8>, Option<Vec<u8>>);
-        self.chain_audit_unless_damaged().await?;
+        if !self.chain_audit_unless_damaged().await? {
+            tracing::error!("the audit chain's head is damaged; new entries stay in audit_queue");
+        }
         let (seq, hash, floor_seq, floor_hash, known): Row = sqlx::query_as(
             "SELECT seq, hash, floor_seq, floor_hash, CASE WHEN floor_seq = $1 THEN floor_hash \
              ELSE (SELECT a.hash FROM audit a WHERE a.seq = $1) END FROM audit_head",

@@ -5,6 +5,7 @@ mod delivery;
 
 use axum::{Json, Router, routing::post};
 use serde_json::{Value, json};
+use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 use tokio::{net::TcpListener, sync::mpsc, time::timeout};
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
@@ -169,4 +170,19 @@ async fn invalid_fields_are_reported_by_their_request_names() {
     assert_eq!(fields("/silences", json!({"for": "31d", "reason": "a"})).await, ["until"]);
     let node = ask(&stage, "POST", "/nodes/eu-1/cordon", json!({"reason": "new disks"})).await;
     assert_eq!(node.code(), "NODE_UNKNOWN");
+}
+
+#[tokio::test]
+async fn damaged_audit_head_fires_its_alert_while_other_rules_fail() {
+    let (stage, mut program) = (stage().await, Program::start().await);
+    let channel = json!({"name": "ops", "kind": "webhook", "settings": {"url": program.url}});
+    assert_eq!(ask(&stage, "POST", "/alert-channels", channel).await.status, 200);
+    let options =
+        SqliteConnectOptions::new().filename(&stage.config.store.path).busy_timeout(PATIENCE);
+    let mut database = SqliteConnection::connect_with(&options).await.unwrap();
+    // The query for the upload and budget rules reads `spent`.
+    for damage in ["DROP TABLE spent", "UPDATE audit_head SET seq = 0"] {
+        sqlx::query(damage).execute(&mut database).await.unwrap();
+    }
+    program.next("audit-rewritten").await;
 }

@@ -25,7 +25,7 @@ pub(crate) struct Stage {
     pub(crate) key: String,
     client: Client<HttpConnector, Full<Bytes>>,
     pub(crate) shutdown: CancellationToken,
-    config: Config,
+    pub(crate) config: Config,
     _folder: TempDir,
 }
 

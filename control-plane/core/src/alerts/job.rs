@@ -79,12 +79,16 @@ impl AlertJob {
         let channels = store.in_time(store.list_alert_channels()).await?;
         let silences = store.in_time(store.list_active_silences()).await?;
         let readings = self.sources.read_metrics(now_ms).await?;
-        let entries = self.count_audit_matches(&rules, now_ms).await?;
+        let entries = self.count_audit_matches(&rules, now_ms).await;
         let regions: BTreeSet<String> = readings
             .values(AlertMetric::Requests, GroupBy::Region)
             .map(|(region, _)| region.to_owned())
             .collect();
-        state.baseline_cache.refresh(store, &rules, regions, now_ms).await?;
+        if let Err(error) = state.baseline_cache.refresh(store, &rules, regions, now_ms).await {
+            // The baselines of an earlier hour could fire false alerts.
+            state.baseline_cache = BaselineCache::default();
+            log_store_error("baselines", &error);
+        }
         state.record_trends(&rules, &readings, now_ms);
         if state.evaluator.is_none() {
             state.evaluator =
@@ -121,22 +125,26 @@ impl AlertJob {
         Ok(())
     }
 
-    /// Counts the matching audit log entries for each enabled pattern rule.
+    /// Counts the matching audit log entries for each enabled pattern rule. A rule whose query fails has no data.
     async fn count_audit_matches(
         &self,
         rules: &[Rule],
         now_ms: u64,
-    ) -> Result<HashMap<String, MatchingAuditEntries>, StoreError> {
+    ) -> HashMap<String, MatchingAuditEntries> {
         let (store, mut matches) = (self.store(), HashMap::new());
         for rule in rules.iter().filter(|rule| rule.enabled) {
             let RuleCondition::AuditEntries { action, window, .. } = &rule.condition else {
                 continue;
             };
             let counting = store.count_audit_entries(action, *window, now_ms);
-            let (count, latest) = store.in_time(counting).await?;
+            let counted = store.in_time(counting).await;
+            let Ok((count, latest)) = counted.inspect_err(|error| log_store_error("audit", error))
+            else {
+                continue;
+            };
             matches.insert(rule.name.clone(), MatchingAuditEntries { count: count as f64, latest });
         }
-        Ok(matches)
+        matches
     }
 
     async fn notify_loop(&self) {
@@ -203,7 +211,7 @@ fn new_interval(period: Duration) -> Interval {
     ticker
 }
 
-fn log_store_error(what: &'static str, error: &StoreError) {
+pub(super) fn log_store_error(what: &'static str, error: &StoreError) {
     let error = error as &dyn std::error::Error;
     tracing::warn!(what, error, "database operation for alerts failed; retrying");
 }

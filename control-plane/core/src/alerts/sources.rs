@@ -21,6 +21,7 @@ use wcdn_store::{
 };
 
 use super::{
+    job::log_store_error,
     metrics::{AlertMetric, GroupBy},
     readings::{MetricReadings, percent},
 };
@@ -62,7 +63,7 @@ const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
 const MIN_ORIGIN_REQUESTS: u64 = 20;
 
 impl MetricSources {
-    /// Reads the current value of every metric.
+    /// Reads the current value of every metric. A source that fails is logged, and its metrics have no data.
     pub async fn read_metrics(&self, now_ms: u64) -> Result<MetricReadings, StoreError> {
         let mut readings = MetricReadings::default();
         readings.record_traffic(
@@ -74,20 +75,30 @@ impl MetricSources {
             AlertMetric::DiskCachesFailing,
             disks.iter().map(|(region, node, failed)| (region.as_str(), node.as_str(), *failed)),
         );
-        self.read_node_metrics(&mut readings).await?;
-        self.read_origin_metrics(&mut readings, now_ms).await?;
-        self.read_store_metrics(&mut readings, now_ms).await?;
-        self.read_walrus_site_metrics(&mut readings, now_ms).await?;
+        let results = [
+            self.read_node_metrics(&mut readings).await,
+            self.read_origin_metrics(&mut readings, now_ms).await,
+            self.read_store_metrics(&mut readings, now_ms).await,
+            self.read_walrus_site_metrics(&mut readings, now_ms).await,
+            self.read_audit_metrics(&mut readings).await,
+        ];
+        for error in results.into_iter().filter_map(Result::err) {
+            log_store_error("metrics", &error);
+        }
         let validity = self.certificates.as_ref().and_then(Certificates::validity);
         if let Some(validity) = validity {
             let days = validity.left(SystemTime::now()).as_secs_f64() / 86_400.0;
             readings.set_ungrouped_value(AlertMetric::CertificateDays, days);
         }
-        readings.set_ungrouped_value(
-            AlertMetric::AuditRewritten,
-            self.metrics.audit_rewritten.get() as f64,
-        );
         Ok(readings)
+    }
+
+    async fn read_audit_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
+        // The gauge misses damage from before this control plane started.
+        let is_damaged = self.metrics.audit_rewritten.get() > 0
+            || self.store.in_time(self.store.is_audit_head_damaged()).await?;
+        readings.set_ungrouped_value(AlertMetric::AuditRewritten, f64::from(is_damaged));
+        Ok(())
     }
 
     async fn read_node_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {

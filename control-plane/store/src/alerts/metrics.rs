@@ -60,6 +60,17 @@ impl Store {
         })
     }
 
+    /// Returns whether the audit head is malformed or behind the last entry. Either prevents new entries.
+    pub async fn is_audit_head_damaged(&self) -> Result<bool, StoreError> {
+        let damaged: i64 = sqlx::query_scalar(
+            "SELECT COUNT(*) FROM audit_head WHERE one = 1 \
+             AND (LENGTH(hash) <> 32 OR seq < (SELECT MAX(a.seq) FROM audit a))",
+        )
+        .fetch_one(&self.readers)
+        .await?;
+        Ok(damaged > 0)
+    }
+
     /// Counts the audit entries of `action` within a time window, and returns the target of the latest.
     pub async fn count_audit_entries(
         &self,
@@ -68,7 +79,7 @@ impl Store {
         now_ms: u64,
     ) -> Result<(u64, String), StoreError> {
         let from_ms = now_ms.saturating_sub(u64::try_from(window.as_millis()).unwrap_or(u64::MAX));
-        self.chain_audit().await?;
+        self.chain_audit_unless_damaged().await?;
         // Times never decrease, so convert the start time to a sequence number, which the action index can search.
         let first: Option<i64> =
             sqlx::query_scalar("SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit WHERE at_ms >= $1)")

@@ -95,7 +95,7 @@ impl Store {
                     enqueue_notice(&mut tx, channel, alert, false, times).await?;
                 }
             }
-            audit::append(&mut tx, &drafts).await?;
+            audit::append_unless_damaged(&mut tx, &drafts).await?;
             Ok(Commit(tx, ()))
         })
         .await

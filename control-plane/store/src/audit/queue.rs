@@ -79,18 +79,26 @@ impl Store {
         Ok(())
     }
 
-    /// Like [`Self::chain_audit`], but only logs a conflict with existing entries. The log must stay readable after its head was
-    /// tampered with.
-    pub(crate) async fn chain_audit_unless_damaged(&self) -> Result<(), StoreError> {
+    /// Like [`Self::chain_audit`], but moves only the events if the head is damaged, so that readers, webhooks and alerts
+    /// continue. Returns whether the entries were moved too.
+    pub(crate) async fn chain_audit_unless_damaged(&self) -> Result<bool, StoreError> {
         match self.chain_audit().await {
-            Err(StoreError::Database(sqlx::Error::Database(error)))
-                if error.is_unique_violation() =>
-            {
-                tracing::error!(%error, "the audit chain's head is damaged; new entries stay in audit_queue");
-                Ok(())
-            }
-            result => result,
+            Err(error) if super::is_damaged_head(&error) => {}
+            result => return result.map(|()| true),
         }
+        let _guard = self.chaining.lock().await;
+        while Box::pin(self.move_events_batch()).await? {}
+        Ok(false)
+    }
+
+    /// Moves the oldest events, and leaves the entries queued. Returns whether more may remain.
+    async fn move_events_batch(&self) -> Result<bool, StoreError> {
+        self.transaction(None, |mut tx| async {
+            super::lock_head(&mut tx).await?;
+            let has_more = move_events(&mut tx).await?;
+            Ok(Commit(tx, has_more))
+        })
+        .await
     }
 
     /// Moves the oldest rows of both queues. Returns whether more may remain.
@@ -111,23 +119,29 @@ impl Store {
             .await?;
             let entry_count = entries.len();
             extend_chain(&mut tx, &head, entries).await?;
-            let events = sqlx::query(
-                "WITH moved AS (DELETE FROM outbox_queue \
-                 WHERE id = ANY (ARRAY(SELECT id FROM outbox_queue ORDER BY id LIMIT $1)) \
-                 RETURNING *), \
-                 counter AS (UPDATE audit_head SET events = events + (SELECT COUNT(*) FROM moved) \
-                 RETURNING events) \
-                 INSERT INTO outbox (number, kind, subject, vault, owner, key, body) \
-                 SELECT events + 1 - ROW_NUMBER() OVER (ORDER BY id DESC), \
-                 kind, subject, vault, owner, key, body FROM moved, counter",
-            )
-            .bind(sql(ROWS as u64))
-            .execute(&mut *tx)
-            .await?;
-            Ok(Commit(tx, entry_count == ROWS || events.rows_affected() == ROWS as u64))
+            let has_more_events = move_events(&mut tx).await?;
+            Ok(Commit(tx, entry_count == ROWS || has_more_events))
         })
         .await
     }
+}
+
+/// Moves the oldest queued events into the outbox. The head must be locked. Returns whether more may remain.
+async fn move_events(tx: &mut Tx) -> Result<bool, StoreError> {
+    let events = sqlx::query(
+        "WITH moved AS (DELETE FROM outbox_queue \
+         WHERE id = ANY (ARRAY(SELECT id FROM outbox_queue ORDER BY id LIMIT $1)) \
+         RETURNING *), \
+         counter AS (UPDATE audit_head SET events = events + (SELECT COUNT(*) FROM moved) \
+         RETURNING events) \
+         INSERT INTO outbox (number, kind, subject, vault, owner, key, body) \
+         SELECT events + 1 - ROW_NUMBER() OVER (ORDER BY id DESC), \
+         kind, subject, vault, owner, key, body FROM moved, counter",
+    )
+    .bind(sql(ROWS as u64))
+    .execute(&mut **tx)
+    .await?;
+    Ok(events.rows_affected() == ROWS as u64)
 }
 
 #[cfg(test)]

@@ -52,7 +52,7 @@ impl Row {
 impl Store {
     /// Creates deliveries for the oldest events in the outbox. Returns false if it was empty.
     pub async fn fan_out_events(&self, fence: FencingToken) -> Result<bool, StoreError> {
-        self.chain_audit().await?;
+        self.chain_audit_unless_damaged().await?;
         // The outbox is usually empty, and checking on a reader blocks no writer.
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT number, kind, subject, vault, owner, key, body FROM outbox ORDER BY number LIMIT $1",

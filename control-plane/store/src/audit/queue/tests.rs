@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use serde_json::json;
 use wcdn_proto::audit::{AuditChain, AuditEntry};
@@ -139,4 +141,25 @@ async fn the_log_stays_readable_after_its_head_was_rewound() {
     begin_audited(&store, "second").await.commit().await.unwrap();
     assert!(store.chain_audit().await.is_err());
     assert_eq!(verified_entries(&store).await[0].target, "first");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn webhooks_and_alert_queries_continue_with_a_damaged_head() {
+    for damage in ["UPDATE audit_head SET seq = 0", "UPDATE audit_head SET hash = ''"] {
+        let (_fresh, store) = Backend::Postgres.store().await;
+        let fence = store.take_job("webhooks", "test", Duration::ZERO).await.unwrap().unwrap();
+        begin_audited(&store, "first").await.commit().await.unwrap();
+        store.run("UPDATE audit_head SET wanted = '*'").await;
+        assert!(!store.is_audit_head_damaged().await.unwrap());
+        store.run(damage).await;
+        begin_audited(&store, "second").await.commit().await.unwrap();
+        assert!(store.is_audit_head_damaged().await.unwrap());
+        assert!(store.fan_out_events(fence).await.unwrap());
+        assert!(!store.fan_out_events(fence).await.unwrap(), "the event is sent only once");
+        store.count_audit_entries("node.lost", Duration::ZERO, 0).await.unwrap();
+        let queued = sqlx::query_scalar("SELECT target FROM audit_queue");
+        let queued: Vec<String> = queued.fetch_all(&store.readers).await.unwrap();
+        assert_eq!(queued, ["second"]);
+    }
 }
