@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use wcdn_config as config;
 use wcdn_proto::{NodeId, Span, pb::admin::v1::Receipt};
 use wcdn_store::{
-    Store, StoreError,
+    StoreError,
     audit::model::{AuditAction, AuditDraft},
     jobs::FencingToken,
     log::prune::Retention,
@@ -28,7 +28,10 @@ use crate::{
 /// Interval between sweeps of nodes and receipts. A receipt settles up to this long after a lease expires.
 const NODE_SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Interval between pruning passes.
+/// Maximum batches of one cleanup job per pruning pass, so that its backlog cannot starve the other jobs.
+const MAX_BATCHES_PER_PASS: usize = 100;
+
+/// Interval between pruning passes while no job has a backlog.
 const LOG_PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 
 const DAY_MS: u64 = 86_400_000;
@@ -221,8 +224,8 @@ impl BackgroundTasks {
         let mut ticker = new_interval(LOG_PRUNE_INTERVAL);
         loop {
             ticker.tick().await;
-            let now_ms = match self.records.store.in_time(self.records.store.head_and_time()).await
-            {
+            let store = &self.records.store;
+            let now_ms = match store.in_time(store.head_and_time()).await {
                 Ok((_, now_ms)) => now_ms,
                 Err(error) => {
                     self.log_failure("prune", Err(error));
@@ -231,21 +234,32 @@ impl BackgroundTasks {
             };
             let cutoff = |age: Span| now_ms.saturating_sub(duration_to_ms(age.duration()));
             let before_ms = cutoff(log.retention);
-            match self.records.store.in_time(self.records.store.beyond(log.max_frames)).await {
+            let mut has_backlog = match store.in_time(store.beyond(log.max_frames)).await {
                 Ok(up_to) => {
                     let retention = Retention { before_ms, upto: up_to };
-                    self.log_failure("prune_log", self.prune_change_log(retention, fence).await);
+                    self.finish_job("prune_log", self.prune_change_log(retention, fence).await)
                 }
-                Err(error) => self.log_failure("prune_log", Err(error)),
-            }
-            let changes = prune_old_changes(&self.records.store, before_ms, now_ms, fence).await;
-            self.log_failure("prune_changes", changes);
+                Err(error) => self.finish_job("prune_log", Err(error)),
+            };
+            let changes = run_batches(|| store.prune_changes(before_ms, now_ms, fence)).await;
+            has_backlog |= self.finish_job("prune_changes", changes);
             let entries = self.prune_audit_log(cutoff(audit.retention), fence).await;
-            self.log_failure("prune_audit", entries);
-            self.log_failure("prune_deploys", self.prune_deploys(now_ms, fence).await);
-            let notification = self.records.store.notify_expiring_keys(now_ms, fence);
-            self.log_failure("ends_of_keys", self.records.store.in_time(notification).await);
+            has_backlog |= self.finish_job("prune_audit", entries);
+            let deploys = self.prune_deploys(now_ms, fence).await;
+            has_backlog |= self.finish_job("prune_deploys", deploys);
+            let notification = store.notify_expiring_keys(now_ms, fence);
+            self.log_failure("ends_of_keys", store.in_time(notification).await);
+            if has_backlog {
+                ticker.reset_immediately();
+            }
         }
+    }
+
+    /// Logs a cleanup job's failure. Returns whether the job succeeded and has more to do.
+    fn finish_job<E: Error + 'static>(&self, chore: &'static str, result: Result<bool, E>) -> bool {
+        let has_backlog = matches!(result, Ok(true));
+        self.log_failure(chore, result.map(drop));
+        has_backlog
     }
 
     /// Prunes the log in small batches so that changes are not starved.
@@ -253,31 +267,38 @@ impl BackgroundTasks {
         &self,
         retention: Retention,
         fence: FencingToken,
-    ) -> Result<(), LogError> {
+    ) -> Result<bool, LogError> {
         let log = &self.records.log;
-        loop {
-            match log.paced(log.prune(retention, fence)).await? {
-                0 => return Ok(()),
-                count => self.metrics.pruned_frames.inc_by(count),
-            };
-        }
+        run_batches(|| async move {
+            let count = log.paced(log.prune(retention, fence)).await?;
+            self.metrics.pruned_frames.inc_by(count);
+            Ok::<_, LogError>(count > 0)
+        })
+        .await
     }
 
     /// Removes deleted and abandoned deploys in small batches.
-    async fn prune_deploys(&self, now_ms: u64, fence: FencingToken) -> Result<(), StoreError> {
+    async fn prune_deploys(&self, now_ms: u64, fence: FencingToken) -> Result<bool, StoreError> {
         let Records { store, log, .. } = &self.records;
-        while log.paced(async { store.in_time(store.prune_deploys(now_ms, fence)).await }).await? {}
-        Ok(())
+        run_batches(|| {
+            log.paced(async move { store.in_time(store.prune_deploys(now_ms, fence)).await })
+        })
+        .await
     }
 
     /// Prunes the audit log in small batches, and by whole days, because each pruning adds an entry.
-    async fn prune_audit_log(&self, before_ms: u64, fence: FencingToken) -> Result<(), StoreError> {
+    async fn prune_audit_log(
+        &self,
+        before_ms: u64,
+        fence: FencingToken,
+    ) -> Result<bool, StoreError> {
         let Records { store, log, .. } = &self.records;
         let before_ms = before_ms - before_ms % DAY_MS;
         store.in_time(store.reserve_freed_names()).await?;
-        while log.paced(async { store.in_time(store.prune_audit(before_ms, fence)).await }).await? {
-        }
-        Ok(())
+        run_batches(|| {
+            log.paced(async move { store.in_time(store.prune_audit(before_ms, fence)).await })
+        })
+        .await
     }
 }
 
@@ -287,15 +308,17 @@ fn new_interval(period: Duration) -> Interval {
     ticker
 }
 
-/// Prunes changes in small batches so that other writers are not starved.
-async fn prune_old_changes(
-    store: &Store,
-    before_ms: u64,
-    now_ms: u64,
-    fence: FencingToken,
-) -> Result<(), StoreError> {
-    while store.prune_changes(before_ms, now_ms, fence).await? {}
-    Ok(())
+/// Repeats `batch` until it returns false, at most [`MAX_BATCHES_PER_PASS`] times. Returns whether more work may remain.
+async fn run_batches<E, F>(mut batch: impl FnMut() -> F) -> Result<bool, E>
+where
+    F: Future<Output = Result<bool, E>>,
+{
+    for _ in 0..MAX_BATCHES_PER_PASS {
+        if !batch().await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 fn duration_to_ms(time: Duration) -> u64 {
@@ -307,6 +330,19 @@ mod tests {
     use super::*;
     use crate::testing::{Backend, on_both};
 
+    #[tokio::test]
+    async fn cleanup_backlog_is_split_across_passes() {
+        let mut remaining = MAX_BATCHES_PER_PASS + 2;
+        for expected in [(Ok(true), 2), (Ok(false), 0)] {
+            let has_backlog = run_batches(|| {
+                remaining -= 1;
+                std::future::ready(Ok::<_, ()>(remaining > 0))
+            })
+            .await;
+            assert_eq!((has_backlog, remaining), expected);
+        }
+    }
+
     on_both!(pruning_with_a_lost_lease_fails_as_superseded);
 
     async fn pruning_with_a_lost_lease_fails_as_superseded(on: Backend) {
@@ -315,8 +351,8 @@ mod tests {
         let (lost, fence) = (take().await, take().await);
         let superseded = |done| matches!(done, Err(StoreError::Superseded { job: "prune" }));
         assert!(superseded(store.prune_audit(u64::MAX, lost).await.map(drop)));
-        assert!(superseded(prune_old_changes(&store, u64::MAX, u64::MAX, lost).await));
+        assert!(superseded(store.prune_changes(u64::MAX, u64::MAX, lost).await.map(drop)));
         assert!(store.prune_audit(u64::MAX, fence).await.is_ok());
-        assert!(prune_old_changes(&store, u64::MAX, u64::MAX, fence).await.is_ok());
+        assert!(store.prune_changes(u64::MAX, u64::MAX, fence).await.is_ok());
     }
 }
