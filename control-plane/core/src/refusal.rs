@@ -251,6 +251,8 @@ refusals! {
     TuskyFailed => Unavailable, "TUSKY_FAILED",
     /// There is no room for more uploads.
     SpoolFull => ResourceExhausted, "UPLOADS_FULL",
+    /// The disk that holds the spool is full. Clients handle this like a full spool.
+    DiskFull => ResourceExhausted, "UPLOADS_FULL",
     /// There is no such upload, or not of this caller.
     NoUpload => NotFound, "UPLOAD_UNKNOWN",
     /// Its time is over.

@@ -112,6 +112,7 @@ impl From<SpoolError> for Refusal {
     fn from(error: SpoolError) -> Self {
         match error {
             SpoolError::Full => Self::SpoolFull,
+            SpoolError::DiskFull => Self::DiskFull,
             SpoolError::Superseded => Self::UploadBusy,
             SpoolError::Store(error) => error.into(),
             SpoolError::File(_) => {

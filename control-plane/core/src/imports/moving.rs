@@ -141,7 +141,7 @@ impl ImportWorker {
             match result {
                 Ok(file) => return Ok(FileImportResult::Copied(file.id)),
                 // Space is freed as publishers store files.
-                Err(refusal @ Refusal::SpoolFull) => {
+                Err(refusal @ (Refusal::SpoolFull | Refusal::DiskFull)) => {
                     self.record_state(import, TRANSFER_PHASE_STATE, &refusal.message()).await?;
                     sleep(SPOOL_FULL_DELAY).await;
                 }

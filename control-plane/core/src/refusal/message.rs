@@ -336,6 +336,11 @@ impl Refusal {
                  `wcdn files retry`; an operator can also raise uploads.max_spool"
                     .into()
             }
+            Self::DiskFull => {
+                "the control plane's disk for pending uploads is full; retry after an operator has freed disk \
+                 space or enlarged the volume"
+                    .into()
+            }
             Self::NoUpload => "upload not found; start a new upload".into(),
             Self::UploadExpired => "the upload expired after being idle for too long; start a new upload".into(),
             Self::UploadOffset { offset } => format!("the upload offset does not match the number of bytes received; resume the upload at byte {offset}"),

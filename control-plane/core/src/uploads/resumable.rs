@@ -302,7 +302,8 @@ impl UploadWriter {
                 Ok((Upload { spool, version: became, ..self.upload }, file))
             }
             Err(refusal)
-                if refusal.retry_after().is_some() || matches!(refusal, Refusal::SpoolFull) =>
+                if refusal.retry_after().is_some()
+                    || matches!(refusal, Refusal::SpoolFull | Refusal::DiskFull) =>
             {
                 self.release().await?;
                 Err(refusal)

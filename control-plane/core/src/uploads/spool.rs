@@ -42,9 +42,12 @@ enum SpoolBackend {
 /// An error from reading or writing the spool.
 #[derive(Debug, thiserror::Error)]
 pub enum SpoolError {
-    /// The spool or its disk is out of space.
+    /// The spool has reached `uploads.max_spool`.
     #[error("the upload spool is full")]
     Full,
+    /// The file system is out of space, or its quota is exceeded.
+    #[error("the disk that holds the upload spool is full")]
+    DiskFull,
     /// Another writer has taken over the upload.
     #[error("another request is now writing to this upload")]
     Superseded,
@@ -59,7 +62,7 @@ pub enum SpoolError {
 impl From<io::Error> for SpoolError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::Full,
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::DiskFull,
             _ => Self::File(error),
         }
     }

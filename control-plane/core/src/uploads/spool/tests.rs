@@ -11,6 +11,7 @@ use wcdn_store::uploads::Upload;
 use super::*;
 use crate::{
     fixtures::{begin, upload},
+    refusal::Refusal,
     testing::{Backend, TestStore, on_both},
 };
 
@@ -160,4 +161,14 @@ async fn uploads_leave_connections_to_others() {
     drop(purge.expect("there is a connection").unwrap());
     hanging.rollback().await.unwrap();
     assert!(uploads.await.into_iter().all(|added| added.is_ok()));
+}
+
+#[test]
+fn full_disk_is_not_reported_as_the_spool_limit() {
+    for kind in [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded] {
+        let refusal = Refusal::from(SpoolError::from(io::Error::from(kind)));
+        assert_eq!((refusal.reason(), refusal.code()), ("UPLOADS_FULL", Refusal::SpoolFull.code()));
+        let message = refusal.message();
+        assert!(message.contains("disk space") && !message.contains("max_spool"), "{message}");
+    }
 }
