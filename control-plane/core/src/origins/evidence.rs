@@ -62,12 +62,27 @@ const TIMELY: Duration = Duration::from_secs(300);
 /// Claims that are remembered.
 const MAX_RECENT: usize = 1_024;
 
-/// Wrong claims in a row after which a node is not believed, and for how long.
+/// Consecutive unconfirmed claims after which a node's claims are ignored for [`FIRST_BACKOFF`].
 const MAX_WRONG: u32 = 3;
+
+/// Initial backoff, which doubles with each further unconfirmed claim. It is short because an honest edge also has a burst of
+/// unconfirmed claims when an origin recovers before they are verified.
+const FIRST_BACKOFF: Duration = Duration::from_secs(60);
+
+/// Maximum backoff, and the time after which unconfirmed claims are forgotten.
 const DOUBTED: Duration = Duration::from_secs(3_600);
 
 /// Nodes that are remembered.
 const MAX_NODES: usize = 10_000;
+
+impl Repute {
+    /// Returns how long the node's claims are ignored after the last one that was verified.
+    fn backoff(&self) -> Duration {
+        self.wrong.checked_sub(MAX_WRONG).map_or(Duration::ZERO, |doublings| {
+            FIRST_BACKOFF.saturating_mul(2_u32.saturating_pow(doublings)).min(DOUBTED)
+        })
+    }
+}
 
 impl Evidence {
     /// What is to be done with a claim.
@@ -79,7 +94,7 @@ impl Evidence {
             return Hearing::Late;
         }
         let repute = self.nodes.get(&claim.node);
-        if repute.is_some_and(|node| node.wrong >= MAX_WRONG && now - node.heard < DOUBTED) {
+        if repute.is_some_and(|node| now - node.heard < node.backoff()) {
             return Hearing::Doubted;
         }
         let is_same = |(_, origin, blob): &(Instant, OriginName, BlobId)| {
@@ -88,7 +103,7 @@ impl Evidence {
         if self.recent.iter().any(is_same) { Hearing::Known } else { Hearing::Look }
     }
 
-    /// Notes what came of a claim. True if its node is not believed from now on.
+    /// Records the result of verifying a claim. Returns whether its node has reached the maximum backoff.
     pub(super) fn note(&mut self, claim: &Claim, finding: Finding, now: Instant) -> bool {
         self.recent.push_back((now, claim.origin.clone(), claim.blob));
         if self.recent.len() > MAX_RECENT {
@@ -112,7 +127,7 @@ impl Evidence {
             _ => 0,
         };
         repute.heard = now;
-        repute.wrong == MAX_WRONG
+        repute.backoff() == DOUBTED
     }
 }
 
@@ -142,11 +157,28 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn repeated_false_claims_distrust_the_reporter_for_an_hour() {
+    async fn reporter_is_not_blamed_for_corruption_that_has_ended() {
         let (mut evidence, now) = (Evidence::default(), Instant::now());
-        let told: Vec<bool> =
-            (1..=3).map(|n| evidence.note(&claim("n", "a", n), Finding::Honest, now)).collect();
-        assert_eq!(told, [false, false, true]);
+        for n in 1..=3 {
+            assert!(!evidence.note(&claim("n", "a", n), Finding::Honest, now));
+        }
+        assert_eq!(evidence.hear(&claim("n", "a", 4), now), Hearing::Doubted);
+        assert_eq!(evidence.hear(&claim("n", "a", 4), now + FIRST_BACKOFF), Hearing::Look);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn repeated_false_claims_distrust_the_reporter_for_an_hour() {
+        let (mut evidence, mut verified) = (Evidence::default(), Vec::new());
+        for minute in 0..=65 {
+            tokio::time::advance(Duration::from_secs(60)).await;
+            let (report, now) = (claim("n", "a", minute), Instant::now());
+            if evidence.hear(&report, now) == Hearing::Look {
+                assert_eq!(evidence.note(&report, Finding::Honest, now), minute == 65);
+                verified.push(minute);
+            }
+        }
+        assert_eq!(verified, [0, 1, 2, 3, 5, 9, 17, 33, 65]);
+        let now = Instant::now();
         assert_eq!(evidence.hear(&claim("n", "b", 9), now), Hearing::Doubted);
         assert_eq!(evidence.hear(&claim("m", "b", 9), now), Hearing::Look, "others are");
         let later = now + DOUBTED;

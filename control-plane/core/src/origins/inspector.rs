@@ -53,8 +53,9 @@ impl Inspector {
             tracing::warn!(
                 node,
                 region,
-                "an edge repeatedly reported corrupt data from origins that passed verification; ignoring its \
-                 reports for an hour; check the edge for faulty memory"
+                "for over an hour, an edge has reported corrupt data from origins that then passed verification; \
+                 ignoring its reports for an hour; if other edges report the same origins, check those origins, \
+                 and otherwise check this edge's memory and network"
             );
         }
         let (origin, blob) = (claim.origin.as_str(), claim.blob);
