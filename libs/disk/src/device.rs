@@ -12,6 +12,8 @@ use std::{
 use rustix::{fs::FallocateFlags, io::Errno};
 use tokio::time::Instant;
 
+#[cfg(test)]
+use crate::tests::simulator::{Io, intercept};
 use crate::{
     format::{BLOCK, blocks},
     health::Health,
@@ -140,6 +142,10 @@ impl Device {
 
     /// Fills an aligned buffer from an aligned offset.
     pub(crate) fn read_into(&self, buffer: &mut [u8], at: u64) -> io::Result<()> {
+        #[cfg(test)]
+        if intercept(Io::Read(buffer, at)) {
+            return Ok(());
+        }
         let started = Instant::now();
         self.health.run("read", || self.file.read_exact_at(buffer, at))?;
         self.health.record_read(started.elapsed());
@@ -156,12 +162,20 @@ impl Device {
 
     /// Writes an aligned buffer at an aligned offset.
     pub(crate) fn write(&self, buffer: &[u8], at: u64) -> io::Result<()> {
+        #[cfg(test)]
+        if intercept(Io::Write(buffer, at)) {
+            return Ok(());
+        }
         self.health.run("write", || self.file.write_all_at(buffer, at))?;
         self.health.written_bytes.add(buffer.len() as u64);
         Ok(())
     }
 
     pub(crate) fn sync(&self) -> io::Result<()> {
+        #[cfg(test)]
+        if intercept(Io::Sync) {
+            return Ok(());
+        }
         self.health.run("sync", || self.file.sync_data())
     }
 
@@ -173,6 +187,10 @@ impl Device {
         let whole = range.start.next_multiple_of(BLOCK)..range.end / BLOCK * BLOCK;
         self.overwrite(range.start..whole.start)?;
         self.overwrite(whole.end..range.end)?;
+        #[cfg(test)]
+        if intercept(Io::Zero(whole.clone())) {
+            return Ok(());
+        }
         if !self.health.run("erase", || Ok(self.deallocate(&whole)))? {
             let zeroes = Buffer::zeroed(1 << 20);
             for at in whole.clone().step_by(zeroes.len()) {

@@ -30,8 +30,11 @@
 //! - A table drops a record only after the zeroes are synced, so a scan cannot find a record that
 //!   the table omits. A scan zeroes everything that it does not accept.
 //! - Both superblock copies are saved before anything depends on either, and again at startup.
-//! - The writer calls [`Policy::is_removed`] before it appends a record, which covers removals up
-//!   to the checkpoint, and after it indexes the record, which covers concurrent removals.
+//! - The writer calls [`Policy::is_removed`] before it appends each record, with no checkpoint in
+//!   between, which covers removals up to the checkpoint. It calls it again after it indexes the
+//!   record, which covers concurrent removals.
+//! - An edge that is behind the checkpoint may not know all of those removals. Until it catches up,
+//!   the writer rejects tokens that are older than the checkpoint.
 //!
 //! A crash can bring back a record that was removed after the checkpoint. The edge must therefore
 //! pass its removals to the store again after a restart, before `applied` returns a position.
@@ -102,6 +105,16 @@ pub trait Policy: Send + Sync + 'static {
     /// Returns the position up to which every removal was passed to the store, or `None` until
     /// the edge has caught up with the event log.
     fn applied(&self) -> Option<Position>;
+    /// Returns whether the event log is confirmed to end before `checkpoint`. The confirmation must
+    /// be newer than `loaded_ago`, the time since the store read its superblock.
+    ///
+    /// The store calls this while [`Policy::applied`] is before the checkpoint, and discards all
+    /// records if it returns true. Otherwise the store keeps its records and its checkpoint, reads
+    /// miss, and writes with a token before the checkpoint are rejected.
+    fn is_rolled_back(&self, checkpoint: Position, loaded_ago: Duration) -> bool {
+        let _ = (checkpoint, loaded_ago);
+        true
+    }
     /// Returns whether the records of this ID must survive eviction.
     fn is_pinned(&self, id: &BlobId) -> bool;
     /// Reports that eviction could not keep a record of a pinned ID.

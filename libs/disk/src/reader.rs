@@ -131,6 +131,17 @@ pub(crate) fn run(shared: &Shared) {
     }
 }
 
+/// Serves one read on the calling thread.
+#[cfg(test)]
+pub(crate) fn read_now(
+    shared: &Shared,
+    scratch: &mut Buffer,
+    key: Key,
+    range: &Range<u64>,
+) -> Option<Chunk> {
+    serve(shared, scratch, Destination::Copy(Vec::new()), key, range)
+}
+
 enum Failure {
     /// The record is intact, but belongs to another ID with the same fingerprint.
     OtherKey,
@@ -149,7 +160,7 @@ fn serve(
 ) -> Option<Chunk> {
     let volume = shared.volume.get().filter(|_| shared.health.is_ready())?;
     let found = shared.catalog.lock().find(key, range)?;
-    // The writer is about to discard everything if the event log was rolled back.
+    // Either the edge lags, or the log was rolled back and the writer will discard everything.
     if shared.policy.applied().is_some_and(|applied| applied < found.checkpoint) {
         return None;
     }

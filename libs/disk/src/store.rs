@@ -57,19 +57,7 @@ impl Store {
     ///
     /// Fails only if a thread cannot start. [`Store::stats`] reports problems with the file.
     pub fn open(config: Config, policy: Arc<dyn Policy>) -> io::Result<Self> {
-        let health = Arc::new(Health::new(config.timeout));
-        let store = Self(Arc::new(Handle(Arc::new(Shared {
-            catalog: Mutex::new(Catalog::new(Geometry::new(config.size))),
-            writes: WriteQueue::new(&config, Arc::clone(&health)),
-            reads: ReadQueue::default(),
-            volume: OnceLock::new(),
-            is_closing: AtomicBool::new(false),
-            is_abandoned: AtomicBool::new(false),
-            stopped: watch::Sender::new(false),
-            config,
-            policy,
-            health,
-        }))));
+        let store = Self::without_threads(config, policy);
         let spawn = |name: &str, run: fn(&Shared)| {
             let shared = Arc::clone(&store.0.0);
             thread::Builder::new().name(name.into()).spawn(move || run(&shared)).map(drop)
@@ -252,6 +240,22 @@ impl Store {
         if timeout(shared.config.timeout, stopped.wait_for(|stopped| *stopped)).await.is_err() {
             tracing::warn!("the disk cache did not close within its timeout");
         }
+    }
+
+    pub(crate) fn without_threads(config: Config, policy: Arc<dyn Policy>) -> Self {
+        let health = Arc::new(Health::new(config.timeout));
+        Self(Arc::new(Handle(Arc::new(Shared {
+            catalog: Mutex::new(Catalog::new(Geometry::new(config.size))),
+            writes: WriteQueue::new(&config, Arc::clone(&health)),
+            reads: ReadQueue::default(),
+            volume: OnceLock::new(),
+            is_closing: AtomicBool::new(false),
+            is_abandoned: AtomicBool::new(false),
+            stopped: watch::Sender::new(false),
+            config,
+            policy,
+            health,
+        }))))
     }
 
     pub(crate) fn shared(&self) -> &Shared {

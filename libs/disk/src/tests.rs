@@ -2,8 +2,10 @@
 
 mod basics;
 mod capacity;
+mod crash_model;
 mod recovery;
 mod removals;
+pub(crate) mod simulator;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -27,6 +29,8 @@ const MIB: u64 = 1 << 20;
 #[derive(Default)]
 struct Edge {
     applied: Mutex<Option<Position>>,
+    /// Whether a position before the checkpoint means lag instead of a rollback.
+    is_lagging: Mutex<bool>,
     removed: Mutex<HashMap<BlobId, Position>>,
     pinned: Mutex<HashSet<BlobId>>,
     lost: Mutex<HashSet<BlobId>>,
@@ -42,6 +46,10 @@ impl Policy for Edge {
 
     fn applied(&self) -> Option<Position> {
         *self.applied.lock()
+    }
+
+    fn is_rolled_back(&self, _: Position, _: Duration) -> bool {
+        !*self.is_lagging.lock()
     }
 
     fn is_pinned(&self, id: &BlobId) -> bool {

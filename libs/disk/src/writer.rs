@@ -13,7 +13,7 @@ use std::{io, mem, ops::Range, sync::Arc, thread, time::Duration};
 use tokio::time::Instant;
 use wcdn_types::{BlobId, Position};
 
-pub(crate) use self::pins::PinQuota;
+pub(crate) use self::{load::load, pins::PinQuota};
 use crate::{
     State, WriteError,
     device::Buffer,
@@ -43,7 +43,7 @@ pub(crate) fn run(shared: &Shared) {
     let _guard = StopGuard(shared);
 
     let mut writer = loop {
-        let delay = match load::load(shared) {
+        let delay = match load(shared) {
             Ok(Some(writer)) => break writer,
             Ok(None) => {
                 if shared.health.set(State::Locked, None) {
@@ -95,10 +95,12 @@ struct Pending {
     original: Option<Entry>,
 }
 
-struct Writer<'a> {
+pub(crate) struct Writer<'a> {
     shared: &'a Shared,
     volume: &'a Volume,
     root: Superblock,
+    /// When the superblock was read.
+    loaded_at: Instant,
     max_records: u64,
     /// The written records of the head segment, in file order.
     table: Vec<Entry>,
@@ -119,6 +121,7 @@ impl<'a> Writer<'a> {
         shared: &'a Shared,
         volume: &'a Volume,
         root: Superblock,
+        loaded_at: Instant,
         table: Vec<Entry>,
         end: u64,
     ) -> Self {
@@ -128,6 +131,7 @@ impl<'a> Writer<'a> {
             shared,
             volume,
             root,
+            loaded_at,
             max_records,
             table,
             batch: cursor..cursor,
@@ -141,7 +145,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Handles at most one write and the maintenance that is due. Returns false after closing.
-    fn step(&mut self) -> io::Result<bool> {
+    pub(crate) fn step(&mut self) -> io::Result<bool> {
         let is_closing = self.shared.is_closing();
         let wait = if is_closing || self.root.zeroed < self.root.tail {
             Duration::ZERO
@@ -181,14 +185,9 @@ impl<'a> Writer<'a> {
     fn write(&mut self, job: &Arc<Job>) -> io::Result<Result<(), WriteError>> {
         let Shared { policy, catalog, writes, .. } = self.shared;
         let Job { key, token, .. } = **job;
-        if policy.is_removed(&key.id, token) {
-            return Ok(Err(WriteError::Removed));
+        if let Err(error) = self.check_token(&key.id, token) {
+            return Ok(Err(error));
         }
-        // Until the edge catches up, `is_removed` may miss removals that the checkpoint covers.
-        if token < self.root.checkpoint && policy.applied().is_none() {
-            return Ok(Err(WriteError::Unavailable));
-        }
-        catalog.lock().note_epoch(token.epoch);
         let mut missing = Vec::new();
         let mut offset = job.range.start;
         for (number, &len) in job.lengths.iter().enumerate() {
@@ -206,6 +205,11 @@ impl<'a> Writer<'a> {
         }
         for (number, offset, len) in missing {
             self.make_room(extent(len, job.metadata.len()))?;
+            // Making room can save a checkpoint past a removal of this content, or clear the store.
+            if let Err(error) = self.check_token(&key.id, token) {
+                return Ok(Err(error));
+            }
+            catalog.lock().note_epoch(token.epoch);
             let Some(body) = writes.chunk(job, number) else {
                 return Ok(Err(WriteError::Unavailable));
             };
@@ -221,6 +225,22 @@ impl<'a> Writer<'a> {
             }
         }
         Ok(Ok(()))
+    }
+
+    /// Checks that content fetched at `token` may be appended. The result is valid only until the
+    /// checkpoint moves.
+    fn check_token(&self, id: &BlobId, token: Position) -> Result<(), WriteError> {
+        let (policy, checkpoint) = (&self.shared.policy, self.root.checkpoint);
+        // Until the edge reaches the checkpoint, `is_removed` may miss removals that it covers.
+        // The position is read first, because the edge can catch up between the two calls.
+        let is_unknown = token < checkpoint && policy.applied().is_none_or(|at| at < checkpoint);
+        if policy.is_removed(id, token) {
+            Err(WriteError::Removed)
+        } else if is_unknown {
+            Err(WriteError::Unavailable)
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns whether the head segment can hold another record and its table entry.
@@ -241,7 +261,8 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    /// Adds a record to the batch. The caller has made room in the segment and in the batch.
+    /// Adds a record to the batch. The caller has made room in the segment and in the batch, and
+    /// has checked for a removal since the checkpoint last moved.
     fn append(&mut self, record: Record<'_>, body: &[u8], original: Option<Entry>) {
         if self.pending.is_empty() {
             self.batch_started = Instant::now();

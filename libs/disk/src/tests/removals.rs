@@ -126,3 +126,38 @@ async fn a_new_epoch_keeps_content_that_is_already_in_it() {
     let store = disk.restart(store).await;
     assert!(!has(&store, 1, 100).await && has(&store, 2, 100).await);
 }
+
+/// Returns a store with object 1 and a checkpoint at 10, whose edge restarted at position 5.
+async fn lagging_store(disk: &Disk) -> Store {
+    disk.apply(Some(at(10)));
+    let store = disk.open().await;
+    put(&store, [1], 100).await;
+    store.close().await;
+    *disk.edge.is_lagging.lock() = true;
+    disk.apply(Some(at(5)));
+    disk.open().await
+}
+
+#[tokio::test]
+async fn a_lagging_edge_keeps_its_records_and_its_checkpoint() {
+    let disk = Disk::new();
+    let store = lagging_store(&disk).await;
+    assert!(!has(&store, 1, 100).await);
+    assert_eq!(store.write_pinned(write(2, 1)).await, Err(WriteError::Unavailable));
+    let store = disk.restart(store).await;
+    assert_eq!(store.shared().catalog.lock().checkpoint, at(10));
+
+    disk.apply(Some(at(10)));
+    assert!(has(&store, 1, 100).await);
+    assert_eq!(store.write_pinned(write(2, 1)).await, Ok(()));
+}
+
+#[tokio::test]
+async fn a_rollback_that_is_confirmed_after_loading_discards_everything() {
+    let disk = Disk::new();
+    let store = lagging_store(&disk).await;
+    assert_eq!(store.stats().records, 1);
+    *disk.edge.is_lagging.lock() = false;
+    until(|| store.shared().catalog.lock().checkpoint == at(5)).await;
+    assert_eq!(disk.restart(store).await.stats().records, 0);
+}

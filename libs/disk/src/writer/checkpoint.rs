@@ -12,7 +12,7 @@ const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Writer<'_> {
     /// Makes removals durable and advances the checkpoint, if that is due or `is_forced`.
-    pub(super) fn checkpoint(&mut self, is_forced: bool) -> io::Result<()> {
+    pub(crate) fn checkpoint(&mut self, is_forced: bool) -> io::Result<()> {
         let catalog = &self.shared.catalog;
         // Every removal up to this position is already in the erase list, which is drained below.
         let applied = self.check_log();
@@ -45,9 +45,14 @@ impl Writer<'_> {
     }
 
     /// Returns the applied position, and clears the index if the event log was replaced or rolled
-    /// back since the checkpoint.
+    /// back since the checkpoint. Returns `None` while the edge only lags behind the checkpoint.
     pub(super) fn check_log(&mut self) -> Option<Position> {
         let (applied, checkpoint) = (self.shared.applied()?, self.root.checkpoint);
+        if applied < checkpoint
+            && !self.shared.policy.is_rolled_back(checkpoint, self.loaded_at.elapsed())
+        {
+            return None;
+        }
         let mut catalog = self.shared.catalog.lock();
         let records = catalog.index.records();
         if applied < checkpoint {

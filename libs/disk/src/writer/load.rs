@@ -1,10 +1,10 @@
 //! Startup: opens or formats the file, and builds the index from the segment tables.
 
-use std::{io, time::Duration};
+use std::io;
 
 use tokio::time::Instant;
 
-use super::{LINGER, Writer, pause, save};
+use super::{Writer, save};
 use crate::{
     MIN_SIZE, State,
     catalog::erasure,
@@ -15,31 +15,22 @@ use crate::{
     store::Shared,
 };
 
-/// How long a process that takes the file over may need to reach its predecessor's checkpoint.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(10);
-
 /// Number of segment tables that are read twice, first to size the index. It bounds the extra I/O.
 const MAX_COUNTED_TABLES: usize = 1024;
 
 /// Loads the file. Returns `None` if another process has locked it.
-pub(super) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
+pub(crate) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
     let (config, started) = (&shared.config, Instant::now());
     if !(MIN_SIZE..=MAX_SIZE).contains(&config.size) {
         let message = format!("the size is {} bytes, but must be 16 MiB to 64 TiB", config.size);
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
     }
     let Some(device) = Device::open(&config.directory, &shared.health)? else { return Ok(None) };
-    let is_handover = shared.health.state() == State::Locked;
-    if is_handover {
+    if shared.health.state() == State::Locked {
         shared.health.set(State::Loading, None);
     }
     let mut root = open_or_format(&device, config.size)?;
-    // The previous process may have been a few events ahead, which is not a rollback of the log.
-    while is_handover
-        && shared.policy.applied().is_some_and(|applied| applied < root.checkpoint)
-        && started.elapsed() < HANDOVER_TIMEOUT
-        && pause(shared, LINGER)
-    {}
+    let loaded_at = Instant::now();
     let direct_io = device.enable_direct_io()?;
     let volume = Volume { device, geometry: Geometry::new(config.size), key: root.key };
 
@@ -67,8 +58,8 @@ pub(super) fn load(shared: &Shared) -> io::Result<Option<Writer<'_>>> {
     let (records, elapsed) = (index.records(), started.elapsed());
     tracing::info!(records, direct_io, ?elapsed, "loaded the disk cache index");
     shared.catalog.lock().install(index, erasures, &root);
-    let mut writer =
-        Writer::new(shared, shared.volume.get_or_init(|| volume), root, head_table, end);
+    let volume = shared.volume.get_or_init(|| volume);
+    let mut writer = Writer::new(shared, volume, root, loaded_at, head_table, end);
     // Lookups must not see the content of a replaced event log, even briefly.
     writer.check_log();
     Ok(Some(writer))
