@@ -51,6 +51,7 @@ pub struct EdgeBrain {
     next_want: Time,
     next_ack: Time,
     is_ack_due: bool,
+    keeps_every_event: bool,
     /// Whoever sent frames without being a member yet: an issuer that membership has not told of.
     stranger: Option<SocketAddr>,
     /// The encoded frame of the highest position that was opened.
@@ -79,6 +80,7 @@ impl EdgeBrain {
             next_want: now,
             next_ack: now,
             is_ack_due: false,
+            keeps_every_event: false,
             stranger: None,
             newest: None,
             // 2 MB/s of repairs for others, and a burst of 32 full answers.
@@ -88,6 +90,12 @@ impl EdgeBrain {
             settings,
             rng,
         }
+    }
+
+    /// Sets whether every event is confirmed only after [`Input::Kept`]. Blocks and unblocks always are.
+    #[must_use]
+    pub fn keeping_every_event(self, keeps_every_event: bool) -> Self {
+        Self { keeps_every_event, ..self }
     }
 
     /// Every event up to here is applied, and what it blocked is kept.
@@ -191,8 +199,10 @@ impl EdgeBrain {
             has_duplicate |= self.take_frame(encoded, out);
         }
         let is_peer = self.peers.iter().any(|p| p.address == from && p.role == Role::Edge);
+        // Acks are rate limited, so one that is sent during a sync would delay the one that follows it.
+        let is_syncing = self.keeps_every_event && self.progress.is_keeping();
         // A duplicate from an issuer says that an ack was lost.
-        if self.counts.applied > before || (has_duplicate && !is_peer) {
+        if !is_syncing && (self.counts.applied > before || (has_duplicate && !is_peer)) {
             self.is_ack_due = true;
         }
         self.note_stranger(from);
@@ -218,7 +228,7 @@ impl EdgeBrain {
             return false;
         };
         self.progress.vouch(frame.last());
-        self.progress.apply(range, must_be_kept(&frame));
+        self.progress.apply(range, self.keeps_every_event || must_be_kept(&frame));
         self.ring.insert(&frame);
         if self.newest.as_ref().is_none_or(|(position, _)| *position < frame.last()) {
             self.newest = Some((frame.last(), Bytes::copy_from_slice(frame.encoded())));
@@ -333,8 +343,7 @@ impl EdgeBrain {
     }
 }
 
-/// What is withheld is withheld after a crash, too. What was removed need not be kept: a node that
-/// starts believes nothing that it held before.
+/// Returns whether a frame blocks or unblocks content.
 fn must_be_kept(frame: &Frame) -> bool {
     frame.events().iter().any(|(_, change)| matches!(change, Change::Block(_) | Change::Unblock(_)))
 }

@@ -14,9 +14,13 @@ pub trait Sink: Send + Sync + 'static {
     /// that was fetched under a lower one unproven; those of a lower epoch are not given.
     fn apply(&self, events: &Events);
 
-    /// Returns once whatever was blocked or unblocked by events that were applied before this call is
-    /// so through a crash, too. Until then their positions are not told to anybody, and everything
-    /// else goes on. One that keeps nothing has nothing to do.
+    /// Returns whether every event waits for [`Self::keep`]. Otherwise only blocks and unblocks do.
+    fn keeps_every_event(&self) -> bool {
+        false
+    }
+
+    /// Returns once the events that were applied before this call would survive a crash. Until then,
+    /// their positions are not confirmed, but later events are still applied.
     ///
     /// # Cancel safety
     /// It is dropped at shutdown.

@@ -130,7 +130,8 @@ impl EdgePlane {
         let notes = settings.notes.clone();
         let rng = StdRng::from_rng(&mut rand::rng());
         let driver = Driver {
-            brain: EdgeBrain::new(settings.brain(), rng, clock::now()),
+            brain: EdgeBrain::new(settings.brain(), rng, clock::now())
+                .keeping_every_event(sink.keeps_every_event()),
             wiring,
             sink,
             catchup,
@@ -238,7 +239,7 @@ impl<S: Sink, C: Catchup> Driver<S, C> {
                         Ok(Some(())) => self.take(Input::Kept).await,
                         Ok(None) => {}
                         Err(error) => {
-                            error!(%error, "cannot persist the block list");
+                            error!(%error, "cannot save events to disk");
                             return;
                         }
                     }

@@ -108,6 +108,11 @@ impl Progress {
         }
     }
 
+    /// Returns whether any applied event is waiting for the disk.
+    pub(super) fn is_keeping(&self) -> bool {
+        self.keeping.before().is_some()
+    }
+
     /// Whether the disk is to be asked to keep what was applied.
     pub(super) fn begin_keeping(&mut self) -> bool {
         self.keeping.begin()

@@ -397,3 +397,18 @@ fn traffic_to_an_unknown_address_is_limited() {
     assert_eq!(answers(77), 64);
     assert!(answers(NEIGHBOUR) >= 100);
 }
+
+#[test]
+fn an_edge_with_a_journal_applies_at_once_and_acks_each_group_after_its_sync() {
+    let mut edge = Edge(Edge::begun(at(1, 0)).0.keeping_every_event(true));
+    for seq in 1..=3 {
+        let actions = edge.push(&[frame(1, seq)], ms(100));
+        assert_eq!((applies(&actions), sends(&actions, is_ack)), (1, vec![]));
+    }
+    assert_eq!(edge.0.applied(), at(1, 0));
+    for (now, confirmed) in [(101, 1), (110, 3)] {
+        let actions = edge.0.handle(Input::Kept, ms(now));
+        assert_eq!(sends(&actions, is_ack), ISSUERS.map(address));
+        assert_eq!(edge.0.applied(), at(1, confirmed));
+    }
+}
