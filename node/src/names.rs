@@ -166,7 +166,7 @@ impl NameCache {
             let leads_to = match leads_to {
                 None => None,
                 Some(NameTarget::File(file)) => Some(Arc::new(FileVersion::from(file))),
-                Some(NameTarget::ChangedVault) => {
+                Some(NameTarget::ChangedVault | NameTarget::Route(_)) => {
                     self.files.invalidate(key, at);
                     changed.insert(*key);
                     continue;

@@ -101,6 +101,7 @@ impl Doctor {
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));
+        checks.extend(edges.tested.iter().filter_map(fleet::check_sites));
         checks.extend(urls.checks);
         checks.extend(fleet::check_clocks(&edges.tested, database));
         checks.extend(certificates::check(

@@ -5,13 +5,14 @@ pub mod ops;
 
 use std::{sync::Arc, time::Duration};
 
+use futures_util::future::join_all;
 use moka::sync::Cache;
 use tokio::{
     sync::OnceCell,
     time::{Instant, timeout},
 };
 use wcdn_config as config;
-use wcdn_proto::pb::edge::v1::GetManifestResponse;
+use wcdn_proto::pb::edge::v1::{Ask, GetManifestResponse};
 
 use crate::{
     committee::CommitteeTracker,
@@ -59,6 +60,20 @@ impl SiteHosting {
 
     fn has_live_edges(&self) -> bool {
         self.nodes.tracker.lock().nodes(Instant::now()).iter().any(|node| node.state == State::Live)
+    }
+
+    /// Makes the connected edges load manifests, and waits until they have finished, or until the timeout.
+    async fn load_on_edges(&self, load_manifests: Vec<String>) {
+        let request = Ask { load_manifests, ..Ask::default() };
+        let mut nodes = self.nodes.tracker.lock().nodes(Instant::now());
+        nodes.retain(|node| node.state == State::Live);
+        let sessions = &self.nodes.sessions;
+        let loads: Vec<_> = nodes
+            .iter()
+            .map(|node| sessions.request(&node.who.node, request.clone(), ANNOUNCEMENT_TIMEOUT))
+            .collect();
+        // An edge that fails loads the manifests when it receives the route.
+        join_all(loads).await;
     }
 
     /// Waits until the receipt of a change is settled, or until the timeout.

@@ -22,6 +22,7 @@ use wcdn_proto::pb::{
     admin::v1::admin_service_server::AdminServiceServer,
     edge::v1::{
         edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
+        route_service_server::RouteServiceServer,
     },
 };
 
@@ -65,6 +66,7 @@ pub async fn serve(
     let most = usize::try_from(limits.max_message.bytes()).unwrap_or(usize::MAX);
     let edge = EdgeServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let hosting = HostingServiceServer::new(GrpcHandlers(Arc::clone(&services)));
+    let routes = RouteServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let v1 = reflection().build_v1().expect("the descriptors are those of this build");
     let v1alpha = reflection().build_v1alpha().expect("they are the same");
@@ -80,6 +82,7 @@ pub async fn serve(
     let router = server
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
         .add_service(hosting.max_decoding_message_size(MAX_EDGE))
+        .add_service(routes.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip))
         .add_service(v1.accept_compressed(Gzip))
         .add_service(v1alpha.accept_compressed(Gzip));

@@ -3,7 +3,7 @@
 //! - `deploys`: creating, listing and deleting deploys
 //! - `content`: which files of the vault a deploy uses, and their state
 //! - `publish`: switching the live deploy
-//! - `manifests`: what edges load
+//! - `routes`, `manifests`: what edges load
 //! - `invalidate`: telling edges to load it again
 //! - `retention`: removing old deploys and their content
 
@@ -14,6 +14,7 @@ pub mod manifests;
 pub mod model;
 mod publish;
 mod retention;
+pub(crate) mod routes;
 
 use serde_json::{Value, json};
 use sqlx::AnyConnection;

@@ -10,7 +10,9 @@ use std::{fmt, str::FromStr};
 use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use bytes::Bytes;
 use prost::Message as _;
-use wcdn_types::{Change, Events, InvalidEvents, Position, Purge, pb::event::v1 as event};
+use wcdn_types::{
+    Change, Events, InvalidEvents, Name, NameTarget, Position, Purge, pb::event::v1 as event,
+};
 
 /// The most bytes of a frame: with the seal and its envelope it fits a datagram of 1,200.
 pub const MAX_FRAME: usize = 1_100;
@@ -291,11 +293,30 @@ pub fn split(change: Change) -> Vec<Change> {
         Change::Certified(blobs) => {
             blobs.chunks(MAX_CERTIFIED).map(|blobs| Change::Certified(blobs.to_vec())).collect()
         }
-        Change::Names(names) => {
-            names.chunks(MAX_NAMES).map(|names| Change::Names(names.to_vec())).collect()
-        }
+        Change::Names(names) => split_names(names).into_iter().map(Change::Names).collect(),
         whole => vec![whole],
     }
+}
+
+/// Groups names by size, because the route of a site can be as large as several file names.
+fn split_names(names: Vec<Name>) -> Vec<Vec<Name>> {
+    const BYTES_PER_NAME: usize = 165;
+    let (mut groups, mut free) = (Vec::<Vec<Name>>::new(), 0);
+    for name in names {
+        let bytes = match name.leads_to {
+            Some(NameTarget::Route(_)) => name.to_wire().encoded_len().max(BYTES_PER_NAME),
+            _ => BYTES_PER_NAME,
+        };
+        match groups.last_mut() {
+            Some(group) if bytes <= free => group.push(name),
+            _ => {
+                groups.push(vec![name]);
+                free = MAX_NAMES * BYTES_PER_NAME;
+            }
+        }
+        free = free.saturating_sub(bytes);
+    }
+    groups
 }
 
 fn lease(nonce: u64, head: Position) -> Vec<u8> {

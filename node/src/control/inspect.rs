@@ -49,7 +49,7 @@ impl Inspector {
     }
 
     /// The answer to a question.
-    pub async fn answer(&self, Ask { id, content, self_test, read_rules }: Ask) -> Answer {
+    pub async fn answer(&self, Ask { id, content, self_test, read_rules, .. }: Ask) -> Answer {
         if let Some(edge) = self.edge.as_ref().filter(|_| read_rules)
             && let Ok(content) = ContentId::try_from(&content[..])
         {

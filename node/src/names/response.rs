@@ -39,7 +39,7 @@ impl LookupResponse {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
             let file = leads_to.and_then(|leads_to| match leads_to {
                 NameTarget::File(file) => Some(Arc::new(FileVersion::from(&file))),
-                NameTarget::ChangedVault => None,
+                NameTarget::ChangedVault | NameTarget::Route(_) => None,
             });
             Some((key, file))
         };

@@ -75,7 +75,7 @@ pub use moment::{InvalidMoment, parse_time_ms};
 pub use name::{InvalidName, NodeId, OriginName, Region};
 #[allow(deprecated)]
 pub use named::LeadsTo;
-pub use named::{Name, NameKey, NameTarget, NamedFile, normalize_nfc};
+pub use named::{ChangedRoute, Name, NameKey, NameTarget, NamedFile, normalize_nfc};
 pub use object::{InvalidObjectId, ObjectId};
 pub use patch::{InvalidPatchId, QuiltPatchId};
 pub use position::Position;

@@ -2,11 +2,15 @@
 
 use std::{borrow::Cow, fmt};
 
+use prost::Message as _;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
 use crate::{
     ContentId, InvalidEvents,
-    pb::event::v1::{self as event, name::LeadsTo as Wire},
+    pb::{
+        edge::v1::NamedVault,
+        event::v1::{self as event, name::LeadsTo as Wire},
+    },
 };
 
 /// The lookup key of a name. It is a hash, so that names are not readable in transit and all keys have the same size.
@@ -29,6 +33,34 @@ pub enum NameTarget {
     File(NamedFile),
     /// A vault that was changed or replaced, and must be looked up again.
     ChangedVault,
+    /// A changed host name of a site. Older edges read it as [`Self::ChangedVault`].
+    Route(ChangedRoute),
+}
+
+/// A change to the route of a site's host name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangedRoute {
+    /// The host's lookup name.
+    pub name: String,
+    encoded: Vec<u8>,
+}
+
+impl ChangedRoute {
+    /// Creates a change. Without `route`, edges request the route from a control plane.
+    pub fn new(name: String, route: Option<&NamedVault>) -> Self {
+        Self { name, encoded: route.map(NamedVault::encode_to_vec).unwrap_or_default() }
+    }
+
+    /// Returns the new route, if the change includes it.
+    pub fn route(&self) -> Option<NamedVault> {
+        NamedVault::decode(&self.encoded[..]).ok().filter(|vault| vault.route.is_some())
+    }
+}
+
+impl From<ChangedRoute> for Name {
+    fn from(change: ChangedRoute) -> Self {
+        Self { key: NameKey::of_vault(&change.name), leads_to: Some(NameTarget::Route(change)) }
+    }
 }
 
 /// Deprecated. This is a re-export because variants cannot be imported through a type alias.
@@ -125,7 +157,11 @@ impl Name {
                     _ => String::new(),
                 },
             }),
-            NameTarget::ChangedVault => Wire::Vault(event::ChangedVault {}),
+            NameTarget::ChangedVault => Wire::Vault(event::ChangedVault::default()),
+            NameTarget::Route(ChangedRoute { name, encoded }) => Wire::Vault(event::ChangedVault {
+                route_name: name.clone(),
+                route: encoded.clone().into(),
+            }),
         });
         event::Name { key: self.key.0.to_vec().into(), leads_to }
     }
@@ -137,7 +173,13 @@ impl Name {
     pub fn from_wire(wire: &event::Name) -> Result<Self, InvalidEvents> {
         let leads_to = match &wire.leads_to {
             None => None,
-            Some(Wire::Vault(event::ChangedVault {})) => Some(NameTarget::ChangedVault),
+            Some(Wire::Vault(vault)) if vault.route_name.is_empty() => {
+                Some(NameTarget::ChangedVault)
+            }
+            Some(Wire::Vault(vault)) => Some(NameTarget::Route(ChangedRoute {
+                name: vault.route_name.clone(),
+                encoded: vault.route.to_vec(),
+            })),
             Some(Wire::File(file)) => Some(NameTarget::File(NamedFile {
                 content: ContentId::try_from(&file.content[..])?,
                 file: file.file.as_str().into(),

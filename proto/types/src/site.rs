@@ -3,6 +3,15 @@
 /// The name whose change announces a new list of custom domains or certificates.
 pub const HOSTS_LOOKUP_NAME: &str = "/";
 
+/// Maximum number of names in one `ListRoutes` request.
+pub const MAX_ROUTE_NAMES: usize = 200;
+
+/// Returns whether every edge holds the route of a lookup name. Routes of single deploys are looked up on demand.
+pub fn is_replicated(lookup_name: &str) -> bool {
+    let host = lookup_name.strip_prefix('/').unwrap_or_default();
+    !host.is_empty() && (host.contains(['.', '@']) || !host.contains("--"))
+}
+
 /// Returns the vault name that resolves to a site's route.
 ///
 /// `host` is a whole custom domain, or the label in front of the sites domain: `SITE` or `DEPLOY--SITE`.

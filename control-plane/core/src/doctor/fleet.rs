@@ -187,6 +187,15 @@ pub(super) fn check_disk_cache(edge: &TestedEdge) -> Option<Check> {
     })
 }
 
+/// Warns about an edge that could not serve every site without a control plane.
+pub(super) fn check_sites(edge: &TestedEdge) -> Option<Check> {
+    let problem = Some(&edge.result.sites_problem).filter(|problem| !problem.is_empty())?;
+    Some(CheckBuilder::new("edge-sites", &edge.registration.node).warn(
+        problem.clone(),
+        "This edge needs a control plane to serve some sites. If this persists, check the edge's log.",
+    ))
+}
+
 /// Warns about edges that act as an open proxy for all of Walrus.
 pub(super) fn check_open_proxy(edges: &[TestedEdge]) -> Option<Check> {
     let subject = CheckBuilder::new("exposure", "");

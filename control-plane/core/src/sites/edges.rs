@@ -2,7 +2,11 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::{pb::edge::v1 as edge, walrus_site::subdomain_of_lookup_name};
+use wcdn_proto::{
+    pb::edge::v1 as edge,
+    site::{self, MAX_ROUTE_NAMES},
+    walrus_site::subdomain_of_lookup_name,
+};
 use wcdn_store::{
     Store, StoreError, sites::manifests::Manifest, walrus_sites::model::MANIFEST_ID_PREFIX,
 };
@@ -40,29 +44,35 @@ pub(crate) async fn lookup_host(
 
 /// Resolves a custom domain, `SITE` or `DEPLOY--SITE` to the deploy that it serves.
 async fn resolve_host(store: &Store, host: &str) -> Result<Option<edge::NamedVault>, StoreError> {
-    let (name, deploy) = match host.split_once("--") {
-        _ if host.contains('.') => (store.site_of_host(host).await?.unwrap_or_default(), None),
-        Some((deploy, name)) => (name.to_owned(), Some(deploy)),
-        None => (host.to_owned(), None),
+    let Some((deploy, name)) = host.split_once("--").filter(|_| !host.contains('.')) else {
+        return Ok(store.live_routes(Some(&[site::lookup_name(host)])).await?.into_values().next());
     };
-    let Some(site) = store.site(&name).await? else { return Ok(None) };
-    let route = match deploy {
-        None => site.live_route(),
-        Some(id) => {
-            let published = store.deploy(&site, id).await?.filter(|deploy| deploy.is_published);
-            published.map(|deploy| site.deploy_route(&deploy.id))
-        }
-    };
-    // The vault's access mode applies to its named URLs only. A site is public.
-    Ok(route.map(|route| edge::NamedVault {
-        id: site.vault.id.to_string(),
-        access: edge::Access::Public.into(),
-        max_age_s: site.vault.settings.max_age_s,
-        site: true,
-        link_keys: Vec::new(),
-        compress: true,
-        route: Some(route),
-    }))
+    let Some(site) = store.site(name).await? else { return Ok(None) };
+    let published = store.deploy(&site, deploy).await?.filter(|deploy| deploy.is_published);
+    Ok(published.map(|deploy| site.deploy_settings(&deploy.id)))
+}
+
+/// Returns the routes that every edge holds, or the requested ones among them.
+///
+/// # Errors
+/// [`Refusal::Invalid`], and database errors.
+pub async fn list_routes(
+    records: &Records,
+    walrus_sites: &WalrusSites,
+    request: edge::ListRoutesRequest,
+) -> Result<edge::ListRoutesResponse, Refusal> {
+    let (store, names) = (&records.store, request.names);
+    if names.len() > MAX_ROUTE_NAMES || names.iter().any(|name| name.contains('\0')) {
+        let problem = format!("must contain at most {MAX_ROUTE_NAMES} valid lookup names");
+        return Err(Refusal::invalid("names", problem));
+    }
+    // Take the position before reading the database, so that no later event is older than the response.
+    let position = Some(records.log.state().read().position().into());
+    let selected = (!names.is_empty()).then_some(&names[..]);
+    let mut routes = Vec::from_iter(store.in_time(store.live_routes(selected)).await?);
+    routes.extend(Box::pin(walrus_sites.stored_routes(selected)).await?);
+    let to_wire = |(name, vault)| edge::HostRoute { name, vault: Some(vault) };
+    Ok(edge::ListRoutesResponse { position, routes: routes.into_iter().map(to_wire).collect() })
 }
 
 /// Returns the pages of a manifest. Concurrent requests share one database query.

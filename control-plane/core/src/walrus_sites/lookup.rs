@@ -11,6 +11,7 @@ use tokio::{
 use wcdn_proto::{
     ObjectId,
     pb::edge::v1::{self as edge, WalrusSiteManifest, WalrusSiteProblem as Problem},
+    site,
     walrus_site::{self, WalrusSiteName},
 };
 use wcdn_store::{
@@ -75,23 +76,61 @@ impl WalrusSites {
         &self,
         vault: &str,
     ) -> Result<Option<Result<edge::NamedVault, Problem>>, StoreError> {
-        let key = if let Some(subdomain) = walrus_site::subdomain_of_lookup_name(vault) {
-            match WalrusSiteName::from_subdomain(subdomain) {
-                Some(name) => (name, AllowList::Apply),
-                None => return Ok(Some(Err(Problem::NameNotFound))),
-            }
-        } else if let Some(host) = vault.strip_prefix('/').filter(|host| host.contains('.'))
-            && let Some(id) = self.store.in_time(self.store.walrus_site_of_host(host)).await?
-        {
-            (WalrusSiteName::Object(id), AllowList::Ignore)
-        } else {
-            return Ok(None);
+        let Some(key) = self.parse_lookup_name(vault).await? else {
+            return Ok(
+                walrus_site::subdomain_of_lookup_name(vault).map(|_| Err(Problem::NameNotFound))
+            );
         };
         match self.find_or_discover(key).await {
             Ok(route) => Ok(Some(Ok(self.named_vault(route)))),
             Err(SiteError::Store(error)) => Err(error),
             Err(error) => Ok(Some(Err(problem_for_edges(&error)))),
         }
+    }
+
+    /// Returns the routes of stored sites by lookup name: those of `names`, or all. Does not count as a use.
+    pub(crate) async fn stored_routes(
+        &self,
+        names: Option<&[String]>,
+    ) -> Result<Vec<(String, edge::NamedVault)>, StoreError> {
+        let names = match names {
+            _ if self.chain.is_none() => Vec::new(),
+            Some(names) => names.to_vec(),
+            None => self.store.in_time(self.stored_lookup_names()).await?,
+        };
+        let mut routes = Vec::new();
+        for name in names {
+            let Some((site, allow_list)) = self.parse_lookup_name(&name).await? else { continue };
+            match self.find_route(&site, allow_list).await {
+                Ok(Some(route)) => routes.push((name, self.named_vault(route))),
+                Err(SiteError::Store(error)) => return Err(error),
+                Ok(None) | Err(_) => {}
+            }
+        }
+        Ok(routes)
+    }
+
+    async fn stored_lookup_names(&self) -> Result<Vec<String>, StoreError> {
+        let hosts = self.store.verified_hosts().await?;
+        let (sites, mappings) = self.store.watched_walrus_sites().await?;
+        let domains =
+            hosts.iter().filter(|it| it.walrus_site).map(|it| site::lookup_name(&it.host));
+        let objects = sites.iter().map(|site| WalrusSiteName::Object(site.id));
+        let names = objects.chain(mappings.into_iter().map(|mapping| mapping.name));
+        Ok(domains.chain(names.map(|name| walrus_site::lookup_name(&name.subdomain()))).collect())
+    }
+
+    async fn parse_lookup_name(&self, name: &str) -> Result<Option<Key>, StoreError> {
+        if let Some(subdomain) = walrus_site::subdomain_of_lookup_name(name) {
+            return Ok(
+                WalrusSiteName::from_subdomain(subdomain).map(|name| (name, AllowList::Apply))
+            );
+        }
+        let Some(host) = name.strip_prefix('/').filter(|host| host.contains('.')) else {
+            return Ok(None);
+        };
+        let id = self.store.in_time(self.store.walrus_site_of_host(host)).await?;
+        Ok(id.map(|id| (WalrusSiteName::Object(id), AllowList::Ignore)))
     }
 
     async fn find_or_discover(&self, key: Key) -> Result<StoredRoute, SiteError> {

@@ -6,7 +6,9 @@ use futures_util::{
 };
 use tonic::{Request, Status};
 use wcdn_core::{domains, sites};
-use wcdn_proto::pb::edge::v1::{self as edge, hosting_service_server::HostingService};
+use wcdn_proto::pb::edge::v1::{
+    self as edge, hosting_service_server::HostingService, route_service_server::RouteService,
+};
 
 use crate::server::{
     admit,
@@ -71,5 +73,18 @@ impl HostingService for GrpcHandlers {
         admit::edge(&request)?;
         let checked = self.0.walrus_sites.check_freshness(request.into_inner());
         to_grpc_response(&self.0.metrics, checked.await)
+    }
+}
+
+#[tonic::async_trait]
+impl RouteService for GrpcHandlers {
+    async fn list_routes(
+        &self,
+        request: Request<edge::ListRoutesRequest>,
+    ) -> GrpcResult<edge::ListRoutesResponse> {
+        admit::edge(&request)?;
+        let found =
+            sites::edges::list_routes(&self.0.records, &self.0.walrus_sites, request.into_inner());
+        to_grpc_response(&self.0.metrics, found.await)
     }
 }

@@ -16,6 +16,7 @@ use wcdn_core::{
 };
 use wcdn_proto::pb::edge::v1::{
     edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
+    route_service_server::RouteServiceServer,
 };
 
 use super::{admit, handlers::GrpcHandlers, response::refusal_to_status};
@@ -87,6 +88,7 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
         let caller = admit::recognise_operator(services, head).await?;
         head.extensions.insert(caller);
     } else if service == EdgeServiceServer::<GrpcHandlers>::NAME
+        || service == RouteServiceServer::<GrpcHandlers>::NAME
         || service == HostingServiceServer::<GrpcHandlers>::NAME
     {
         let member = admit::recognise_edge(&services.access, head)?;

@@ -20,7 +20,7 @@ use crate::{
     ROWS, Store, StoreError, Tx, base32,
     db::{row::from_row, statement::Statement, states::with_states},
     number,
-    sites::invalidate,
+    sites::{invalidate, routes},
     vaults::model::VaultId,
 };
 
@@ -192,11 +192,8 @@ pub(crate) async fn dequeue_names_up_to(
     let dequeued: BTreeSet<VaultAndName> = dequeued.into_iter().collect();
     let (vaults, files): (Vec<VaultAndName>, Vec<VaultAndName>) =
         dequeued.into_iter().partition(|(_, name)| name.is_empty());
-    // Edges may have looked the name up in either Unicode form.
-    let vault_names = vaults.iter().flat_map(|(text, _)| [normalize_nfc(text), text.into()]);
-    let keys: BTreeSet<NameKey> = vault_names.map(|text| NameKey::of_vault(&text)).collect();
-    let changed = |key| Name { key, leads_to: Some(NameTarget::ChangedVault) };
-    let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
+    let vaults: Vec<String> = vaults.into_iter().map(|(text, _)| text).collect();
+    let mut names = routes::events_for_vaults(tx, vaults).await?;
     // This statement runs after the dequeue, so it sees everything that was committed with those rows.
     names.extend(resolve_name_targets(tx, files).await?);
     Ok(names)

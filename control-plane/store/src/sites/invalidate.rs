@@ -1,12 +1,13 @@
 //! Invalidation of the routes and manifests that edges have cached.
 //!
-//! An event for the site's vault ID makes edges look up the routes of all its host names again. A route names its manifests by tags,
+//! An event for the site's vault ID replaces the routes of all its host names. A route names its manifests by tags,
 //! so edges reload a manifest only if its tag was replaced.
 
 use std::collections::BTreeSet;
 
-use wcdn_proto::{Name, NameKey, NameTarget};
+use wcdn_proto::Name;
 
+use super::routes;
 use crate::{ROWS, StoreError, Tx, base32, db::statement::Statement};
 
 pub(super) fn new_tag() -> String {
@@ -33,7 +34,7 @@ pub(crate) async fn for_changed_files(
             let mut select = Statement::new(
                 tx,
                 "SELECT p.id FROM deploy_files d CROSS JOIN deploys p WHERE p.id = d.deploy \
-                 AND p.published_at_ms + p.fallback_until_ms > 0 AND p.vault = ",
+                 AND p.published_at_ms + p.fallback_since_ms > 0 AND p.vault = ",
             );
             select.bind(vault.clone()).push(" AND d.name IN ");
             select.list(files.iter().filter(|it| it.0 == vault).map(|it| it.1.clone()));
@@ -48,9 +49,5 @@ pub(crate) async fn for_changed_files(
             sqlx::query("UPDATE sites SET content_tag = $1, fallback_tag = $1 WHERE vault = $2");
         update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;
     }
-    let event = |vault: &String| Name {
-        key: NameKey::of_vault(vault),
-        leads_to: Some(NameTarget::ChangedVault),
-    };
-    Ok(changed.iter().map(event).collect())
+    routes::events_for_vaults(tx, changed).await
 }

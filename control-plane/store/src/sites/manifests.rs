@@ -1,16 +1,10 @@
-//! The manifests that edges load, and their IDs.
+//! The manifests that edges load.
 
 use std::collections::BTreeMap;
 
-use wcdn_proto::pb::{
-    edge::v1::{ManifestFile, SiteRoute},
-    event::v1::NamedFile,
-};
+use wcdn_proto::pb::{edge::v1::ManifestFile, event::v1::NamedFile};
 
-use super::{
-    content::from_deploy_content,
-    model::{MAX_DEPLOY_FILES, Site},
-};
+use super::{content::from_deploy_content, model::MAX_DEPLOY_FILES, routes::FALLBACK_SUFFIX};
 use crate::{
     Store, StoreError, Tx,
     db::{row::from_row, states::with_states},
@@ -18,10 +12,7 @@ use crate::{
 };
 
 /// Maximum number of other deploys whose assets a site serves.
-const MAX_FALLBACK_DEPLOYS: i64 = 10;
-
-/// The end of a fallback manifest's ID.
-const FALLBACK_SUFFIX: &str = "-fallback";
+pub(super) const MAX_FALLBACK_DEPLOYS: i64 = 10;
 
 /// The files and rules of a deploy, or the assets that other deploys add to it.
 #[derive(Debug, Default)]
@@ -66,30 +57,15 @@ impl From<Row> for ManifestFile {
     }
 }
 
-impl Site {
-    /// Returns the route of the site's own host names, if it has a live deploy.
-    pub fn live_route(&self) -> Option<SiteRoute> {
-        (!self.live.is_empty()).then(|| SiteRoute {
-            fallback_manifest: format!("{}-{}{FALLBACK_SUFFIX}", self.live, self.fallback_tag),
-            noindex: false,
-            ..self.deploy_route(&self.live)
-        })
-    }
-
-    /// Returns the route of one deploy's host name.
-    pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
-        let manifest = format!("{deploy}-{}", self.content_tag);
-        SiteRoute { manifest, noindex: true, ..SiteRoute::default() }
-    }
-}
-
 impl Store {
-    /// Loads a manifest in its current state, which is at least as new as the tag in its ID. Returns `None` if its deploy was deleted.
+    /// Loads a manifest in its current state, which is at least as new as the tag in its ID. Returns `None` unless its
+    /// deploy is published or announced.
     pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {
         let deploy = id.split('-').next().unwrap_or_default();
         let mut tx = self.begin_index_scan_snapshot().await?;
         let found: Option<(String, Vec<u8>, Vec<u8>)> = sqlx::query_as(
-            "SELECT vault, redirects, headers FROM deploys WHERE id = $1 AND remove_at_ms = 0",
+            "SELECT vault, redirects, headers FROM deploys WHERE id = $1 \
+             AND (remove_at_ms = 0 OR fallback_until_ms > 0)",
         )
         .bind(deploy)
         .fetch_optional(&mut *tx)

@@ -10,6 +10,7 @@ use super::{
     SiteResult,
     deploys::lock_with_deploy,
     invalidate,
+    manifests::MAX_FALLBACK_DEPLOYS,
     model::{Deploy, Site, SiteRefused},
     record, retention,
 };
@@ -42,7 +43,8 @@ impl Store {
                 }
                 Err(refused) => return Ok(Rollback(Err(refused))),
             };
-            serve_assets_for(&mut tx, &site, id, ANNOUNCEMENT_MS).await?;
+            serve_assets_for(&mut tx, id, ANNOUNCEMENT_MS).await?;
+            invalidate::replace_fallback_tag(&mut tx, site.vault.id.as_str()).await?;
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
             Ok(Commit(tx, Ok(())))
         })
@@ -86,6 +88,12 @@ impl Store {
                 (deploy.base, deploy.is_preview) = (previous.clone(), false);
             }
             (deploy.is_published, deploy.cost_frost) = (true, cost_frost);
+            // Edges have loaded an announced deploy's fallback manifest. It stays valid unless retention deletes a source.
+            if replaces.is_some()
+                && (i64::from(retained) <= MAX_FALLBACK_DEPLOYS || !serves_assets(&mut tx, &deploy.id).await?)
+            {
+                invalidate::replace_fallback_tag(&mut tx, site.vault.id.as_str()).await?;
+            }
             sqlx::query(
                 "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, preview = $4, \
                  remove_at_ms = 0, fallback_until_ms = 0 WHERE id = $5",
@@ -104,7 +112,7 @@ impl Store {
                     .bind(&site.name)
                     .execute(&mut *tx)
                     .await?;
-                serve_assets_for(&mut tx, &site, &previous, REPLACED_ASSETS_MS).await?;
+                serve_assets_for(&mut tx, &previous, REPLACED_ASSETS_MS).await?;
                 (site.live, site.deployed_at_ms) = (deploy.id.clone(), now);
             }
             retention::limit_published(&mut tx, &site, &deploy, retained).await?;
@@ -130,12 +138,7 @@ impl Store {
 }
 
 /// Extends the time for which a site serves the assets of a deploy.
-async fn serve_assets_for(
-    tx: &mut Tx,
-    site: &Site,
-    deploy: &str,
-    duration_ms: u64,
-) -> Result<(), StoreError> {
+async fn serve_assets_for(tx: &mut Tx, deploy: &str, duration_ms: u64) -> Result<(), StoreError> {
     let now = now_ms();
     sqlx::query(
         "UPDATE deploys SET fallback_since_ms = $1, \
@@ -146,7 +149,7 @@ async fn serve_assets_for(
     .bind(deploy)
     .execute(&mut **tx)
     .await?;
-    invalidate::replace_fallback_tag(tx, site.vault.id.as_str()).await
+    Ok(())
 }
 
 /// Stops serving the assets of a deploy that was announced but did not go live.
@@ -160,6 +163,12 @@ async fn withdraw_announcement(tx: &mut Tx, site: &Site, deploy: &str) -> Result
     .await?;
     invalidate::replace_fallback_tag(tx, site.vault.id.as_str()).await?;
     names::enqueue_vault(tx, &[site.vault.id.as_str()]).await
+}
+
+async fn serves_assets(tx: &mut Tx, deploy: &str) -> Result<bool, StoreError> {
+    let select = sqlx::query_scalar("SELECT fallback_until_ms FROM deploys WHERE id = $1");
+    let until_ms: i64 = select.bind(deploy).fetch_one(&mut **tx).await?;
+    Ok(until_ms > 0)
 }
 
 async fn custom_hosts(tx: &mut Tx, site: &Site) -> Result<Vec<String>, StoreError> {

@@ -136,6 +136,10 @@ async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
     assert_eq!(scene.served().await, [old, vec!["b.js"]]);
     scene.publish(&second).await;
     assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
+    let routes = scene.store.live_routes(None).await.unwrap();
+    let names = [format!("/{}", site.name), "/other.example.com".to_owned()];
+    assert_eq!(routes[&names[0]].route, scene.site().await.live_route());
+    assert_eq!(scene.store.live_routes(Some(&names)).await.unwrap(), routes);
     let lagging = scene.store.manifest(&site.live_route().unwrap().fallback_manifest).await;
     assert_eq!(lagging.unwrap().unwrap().files[0].path, "b.js");
 

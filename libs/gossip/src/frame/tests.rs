@@ -146,3 +146,25 @@ fn a_public_key_is_read_as_it_is_printed() {
         assert!(wrong.parse::<IssuerKey>().is_err(), "{wrong:?}");
     }
 }
+
+#[test]
+fn the_longest_routes_are_split_into_frames_that_fit_and_keep_their_order() {
+    use wcdn_types::{
+        ChangedRoute,
+        pb::edge::v1::{NamedVault, SiteRoute},
+    };
+    let id = || "m".repeat(64);
+    let route = Some(SiteRoute { manifest: id(), fallback_manifest: id(), ..SiteRoute::default() });
+    let vault = NamedVault { id: id(), max_age_s: u32::MAX, route, ..NamedVault::default() };
+    let name = |length| ChangedRoute::new("/".repeat(length), Some(&vault)).into();
+    let sent: Vec<Name> = (2..=254).step_by(9).map(name).collect();
+    let first = Position { epoch: u64::MAX, seq: 1 << 62 };
+    let mut received = Vec::new();
+    for frame in Frame::pack(&key(1), first, u64::MAX, split(Change::Names(sent.clone()))) {
+        for change in Frame::open(frame.encoded().clone(), &keys(&key(1))).unwrap().events.changes {
+            let Change::Names(names) = change else { panic!("{change:?}") };
+            received.extend(names);
+        }
+    }
+    assert_eq!(received, sent);
+}

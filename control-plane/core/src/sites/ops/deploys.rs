@@ -141,7 +141,8 @@ pub async fn delete(
 
 /// Publishes a deploy in place of `replaces`, or as a preview. The caller notifies the edges.
 ///
-/// Every edge first confirms that it serves the deploy's assets, so that a new page from one edge finds them at any other.
+/// Every edge first loads the deploy's manifests and confirms that it serves its assets, so that a new page from one edge finds
+/// them at any other.
 async fn switch(
     records: &Records,
     sites: &SiteHosting,
@@ -151,9 +152,25 @@ async fn switch(
     replaces: Option<&str>,
 ) -> Result<(Site, Deploy), Refusal> {
     let (store, author) = (&records.store, caller.author());
-    if let Some(live) = replaces.filter(|live| !live.is_empty() && *live != deploy.id) {
+    if let Some(live) = replaces.filter(|live| *live != deploy.id) {
         store.announce_deploy(site, &deploy.id, live).await??;
-        sites.wait_for_edges(&notify_edges(records, caller).await?.id).await;
+        let announcement = match live {
+            "" => None,
+            _ => Some(notify_edges(records, caller).await?.id),
+        };
+        let announced = store.in_time(store.site(&site.name)).await?;
+        let announced = announced.as_ref().unwrap_or(site);
+        let next = announced.route_when_live(&deploy.id);
+        let mut manifests = vec![next.manifest];
+        if let Some(current) = announced.live_route() {
+            manifests.extend([current.fallback_manifest, next.fallback_manifest]);
+        }
+        let confirmed = async {
+            if let Some(change) = &announcement {
+                sites.wait_for_edges(change).await;
+            }
+        };
+        tokio::join!(confirmed, sites.load_on_edges(manifests));
     }
     let retained = sites.config.retained_deploys;
     Ok(store.in_time(store.publish_deploy(site, deploy, replaces, retained, &author)).await??)

@@ -1,0 +1,172 @@
+//! The routes from host names to live deploys, for lookups and for events.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sqlx::AnyConnection;
+use wcdn_proto::{
+    ChangedRoute, Name, NameKey, NameTarget, normalize_nfc,
+    pb::edge::v1::{Access, NamedVault, SiteRoute},
+    site::{is_replicated, lookup_name},
+};
+
+use super::model::Site;
+use crate::{
+    ROWS, Store, StoreError,
+    db::{row::from_row, statement::Statement},
+};
+
+/// The end of a fallback manifest's ID.
+pub(super) const FALLBACK_SUFFIX: &str = "-fallback";
+
+from_row! {
+    struct Row {
+        host: String,
+        vault: String,
+        live: String,
+        content_tag: String,
+        fallback_tag: String,
+        max_age_s: i64,
+        fallback_deploys: i64,
+    }
+}
+
+/// Selects the routes of the live sites `s`, and returns the query with the column of the host name.
+macro_rules! select {
+    ($host:literal, $from:literal) => {
+        (
+            concat!(
+                "SELECT ",
+                $host,
+                " AS host, s.vault, s.live, s.content_tag, s.fallback_tag, v.max_age_s, \
+                 (SELECT COUNT(*) FROM deploys p WHERE p.vault = s.vault AND p.fallback_until_ms <> 0) \
+                 AS fallback_deploys FROM ",
+                $from,
+                " JOIN vaults v ON v.id = s.vault WHERE s.live <> ''"
+            ),
+            $host,
+        )
+    };
+}
+
+impl Site {
+    /// Returns the route of the site's own host names, if it has a live deploy.
+    pub fn live_route(&self) -> Option<SiteRoute> {
+        (!self.live.is_empty()).then(|| self.route_when_live(&self.live))
+    }
+
+    /// Returns the route that the site's own host names have while an announced deploy is live.
+    pub fn route_when_live(&self, deploy: &str) -> SiteRoute {
+        route(deploy, &self.content_tag, Some(&self.fallback_tag))
+    }
+
+    /// Returns the route of one deploy's host name.
+    pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
+        SiteRoute { noindex: true, ..route(deploy, &self.content_tag, None) }
+    }
+
+    /// Returns the settings with which edges serve one deploy's host name.
+    pub fn deploy_settings(&self, deploy: &str) -> NamedVault {
+        settings(
+            self.vault.id.to_string(),
+            self.vault.settings.max_age_s,
+            self.deploy_route(deploy),
+        )
+    }
+}
+
+impl Store {
+    /// Returns the routes of live deploys by lookup name: those of `names`, or all.
+    pub async fn live_routes(
+        &self,
+        names: Option<&[String]>,
+    ) -> Result<BTreeMap<String, NamedVault>, StoreError> {
+        select_routes(&mut *self.readers.acquire().await?, names).await
+    }
+}
+
+/// Returns the events for changed vault IDs, vault names and lookup names.
+///
+/// The event for a site's vault ID invalidates the routes of all its host names. Their new routes follow it, so that
+/// edges need no lookup.
+pub(crate) async fn events_for_vaults(
+    connection: &mut AnyConnection,
+    changed: impl IntoIterator<Item = String>,
+) -> Result<Vec<Name>, StoreError> {
+    let (mut hosts, vaults): (Vec<String>, Vec<String>) =
+        changed.into_iter().partition(|name| is_replicated(name));
+    for ids in vaults.chunks(ROWS) {
+        let mut select =
+            Statement::new(connection, "SELECT name FROM sites WHERE vault <> '' AND vault IN ");
+        select.list(ids.iter().cloned()).push(
+            " UNION ALL SELECT d.host FROM domains d JOIN verified_hosts h \
+             ON h.host = d.host AND h.vault = d.vault WHERE d.vault IN ",
+        );
+        select.list(ids.iter().cloned());
+        let found = select.build_scalar::<String>().fetch_all(&mut *connection).await?;
+        hosts.extend(found.iter().map(|host| lookup_name(host)));
+    }
+    hosts.sort_unstable();
+    hosts.dedup();
+    // Edges may have looked the name up in either Unicode form.
+    let forms = vaults.iter().flat_map(|text| [normalize_nfc(text), text.into()]);
+    let keys: BTreeSet<NameKey> = forms.map(|text| NameKey::of_vault(&text)).collect();
+    let invalidation = |key| Name { key, leads_to: Some(NameTarget::ChangedVault) };
+    let mut events: Vec<Name> = keys.into_iter().map(invalidation).collect();
+    for names in hosts.chunks(ROWS) {
+        let routes = select_routes(connection, Some(names)).await?;
+        let event = |name: &String| Name::from(ChangedRoute::new(name.clone(), routes.get(name)));
+        events.extend(names.iter().map(event));
+    }
+    Ok(events)
+}
+
+async fn select_routes(
+    connection: &mut AnyConnection,
+    names: Option<&[String]>,
+) -> Result<BTreeMap<String, NamedVault>, StoreError> {
+    let mut routes = BTreeMap::new();
+    for (is_domain, (query, column)) in [
+        (false, select!("s.name", "sites s")),
+        (true, select!("h.host", "verified_hosts h JOIN sites s ON s.vault = h.vault")),
+    ] {
+        let mut select = Statement::new(connection, query);
+        if let Some(names) = names {
+            let hosts = names.iter().filter_map(|name| name.strip_prefix('/').map(str::to_owned));
+            let hosts: Vec<String> = hosts.filter(|host| host.contains('.') == is_domain).collect();
+            if hosts.is_empty() {
+                continue;
+            }
+            select.push(" AND ").push(column).push(" IN ").list(hosts);
+        }
+        let rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
+        for row in rows {
+            let fallback_tag = (row.fallback_deploys > 0).then_some(&*row.fallback_tag);
+            let route = route(&row.live, &row.content_tag, fallback_tag);
+            let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();
+            routes.insert(lookup_name(&row.host), settings(row.vault, max_age_s, route));
+        }
+    }
+    Ok(routes)
+}
+
+fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>) -> SiteRoute {
+    let fallback = fallback_tag.map(|tag| format!("{deploy}-{tag}{FALLBACK_SUFFIX}"));
+    SiteRoute {
+        manifest: format!("{deploy}-{content_tag}"),
+        fallback_manifest: fallback.unwrap_or_default(),
+        ..SiteRoute::default()
+    }
+}
+
+fn settings(vault_id: String, max_age_s: u32, route: SiteRoute) -> NamedVault {
+    NamedVault {
+        id: vault_id,
+        // The vault's access mode applies to its named URLs only. A site is public.
+        access: Access::Public.into(),
+        max_age_s,
+        site: true,
+        link_keys: Vec::new(),
+        compress: true,
+        route: Some(route),
+    }
+}
