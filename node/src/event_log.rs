@@ -244,6 +244,11 @@ impl Log {
         self.has_started_serving()
     }
 
+    /// Returns whether a control plane has read the end of the log from its database within `period`, or there is no log.
+    pub(crate) fn is_head_confirmed_within(&self, period: Duration) -> bool {
+        self.lease.is_none() || self.positions.confirmed_ago().is_some_and(|ago| ago < period)
+    }
+
     /// Returns whether this node's view of the log is fresh enough to serve.
     pub fn confirmation(&self) -> LogFreshness {
         if !self.has_started_serving() {

@@ -4,18 +4,21 @@
 //! - `store`: copies on disk, for a restart without a control plane
 //! - `hosts`: the table of host names that belong to sites
 //! - `refresh`: updates of that table
+//! - `replicate`, `metrics`: loading every site in advance, and whether that is complete
 //! - `tls`: certificate selection by SNI
 //! - `manifest`, `manifests`: the files and rules of a deploy, and their cache
 //! - `walrus_manifest`, `walrus_file`, `walrus_headers`: the files and rules of a Walrus Site
 //!
-//! The route from a host name to its manifests is cached in [`names`](crate::names), where events invalidate it.
+//! The route from a host name to its manifests is stored in [`names`](crate::names), where events replace it.
 
 mod api;
 mod asset_quilts;
 mod hosts;
 mod manifest;
 mod manifests;
+mod metrics;
 mod refresh;
+mod replicate;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -24,10 +27,12 @@ mod walrus_file;
 mod walrus_headers;
 mod walrus_manifest;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicBool, Ordering::Acquire},
+};
 
 use arc_swap::ArcSwap;
-use tokio::sync::watch;
 use wcdn_daemon::tls::Certificates;
 use wcdn_types::pb::edge::v1::{FindChallengeRequest, WalrusSiteFreshness};
 
@@ -36,6 +41,7 @@ pub(crate) use self::{
     hosts::SiteHost,
     manifest::Manifest,
     manifests::ManifestError,
+    metrics::SitesReadyGauge,
     walrus_file::{FileSource, HashCheck, WalrusFile},
     walrus_headers::{WalrusHeaders, is_cors_header},
     walrus_manifest::WalrusManifest,
@@ -48,8 +54,10 @@ use crate::{clients::Charge, config::Config, secrets::Secrets};
 pub(crate) struct Hosting {
     hosts: ArcSwap<HostTable>,
     /// Whether a control plane has sent the host list since this node started.
-    is_synced: watch::Sender<bool>,
+    is_synced: AtomicBool,
     manifests: Arc<ManifestCache>,
+    /// Whether manifests were skipped for lack of space.
+    has_skipped_sites: AtomicBool,
     store: Store,
     /// The wildcard certificate for the sites domain.
     wildcard_certificate: Option<Certificates>,
@@ -65,8 +73,9 @@ impl Hosting {
         let store = Store::new(config.node.state_dir.as_deref().filter(|_| has_control_plane));
         Self {
             hosts: ArcSwap::from_pointee(refresh::restore(&store)),
-            is_synced: watch::Sender::new(!has_control_plane),
+            is_synced: AtomicBool::new(!has_control_plane),
             manifests: Arc::new(ManifestCache::new(config.sites.manifest_bytes(), store.clone())),
+            has_skipped_sites: AtomicBool::new(false),
             store,
             wildcard_certificate: secrets.sites_certificates.clone(),
             default_certificate: secrets.certificates.clone(),
@@ -88,9 +97,19 @@ impl Hosting {
         if hosts.is_empty() { None } else { hosts.find(host()?) }
     }
 
-    /// Waits until a control plane has sent the host list. Returns at once if none is configured.
-    pub(crate) async fn wait_for_hosts(&self) {
-        drop(self.is_synced.subscribe().wait_for(|is_synced| *is_synced).await);
+    /// Returns whether a control plane has sent the host list, or none is configured.
+    pub(crate) fn has_synced_hosts(&self) -> bool {
+        self.is_synced.load(Acquire)
+    }
+
+    /// Returns whether this edge cannot tell which host names are sites.
+    pub(crate) fn lacks_host_list(&self) -> bool {
+        !self.has_synced_hosts() && self.hosts.load().is_empty()
+    }
+
+    /// Returns an encoded manifest for a peer, if it is on disk.
+    pub(crate) async fn stored_manifest(&self, id: &str) -> Option<Vec<u8>> {
+        self.manifests.encoded(id).await
     }
 
     /// Returns a manifest if it is in memory.

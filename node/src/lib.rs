@@ -16,6 +16,7 @@
 //! - `machine`: what this machine has, and how much of it the node takes
 //! - [`content`]: what is said of bytes
 //! - [`site`]: a vault as a website: which file answers a path, and what its owner says of that
+//! - `state_file`: crash-safe writes in the state directory
 //! - [`event_log`]: what the control plane's log removed, withholds or pins
 //! - `traffic`: what viewers ask for, counted for control planes
 //! - `clients`: viewers told apart, and what each may take
@@ -75,6 +76,7 @@ pub mod rendezvous;
 mod secrets;
 mod self_test;
 mod single_flight;
+mod state_file;
 pub mod storage_nodes;
 mod traffic;
 pub mod verify;

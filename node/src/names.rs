@@ -5,7 +5,8 @@
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
 //! - `problems`: the reasons that host names serve no Walrus Site
-//! - `reachability`: whether a control plane is reachable
+//! - `routes`: the routes of all sites, which are never evicted
+//! - `peers`: lookups between edges while no control plane responds
 //! - `view`: the state that one request sees
 //! - `clock`: the control plane's time
 //! - `disk`: persistence across restarts
@@ -17,18 +18,19 @@
 //! results are checked against watermarks that events set and that are never evicted (`files`), both on arrival and on
 //! use.
 //!
-//! After a log snapshot or a new log epoch, the intervening changes are unknown. Earlier entries become stale: they are
-//! looked up again before use, and served only while no control plane responds.
+//! After a log snapshot or a new log epoch, the intervening changes are unknown. Earlier entries become stale, and are
+//! never used again.
 
 mod clock;
 mod disk;
 mod files;
 mod lookups;
 pub mod metrics;
+mod peers;
 mod problems;
-mod reachability;
 mod recent;
 mod response;
+mod routes;
 #[cfg(test)]
 mod tests;
 mod vault;
@@ -44,7 +46,10 @@ use std::{
 
 use arc_swap::ArcSwap;
 use tokio::sync::Notify;
-use wcdn_types::{KeyId, Liveness, Name, NameKey, NameTarget, Position, site::HOSTS_LOOKUP_NAME};
+use wcdn_types::{
+    KeyId, Liveness, Name, NameKey, NameTarget, Position,
+    site::{HOSTS_LOOKUP_NAME, is_replicated},
+};
 
 use self::{
     clock::SyncedClock,
@@ -52,13 +57,14 @@ use self::{
     lookups::PendingLookups,
     metrics::NameMetrics,
     problems::{CachedProblem, MAX_PROBLEMS},
-    reachability::ControlPlaneReachability,
     recent::RecentlyUsedCache,
+    routes::RouteTable,
 };
 pub(crate) use self::{
     files::{FileVersion, NameEntry},
     lookups::{LookupUnavailable, attempt_timeout},
     response::LookupResponse,
+    routes::RouteWork,
     vault::VaultSettings,
     view::{NameCacheView, NameResolution},
 };
@@ -82,7 +88,7 @@ pub struct NameCache {
     lookups: PendingLookups,
     /// Scales the timeout of a lookup.
     pub(crate) liveness: Liveness,
-    reachability: ControlPlaneReachability,
+    routes: RouteTable,
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
     is_dirty: AtomicBool,
@@ -100,6 +106,15 @@ struct CachedVault {
     /// The keys under which events announce changes to the vault.
     keys: [NameKey; 2],
     vault: Arc<VaultSettings>,
+}
+
+/// The reason that a vault or route is cached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum VaultSource {
+    /// A viewer requested it.
+    Request,
+    /// It is loaded in advance.
+    Replication,
 }
 
 /// An API key's read permission for a vault.
@@ -139,7 +154,7 @@ impl NameCache {
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
             liveness: Liveness::default(),
-            reachability: ControlPlaneReachability::default(),
+            routes: RouteTable::default(),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
             site_hosts_changed: Notify::new(),
@@ -147,10 +162,9 @@ impl NameCache {
         }
     }
 
-    /// Adds capacity for the routes of sites, which are cached as vaults.
+    /// Sets the capacity for the routes of sites.
     pub(crate) fn with_site_routes(mut self, config: &config::Sites) -> Self {
-        self.vaults
-            .grow(usize::try_from(config.route_bytes() / BYTES_PER_VAULT).unwrap_or(usize::MAX));
+        self.routes = RouteTable::new(config.route_bytes());
         self
     }
 
@@ -178,7 +192,10 @@ impl NameCache {
             if changed.contains(&NameKey::of_vault(HOSTS_LOOKUP_NAME)) {
                 self.site_hosts_changed.notify_one();
             }
+            // New routes are inserted first, so that requests never find a site without one.
+            self.apply_routes(names, at);
             // The watermarks are already set, so no lookup can reinsert a vault that is removed here.
+            self.routes.invalidate(&changed, at);
             self.vaults.remove_if(|_, cached| {
                 cached.at < at && cached.keys.iter().any(|key| changed.contains(key))
             });
@@ -194,8 +211,7 @@ impl NameCache {
     /// Marks all entries from before `at` as stale, because the log advanced to `at` without individual events.
     pub fn mark_stale_before(&self, at: Position) {
         self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
-        // The control plane that sent the update is reachable for lookups too.
-        self.reachability.record_response();
+        self.routes.remove_before(at);
         self.site_hosts_changed.notify_one();
     }
 
@@ -208,7 +224,7 @@ impl NameCache {
     /// Records the start of a control plane session. `now_ms` is its Unix time in milliseconds, or 0 if it sent none.
     pub(crate) fn on_session_start(&self, now_ms: u64) {
         self.clock.sync(now_ms);
-        self.reachability.record_response();
+        self.routes.request_listing();
         self.site_hosts_changed.notify_one();
     }
 
@@ -232,19 +248,14 @@ impl NameCache {
         &self.metrics
     }
 
-    fn fresh_from(&self) -> Position {
+    /// Returns the position before which entries and lookup results are stale.
+    pub(crate) fn fresh_from(&self) -> Position {
         **self.min_fresh_position.load()
     }
 
-    /// Returns whether no control plane is responding, in which case stale entries are used.
-    pub(crate) fn is_control_plane_down(&self) -> bool {
-        self.reachability.is_unreachable()
-    }
-
-    /// Returns whether an entry that was valid up to `at` is still current. That is unknown until the node has caught
-    /// up with the events that it confirmed before restarting.
+    /// Returns whether an entry that was valid up to `at` may be used.
     fn is_fresh(&self, at: Position) -> bool {
-        at >= self.fresh_from() && self.log.positions.has_caught_up()
+        at >= self.fresh_from() && self.log.positions.trusts_caches()
     }
 
     /// Returns whether no known event supersedes a lookup result.
@@ -270,8 +281,46 @@ impl NameCache {
         response.entries().any(|(key, entry)| entry.leads_to.is_some() && !is_cached(&key))
     }
 
+    /// Returns the cached settings of a vault or a site's host name, unless they are stale.
+    fn cached_vault(&self, name: &str) -> Option<Arc<VaultSettings>> {
+        let cached = self.routes.find(name).or_else(|| self.vaults.find(name));
+        cached.filter(|cached| cached.at >= self.fresh_from()).map(|cached| cached.vault)
+    }
+
+    /// Caches a vault or a route, unless an event or a newer entry supersedes it.
+    fn insert_vault(
+        &self,
+        name: &str,
+        vault: Arc<VaultSettings>,
+        at: Position,
+        source: VaultSource,
+    ) {
+        let keys = vault_invalidation_keys(name, &vault);
+        // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
+        let is_current = |existing: Option<&CachedVault>| {
+            existing.is_none_or(|existing| existing.at <= at)
+                && at >= self.fresh_from()
+                && keys.iter().all(|key| self.files.is_unchanged_since(key, at))
+        };
+        let cached = CachedVault { at, keys, vault };
+        if is_replicated(name) && self.routes.has_capacity_for(name) {
+            self.routes.insert_if(name, cached, source, is_current);
+        } else if source == VaultSource::Request {
+            self.vaults.insert_if(name.into(), cached, is_current);
+        }
+    }
+
+    /// Removes a vault or a route that did not exist at `at`.
+    fn remove_vault(&self, name: &str, at: Position) {
+        self.routes.remove(name, at);
+        if self.vaults.find(name).is_some_and(|cached| cached.at <= at) {
+            self.vaults.remove(name);
+            self.is_dirty.store(true, Relaxed);
+        }
+    }
+
     /// Caches a lookup result, except where newer entries exist.
-    fn cache_response(&self, response: &LookupResponse) {
+    pub(crate) fn cache_response(&self, response: &LookupResponse) {
         let LookupResponse { request, at, vault, .. } = response;
         if let Some(problem) = response.problem {
             return self.cache_problem(&request.vault, problem, *at);
@@ -285,16 +334,9 @@ impl NameCache {
             }
         }
         let Some(vault) = vault else {
-            self.vaults.remove(&*request.vault);
-            return;
+            return self.remove_vault(&request.vault, *at);
         };
-        let keys = vault_invalidation_keys(&request.vault, vault);
-        let cached = CachedVault { at: *at, keys, vault: Arc::clone(vault) };
-        // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
-        self.vaults.insert_if(request.vault.as_str().into(), cached, |existing| {
-            existing.is_none_or(|existing| existing.at <= *at)
-                && keys.iter().all(|key| self.files.is_unchanged_since(key, *at))
-        });
+        self.insert_vault(&request.vault, Arc::clone(vault), *at, VaultSource::Request);
         if let Some(permission) = response.read_permission() {
             let key = read_permission_key(vault, &request.key_id);
             self.read_permissions.insert_if(key, permission, |existing| {

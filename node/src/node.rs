@@ -1,5 +1,6 @@
 //! An edge put together from its parts, and taken apart again.
 
+mod checkpoint;
 mod follow;
 mod gossip;
 mod peering;
@@ -32,7 +33,7 @@ use crate::{
         self, Cors, Edge, OwnContent, ResponseHeaders, SiteRulesCache, Transport, Viewers, response,
     },
     event_log::{self, Log},
-    hosting::Hosting,
+    hosting::{Hosting, SitesReadyGauge},
     ipfs::IpfsClient,
     listeners::Listeners,
     metrics::Metrics,
@@ -126,6 +127,7 @@ pub fn start(
     let kept =
         follow::kept(&config, &metrics).map_err(system("the state store (node.state_dir)"))?;
     let log = follow::log(&config, kept.as_ref().map(|(_, kept)| kept), &metrics);
+    let has_saved_state = log.has_started_serving();
     let view = peering::view(&config, &listeners).map_err(system("the peer port"))?;
     let mut peering = Peering::new(&config, &secrets, &view, &log, &metrics, &work, &cut)
         .map_err(system("TLS between nodes (cluster.key_file)"))?;
@@ -135,9 +137,16 @@ pub fn start(
     let edge = Arc::new(edge);
     let tls_transport = listeners.tls.as_ref().map(|_| tls::transport(&edge, &secrets));
     let tls_transport = tls_transport.transpose().map_err(system("the TLS port"))?;
-    let following =
-        follow::start(&config, &secrets, (&edge, &metrics), kept, addresses.0, (&services, &close))
-            .map_err(system("the control plane session"))?;
+    let following = follow::start(
+        &config,
+        &secrets,
+        (&edge, &metrics),
+        kept,
+        peering.peers.clone(),
+        addresses.0,
+        (&services, &close),
+    )
+    .map_err(system("the control plane session"))?;
     if let (Some(following), Some(socket)) = (&following, listeners.gossip) {
         let gossip =
             gossip::start(&config, &secrets, following, socket, &mut registry, &close, &services);
@@ -150,6 +159,8 @@ pub fn start(
     edge.compressor.register_metrics(&mut registry);
     event_log::metrics::register_log(&mut registry, &log);
     names::metrics::register_name_cache_gauges(&mut registry, &edge.names);
+    let (hosting, names) = (Arc::clone(&edge.hosting), Arc::clone(&edge.names));
+    registry.register_collector(Box::new(SitesReadyGauge(hosting.clone(), names.clone())));
     if let Some(following) = &following {
         pins::metrics::register_pins(&mut registry, &edge.cache, &following.pins);
     }
@@ -163,7 +174,11 @@ pub fn start(
     let cordon = edge.viewers.cordon.clone();
     let admin = admin::Admin::new(registry, health.clone())
         .cordon(move || cordon.reason())
-        .remark(move || acme.as_ref()?.remark())
+        .remark(move || {
+            let sites = hosting.readiness_problem(&names).map(str::to_owned);
+            let lines = acme.as_ref().and_then(|acme| acme.remark()).into_iter().chain(sites);
+            lines.reduce(|first, second| format!("{first}\n{second}"))
+        })
         .check("/readyz/control-plane", follow::session_check(following.as_ref()))
         .page("/debug/origins", move || format!("{:#}\n", pool.describe()));
     // Where the port is shared with the process that takes over, it is left to that one at once.
@@ -182,6 +197,14 @@ pub fn start(
     peering.serve(&config, &edge, listeners.peer, &connections, &refuse, &accepting);
     let (starting, redis) = (health.clone(), edge.fills.redis().cloned());
     let grace = config.control.start_grace.duration();
+    if let Some(following) = &following
+        && config.cluster.serve_saved_state
+        && !config.cluster.strict
+        && has_saved_state
+    {
+        let resuming = startup::resume_in_outage(Arc::clone(&log), following.join_status.clone());
+        services.spawn(close.clone().run_until_cancelled_owned(resuming));
+    }
     let knowing =
         startup::wait_for_control_plane(Arc::clone(&log), Arc::clone(&edge.hosting), grace);
     let loading = startup::wait_for_disk(Arc::clone(&edge.cache));

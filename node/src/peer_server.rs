@@ -7,6 +7,7 @@
 mod accounts;
 mod body;
 mod connection;
+mod metadata;
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
@@ -15,11 +16,11 @@ use hyper::body::Incoming;
 use rustls::ServerConfig;
 use wcdn_types::{BlobId, ContentId, NodeId};
 
-pub(crate) use self::connection::serve;
 use self::{
     accounts::{Accounts, Place},
     body::Body,
 };
+pub(crate) use self::{connection::serve, metadata::SharedMetadata};
 use crate::{
     cache::{
         Cache, Lookup,
@@ -33,6 +34,7 @@ use crate::{
     peer::{
         attestation::Voucher,
         error::PeerError,
+        metadata::MetadataQuery,
         metrics::PeerMetrics,
         wire::{Ask, Found, Refusal},
     },
@@ -47,6 +49,7 @@ pub(crate) struct Server {
     metrics: Arc<PeerMetrics>,
     voucher: Arc<Voucher>,
     accounts: Accounts,
+    metadata: Option<SharedMetadata>,
     tls: Arc<ServerConfig>,
     /// Requests of one peer at once.
     max_requests: usize,
@@ -89,15 +92,26 @@ impl Server {
             metrics: Arc::clone(metrics),
             voucher,
             accounts: Accounts::new(config, &metrics.serving),
+            metadata: None,
             tls,
             max_requests: config.peer.max_requests,
             patience: config.fetch.first_byte_timeout.duration(),
         }
     }
 
+    /// Enables responses to requests for names, routes and manifests.
+    pub(crate) fn with_metadata(self, metadata: SharedMetadata) -> Self {
+        Self { metadata: Some(metadata), ..self }
+    }
+
     /// Answers a request.
     async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
         let (head, _) = request.into_parts();
+        if let Some((metadata, query)) =
+            self.metadata.as_ref().zip(MetadataQuery::parse(head.uri.path()))
+        {
+            return metadata.respond(query).await;
+        }
         let (ask, node) = match Ask::of_request(&head) {
             Ok(asked) => asked,
             Err(odd) => {

@@ -85,10 +85,9 @@ impl DiskTier {
         Ok(Some(tier))
     }
 
-    /// Returns whether reads are allowed. Until the edge has caught up with the event log, it cannot tell what was purged
-    /// while it was down.
+    /// Returns whether reads are allowed. The edge must first catch up with the event log, or resume its saved state.
     pub(crate) fn is_readable(&self) -> bool {
-        self.log.positions.has_caught_up()
+        self.log.positions.trusts_caches()
     }
 
     /// Returns whether any part of the object is stored. Does no I/O.

@@ -435,7 +435,7 @@ impl Fills {
     /// Whether the region's Redis has a blob: then nothing needs to be asked of origins.
     pub async fn region_holds(&self, id: &BlobId) -> bool {
         match &self.shared.redis {
-            Some(redis) if self.shared.cache.log().positions.has_caught_up() => {
+            Some(redis) if self.shared.cache.log().positions.trusts_caches() => {
                 redis.holds(id).await
             }
             _ => false,

@@ -55,13 +55,21 @@ pub struct Cluster {
     pub previous_key_file: Option<PathBuf>,
     /// Whether nothing is served while purges and blocks may not have been heard of.
     pub strict: bool,
+    /// Whether a restarted edge serves its saved state while no control plane is reachable.
+    pub serve_saved_state: bool,
     /// How long the log's head is taken for confirmed, from when it was asked for.
     pub lease: Span,
 }
 
 impl Default for Cluster {
     fn default() -> Self {
-        Self { key_file: None, previous_key_file: None, strict: false, lease: Span::secs(5) }
+        Self {
+            key_file: None,
+            previous_key_file: None,
+            strict: false,
+            serve_saved_state: true,
+            lease: Span::secs(5),
+        }
     }
 }
 

@@ -43,13 +43,18 @@ impl Inspector {
         Self { self_test: Some(Arc::new(self_test)), ..self }
     }
 
-    /// Enables responses to requests for a website's rule file.
+    /// Enables responses to requests that concern sites.
     pub(crate) fn with_edge(self, edge: Arc<Edge>) -> Self {
         Self { edge: Some(edge), ..self }
     }
 
     /// The answer to a question.
-    pub async fn answer(&self, Ask { id, content, self_test, read_rules, .. }: Ask) -> Answer {
+    pub async fn answer(&self, ask: Ask) -> Answer {
+        let Ask { id, content, self_test, read_rules, load_manifests } = ask;
+        if let Some(edge) = self.edge.as_ref().filter(|_| !load_manifests.is_empty()) {
+            Box::pin(edge.hosting.prepare_deploy(&load_manifests)).await;
+            return Answer { id, ..Answer::default() };
+        }
         if let Some(edge) = self.edge.as_ref().filter(|_| read_rules)
             && let Ok(content) = ContentId::try_from(&content[..])
         {
@@ -58,7 +63,14 @@ impl Inspector {
         }
         if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {
             let result = Box::pin(runner.run(request)).await;
-            let result = SelfTestResult { disk_cache: disk_cache_status(&self.cache), ..result };
+            let sites =
+                self.edge.as_ref().and_then(|edge| edge.hosting.readiness_problem(&edge.names));
+            let sites_problem = sites.unwrap_or_default().to_owned();
+            let result = SelfTestResult {
+                sites_problem,
+                disk_cache: disk_cache_status(&self.cache),
+                ..result
+            };
             return Answer { id, self_test: Some(result), ..Answer::default() };
         }
         let holding = match ContentId::try_from(&content[..]) {

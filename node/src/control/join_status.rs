@@ -17,6 +17,8 @@ pub(crate) struct JoinStatus(Arc<Mutex<BTreeMap<EndpointAddress, EndpointJoinSta
 
 #[derive(Debug)]
 enum EndpointJoinState {
+    /// The first attempt is in progress.
+    Connecting,
     Connected,
     /// The latest failure and its next step.
     Failed(String),
@@ -41,6 +43,7 @@ impl JoinStatus {
         let mut causes = Vec::new();
         for state in self.0.lock().values() {
             match state {
+                EndpointJoinState::Connecting => {}
                 EndpointJoinState::Connected => return Ok("connected".to_owned()),
                 EndpointJoinState::Failed(cause) => causes.push(cause.clone()),
             }
@@ -51,8 +54,18 @@ impl JoinStatus {
         Err(format!("not connected\n{}", causes.join("\n")))
     }
 
+    /// Returns whether the latest attempt to connect to each address failed.
+    pub(crate) fn have_all_failed(&self) -> bool {
+        let states = self.0.lock();
+        !states.is_empty()
+            && states.values().all(|state| matches!(state, EndpointJoinState::Failed(_)))
+    }
+
     pub(super) fn reporter(&self, url: &str, route: Option<Route>) -> FailureReporter {
         let target = (url.to_owned(), route);
+        if route.is_some() {
+            self.0.lock().insert(target.clone(), EndpointJoinState::Connecting);
+        }
         FailureReporter { status: self.clone(), target, logged: BTreeSet::new() }
     }
 }

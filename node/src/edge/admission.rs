@@ -85,7 +85,12 @@ pub(super) fn pass(
     if asked.site.is_some() {
         return route_to_site(edge, asked, head).map_err(refusal);
     }
-    let target = path::parse(head.uri.path()).map_err(|error| refusal(error.into()))?;
+    let target = path::parse(head.uri.path()).map_err(|error| match error {
+        PathError::Unknown if may_be_unknown_site(edge, head, &asked.headers) => {
+            refusal(ServeError::sites_not_loaded())
+        }
+        error => refusal(error.into()),
+    })?;
     if let Target::Named | Target::Ipfs = target {
         asked.path = head.uri.path_and_query().cloned();
     }
@@ -102,6 +107,14 @@ pub(super) fn pass(
 /// Returns the request's host. An authority in the URI takes precedence over `Host` (RFC 9112 §3.2.2).
 pub(super) fn host<'a>(head: &'a Parts, headers: &'a HeaderMap) -> Option<&'a [u8]> {
     head.uri.host().map(str::as_bytes).or_else(|| Some(headers.get(header::HOST)?.as_bytes()))
+}
+
+/// Returns whether the request may be for a site that this edge has never loaded. An IP address is never a site.
+fn may_be_unknown_site(edge: &Edge, head: &Parts, headers: &HeaderMap) -> bool {
+    let is_domain = |host: &[u8]| host.contains(&b'.') && host.iter().any(u8::is_ascii_alphabetic);
+    edge.hosting.lacks_host_list()
+        && !edge.names.has_loaded_sites()
+        && host(head, headers).is_some_and(is_domain)
 }
 
 /// Routes any path on a site's host name to the site.

@@ -124,8 +124,7 @@ pub(super) fn try_respond_from_cache(
 
 /// Responds after performing any lookups and fetches that the request needs.
 pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
-    let (mut named_request, mut failure, mut fetched) =
-        (NamedUrlRequest::new(edge, request)?, None, None::<Found>);
+    let (mut named_request, mut fetched) = (NamedUrlRequest::new(edge, request)?, None::<Found>);
     let mut checked = None;
     let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
     for _ in 0..MAX_RESOLUTION_STEPS {
@@ -135,18 +134,16 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
         }
         match step {
             ResolutionStep::Lookup(names_query) => {
-                if let Some(failure) = failure.take().filter(|_| edge.names.is_control_plane_down())
-                {
-                    return Err(failure);
-                }
-                match edge.names.lookup_until_loaded(names_query, charge).await {
+                match edge.names.lookup_until_loaded(names_query.clone(), charge).await {
                     Ok(response) => match response.problem {
                         Some(problem) => return Err(ServeError::walrus_site_problem(problem)),
                         None => named_request.view.add_response(response),
                     },
-                    // While no control plane responds, stale entries may be used.
-                    Err(error) if edge.names.is_control_plane_down() => failure = Some(error),
-                    Err(error) => return Err(error),
+                    // An event or another lookup may have supplied the entry in the meantime.
+                    Err(error) => match named_request.next_step()? {
+                        ResolutionStep::Lookup(query) if query == names_query => return Err(error),
+                        _ => {}
+                    },
                 }
             }
             ResolutionStep::LoadRules(files) => {

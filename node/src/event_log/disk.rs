@@ -1,38 +1,35 @@
-//! What a node must still know after a crash, in two files of its folder; a third says whose it is, a fourth which
-//! storage nodes a control plane named last.
+//! The event log state that survives a crash: a checkpoint, `events.state`, and a journal of later events.
 //!
-//! `events.state` is the whole: position, removals, blocks, pins, origins. It is written anew at most each
-//! second, a large one less often, beside the old one, which it then replaces. Its position may lag
-//! behind what is true, never lead: what is missing comes from the log again.
+//! The checkpoint holds the position, purges, blocks, pins and origins. It is replaced at most once a second, and a
+//! large one less often. `journal` describes the journal, and `recovery` combines the two.
 //!
 //! ```text
 //! events.state    = "wcdn events 2\n" | epoch | seq | floor | pool length u32, pool as JSON
 //!                 | slots u32, (slot u32, seq u64) each | words u32, a record each
 //!                 | pins u32, (id (32), epoch, seq, pinned u8) each | BLAKE3 of all (32)
-//! blocks.journal  = a record for each block and each end of one, as they come
+//! blocks.journal  = records; written only by older versions
 //! committee       = the message wcdn.edge.v1.Committee
 //! node            = the node's name, a space, the number of its latest start
 //! record (64)     = kind u8 | id (37) | epoch | seq | 0 u16 | first 8 bytes of the BLAKE3 of these
 //! kind            = 1 blob blocked, 2 file blocked, 3 blob no more, 4 file no more
 //! ```
 //!
-//! Numbers are little-endian, of 64 bits where nothing is said. Blocks stand in both files: in the
-//! journal before the event counts as applied, however long the disk takes, so that the loss of either
-//! leaves the other. A record
-//! that is torn or damaged is passed over, and those after it count; of a damaged state nothing does,
-//! and the node begins as one that knows only what it withholds. So it does with what a version wrote
-//! that knew of no pins: it passed over them, so that its position does not tell what is pinned.
+//! Numbers are little-endian, and 64 bits unless stated. A version 1 checkpoint has no pins, so only its blocks and
+//! origins are used.
 
+mod blocks;
 mod journal;
 mod owner;
+mod recovery;
 mod state;
 
 use std::{
-    fs::{self, File},
-    io::{self, Write as _},
+    fs, io,
     path::{Path, PathBuf},
-    process,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -43,11 +40,16 @@ use tokio::{
     time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
-use wcdn_types::{BlobId, ContentId, NodeId, Position};
+use wcdn_types::{Backoff, BlobId, ContentId, NodeId, Position};
 
-pub(crate) use self::owner::by_clock;
+use self::journal::{Journal, Record};
+pub(crate) use self::{owner::by_clock, recovery::History};
 use super::{Log, removed::Removals, words::Word};
-use crate::{config::OriginSpec, event_log::metrics::EventMetrics};
+use crate::{
+    config::OriginSpec,
+    event_log::metrics::EventMetrics,
+    state_file::{TEMPORARY_EXTENSION, read, replace, sync_dir},
+};
 
 /// What was kept.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -84,19 +86,15 @@ pub struct Disk {
     metrics: Arc<EventMetrics>,
     /// Held by the thread that writes the journal: while it hangs, others wait without one of theirs.
     turn: Arc<tokio::sync::Mutex<()>>,
-    journal: Mutex<Journal>,
+    /// Held while the checkpoint is written, and while the journal's base changes.
+    saving: Mutex<()>,
+    /// Whether a rewrite of the journal failed, so that a crash could bring back the previous file.
+    is_rename_unsynced: AtomicBool,
+    history: Mutex<History>,
     origins: Mutex<Option<Origins>>,
     /// What is yet to be written of it.
     committee: Mutex<Option<Vec<u8>>>,
     changed: Notify,
-}
-
-/// How long the journal is.
-#[derive(Debug)]
-struct Journal {
-    records: usize,
-    /// Records after the last rewriting: it is rewritten when there are many more.
-    rewritten: usize,
 }
 
 /// How often the state is written at most: a small one each second, and so that a large one costs no
@@ -108,22 +106,18 @@ const BYTES_A_SECOND: u64 = 512 << 10;
 /// A file that a process began to write and left is thrown away after this.
 const LEFT_AFTER: Duration = Duration::from_secs(60);
 
-/// How often one write of a block is tried; a disk that is full may be cleared.
-const TRIES: u32 = 3;
-const RETRY_AFTER: Duration = Duration::from_millis(100);
+/// Backoff between attempts to write the journal.
+const WRITE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
 /// A disk that takes longer to write some records hangs: busy ones need some hundred milliseconds.
 const HANGS_AFTER: Duration = Duration::from_secs(2);
 
-/// A journal with fewer records than this beyond those needed is left as it is.
-const SPARE_RECORDS: usize = 4096;
+/// Size of the journaled events at which a compaction is due. It bounds the time to replay them.
+const COMPACTION_BYTES: u64 = 4 << 20;
 
 const STATE: &str = "events.state";
-const JOURNAL: &str = "blocks.journal";
+const OLD_BLOCK_JOURNAL: &str = "blocks.journal";
 const COMMITTEE: &str = "committee";
-const BESIDE: &str = "new";
-
-const RECORD: u64 = journal::RECORD as u64;
 
 impl Disk {
     /// Opens the folder of this node, making it if need be, and reads what was kept.
@@ -134,15 +128,18 @@ impl Disk {
         fs::create_dir_all(dir)?;
         let incarnation = owner::claim(dir, node)?;
         tidy(dir)?;
-        let journal = read(&dir.join(JOURNAL))?;
-        let records = journal.len() / journal::RECORD;
-        let kept = merged(state::decode(&read(&dir.join(STATE))?), journal::decode(&journal));
+        // The journal is read first, because another process may compact it after saving a later checkpoint.
+        let mut journal = Journal::lock(dir)?.read()?;
+        journal.blocks.extend(blocks::decode(&read(&dir.join(OLD_BLOCK_JOURNAL))?));
+        let (kept, history) = recovery::recover(state::decode(&read(&dir.join(STATE))?), journal);
         let disk = Self {
             dir: dir.to_owned(),
             incarnation,
             metrics,
             turn: Arc::default(),
-            journal: Mutex::new(Journal { records, rewritten: kept.words.len() }),
+            saving: Mutex::default(),
+            is_rename_unsynced: AtomicBool::new(false),
+            history: Mutex::new(history),
             origins: Mutex::new(kept.origins.clone()),
             committee: Mutex::default(),
             changed: Notify::new(),
@@ -172,25 +169,70 @@ impl Disk {
         read(&self.dir.join(COMMITTEE)).ok().filter(|committee| !committee.is_empty())
     }
 
-    /// Writes words on blocks; they are on the disk when this returns. A disk that refuses is told to
-    /// the operator: the block stands as long as the process, and comes from the log again.
-    pub async fn journal(self: &Arc<Self>, words: Vec<(ContentId, Word)>) {
-        self.write("block", move |disk| disk.append(&words)).await;
+    /// Returns the events that were in the journal at startup. Later calls return none.
+    pub(crate) fn take_history(&self) -> History {
+        std::mem::take(&mut self.history.lock())
     }
 
-    /// Writes the journal anew, with what is known alone.
+    /// Appends encoded events to the journal, and returns once they are synced.
+    pub(crate) async fn journal_events(self: &Arc<Self>, events: Vec<Vec<u8>>) {
+        let record = Record { events, ..Record::default() };
+        self.write(move |disk| disk.append(&record)).await;
+    }
+
+    /// Appends blocks and unblocks to the journal, and returns once they are synced.
+    pub async fn journal(self: &Arc<Self>, words: Vec<(ContentId, Word)>) {
+        let record = Record { blocks: blocks::encode(&words), ..Record::default() };
+        self.write(move |disk| disk.append(&record)).await;
+    }
+
+    /// Replaces the journal with the current blocks, for a caller that could not journal every event. Until a
+    /// checkpoint covers all known events, a restart restores only those blocks.
     pub async fn rewrite_journal(self: &Arc<Self>, log: &Arc<Log>) {
         let log = Arc::clone(log);
-        self.write("blocks", move |disk| disk.rewrite(&mut disk.journal.lock(), &log)).await;
+        self.write(move |disk| {
+            let _saving = disk.saving.lock();
+            disk.rebase_journal(&log, log.positions.known())
+        })
+        .await;
     }
 
+    /// Saves a log snapshot that is in force up to `at`, and returns once it is synced.
+    pub(crate) async fn save_snapshot(self: &Arc<Self>, log: &Arc<Log>, at: Position) {
+        let log = Arc::clone(log);
+        self.write(move |disk| {
+            let _saving = disk.saving.lock();
+            disk.write_checkpoint(&log, at.max(log.positions.applied()))?;
+            disk.rebase_journal(&log, at)
+        })
+        .await;
+    }
+
+    /// Returns whether the journal is large enough to compact. Blocks on disk I/O.
+    pub(crate) fn is_compaction_due(&self, log: &Log) -> bool {
+        let block_bytes = (log.blocked.count() * blocks::RECORD) as u64;
+        let journal = fs::metadata(self.dir.join(journal::FILE));
+        journal.is_ok_and(|file| file.len() > COMPACTION_BYTES + 2 * block_bytes)
+    }
+
+    /// Drops the journal's events up to `applied`. Names must be saved up to it, or they are lost at a restart. Blocks on
+    /// disk I/O.
+    pub(crate) fn compact(&self, log: &Log, applied: Position) -> io::Result<()> {
+        let is_saved = self.save(log)? > 0;
+        let _saving = self.saving.lock();
+        if is_saved && journal::base(&self.dir)? <= applied {
+            self.rebase_journal(log, applied)?;
+        }
+        Ok(())
+    }
+
+    /// Runs a journal write until it succeeds. Nothing is confirmed in the meantime.
     async fn write(
         self: &Arc<Self>,
-        what: &'static str,
         write: impl Fn(&Self) -> io::Result<()> + Send + Sync + 'static,
     ) {
-        let write = Arc::new(write);
-        for attempt in 1..=TRIES {
+        let (write, mut backoff) = (Arc::new(write), WRITE_BACKOFF);
+        loop {
             let (disk, write) = (Arc::clone(self), Arc::clone(&write));
             let turn = Arc::clone(&self.turn).lock_owned().await;
             let writing = tokio::task::spawn_blocking(move || {
@@ -198,15 +240,11 @@ impl Disk {
                 drop(turn);
                 written
             });
-            match self.written(writing).await {
-                Ok(()) => return,
-                Err(error) => {
-                    tracing::error!(%error, what, attempt, dir = %self.dir.display(), "cannot save blocks and pins to disk");
-                }
-            }
-            sleep(RETRY_AFTER).await;
+            let Err(error) = self.written(writing).await else { return };
+            tracing::error!(%error, dir = %self.dir.display(), "cannot write the event journal; changes are enforced, but not confirmed until they are saved");
+            self.metrics.blocks_not_kept.inc();
+            sleep(backoff.next_delay()).await;
         }
-        self.metrics.blocks_not_kept.inc();
     }
 
     /// Waits for as long as it takes, and says so if that is long.
@@ -217,7 +255,7 @@ impl Disk {
                 self.metrics.disk_hangs.set(1);
                 tracing::warn!(
                     dir = %self.dir.display(), waited = ?HANGS_AFTER,
-                    "the disk is not responding; blocks are enforced, but not acknowledged until they are saved"
+                    "the disk is not responding; changes are enforced, but not confirmed until they are saved"
                 );
                 let written = writing.await;
                 self.metrics.disk_hangs.set(0);
@@ -227,37 +265,32 @@ impl Disk {
         written.unwrap_or_else(|error| Err(io::Error::other(error)))
     }
 
-    fn append(&self, words: &[(ContentId, Word)]) -> io::Result<()> {
-        let mut journal = self.journal.lock();
-        // Opened each time, for a process that takes over may have replaced it.
-        let path = self.dir.join(JOURNAL);
-        let is_new = !path.exists();
-        let mut file = File::options().create(true).append(true).open(path)?;
-        // What another process or a failure left of a record: the next one must begin where they do.
-        let length = file.metadata()?.len();
-        let whole = length / RECORD * RECORD;
-        if whole < length {
-            file.set_len(whole)?;
-        }
-        let written = file.write_all(&journal::encode(words)).and_then(|()| file.sync_data());
-        if let Err(error) = written {
-            file.set_len(whole)?;
-            return Err(error);
-        }
-        if is_new {
+    fn append(&self, record: &Record) -> io::Result<()> {
+        let journal = Journal::lock(&self.dir)?;
+        if self.is_rename_unsynced.load(Relaxed) {
             sync_dir(&self.dir)?;
+            self.is_rename_unsynced.store(false, Relaxed);
         }
-        journal.records += words.len();
-        Ok(())
+        journal.append(record)
     }
 
-    /// The lock is held from before the words are read until they are written: what is appended
-    /// comes before, and is among them, or after.
-    fn rewrite(&self, journal: &mut Journal, log: &Log) -> io::Result<()> {
-        let words = log.blocked.export();
-        replace(&self.dir, JOURNAL, &journal::encode(&words))?;
-        *journal = Journal { records: words.len(), rewritten: words.len() };
-        Ok(())
+    /// Rewrites the journal with the current blocks and the events after `base`.
+    fn rebase_journal(&self, log: &Log, mut base: Position) -> io::Result<()> {
+        let journal = Journal::lock(&self.dir)?;
+        let old = journal.read()?;
+        if old.is_damaged {
+            base = base.max(log.positions.known());
+        }
+        if old.base.epoch == base.epoch {
+            base = base.max(old.base);
+        }
+        journal
+            .rewrite(&journal::Contents { base, blocks: log.blocked.export(), ..old })
+            .inspect_err(|_| self.is_rename_unsynced.store(true, Relaxed))?;
+        match fs::remove_file(self.dir.join(OLD_BLOCK_JOURNAL)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            result => result,
+        }
     }
 
     /// Writes all that is known; how many bytes that are. It blocks on the disk.
@@ -269,22 +302,27 @@ impl Disk {
     /// The disk's; then the old state stays.
     pub fn save(&self, log: &Log) -> io::Result<usize> {
         self.save_committee();
+        let _saving = self.saving.lock();
         // First of all: what is exported after may hold more than up to here, never less.
         let position = log.positions.applied();
-        let removals = log.removed.export();
-        if position.epoch != removals.epoch {
+        // A snapshot, or the process that takes over, may have saved a later checkpoint.
+        if position < journal::base(&self.dir)? {
             return Ok(0);
         }
         log.blocked.forget_ends(position);
         log.pins.forget_ends(position);
+        self.write_checkpoint(log, position)
+    }
+
+    fn write_checkpoint(&self, log: &Log, position: Position) -> io::Result<usize> {
+        let removals = log.removed.export();
+        if position.epoch != removals.epoch {
+            return Ok(0);
+        }
         let (words, pins) = (log.blocked.export(), log.pins.export());
         let kept = Kept { position, removals, words, pins, origins: self.origins.lock().clone() };
         let bytes = state::encode(&kept);
         replace(&self.dir, STATE, &bytes)?;
-        let mut journal = self.journal.lock();
-        if journal.records > journal.rewritten + SPARE_RECORDS {
-            self.rewrite(&mut journal, log)?;
-        }
         Ok(bytes.len())
     }
 
@@ -327,48 +365,18 @@ fn pace(bytes: usize) -> Duration {
     Duration::from_secs(bytes as u64 / BYTES_A_SECOND).clamp(PACE, LONGEST_PACE)
 }
 
-/// What both files say together.
-fn merged(state: Option<Kept>, journal: Vec<(ContentId, Word)>) -> Kept {
-    let Some(mut kept) = state else { return Kept { words: journal, ..Kept::default() } };
-    // What the state holds no word on, though it was written later, has ended.
-    let position = kept.position;
-    kept.words.extend(journal.into_iter().filter(|(_, word)| word.at > position));
-    kept
-}
-
-fn read(path: &Path) -> io::Result<Vec<u8>> {
-    match fs::read(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        read => read,
-    }
-}
-
 /// Removes what a process that is gone began to write. One that just hands over may still write.
 fn tidy(dir: &Path) -> io::Result<()> {
     for file in fs::read_dir(dir)? {
         let file = file?;
-        let is_beside = Path::new(&file.file_name()).extension().is_some_and(|it| it == BESIDE);
+        let is_beside =
+            Path::new(&file.file_name()).extension().is_some_and(|it| it == TEMPORARY_EXTENSION);
         let age = file.metadata().and_then(|it| it.modified()).map(|at| at.elapsed());
         if is_beside && age.is_ok_and(|age| age.is_ok_and(|age| age > LEFT_AFTER)) {
             fs::remove_file(file.path())?;
         }
     }
     Ok(())
-}
-
-/// Puts a file in the place of another, whole or not at all. Two processes that hand over to each
-/// other write beside it under names of their own.
-pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    let beside = dir.join(format!("{name}.{}.{BESIDE}", process::id()));
-    let mut file = File::create(&beside)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(beside, dir.join(name))?;
-    sync_dir(dir)
-}
-
-fn sync_dir(dir: &Path) -> io::Result<()> {
-    File::open(dir)?.sync_all()
 }
 
 #[cfg(test)]

@@ -123,14 +123,14 @@ impl EventMetrics {
         );
         to.register(
             "events_blocks_not_kept",
-            "Failures to save blocks to disk; after a restart, these blocks may not apply until the edge \
-             reads them from the event log again",
+            "Failed attempts to write the event journal; changes are enforced, but not \
+             confirmed until a write succeeds",
             self.blocks_not_kept.clone(),
         );
         to.register(
             "events_disk_hangs",
-            "Whether a write of blocks to disk has been stalled for two seconds; the blocks are enforced, but \
-             not acknowledged until it completes",
+            "Whether a write of the event journal has been stalled for two seconds; changes are \
+             enforced, but not confirmed until it completes",
             self.disk_hangs.clone(),
         );
         to.register(

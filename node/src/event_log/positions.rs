@@ -22,6 +22,7 @@ pub struct Positions {
     /// Where the log ended when it was first asked, if it was.
     first_head: Mutex<Option<Position>>,
     has_caught_up: AtomicBool,
+    is_resumed: AtomicBool,
     /// The highest place where the log is said to end.
     head: watch::Sender<Position>,
     /// When the head was confirmed, in milliseconds of the clock below, and one more; 0 for never.
@@ -36,6 +37,7 @@ impl Positions {
             applied: watch::Sender::new(applied),
             first_head: Mutex::default(),
             has_caught_up: AtomicBool::new(!follows),
+            is_resumed: AtomicBool::new(false),
             head: watch::Sender::new(applied),
             confirmed: AtomicU64::new(0),
         }
@@ -108,6 +110,17 @@ impl Positions {
     /// cannot be told to be removed.
     pub fn has_caught_up(&self) -> bool {
         self.has_caught_up.load(Acquire)
+    }
+
+    /// Lets a restarted edge continue from its saved position without catching up, as a disconnected edge does.
+    pub(crate) fn resume(&self) {
+        self.is_resumed.store(true, Release);
+    }
+
+    /// Returns whether the edge may use saved names, its disk cache, Redis and its peers. It then knows every change
+    /// that it has ever confirmed.
+    pub(crate) fn trusts_caches(&self) -> bool {
+        self.has_caught_up() || self.is_resumed.load(Acquire)
     }
 
     /// A poll that was sent `at`, by [`since_boot`], was answered with a head which is true here by now.

@@ -4,8 +4,7 @@
 //! begins in between whose token would be too old; the fence stands before anything is dropped, so
 //! that whatever is kept meanwhile is kept in vain.
 //!
-//! Blocks are in force at once, and count as applied when they stand on disk, which [`Applier::keep`]
-//! waits for: a disk that hangs holds up their positions, and no other event.
+//! Events are enforced at once, but confirmed only after [`Applier::keep`] has synced them to the journal.
 //!
 //! Events and snapshots come from two sides, the plane and the reading of the log, and take turns: a
 //! snapshot must not undo what an event said that is being applied.
@@ -41,13 +40,12 @@ pub struct Applier {
     unkept: Mutex<Unkept>,
 }
 
-/// What is withheld, or no longer is, and has not been given to the disk.
-#[derive(Debug)]
-enum Unkept {
-    /// These words.
-    Words(Vec<(ContentId, Word)>),
-    /// More than a list may hold: all that is known is to be written.
-    All,
+/// Applied events that wait for the next journal write.
+#[derive(Debug, Default)]
+struct Unkept {
+    events: Vec<Vec<u8>>,
+    /// Their total size. Above [`MAX_UNKEPT_BYTES`], `events` is incomplete.
+    bytes: usize,
 }
 
 /// Everything that a node must know to begin, as a control plane gives it.
@@ -66,27 +64,21 @@ pub struct Snapshot {
 /// Blobs that are looked for in Redis after everything was removed.
 const LOOKED_FOR: usize = 16;
 
-/// Words that wait for the disk, of 56 bytes each: as many as ten of the largest blocks have.
-const MAX_UNKEPT: usize = 100_000;
-
-impl Default for Unkept {
-    fn default() -> Self {
-        Self::Words(Vec::new())
-    }
-}
+/// Memory limit for events that wait for a failing disk.
+const MAX_UNKEPT_BYTES: usize = 8 << 20;
 
 impl Unkept {
-    fn add(&mut self, heard: Vec<(ContentId, Word)>) {
-        let Self::Words(words) = self else { return };
-        words.extend(heard);
-        if words.len() > MAX_UNKEPT {
-            *self = Self::All;
+    fn add(&mut self, events: &Events) {
+        if self.bytes <= MAX_UNKEPT_BYTES {
+            let encoded = events.encode();
+            self.bytes += encoded.len();
+            self.events.push(encoded);
         }
     }
 }
 
 impl Applier {
-    /// Applies to these. Without `disk`, blocks do not outlast the process.
+    /// Applies to these. Without `disk`, events do not outlast the process.
     pub fn new(
         fills: Fills,
         cache: Arc<Cache>,
@@ -119,7 +111,7 @@ impl Applier {
                 return false;
             }
             if let Some(disk) = &self.disk {
-                disk.rewrite_journal(&self.log).await;
+                disk.save_snapshot(&self.log, at).await;
             }
             self.log.positions.head(at);
         }
@@ -173,9 +165,9 @@ impl Applier {
         }
     }
 
-    /// What is withheld from now on, to be kept.
-    fn withhold(&self, events: &Events, applied: Position) -> Vec<(ContentId, Word)> {
-        let mut heard = Vec::new();
+    /// What is withheld from now on.
+    fn withhold(&self, events: &Events, applied: Position) {
+        let mut has_block = false;
         for (at, change) in events.iter().filter(|(at, _)| *at > applied) {
             let (ids, is_set) = match change {
                 Change::Block(ids) => (ids, true),
@@ -187,12 +179,11 @@ impl Applier {
             if let Some(disk) = self.cache.disk().filter(|_| is_set) {
                 ids.iter().for_each(|id| disk.remove_blocked(id, at));
             }
-            heard.extend(ids.iter().map(|id| (*id, word)));
+            has_block |= is_set;
         }
-        if heard.iter().any(|(_, word)| word.is_set) {
+        if has_block {
             self.log.abort_blocked_responses();
         }
-        heard
     }
 
     /// Names may have moved up to here without a word.
@@ -281,7 +272,7 @@ impl Sink for Applier {
         }
         self.log.positions.hear(events.last());
         self.fence(events);
-        let heard = self.withhold(events, applied);
+        self.withhold(events, applied);
         if events.first.epoch > epoch {
             // Nothing proves what was fetched or told under the old log.
             let new_log = Removals { epoch: events.first.epoch, ..Removals::default() };
@@ -295,17 +286,21 @@ impl Sink for Applier {
         }
         self.note(events, applied);
         if self.disk.is_some() {
-            self.unkept.lock().add(heard);
+            self.unkept.lock().add(events);
         }
+    }
+
+    fn keeps_every_event(&self) -> bool {
+        self.disk.is_some()
     }
 
     async fn keep(&self) {
         let Some(disk) = &self.disk else { return };
         let unkept = std::mem::take(&mut *self.unkept.lock());
-        match unkept {
-            Unkept::Words(words) if words.is_empty() => {}
-            Unkept::Words(words) => disk.journal(words).await,
-            Unkept::All => disk.rewrite_journal(&self.log).await,
+        match unkept.bytes {
+            0 => {}
+            1..=MAX_UNKEPT_BYTES => disk.journal_events(unkept.events).await,
+            _ => disk.rewrite_journal(&self.log).await,
         }
     }
 }

@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use wcdn_types::pb::edge::v1::{
     CheckWalrusSiteRequest, CheckWalrusSiteResponse, FindChallengeRequest, FindChallengeResponse,
     GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest, GetManifestResponse,
-    ListHostsRequest, ListHostsResponse,
+    ListHostsRequest, ListHostsResponse, ListRoutesRequest, ListRoutesResponse,
 };
 
 /// The reason that no control plane completed a call.
@@ -26,10 +26,13 @@ pub(crate) enum CallError {
 /// The pending result of a call.
 pub(crate) type CallFuture<'a, T> = BoxFuture<'a, Result<T, CallError>>;
 
-/// A client for `HostingService`. Every call has a timeout.
+/// A client for `HostingService` and `RouteService`. Every call has a timeout.
 pub(crate) trait HostingApi: Debug + Send + Sync {
     /// Lists the host names of sites.
     fn list_hosts(&self, request: ListHostsRequest) -> CallFuture<'_, ListHostsResponse>;
+
+    /// Lists the routes of sites.
+    fn list_routes(&self, request: ListRoutesRequest) -> CallFuture<'_, ListRoutesResponse>;
 
     /// Fetches the certificates of custom domains.
     fn get_certificates(
@@ -43,7 +46,7 @@ pub(crate) trait HostingApi: Debug + Send + Sync {
         request: FindChallengeRequest,
     ) -> CallFuture<'_, FindChallengeResponse>;
 
-    /// Fetches a manifest, with all pages merged into one.
+    /// Fetches a manifest, with all pages merged into one. Falls back to peers.
     fn get_manifest(&self, request: GetManifestRequest) -> CallFuture<'_, GetManifestResponse>;
 
     /// Checks whether a version of a Walrus Site is the latest.

@@ -10,7 +10,7 @@ use std::{
 };
 
 use moka::sync::Cache;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     task::spawn_blocking,
@@ -45,11 +45,21 @@ pub(crate) enum ManifestError {
     Failed,
 }
 
+/// The way in which manifests are loaded in advance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Prefetch {
+    /// Each is synced to disk. Without a disk, it may evict others.
+    Few,
+    /// None is synced. Without a disk, loading stops when memory is nearly full.
+    Bulk,
+}
+
 /// Cache of manifests by ID, with least-recently-used eviction.
 #[derive(Debug)]
 pub(super) struct ManifestCache {
     entries: RwLock<Entries>,
-    /// The limit for memory, and separately for the disk. The newest manifest is kept even if it exceeds the limit.
+    /// The limit for memory, and separately for manifests on disk that no route uses. The newest manifest is kept even if
+    /// it exceeds the limit.
     max_bytes: u64,
     loads: SingleFlight<Box<str>>,
     /// Separate from `loads`, so that Walrus Sites that wait for a permit cannot delay deployed sites.
@@ -57,7 +67,8 @@ pub(super) struct ManifestCache {
     walrus_permits: Arc<Semaphore>,
     failures: Cache<String, ManifestError>,
     store: Store,
-    stored_bytes: Mutex<u64>,
+    /// Bytes written to disk since the last trim.
+    written_bytes: AtomicU64,
 }
 
 /// The permit for a Walrus Site's load. Blocking work holds a clone, because it continues if the request is cancelled.
@@ -78,7 +89,7 @@ struct Entry {
 }
 
 impl ManifestCache {
-    /// Creates an empty cache. Blocks on disk I/O.
+    /// Creates an empty cache.
     pub(super) fn new(max_bytes: u64, store: Store) -> Self {
         let failures = Cache::builder().max_capacity(MAX_CONCURRENT_LOADS as u64);
         Self {
@@ -88,7 +99,8 @@ impl ManifestCache {
             walrus_loads: SingleFlight::new(MAX_CONCURRENT_LOADS),
             walrus_permits: Arc::new(Semaphore::new(MAX_WALRUS_LOADS)),
             failures: failures.time_to_live(FAILURE_TTL).build(),
-            stored_bytes: Mutex::new(store.size(Kind::Manifests)),
+            // Earlier runs may have left unused manifests.
+            written_bytes: AtomicU64::new(max_bytes),
             store,
         }
     }
@@ -148,6 +160,54 @@ impl ManifestCache {
         }))
     }
 
+    /// Stores a manifest on disk, or in memory if there is no disk. Returns its size on disk, or `None` if it does not fit.
+    pub(super) async fn prefetch(
+        self: &Arc<Self>,
+        id: &str,
+        api: &dyn HostingApi,
+        mode: Prefetch,
+    ) -> Result<Option<u64>, CallError> {
+        let _loading = self.loads.acquire(id.into(), MAX_WAIT).await;
+        if !self.store.is_enabled() {
+            let is_full = self.entries.read().bytes > self.low_watermark() / 8 * 7;
+            return match self.find(id) {
+                Some(_) => Ok(Some(0)),
+                None if is_full && mode == Prefetch::Bulk => Ok(None),
+                None => self.fetch(id, None, Ok(api)).await.map(|_| Some(0)),
+            };
+        }
+        let stored = self.encoded(id).await.map(|bytes| bytes.len() as u64);
+        if stored.is_some() || self.is_disk_full().await {
+            return Ok(stored);
+        }
+        let wire = api.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?;
+        let saving =
+            self.run_blocking(id, None, move |cache, id| cache.save(id, &wire, mode).map(Some));
+        saving.await.ok_or_else(|| CallError::Failed("cannot write to node.state_dir".to_owned()))
+    }
+
+    /// Reads an encoded manifest from disk.
+    pub(super) async fn encoded(self: &Arc<Self>, id: &str) -> Option<Vec<u8>> {
+        self.run_blocking(id, None, |cache, id| cache.store.read_encoded(Kind::Manifests, id)).await
+    }
+
+    /// Deletes the oldest manifests on disk that are neither `routed` nor in memory, if they may exceed their limit.
+    pub(super) async fn trim(self: &Arc<Self>, routed: impl FnOnce() -> Vec<String>) {
+        let is_full = self.is_disk_full().await;
+        let max_bytes = if is_full { 0 } else { self.low_watermark() };
+        if is_full || self.written_bytes.load(Relaxed) > self.max_bytes - max_bytes {
+            self.written_bytes.store(0, Relaxed);
+            let (store, mut keep) = (self.store.clone(), routed());
+            keep.extend(self.entries.read().by_id.keys().map(|id| id.to_string()));
+            drop(spawn_blocking(move || store.trim(Kind::Manifests, max_bytes, keep)).await);
+        }
+    }
+
+    async fn is_disk_full(&self) -> bool {
+        let store = self.store.clone();
+        spawn_blocking(move || !store.has_free_space()).await.unwrap_or_default()
+    }
+
     async fn fetch(
         self: &Arc<Self>,
         id: &str,
@@ -157,19 +217,19 @@ impl ManifestCache {
         let wire = api?.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?;
         let adding = self.run_blocking(id, permit, move |cache, id| {
             let manifest = cache.insert(id, Manifest::parse(&wire)?);
-            cache.save(id, &wire);
+            cache.save(id, &wire, Prefetch::Bulk);
             Some(manifest)
         });
         adding.await.ok_or_else(|| CallError::Failed("the manifest is malformed".to_owned()))
     }
 
     /// Runs `work` off the request threads, because a large manifest takes many milliseconds to parse.
-    async fn run_blocking(
+    async fn run_blocking<T: Send + 'static>(
         self: &Arc<Self>,
         id: &str,
         permit: LoadPermit,
-        work: impl FnOnce(&Self, &str) -> Option<Arc<Manifest>> + Send + 'static,
-    ) -> Option<Arc<Manifest>> {
+        work: impl FnOnce(&Self, &str) -> Option<T> + Send + 'static,
+    ) -> Option<T> {
         let (cache, id) = (Arc::clone(self), id.to_owned());
         let work = move || {
             let _permit = permit;
@@ -182,16 +242,15 @@ impl ManifestCache {
         Some(self.insert(id, Manifest::parse(&self.store.read(Kind::Manifests, id)?)?))
     }
 
-    /// Writes a manifest to disk. When over the limit, deletes the oldest ones that are not in memory.
-    fn save(&self, id: &str, wire: &GetManifestResponse) {
-        let written = self.store.write(Kind::Manifests, id, wire);
-        let mut stored_bytes = self.stored_bytes.lock();
-        *stored_bytes += written;
-        if *stored_bytes > self.max_bytes {
-            let in_memory: Vec<Box<str>> = self.entries.read().by_id.keys().cloned().collect();
-            self.store.trim(Kind::Manifests, self.low_watermark(), in_memory);
-            *stored_bytes = self.low_watermark();
-        }
+    /// Writes a manifest to disk, and returns its size if that succeeded.
+    fn save(&self, id: &str, wire: &GetManifestResponse, mode: Prefetch) -> Option<u64> {
+        let written = match mode {
+            _ if !self.store.has_free_space() => 0,
+            Prefetch::Few => self.store.write(Kind::Manifests, id, wire),
+            Prefetch::Bulk => self.store.write_unsynced(Kind::Manifests, id, wire),
+        };
+        self.written_bytes.fetch_add(written, Relaxed);
+        (written > 0).then_some(written)
     }
 
     fn insert(&self, id: &str, manifest: Manifest) -> Arc<Manifest> {

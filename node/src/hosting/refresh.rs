@@ -1,6 +1,9 @@
 //! Keeps the host table and its certificates in sync with the control plane.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::Release},
+    time::Duration,
+};
 
 use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
 use wcdn_daemon::tls::parse_certified_key;
@@ -39,7 +42,7 @@ impl Hosting {
             let _was_notified = timeout(delay, changed.notified()).await.is_ok();
             (delay, backoff) = match self.refresh_hosts().await {
                 Ok(()) | Err(CallError::Unimplemented) => {
-                    self.is_synced.send_replace(true);
+                    self.is_synced.store(true, Release);
                     (REFRESH_INTERVAL, BACKOFF)
                 }
                 Err(CallError::NotConnected) => (REFRESH_INTERVAL, BACKOFF),
@@ -80,13 +83,19 @@ impl Hosting {
         hosts: &[String],
         table: &mut HostTable,
     ) -> Result<(), CallError> {
+        // Syncing thousands of files one by one would delay a new edge.
+        let write = if hosts.len() > MAX_CERTIFICATES_PER_CALL {
+            Store::write_unsynced
+        } else {
+            Store::write
+        };
         for hosts in hosts.chunks(MAX_CERTIFICATES_PER_CALL) {
             let request = GetCertificatesRequest { hosts: hosts.to_vec() };
             let fetched = self.api()?.get_certificates(request).await?.certificates;
             let store = self.store.clone();
             let parse_and_save = move |fetched: HostCertificate| {
                 let certificate = parse_certificate(&fetched)?;
-                store.write(Kind::Certificates, &fetched.host, &fetched);
+                write(&store, Kind::Certificates, &fetched.host, &fetched);
                 Some((fetched.host, certificate))
             };
             let parsed: Vec<(String, DomainCertificate)> =

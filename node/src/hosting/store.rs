@@ -1,20 +1,23 @@
 //! Owner-only copies of hosting state in `sites/` in the node's state directory.
 //!
-//! Each item is one file, named by the hash of its key, that holds a protobuf message followed by its BLAKE3 hash. Files
-//! are not synced to disk: one that a power failure damages fails its checksum, and is fetched again. All functions
-//! block on disk I/O, and log failures instead of returning them.
+//! Each item is one file, named by the hash of its key, that holds a protobuf message followed by its BLAKE3 hash. A file
+//! that fails its checksum is fetched again. All functions block on disk I/O, and log failures instead of returning them.
 
 use std::{
     collections::HashSet,
-    ffi::OsString,
-    fs::{self, DirBuilder, File},
-    io::{self, Write as _},
-    os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _},
+    fs::{self, DirBuilder},
+    io,
+    os::unix::fs::DirBuilderExt as _,
     path::{Path, PathBuf},
     time::SystemTime,
 };
 
 use prost::Message;
+
+use crate::state_file;
+
+/// Free space that manifests must leave for the journal, unless that is more than a quarter of the file system.
+const RESERVED_BYTES: u64 = 256 << 20;
 
 /// The kinds of items. Each has its own folder.
 #[derive(Debug, Clone, Copy)]
@@ -41,16 +44,29 @@ impl Store {
         Self(state_dir.map(|dir| dir.join("sites")))
     }
 
+    /// Returns whether the node has a state directory.
+    pub(super) fn is_enabled(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Returns whether a manifest may be added. Tenants control their size, and a full disk stops all receipts.
+    pub(super) fn has_free_space(&self) -> bool {
+        let state_dir = self.0.as_deref().and_then(Path::parent);
+        state_dir.and_then(|dir| rustix::fs::statvfs(dir).ok()).is_none_or(|disk| {
+            disk.f_bavail.saturating_mul(disk.f_frsize) >= RESERVED_BYTES
+                || disk.f_bavail >= disk.f_blocks / 4
+        })
+    }
+
     /// Reads an item. Returns `None` if it is missing or corrupt.
     pub(super) fn read<M: Message + Default>(&self, kind: Kind, key: &str) -> Option<M> {
+        M::decode(&self.read_encoded(kind, key)?[..]).ok()
+    }
+
+    /// Like [`Self::read`], without decoding the message.
+    pub(super) fn read_encoded(&self, kind: Kind, key: &str) -> Option<Vec<u8>> {
         let path = self.folder(kind)?.join(file_name(key));
-        let read = fs::read(&path).and_then(|bytes| {
-            let (message, digest) = bytes.split_last_chunk().ok_or(io::ErrorKind::InvalidData)?;
-            if blake3::hash(message).as_bytes() != digest {
-                return Err(io::ErrorKind::InvalidData.into());
-            }
-            M::decode(message).map_err(io::Error::other)
-        });
+        let read = state_file::read_checked(&path);
         if let Err(error) = &read
             && error.kind() != io::ErrorKind::NotFound
         {
@@ -59,47 +75,54 @@ impl Store {
         read.ok()
     }
 
-    /// Replaces an item atomically, and returns the number of bytes written.
+    /// Replaces an item atomically and durably, and returns the number of bytes written.
     pub(super) fn write(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
+        self.write_with(state_file::replace, kind, key, message)
+    }
+
+    /// Like [`Self::write`], but leaves syncing to the operating system.
+    pub(super) fn write_unsynced(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
+        self.write_with(state_file::replace_unsynced, kind, key, message)
+    }
+
+    fn write_with(
+        &self,
+        replace: fn(&Path, &str, &[u8]) -> io::Result<()>,
+        kind: Kind,
+        key: &str,
+        message: &impl Message,
+    ) -> u64 {
         let Some(folder) = self.folder(kind) else { return 0 };
-        let mut bytes = message.encode_to_vec();
-        bytes.extend_from_slice(blake3::hash(&bytes).as_bytes());
-        let temp_path = folder.join(format!("{:016x}.new", rand::random::<u64>()));
+        let bytes = state_file::with_checksum(message.encode_to_vec());
         let write = || -> io::Result<()> {
             DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-            let mut file =
-                File::options().write(true).create_new(true).mode(0o600).open(&temp_path)?;
-            file.write_all(&bytes)?;
-            fs::rename(&temp_path, folder.join(file_name(key)))
+            replace(&folder, &file_name(key), &bytes)
         };
         match write() {
             Ok(()) => bytes.len() as u64,
             Err(error) => {
                 tracing::warn!(%error, dir = %folder.display(), "cannot save site data; after a restart, this edge will need a control plane to serve sites");
-                remove(&temp_path);
                 0
             }
         }
     }
 
-    /// Returns the total size of all items of a kind in bytes.
-    pub(super) fn size(&self, kind: Kind) -> u64 {
-        self.list(kind).iter().map(|file| file.bytes).sum()
-    }
-
-    /// Deletes the oldest items until at most `max_bytes` remain, except those whose keys are in `keep`.
+    /// Deletes the oldest items until at most `max_bytes` remain in addition to those whose keys are in `keep`.
     pub(super) fn trim(
         &self,
         kind: Kind,
         max_bytes: u64,
         keep: impl IntoIterator<Item = impl AsRef<str>>,
     ) {
-        let keep: HashSet<OsString> = keep.into_iter().map(|key| file_name(key.as_ref())).collect();
+        let keep: HashSet<String> = keep.into_iter().map(|key| file_name(key.as_ref())).collect();
         let mut files = self.list(kind);
+        files.retain(|file| {
+            !file.path.file_name().is_some_and(|name| keep.contains(&*name.to_string_lossy()))
+        });
         files.sort_by_key(|file| file.modified);
         let mut total: u64 = files.iter().map(|file| file.bytes).sum();
         for file in files {
-            if total > max_bytes && file.path.file_name().is_some_and(|name| !keep.contains(name)) {
+            if total > max_bytes {
                 remove(&file.path);
                 total -= file.bytes;
             }
@@ -126,7 +149,7 @@ impl Store {
     }
 }
 
-fn file_name(key: &str) -> OsString {
+fn file_name(key: &str) -> String {
     blake3::hash(key.as_bytes()).to_hex().as_str().into()
 }
 
@@ -149,13 +172,16 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (store, kind) = (Store::new(Some(dir.path())), Kind::Certificates);
         let sizes = ["../a", "b", "c"].map(|key| store.write(kind, key, &"secret".to_owned()));
-        assert_eq!(store.size(kind), sizes.iter().sum::<u64>());
+        assert_eq!(
+            store.list(kind).iter().map(|file| file.bytes).sum::<u64>(),
+            sizes.iter().sum::<u64>()
+        );
         assert_eq!(store.read::<String>(kind, "../a").unwrap(), "secret");
         for file in store.list(kind) {
             assert_eq!(fs::metadata(file.path).unwrap().permissions().mode() & 0o777, 0o600);
         }
 
-        store.trim(kind, sizes[0], ["../a"]);
+        store.trim(kind, sizes[0] - 1, ["../a"]);
         let [StoredFile { path, .. }] = &store.list(kind)[..] else { panic!("one file remains") };
         assert!(store.read::<String>(kind, "../a").is_some());
 

@@ -1,7 +1,7 @@
 use std::{convert::Infallible, fs, path::Path, time::Duration};
 
 use parking_lot::Mutex;
-use tokio::{sync::Notify, time::timeout};
+use tokio::{sync::Notify, time::sleep};
 use wcdn_daemon::tls::covers_name;
 use wcdn_types::{
     BlobId, ContentId,
@@ -10,7 +10,7 @@ use wcdn_types::{
             CheckWalrusSiteRequest, CheckWalrusSiteResponse, CustomHost, FindChallengeResponse,
             GetCertificatesRequest, GetCertificatesResponse, GetManifestRequest,
             GetManifestResponse, HostCertificate, ListHostsRequest, ListHostsResponse,
-            ManifestFile,
+            ListRoutesRequest, ListRoutesResponse, ManifestFile,
         },
         event::v1::NamedFile,
     },
@@ -85,6 +85,10 @@ impl HostingApi for FakeControlPlane {
                 walrus_sites_domain: "wal.test".into(),
             },
         )
+    }
+
+    fn list_routes(&self, _: ListRoutesRequest) -> CallFuture<'_, ListRoutesResponse> {
+        self.respond("routes", ListRoutesResponse::default())
     }
 
     fn get_certificates(
@@ -212,7 +216,7 @@ async fn a_certificate_is_kept_until_it_is_replaced_or_its_domain_is_removed() {
 
     api.0.lock().certificates.clear();
     hosting.refresh_hosts().await.unwrap();
-    assert_eq!(hosting.store.size(Kind::Certificates), 0);
+    assert_eq!(fs::read_dir(dir.path().join("sites/certificates")).unwrap().count(), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -222,10 +226,12 @@ async fn errors_are_retried_with_backoff_and_an_old_control_plane_is_tolerated()
     api.0.lock().failing = Some(("list", CallError::Failed("timeout".into())));
     changed.notify_one();
     let check = async {
-        timeout(Duration::from_secs(10), hosting.wait_for_hosts()).await.unwrap_err();
+        sleep(Duration::from_secs(10)).await;
+        assert!(!hosting.has_synced_hosts());
         assert!((6..=7).contains(&api.take_calls().len()));
         api.0.lock().failing = Some(("list", CallError::Unimplemented));
-        timeout(Duration::from_secs(60), hosting.wait_for_hosts()).await.unwrap();
+        sleep(Duration::from_secs(60)).await;
+        assert!(hosting.has_synced_hosts());
     };
     tokio::select! {
         () = hosting.keep_hosts_fresh(&changed) => unreachable!(),
@@ -258,13 +264,14 @@ async fn eviction_keeps_recently_used_manifests_and_always_the_newest() {
 
     let store = Store::new(Some(dir.path()));
     let tiny = Arc::new(ManifestCache::new(1, store.clone()));
-    for id in ["a", "b"] {
+    for id in ["routed", "a", "b"] {
         load(&tiny, id, &api).await.unwrap();
     }
+    tiny.trim(|| vec!["routed".to_owned()]).await;
     let is_stored = |id| store.read::<GetManifestResponse>(Kind::Manifests, id).is_some();
     assert_eq!(
-        ["a", "b"].map(|id| (tiny.find(id).is_some(), is_stored(id))),
-        [(false, false), (true, true)]
+        ["routed", "a", "b"].map(|id| (tiny.find(id).is_some(), is_stored(id))),
+        [(false, true), (false, false), (true, true)]
     );
 }
 

@@ -1,197 +1,204 @@
-//! Saves the name cache for the next start, in the owner-only file `names` in the node's data directory.
+//! Checkpoints of the name cache in the state directory. Every function blocks on disk I/O.
 //!
 //! ```text
-//! names  = "wcdn names 1\n" | control plane's clock offset in milliseconds | signed URL secret (32)
-//!        | records | BLAKE3 of all preceding bytes (32)
-//! record = epoch | seq | length u16, vault name or ID | length u32, message wcdn.edge.v1.NamedVault
-//!        | epoch | seq | 0 u16                        | length u32, message wcdn.event.v1.Name
+//! names    = "wcdn names 1\n" | control plane's clock offset in milliseconds | signed URL secret (32)
+//!          | records | BLAKE3 of all preceding bytes (32)
+//! routes   = "wcdn routes 1\n" | position at which all sites were loaded | records | BLAKE3 (32)
+//! record   = position | length u16, vault name or ID | length u32, message wcdn.edge.v1.NamedVault
+//!          | position | 0 u16                        | length u32, message wcdn.event.v1.Name
+//! position = epoch | seq
 //! ```
 //!
 //! Numbers are little-endian, and 64 bits unless stated. A corrupt file is ignored entirely.
 //!
-//! **Freshness after a restart.** A node resumes the log where `events.state` ends (`event_log/disk.rs`), and receives
-//! every later event again. An entry that is valid up to that position or later is current. An entry with an earlier
-//! position is stale, because an event in between may have changed it. Every entry that is current when this file is
-//! written is saved with at least the applied position, however old its last update.
-//!
-//! The two files are written independently. A graceful shutdown writes this one last, so its entries stay current.
-//! After a crash it lags, so its entries are looked up again before use, and served only if no control plane responds.
-//! The same applies if `events.state` is lost and the node starts from a snapshot. Even current entries are trusted
-//! only once the node has caught up with the log, because it may have confirmed more events than either file records.
+//! Each record has the position up to which it is valid. At startup, the journal's events are replayed over the records.
+//! A record from before the journal's start is dropped, so an outdated or lost checkpoint can only cause lookups.
 
 use std::{
-    fs::{self, File},
-    io::{self, BufWriter, Write},
-    os::unix::fs::OpenOptionsExt as _,
-    path::{Path, PathBuf},
-    process,
+    io,
+    path::Path,
     sync::{Arc, atomic::Ordering::Relaxed},
-    time::Duration,
 };
 
-use prost::Message as _;
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
+use prost::Message;
 use wcdn_types::{
-    Name, NameTarget, Position,
+    Change, Name, NameTarget, Position,
     pb::{edge::v1::NamedVault, event::v1 as event},
 };
 
-use super::{CachedVault, NameCache, NameEntry, VaultSettings, files, vault_invalidation_keys};
+use super::{FileVersion, NameCache, NameEntry, VaultSettings, VaultSource};
+use crate::{
+    event_log::disk::{Disk, History},
+    state_file,
+};
 
-const FILE: &str = "names";
-const MAGIC: &[u8] = b"wcdn names 1\n";
-const DIGEST_BYTES: usize = 32;
-
-/// Minimum interval between saves. A large file is saved less often, to stay within [`MAX_SAVE_BYTES_PER_SECOND`].
-const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(10);
-const MAX_SAVE_BYTES_PER_SECOND: u64 = 512 << 10;
-
-/// A file writer that computes a checksum.
-struct ChecksumWriter {
-    file: BufWriter<File>,
-    hasher: blake3::Hasher,
-    length: u64,
-}
-
-impl ChecksumWriter {
-    fn write_hashed(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.hasher.update(bytes);
-        self.length += bytes.len() as u64;
-        self.file.write_all(bytes)
-    }
-
-    fn write_record(&mut self, at: Position, vault_name: &str, message: &[u8]) -> io::Result<()> {
-        // Both come from protobuf messages, whose size limit is far lower.
-        let (Ok(name_len), Ok(length)) =
-            (u16::try_from(vault_name.len()), u32::try_from(message.len()))
-        else {
-            return Ok(());
-        };
-        self.write_hashed(&at.epoch.to_le_bytes())?;
-        self.write_hashed(&at.seq.to_le_bytes())?;
-        self.write_hashed(&name_len.to_le_bytes())?;
-        self.write_hashed(vault_name.as_bytes())?;
-        self.write_hashed(&length.to_le_bytes())?;
-        self.write_hashed(message)
-    }
-}
+const NAMES_FILE: &str = "names";
+const NAMES_MAGIC: &[u8] = b"wcdn names 1\n";
+const ROUTES_FILE: &str = "routes";
+const ROUTES_MAGIC: &[u8] = b"wcdn routes 1\n";
 
 impl NameCache {
-    /// Loads the cache that the previous run saved in `dir`. Blocks on disk I/O.
-    pub(crate) fn restore(&self, dir: &Path) {
-        let bytes = match fs::read(dir.join(FILE)) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return,
-            Err(error) => {
-                tracing::warn!(%error, dir = %dir.display(), "cannot read the file name cache; names will be resolved through the control plane again");
-                return;
-            }
-        };
-        if self.decode_snapshot(&bytes).is_none() {
-            tracing::warn!(dir = %dir.display(), "the file name cache is corrupt; names will be resolved through the control plane again");
+    /// Loads the checkpoints in `dir`, and applies the journaled events.
+    pub(crate) fn restore(&self, dir: &Path, history: &History) {
+        if history.start > Position::ORIGIN {
+            self.min_fresh_position.store(Arc::new(history.start));
         }
-    }
-
-    /// Saves the cache periodically until `shutdown`.
-    pub(crate) async fn save_periodically(
-        self: &Arc<Self>,
-        dir: &Path,
-        shutdown: &CancellationToken,
-    ) {
-        let (mut interval, mut saved_position) = (MIN_SAVE_INTERVAL, Position::ORIGIN);
-        while shutdown.run_until_cancelled(sleep(interval)).await.is_some() {
-            let applied = self.log.positions.applied();
-            // Skip the save if nothing changed.
-            if self.is_dirty.swap(false, Relaxed) || applied != saved_position {
-                saved_position = applied;
-                interval = MIN_SAVE_INTERVAL
-                    .max(Duration::from_secs(self.save(dir).await / MAX_SAVE_BYTES_PER_SECOND));
+        load(dir, NAMES_FILE, NAMES_MAGIC, |mut rest| {
+            self.clock.restore_offset(i64::from_le_bytes(take_array(&mut rest)?));
+            self.log.keys.begin(take_array(&mut rest)?);
+            self.restore_records(rest, VaultSource::Request)
+        });
+        load(dir, ROUTES_FILE, ROUTES_MAGIC, |mut rest| {
+            let loaded_at = take_position(&mut rest)?;
+            if self.is_restorable(loaded_at) {
+                self.mark_sites_loaded(loaded_at);
+            }
+            self.restore_records(rest, VaultSource::Replication)
+        });
+        for (at, change) in &history.changes {
+            self.log.positions.hear(*at);
+            match change {
+                Change::Names(names) => self.apply_event(names, *at),
+                Change::Key(key) => self.log.keys.hear(key, *at),
+                Change::Unknown { is_ignorable: false } => self.mark_stale_before(*at),
+                _ => {}
             }
         }
     }
 
-    /// Saves the cache, and returns the number of bytes written.
-    pub(crate) async fn save(self: &Arc<Self>, dir: &Path) -> u64 {
-        let (names, to) = (Arc::clone(self), dir.to_owned());
-        let saving = tokio::task::spawn_blocking(move || names.write_snapshot(&to));
-        let written = saving.await.unwrap_or_else(|error| Err(io::Error::other(error)));
-        written.unwrap_or_else(|error| {
-            tracing::warn!(%error, dir = %dir.display(), "cannot save the file name cache to disk");
-            0
-        })
+    /// Saves the files that may have entries which the journal lacks. Returns the number of bytes written.
+    pub(crate) fn save_lookups(&self, dir: &Path) -> io::Result<u64> {
+        let mut bytes = 0;
+        if self.routes.is_dirty.swap(false, Relaxed) {
+            bytes +=
+                self.save_routes(dir).inspect_err(|_| self.routes.is_dirty.store(true, Relaxed))?;
+        }
+        if self.is_dirty.swap(false, Relaxed) {
+            bytes += self.save_names(dir).inspect_err(|_| self.is_dirty.store(true, Relaxed))?;
+        }
+        Ok(bytes)
     }
 
-    fn write_snapshot(&self, dir: &Path) -> io::Result<u64> {
-        // Read the position first: entries read afterwards are valid at least up to it.
+    /// Saves both files. Returns the number of bytes written.
+    pub(crate) fn save_all(&self, dir: &Path) -> io::Result<u64> {
+        Ok(self.save_routes(dir)? + self.save_names(dir)?)
+    }
+
+    /// Like [`Self::save_all`], and then drops the journal's events that the files include.
+    pub(crate) fn save_and_compact(&self, dir: &Path, disk: &Disk) -> io::Result<u64> {
         let applied = self.log.positions.applied();
-        let Some(pepper) = self.log.keys.pepper() else { return Ok(0) };
-        let temp_path: PathBuf = dir.join(format!("{FILE}.{}.new", process::id()));
-        // A leftover file may have wider permissions, and the mode applies only to new files.
-        match fs::remove_file(&temp_path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-        let file = File::options().write(true).create_new(true).mode(0o600).open(&temp_path)?;
-        let hasher = blake3::Hasher::new();
-        let mut writer = ChecksumWriter { file: BufWriter::new(file), hasher, length: 0 };
-        writer.write_hashed(MAGIC)?;
-        writer.write_hashed(&self.clock.offset_ms().to_le_bytes())?;
-        writer.write_hashed(&pepper)?;
-        let from = self.fresh_from();
-        let up_to = |at: Position| if at >= from { at.max(applied) } else { at };
-        for (vault_name, CachedVault { at, vault, .. }) in self.vaults.snapshot_entries() {
-            writer.write_record(up_to(at), &vault_name, &vault.as_wire().encode_to_vec())?;
-        }
-        for (key, at, file) in self.files.resolved_entries() {
-            writer.write_record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
-        }
-        let ChecksumWriter { mut file, hasher, length } = writer;
-        file.write_all(hasher.finalize().as_bytes())?;
-        file.into_inner()?.sync_all()?;
-        fs::rename(temp_path, dir.join(FILE))?;
-        File::open(dir)?.sync_all()?;
-        Ok(length)
+        let bytes = self.save_all(dir)?;
+        disk.compact(&self.log, applied).map(|()| bytes)
     }
 
-    fn decode_snapshot(&self, bytes: &[u8]) -> Option<()> {
-        let (contents, digest) = bytes.split_at_checked(bytes.len().checked_sub(DIGEST_BYTES)?)?;
-        if blake3::hash(contents).as_bytes() != digest {
-            return None;
+    fn save_names(&self, dir: &Path) -> io::Result<u64> {
+        let Some(pepper) = self.log.keys.pepper() else { return Ok(0) };
+        let mut file = Encoder::new(self, NAMES_MAGIC);
+        file.bytes.extend(self.clock.offset_ms().to_le_bytes());
+        file.bytes.extend(pepper);
+        for (name, cached) in self.vaults.snapshot_entries() {
+            file.put_record(cached.at, &name, cached.vault.as_wire());
         }
-        let mut rest = contents.strip_prefix(MAGIC)?;
-        self.clock.restore_offset(i64::from_le_bytes(take_array(&mut rest)?));
-        self.log.keys.begin(take_array(&mut rest)?);
+        for (key, at, version) in self.files.resolved_entries() {
+            file.put_record(at, "", &version.to_wire(key));
+        }
+        file.save(dir, NAMES_FILE)
+    }
+
+    fn save_routes(&self, dir: &Path) -> io::Result<u64> {
+        let mut file = Encoder::new(self, ROUTES_MAGIC);
+        file.put_position(*self.routes.loaded_at.lock());
+        for (name, cached) in self.routes.snapshot_entries() {
+            file.put_record(cached.at, &name, cached.vault.as_wire());
+        }
+        file.save(dir, ROUTES_FILE)
+    }
+
+    /// Returns whether the journal has every confirmed event after `at`.
+    fn is_restorable(&self, at: Position) -> bool {
+        at >= self.fresh_from() && at.epoch == self.fresh_from().epoch
+    }
+
+    fn restore_records(&self, mut rest: &[u8], source: VaultSource) -> Option<()> {
         while !rest.is_empty() {
-            let epoch = u64::from_le_bytes(take_array(&mut rest)?);
-            let seq = u64::from_le_bytes(take_array(&mut rest)?);
+            let at = take_position(&mut rest)?;
             let length = u16::from_le_bytes(take_array(&mut rest)?);
-            let vault_name = std::str::from_utf8(rest.split_off(..usize::from(length))?).ok()?;
+            let name = std::str::from_utf8(rest.split_off(..usize::from(length))?).ok()?;
             let length = u32::from_le_bytes(take_array(&mut rest)?);
             let message = rest.split_off(..usize::try_from(length).ok()?)?;
-            self.restore_record(Position { epoch, seq }, vault_name, message)?;
-        }
-        Some(())
-    }
-
-    fn restore_record(&self, at: Position, vault_name: &str, message: &[u8]) -> Option<()> {
-        // Without a log position to resume from, every entry is stale.
-        let at =
-            if self.log.positions.applied() == Position::ORIGIN { Position::ORIGIN } else { at };
-        if vault_name.is_empty() {
-            let Name { key, leads_to } =
-                Name::from_wire(&event::Name::decode(message).ok()?).ok()?;
-            if let Some(NameTarget::File(file)) = leads_to {
-                let leads_to = Some(Arc::new(files::FileVersion::from(&file)));
+            if !self.is_restorable(at) {
+                continue;
+            }
+            if !name.is_empty() {
+                let vault = VaultSettings::new(NamedVault::decode(message).ok()?)?;
+                self.insert_vault(name, vault.into(), at, source);
+            } else if let Name { key, leads_to: Some(NameTarget::File(file)) } =
+                Name::from_wire(&event::Name::decode(message).ok()?).ok()?
+            {
+                let leads_to = Some(Arc::new(FileVersion::from(&file)));
                 self.files.insert_if_current(key, NameEntry { at, leads_to });
             }
-            return Some(());
         }
-        let vault = Arc::new(VaultSettings::new(NamedVault::decode(message).ok()?)?);
-        let cached = CachedVault { at, keys: vault_invalidation_keys(vault_name, &vault), vault };
-        self.vaults.insert_if(vault_name.into(), cached, |existing| existing.is_none());
         Some(())
     }
+}
+
+/// A checkpoint that is being built.
+struct Encoder {
+    bytes: Vec<u8>,
+    applied: Position,
+    fresh_from: Position,
+}
+
+impl Encoder {
+    /// Starts a checkpoint. Entries that are read afterwards are valid at least up to the applied position, or stale.
+    fn new(names: &NameCache, magic: &[u8]) -> Self {
+        let applied = names.log.positions.applied();
+        Self { bytes: magic.to_vec(), applied, fresh_from: names.fresh_from() }
+    }
+
+    fn put_position(&mut self, at: Position) {
+        let at = if at >= self.fresh_from { at.max(self.applied) } else { Position::ORIGIN };
+        self.bytes.extend([at.epoch, at.seq].map(u64::to_le_bytes).as_flattened());
+    }
+
+    fn put_record(&mut self, at: Position, name: &str, message: &impl Message) {
+        let message = message.encode_to_vec();
+        // Both come from protobuf messages, whose size limit is far lower.
+        if let (Ok(name_length), Ok(length)) =
+            (u16::try_from(name.len()), u32::try_from(message.len()))
+            && at >= self.fresh_from
+        {
+            self.put_position(at);
+            self.bytes.extend(name_length.to_le_bytes());
+            self.bytes.extend(name.as_bytes());
+            self.bytes.extend(length.to_le_bytes());
+            self.bytes.extend(message);
+        }
+    }
+
+    fn save(self, dir: &Path, name: &str) -> io::Result<u64> {
+        let bytes = state_file::with_checksum(self.bytes);
+        state_file::replace(dir, name, &bytes).map(|()| bytes.len() as u64)
+    }
+}
+
+/// Passes a file's contents after `magic` to `decode`, and logs a failure.
+fn load(dir: &Path, name: &str, magic: &[u8], decode: impl FnOnce(&[u8]) -> Option<()>) {
+    let path = dir.join(name);
+    let result = state_file::read_checked(&path).and_then(|bytes| {
+        bytes.strip_prefix(magic).and_then(decode).ok_or(io::ErrorKind::InvalidData.into())
+    });
+    if let Err(error) = result
+        && error.kind() != io::ErrorKind::NotFound
+    {
+        tracing::warn!(%error, path = %path.display(), "cannot read saved names; they will be resolved through the control plane again");
+    }
+}
+
+fn take_position(rest: &mut &[u8]) -> Option<Position> {
+    let mut number = || take_array(rest).map(u64::from_le_bytes);
+    Some(Position { epoch: number()?, seq: number()? })
 }
 
 /// Consumes the next `N` bytes.

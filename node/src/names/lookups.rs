@@ -1,8 +1,11 @@
-//! Name lookups at a control plane. Identical concurrent lookups are coalesced.
+//! Name lookups at a control plane, or at peers if none responds. Identical concurrent lookups are coalesced.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, future::ready, sync::Arc, time::Duration};
 
-use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use futures_util::{
+    StreamExt as _,
+    stream::{BoxStream, FuturesUnordered},
+};
 use parking_lot::Mutex;
 use tokio::{
     sync::{mpsc, watch},
@@ -32,16 +35,22 @@ pub(super) struct PendingLookups {
 
 type LookupReceiver = watch::Receiver<Option<Arc<LookupResponse>>>;
 
+/// The responses of peers to one lookup, as they arrive.
+type PeerResponses = BoxStream<'static, FindNamesResponse>;
+
 #[derive(Debug)]
 struct PendingLookup {
     request: FindNamesRequest,
     answer: watch::Sender<Option<Arc<LookupResponse>>>,
     /// Rate limit charge of the first requester.
-    charge: Charge,
+    charge: Option<Charge>,
 }
 
 /// Timeout for a lookup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Additional time for peers, after the control planes have failed.
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Timeout for each control plane in a lookup of a Walrus Site. It holds the call for a second while it reads Sui.
 const WALRUS_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1_500);
@@ -83,11 +92,16 @@ impl PendingLookups {
         Self { in_flight, sender, receiver: Mutex::new(Some(receiver)) }
     }
 
+    /// Queues a lookup that no request waits for, unless the queue is full.
+    pub(super) fn enqueue_uncharged(&self, request: FindNamesRequest) {
+        drop(self.join_or_enqueue::<LookupUnavailable>(request, || Ok(None)));
+    }
+
     /// Joins an identical pending lookup, or calls `pay` and queues a new one.
     fn join_or_enqueue<E: From<LookupUnavailable>>(
         &self,
         request: FindNamesRequest,
-        pay: impl FnOnce() -> Result<Charge, E>,
+        pay: impl FnOnce() -> Result<Option<Charge>, E>,
     ) -> Result<LookupReceiver, E> {
         let mut in_flight = self.in_flight.lock();
         if let Some(answer) = in_flight.get(&request) {
@@ -119,8 +133,8 @@ impl NameCache {
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<LookupResponse>, E> {
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
-        let max_wait = self.liveness.scale(lookup_timeout(&request)) + RETRY_DELAY;
-        let mut response = self.lookups.join_or_enqueue(request, pay)?;
+        let max_wait = self.liveness.scale(lookup_timeout(&request) + PEER_TIMEOUT) + RETRY_DELAY;
+        let mut response = self.lookups.join_or_enqueue(request, || pay().map(Some))?;
         let result = timeout(max_wait, response.wait_for(Option::is_some)).await;
         let response = result.ok().and_then(Result::ok).and_then(|response| response.clone());
         response.ok_or_else(|| LookupUnavailable.into())
@@ -146,48 +160,60 @@ impl NameCache {
 
     /// Serves queued lookups with `find`, which queries a control plane. Returns only if another task is already
     /// serving them.
-    pub(crate) async fn serve_lookups<F>(&self, find: impl Fn(FindNamesRequest) -> F)
-    where
+    pub(crate) async fn serve_lookups<F>(
+        &self,
+        find: impl Fn(FindNamesRequest) -> F,
+        query_peers: impl Fn(&FindNamesRequest) -> PeerResponses,
+    ) where
         F: Future<Output = Option<FindNamesResponse>>,
     {
         let Some(mut queue) = self.lookups.receiver.lock().take() else { return };
         let mut in_flight = FuturesUnordered::new();
         loop {
             tokio::select! {
-                Some(lookup) = queue.recv() => in_flight.push(self.complete_lookup(lookup, &find)),
+                Some(lookup) = queue.recv() => in_flight.push(self.complete_lookup(lookup, &find, &query_peers)),
                 Some(()) = in_flight.next() => {}
                 else => return,
             }
         }
     }
 
-    async fn complete_lookup<F>(&self, lookup: PendingLookup, find: &impl Fn(FindNamesRequest) -> F)
-    where
+    async fn complete_lookup<F>(
+        &self,
+        lookup: PendingLookup,
+        find: &impl Fn(FindNamesRequest) -> F,
+        query_peers: &impl Fn(&FindNamesRequest) -> PeerResponses,
+    ) where
         F: Future<Output = Option<FindNamesResponse>>,
     {
         let PendingLookup { request, answer: reply, charge } = lookup;
-        let started_at = Instant::now();
         let max_wait = self.liveness.scale(lookup_timeout(&request));
-        let found = timeout(max_wait, self.lookup_until_current(&request, find))
-            .await
-            .ok()
-            .flatten()
-            .map(Arc::new);
+        let mut found =
+            timeout(max_wait, self.lookup_until_current(&request, find)).await.ok().flatten();
         let result = match &found {
             // No charge: fetching the file is charged instead. Existing files are finite, but missing names are not.
             Some(answer) if self.contains_uncached_file(answer) => LookupOutcome::Found,
             Some(_) => {
-                charge.spend();
+                charge.inspect(|charge| charge.spend());
                 LookupOutcome::NothingNew
             }
             None => {
-                self.reachability.record_timeout(started_at);
-                LookupOutcome::NoResponse
+                let accept = |response| ready(self.accept_from_peer(&request, response));
+                let mut accepted = query_peers(&request).filter_map(accept);
+                found = timeout(self.liveness.scale(PEER_TIMEOUT), accepted.next())
+                    .await
+                    .ok()
+                    .flatten();
+                // The lookup cost several peer requests.
+                if !found.as_ref().is_some_and(|answer| self.contains_uncached_file(answer)) {
+                    charge.inspect(|charge| charge.spend());
+                }
+                if found.is_some() { LookupOutcome::FromPeer } else { LookupOutcome::NoResponse }
             }
         };
         self.metrics.record_lookup(result);
+        let found = found.map(Arc::new);
         if let Some(answer) = &found {
-            self.reachability.record_response();
             self.cache_response(answer);
         }
         // Later requests hit the cache or start a new lookup.

@@ -35,6 +35,8 @@ pub(super) enum LookupOutcome {
     Found,
     /// The lookup found nothing new.
     NothingNew,
+    /// No control plane responded, but a peer did.
+    FromPeer,
     /// No control plane responded in time.
     NoResponse,
 }
@@ -45,6 +47,7 @@ impl NameMetrics {
         let result = match result {
             LookupOutcome::Found => "found",
             LookupOutcome::NothingNew => "nothing",
+            LookupOutcome::FromPeer => "peer",
             LookupOutcome::NoResponse => "unanswered",
         };
         self.lookups.get_or_create(&LookupLabels { result }).inc();
@@ -88,7 +91,11 @@ impl Collector for NameGauges {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let gauges = [
             ("names_known", "File names in the name cache", self.0.files.resolved_count()),
-            ("names_vaults", "Vaults known to this edge", self.0.vaults.count() as u64),
+            (
+                "names_vaults",
+                "Vaults known to this edge",
+                (self.0.vaults.count() + self.0.routes.count()) as u64,
+            ),
         ];
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));

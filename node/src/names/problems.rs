@@ -2,7 +2,7 @@
 //!
 //! No event announces that a name was registered on Sui, so these results cannot use the negative name cache.
 
-use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+use std::time::Duration;
 
 use tokio::time::Instant;
 use wcdn_types::{NameKey, Position, pb::edge::v1::WalrusSiteProblem};
@@ -36,16 +36,13 @@ impl NameCache {
         is_current.then_some(problem)
     }
 
-    /// Caches a problem. Unless it is temporary, also removes the route, which would be served while lookups fail.
+    /// Caches a problem. Unless it is temporary, also removes the route.
     pub(super) fn cache_problem(&self, name: &str, problem: WalrusSiteProblem, at: Position) {
         let ttl = match problem {
             WalrusSiteProblem::Loading => return,
             WalrusSiteProblem::Unavailable => UNAVAILABLE_TTL,
             _ => {
-                if self.vaults.find(name).is_some_and(|route| route.at <= at) {
-                    self.vaults.remove(name);
-                    self.is_dirty.store(true, Relaxed);
-                }
+                self.remove_vault(name, at);
                 TTL
             }
         };

@@ -31,11 +31,6 @@ impl<K: Clone + Eq + Hash, V: Clone> RecentlyUsedCache<K, V> {
         Self { entries: RwLock::default(), capacity }
     }
 
-    /// Raises the capacity by `additional` entries.
-    pub(super) fn grow(&mut self, additional: usize) {
-        self.capacity = self.capacity.saturating_add(additional);
-    }
-
     pub(super) fn find<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,

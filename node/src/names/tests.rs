@@ -16,11 +16,14 @@ use wcdn_types::{
     },
 };
 
-use super::{reachability::UNREACHABLE_PERIOD, *};
+use super::*;
 use crate::{
     clients::{Charge, Clients},
     config::Limits,
-    event_log::{Lease, LogFollowMode, disk::Kept},
+    event_log::{
+        Lease, LogFollowMode,
+        disk::{History, Kept},
+    },
 };
 
 mod walrus_sites;
@@ -122,7 +125,7 @@ async fn beside<T>(
         async move { Some(answer) }
     };
     tokio::select! {
-        () = names.serve_lookups(find) => panic!("it goes on"),
+        () = names.serve_lookups(find, |_| Box::pin(futures_util::stream::empty())) => panic!("it goes on"),
         done = doing => done,
     }
 }
@@ -221,7 +224,7 @@ async fn unbounded_name_lookups_are_charged_to_the_client_but_files_are_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn snapshot_makes_names_stale_but_they_are_served_during_an_outage() {
+async fn names_from_before_a_snapshot_are_not_served_even_during_an_outage() {
     let (names, head) = (names(at(4)), AtomicU64::new(8));
     told(&names, &question("a"), at(5), 5);
     names.apply_event(&[moved("b", Some(file(6)))], at(6));
@@ -229,18 +232,11 @@ async fn snapshot_makes_names_stale_but_they_are_served_during_an_outage() {
     let view = NameCacheView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None));
     assert_eq!(view.find_vault("photos"), NameResolution::Unknown);
-    names.reachability.record_timeout(Instant::now());
-    assert_eq!((version(&view, "a"), version(&view, "b")), (Some(5), Some(6)));
-    assert!(matches!(view.find_vault("photos"), NameResolution::Found(_)));
-    names.on_session_start(0);
-    assert_eq!((version(&view, "a"), version(&view, "b")), (None, None), "one is there again");
     let find = |question: &FindNamesRequest| answer(question, at(head.load(SeqCst)), 9);
     let asking = async {
         let behind = names.lookup(question("a"), free).await;
         assert!(behind.is_err(), "what it tells is of before the snapshot");
         let view = NameCacheView::new(&names);
-        assert_eq!(version(&view, "b"), Some(6), "nobody waits for one that is silent");
-        advance(UNREACHABLE_PERIOD).await;
         assert_eq!(version(&view, "b"), None);
         head.store(9, SeqCst);
         names.lookup(question("a"), free).await.unwrap();
@@ -324,19 +320,20 @@ async fn a_node_that_was_started_asks_until_it_has_caught_up() {
 #[tokio::test]
 async fn names_survive_a_restart_and_stay_fresh_if_the_log_has_no_gap() {
     let (dir, before) = (tempfile::tempdir().unwrap(), names(at(4)));
-    assert_eq!(before.save(dir.path()).await, 0, "no session has ever told anything");
+    before.save_all(dir.path()).unwrap();
+    assert!(!dir.path().join("names").exists(), "no session has ever told anything");
     before.log.keys.replace([7; 32], vec![], at(1));
     told(&before, &question("a"), at(5), 5);
     before.apply_event(&[moved("b", None)], at(6));
     before.log.positions.advance(at(8));
-    assert!(before.save(dir.path()).await > 0);
+    assert!(before.save_all(dir.path()).unwrap() > 0);
     let mode = std::fs::metadata(dir.path().join("names")).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     for (goes_on, is_proven) in
         [(at(7), true), (at(8), true), (at(9), false), (Position::ORIGIN, false)]
     {
         let again = names(goes_on);
-        again.restore(dir.path());
+        again.restore(dir.path(), &History::default());
         let view = NameCacheView::new(&again);
         assert_eq!(version(&view, "a").is_some(), is_proven, "{goes_on:?}");
         assert_eq!(
@@ -344,7 +341,9 @@ async fn names_survive_a_restart_and_stay_fresh_if_the_log_has_no_gap() {
             is_proven,
             "{goes_on:?}"
         );
-        again.reachability.record_timeout(Instant::now());
+        if !is_proven {
+            continue;
+        }
         assert_eq!(version(&view, "a"), Some(5));
         let NameResolution::Found(vault) = view.find_vault("photos") else { panic!("it is known") };
         let pepper = again.log.keys.pepper().unwrap();
@@ -354,6 +353,25 @@ async fn names_survive_a_restart_and_stay_fresh_if_the_log_has_no_gap() {
     bytes[20] ^= 1;
     std::fs::write(dir.path().join("names"), bytes).unwrap();
     let damaged = names(at(7));
-    damaged.restore(dir.path());
+    damaged.restore(dir.path(), &History::default());
     assert_eq!((damaged.files.resolved_entries().count(), damaged.log.keys.pepper()), (0, None));
+}
+
+#[tokio::test]
+async fn a_peer_is_trusted_only_after_catching_up_and_never_over_a_known_event() {
+    let (peer, request) = (names(at(5)), question("a"));
+    assert_eq!(peer.respond_to_peer(&request), None);
+    told(&peer, &request, at(5), 5);
+    let accepted_at = |edge: &NameCache| {
+        edge.accept_from_peer(&request, peer.respond_to_peer(&request).unwrap()).map(|it| it.at)
+    };
+    assert_eq!(accepted_at(&started(Position::ORIGIN)), None);
+    assert_eq!(accepted_at(&names(at(6))), None, "the edge does not know what event 6 changed");
+    let edge = names(at(3));
+    assert_eq!(accepted_at(&edge), Some(at(3)));
+    edge.log.positions.hear(at(6));
+    edge.apply_event(&[moved_somewhere("a")], at(6));
+    assert_eq!(accepted_at(&edge), None);
+    peer.log.positions.advance(at(6));
+    assert_eq!(accepted_at(&edge), Some(at(6)));
 }

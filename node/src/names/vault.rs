@@ -59,6 +59,17 @@ impl VaultSettings {
         self.settings.route.as_ref()
     }
 
+    /// Returns the manifest's ID, if this is a Walrus Site.
+    pub(crate) fn walrus_manifest(&self) -> Option<&str> {
+        Some(self.route()?.walrus_manifest.as_str()).filter(|id| !id.is_empty())
+    }
+
+    /// Iterates over the IDs of the route's manifests.
+    pub(crate) fn manifests(&self) -> impl Iterator<Item = &str> {
+        let ids = self.route().map(|it| [&it.manifest, &it.fallback_manifest, &it.walrus_manifest]);
+        ids.into_iter().flatten().map(String::as_str).filter(|id| !id.is_empty())
+    }
+
     /// Returns the secret for URLs signed with key `number`, if that key is valid at `now_ms` (Unix milliseconds).
     pub(crate) fn signing_secret(
         &self,

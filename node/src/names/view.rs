@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wcdn_types::{KeyId, NameKey, Position};
+use wcdn_types::{KeyId, NameKey};
 
 use super::{
     FileVersion, LookupResponse, NameCache, NameEntry, VaultSettings, read_permission_key,
@@ -41,8 +41,8 @@ impl<'n> NameCacheView<'n> {
     /// Looks up a vault by ID or name.
     pub(crate) fn find_vault(&self, name: &str) -> NameResolution<Arc<VaultSettings>> {
         let cached =
-            self.names.vaults.find(name).filter(|entry| self.may_use_cached_entry(entry.at));
-        let vault = cached.map(|entry| entry.vault).or_else(|| {
+            self.names.cached_vault(name).filter(|_| self.names.log.positions.trusts_caches());
+        let vault = cached.inspect(|vault| self.names.report_use(name, vault)).or_else(|| {
             let mut responses =
                 self.current_responses().filter(|response| response.request.vault == name);
             responses.find_map(|response| response.vault.clone())
@@ -81,7 +81,7 @@ impl<'n> NameCacheView<'n> {
         key: &KeyId,
     ) -> NameResolution<u64> {
         let is_current = |at| {
-            self.may_use_cached_entry(at)
+            self.names.is_fresh(at)
                 && at >= self.names.log.keys.changed_at(key)
                 && self.names.files.is_unchanged_since(&NameKey::of_vault(vault.id()), at)
         };
@@ -102,7 +102,7 @@ impl<'n> NameCacheView<'n> {
     }
 
     fn resolve(&self, key: &NameKey) -> NameResolution<Arc<FileVersion>> {
-        let cached = self.names.files.find(key).filter(|entry| self.may_use_cached_entry(entry.at));
+        let cached = self.names.files.find(key).filter(|entry| self.names.is_fresh(entry.at));
         match cached.or_else(|| self.current_responses().find_map(|response| response.entry(key))) {
             None => NameResolution::Unknown,
             Some(NameEntry { leads_to, .. }) => {
@@ -118,10 +118,5 @@ impl<'n> NameCacheView<'n> {
             .rev()
             .map(|response| &**response)
             .filter(|response| self.names.is_response_current(response))
-    }
-
-    /// Returns whether a cached entry that was valid up to `at` may be used.
-    fn may_use_cached_entry(&self, at: Position) -> bool {
-        self.names.is_fresh(at) || self.names.is_control_plane_down()
     }
 }

@@ -3,11 +3,11 @@
 use std::{
     io,
     net::SocketAddr,
-    path::PathBuf,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
+use futures_util::{StreamExt as _, stream};
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::Code;
@@ -20,6 +20,7 @@ use wcdn_types::{
 };
 use wcdn_walrus::Resolver;
 
+use super::checkpoint::Checkpointer;
 use crate::{
     cache::fill::prefetch::Prefetcher,
     config::Config,
@@ -44,7 +45,7 @@ use crate::{
     machine::ResourceSampler,
     metrics::Metrics,
     names::{self, NameCache},
-    peer::view::View,
+    peer::{Peers, view::View},
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
     self_test::SelfTest,
@@ -68,7 +69,7 @@ pub struct Following {
     pub incarnation: u64,
     /// The plane, once it runs.
     pub(super) gossip: Arc<OnceLock<EdgePlane>>,
-    join_status: JoinStatus,
+    pub(super) join_status: JoinStatus,
 }
 
 /// How long each of several control planes has at least to answer for a viewer: it looks into its store. As long is waited for a
@@ -113,6 +114,7 @@ pub(super) fn start(
     secrets: &Secrets,
     (shared, metrics): (&Arc<Edge>, &Metrics),
     kept: Option<(Arc<Disk>, Kept)>,
+    peers: Option<Peers>,
     address: SocketAddr,
     (tasks, shutdown): (&TaskTracker, &CancellationToken),
 ) -> io::Result<Option<Following>> {
@@ -134,16 +136,17 @@ pub(super) fn start(
     let committees = CommitteeUpdater::new(Arc::clone(&edge.membership), disk.clone());
     if let (Some(disk), Some(dir)) = (&disk, &config.node.state_dir) {
         let names = Arc::clone(&edge.names);
-        names.restore(dir);
+        names.restore(dir, &disk.take_history());
         let (disk, log) = (Arc::clone(disk), Arc::clone(&log));
-        tasks.spawn(keep(disk, log, names, dir.clone(), shutdown.clone()));
+        let state = Checkpointer { dir: dir.clone(), disk, log, names, view: edge.view.clone() };
+        tasks.spawn(Arc::new(state).run(shutdown.clone()));
     }
     let fills = edge.fills.clone();
     let sink = Applier::new(fills, Arc::clone(&cache), redis, disk.clone(), Arc::clone(&outcomes));
     let sink = Arc::new(sink.with_names(Arc::clone(&edge.names)));
     let open_sessions = OpenSessions::default();
-    tell_names(Arc::clone(&edge.names), open_sessions.clone(), tasks, shutdown);
-    hosting::start(edge, open_sessions.clone(), tasks, shutdown);
+    tell_names(Arc::clone(&edge.names), open_sessions.clone(), peers.clone(), tasks, shutdown);
+    hosting::start(edge, open_sessions.clone(), peers, tasks, shutdown);
     tell_copies(edge.ipfs.clone(), open_sessions.clone(), tasks, shutdown);
     let catchup = ControlCatchup::new(open_sessions.clone(), Arc::clone(&sink), Arc::clone(&log));
     let catchup = Arc::new(catchup);
@@ -209,30 +212,20 @@ pub(super) fn session_check(
     }
 }
 
-/// Keeps what is known of the log and of names. The names are written last of all, so that all of them are proven at the next
-/// start.
-async fn keep(
-    disk: Arc<Disk>,
-    log: Arc<Log>,
-    names: Arc<NameCache>,
-    dir: PathBuf,
-    shutdown: CancellationToken,
-) {
-    tokio::join!(disk.keep(log, shutdown.clone()), names.save_periodically(&dir, &shutdown));
-    names.save(&dir).await;
-}
-
 /// Begins to have the names told that requests ask for.
 fn tell_names(
     names: Arc<NameCache>,
     open_sessions: OpenSessions,
+    peers: Option<Peers>,
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
 ) {
     let telling = async move {
-        names
-            .serve_lookups(|question| find_names(open_sessions.clone(), question, names.liveness))
-            .await;
+        let find = |question| find_names(open_sessions.clone(), question, names.liveness);
+        let query_peers = |request: &FindNamesRequest| {
+            peers.as_ref().map_or_else(|| stream::empty().boxed(), |it| it.find_names(request))
+        };
+        names.serve_lookups(find, query_peers).await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
 }

@@ -18,7 +18,7 @@ use wcdn_gossip::{
     seal::{ClusterKey, ClusterKeys},
 };
 
-use super::follow::Following;
+use super::{checkpoint, follow::Following};
 use crate::{
     config::Config,
     event_log::{Log, positions::since_boot},
@@ -44,6 +44,7 @@ pub(super) fn start(
         MembershipSettings::new(CLUSTER, node.id.clone(), node.region.clone(), advertise);
     membership.peer = following.view.me().peer;
     membership.seeds.clone_from(&config.gossip.seeds);
+    membership.seeds.extend(node.state_dir.iter().flat_map(|dir| checkpoint::saved_peers(dir)));
     let key = secrets.cluster_key.as_ref()?;
     let seals = |key: &Key| ClusterKey::new(*key.expose());
     let also = secrets.previous_key.as_ref().map(seals);
@@ -81,11 +82,13 @@ async fn tell(gossip: EdgePlane, log: Arc<Log>) {
             Ok(()) = head.changed() => gossip.hint(*head.borrow_and_update()),
             _ = look.tick() => {}
         }
-        log.positions.hear(gossip.known());
-        log.positions.advance(*applied.borrow_and_update());
         // Before the age is asked for, so that the time can only come out too early.
         let now = since_boot();
-        if let Some(ago) = gossip.confirmed_ago() {
+        // Read before the known position, which must include the confirmed head.
+        let confirmed_ago = gossip.confirmed_ago();
+        log.positions.hear(gossip.known());
+        log.positions.advance(*applied.borrow_and_update());
+        if let Some(ago) = confirmed_ago {
             log.positions.confirm_at(now.saturating_sub(ago));
             // A head that was confirmed is one that was heard.
             log.positions.head(gossip.applied());

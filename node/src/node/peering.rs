@@ -33,7 +33,7 @@ use crate::{
         tls,
         view::View,
     },
-    peer_server::{Server, serve},
+    peer_server::{Server, SharedMetadata, serve},
     secrets::Secrets,
 };
 
@@ -132,7 +132,8 @@ impl Peering {
             return;
         };
         let server = Server::new(config, &edge.cache, &edge.fills, &metrics, tls, voucher);
-        let server = Arc::new(server);
+        let (names, hosting) = (Arc::clone(&edge.names), Arc::clone(&edge.hosting));
+        let server = Arc::new(server.with_metadata(SharedMetadata { names, hosting }));
         let tasks = (connections.clone(), edge.viewers.streams.clone());
         accepting.spawn(serve(server, listener, tasks, refuse.clone(), edge.cut.clone()));
     }

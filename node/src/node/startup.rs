@@ -2,13 +2,24 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
-use crate::{cache::Cache, event_log::Log, hosting::Hosting};
+use crate::{
+    cache::Cache,
+    control::join_status::JoinStatus,
+    event_log::{Log, LogFreshness},
+    hosting::Hosting,
+};
 
 /// The longest wait of an edge that has saved state. It is short because such an edge must also start
 /// while no control plane is available.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Time after which failed connections count as an outage. It allows for a retry, and ends before a name lookup fails.
+const RESUME_AFTER_FAILURE: Duration = Duration::from_millis(400);
+
+/// The same for a connection attempt that hangs. It ends before the edge reports that it is ready.
+const RESUME_AFTER_SILENCE: Duration = Duration::from_millis(2_500);
 
 const DISK_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -17,9 +28,28 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Waits until the edge has caught up with the event log and has the host names of sites, for at most `grace`.
 pub(super) async fn wait_for_control_plane(log: Arc<Log>, hosting: Arc<Hosting>, grace: Duration) {
     let limit = wait_limit(&log, grace);
-    let hosts = timeout(limit, hosting.wait_for_hosts());
-    if tokio::join!(hosts, wait_for_event_log_catch_up(log, grace)).0.is_err() {
+    let is_resumed = || log.positions.trusts_caches() && !log.positions.has_caught_up();
+    let hosts = timeout(limit, poll_until(|| hosting.has_synced_hosts() || is_resumed()));
+    if tokio::join!(hosts, wait_for_event_log_catch_up(Arc::clone(&log), grace)).0.is_err() {
         tracing::warn!(waited = ?limit, "no control plane has sent the host names of sites; serving only the sites that are saved on this edge");
+    }
+}
+
+/// Makes a restarted edge use its saved state if no control plane is reachable before it has caught up.
+pub(super) async fn resume_in_outage(log: Arc<Log>, sessions: JoinStatus) {
+    let started = Instant::now();
+    let is_outage = || {
+        let wait =
+            if sessions.have_all_failed() { RESUME_AFTER_FAILURE } else { RESUME_AFTER_SILENCE };
+        started.elapsed() >= wait && sessions.readiness().is_err()
+    };
+    poll_until(|| log.positions.has_caught_up() || is_outage()).await;
+    if !log.positions.has_caught_up() {
+        tracing::warn!(
+            "no control plane is reachable; serving saved state, which may include content that was removed while this edge was down"
+        );
+        log.positions.resume();
+        log.pins.doubt_all();
     }
 }
 
@@ -29,6 +59,12 @@ pub(super) async fn wait_for_disk(cache: Arc<Cache>) {
         && timeout(DISK_LOAD_TIMEOUT, disk.loaded()).await.is_err()
     {
         tracing::info!("the disk cache is still loading; serving without it for now");
+    }
+}
+
+async fn poll_until(is_done: impl Fn() -> bool) {
+    while !is_done() {
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -42,25 +78,23 @@ fn wait_limit(log: &Log, grace: Duration) -> Duration {
 async fn wait_for_event_log_catch_up(log: Arc<Log>, grace: Duration) {
     let has_state = log.has_started_serving();
     let is_current =
-        || if has_state { log.positions.has_caught_up() } else { log.has_started_serving() };
+        || if has_state { log.positions.trusts_caches() } else { log.has_started_serving() };
     let limit = wait_limit(&log, grace);
-    let waiting = async {
-        while !is_current() {
-            sleep(POLL_INTERVAL).await;
-        }
-    };
-    if timeout(limit, waiting).await.is_err() {
+    if timeout(limit, poll_until(is_current)).await.is_err() {
         tracing::warn!(
             waited = ?limit,
             "not in sync with a control plane; serving without the latest purges and blocks"
         );
+    } else {
+        // A strict edge is fenced until it has its first lease.
+        let lease = poll_until(|| log.confirmation() != LogFreshness::Fenced);
+        let _has_lease = timeout(CATCH_UP_TIMEOUT, lease).await.is_ok();
     }
     log.start_serving();
 }
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::Instant;
     use wcdn_types::Position;
 
     use super::*;
@@ -89,6 +123,18 @@ mod tests {
         };
         assert_eq!(tokio::join!(catch_up, ready).1, head);
         assert!(started.elapsed() < CATCH_UP_TIMEOUT);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_strict_edge_is_not_ready_before_its_first_lease() {
+        let lease = Lease { window: Duration::from_secs(300), is_strict: true };
+        let kept = Kept { position: Position { epoch: 1, seq: 5 }, ..Kept::default() };
+        let log = Arc::new(Log::new(LogFollowMode::Log(lease), Some(&kept), Arc::default()));
+        log.positions.head(kept.position);
+        let mut ready = std::pin::pin!(wait_for_event_log_catch_up(Arc::clone(&log), GRACE));
+        assert!(timeout(Duration::from_secs(1), &mut ready).await.is_err());
+        log.positions.confirm_at(crate::event_log::positions::since_boot());
+        assert!(timeout(Duration::from_secs(1), ready).await.is_ok());
     }
 
     #[tokio::test(start_paused = true)]

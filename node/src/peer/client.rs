@@ -13,7 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use http_body_util::BodyExt as _;
+use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
@@ -158,6 +158,16 @@ impl Peer {
             }
         }
         opened
+    }
+
+    /// Returns the body of a successful GET. It has no timeout, and does not affect the peer's health.
+    pub(super) async fn get(self: Arc<Self>, path: String, max_bytes: usize) -> Option<Bytes> {
+        let url = format!("https://{}{path}", super::tls::NAME);
+        let request = http::Request::get(url).body(Empty::new()).ok()?;
+        let mut sender = self.connection.sender(&self.context.dialer).await.ok()?;
+        let response =
+            sender.send_request(request).await.ok().filter(|it| it.status().is_success())?;
+        Some(Limited::new(response.into_body(), max_bytes).collect().await.ok()?.to_bytes())
     }
 
     async fn head(self: Arc<Self>, ask: &Ask) -> Result<Download, PeerError> {

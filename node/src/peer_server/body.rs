@@ -71,8 +71,13 @@ impl Body {
     }
 
     pub(super) fn empty() -> Self {
-        let (content, record) = (PayloadSource::Bytes(Bytes::new()), Arc::default());
-        Self { content, left: 0, record, end: None }
+        Self::from_bytes(Bytes::new())
+    }
+
+    /// Creates a body without trailers.
+    pub(super) fn from_bytes(bytes: Bytes) -> Self {
+        let left = bytes.len() as u64;
+        Self { content: PayloadSource::Bytes(bytes), left, record: Arc::default(), end: None }
     }
 
     /// The trailers, once.
@@ -123,7 +128,7 @@ impl http_body::Body for Body {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.end.is_none()
+        self.end.is_none() && self.left == 0
     }
 
     fn size_hint(&self) -> SizeHint {

@@ -36,7 +36,7 @@ const PING_AFTER: Duration = Duration::from_secs(5);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Bytes of a request head.
-const MAX_HEAD: u32 = 4 << 10;
+const MAX_HEAD: u32 = 32 << 10;
 
 /// Bytes of a response that wait for their turn within the library.
 const SEND_BUFFER: usize = 256 << 10;

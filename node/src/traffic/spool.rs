@@ -23,7 +23,7 @@ use super::{
     journal,
     records::{RecordQueue, SequenceNumbering},
 };
-use crate::event_log::disk::replace;
+use crate::state_file::replace;
 
 /// A persistent queue of traffic records.
 #[derive(Debug)]

@@ -196,8 +196,7 @@ async fn every_path_on_a_site_host_belongs_to_the_site_except_a_pending_challeng
 }
 
 #[tokio::test]
-async fn a_missing_asset_gets_the_app_page_only_if_no_deploy_has_it_or_no_control_plane_is_reachable()
- {
+async fn a_missing_asset_gets_the_app_page_only_if_no_deploy_has_it() {
     let scene = Scene::new().await;
     scene.list_hosts(&[]);
     scene.add_manifest("m1", &["index.html"]);
@@ -219,6 +218,8 @@ async fn a_missing_asset_gets_the_app_page_only_if_no_deploy_has_it_or_no_contro
     node.stop().await;
     scene.control_plane.stop();
     let node = scene.start(|_| {});
-    assert_eq!(get(&node, BLOG, "/old.js").await, "200 m2 index.html");
+    node.is_ready().await;
+    assert_eq!(get(&node, BLOG, "/about").await, "200 m2 index.html");
+    assert_eq!(get(&node, BLOG, "/old.js").await, "503 NAME_UNRESOLVED");
     node.stop().await;
 }

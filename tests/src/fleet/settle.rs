@@ -23,6 +23,14 @@ impl Fleet {
             edges.iter().all(|edge| current.contains(&edge.node().config().node.id.to_string()))
         })
         .await;
+        for edge in edges {
+            let url = format!("{}/readyz", edge.admin_url);
+            eventually("the edge has loaded the sites", async || {
+                !String::from_utf8_lossy(&self.client.get(&url).await.body)
+                    .contains("not ready for sites")
+            })
+            .await;
+        }
         for edge in (0..edges.len()).filter(|_| self.expects_committee) {
             eventually("the edge knows the storage nodes", async || {
                 self.metric_of(edge, "wcdn_storage_nodes", "").await > 0.0

@@ -1,6 +1,6 @@
 //! A block withholds, everywhere, at once, and until it is ended.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 use bytes::Bytes;
 use http::{Method, StatusCode};
@@ -215,11 +215,9 @@ async fn a_disk_that_hangs_holds_up_the_word_on_a_block_and_nothing_else() {
     for id in [id, other] {
         assert_eq!(get(&edge, id).await.status, StatusCode::OK);
     }
-    // Whoever opens it waits until somebody reads from it.
-    let state = data.path().join("edges").join("hung");
-    let (journal, fifo) = (state.join("blocks.journal"), state.join("fifo"));
-    fs::remove_file(&journal).unwrap();
-    assert!(Command::new("mkfifo").arg(&journal).status().unwrap().success());
+    // Every journal write waits for this lock.
+    let lock = fs::File::open(data.path().join("edges/hung/events.lock")).unwrap();
+    lock.lock().unwrap();
 
     let block = operator.begin_block(&[id]).await;
     let url = format!("{}/cdn/{id}", edge.url);
@@ -246,8 +244,7 @@ async fn a_disk_that_hangs_holds_up_the_word_on_a_block_and_nothing_else() {
         assert_eq!(line(&receipt, "hung").unwrap().state(), NodeState::Pending, "{receipt:?}");
     }
 
-    fs::rename(&journal, &fifo).unwrap();
-    let _reader = fs::File::open(&fifo).unwrap();
+    lock.unlock().unwrap();
     for change in [&block, &purge] {
         operator.complete(change).await;
     }

@@ -1,6 +1,9 @@
 //! Custom domains: proof of ownership, automatic and uploaded certificates, and failures of DNS, the certificate
 //! authority and the control plane.
 
+#[path = "domains/outage.rs"]
+mod outage;
+
 use std::{fs, net::SocketAddr, path::Path};
 
 use http::{Method, StatusCode};
@@ -124,6 +127,10 @@ fn edge_address(fleet: &Fleet, edge: usize) -> SocketAddr {
 /// Requests a host's home page from one edge over TLS. Returns `None` if that fails.
 async fn curl(fleet: &Fleet, edge: usize, host: &str, root: &Path) -> Option<String> {
     let port = fleet.cluster.edges()[edge].node().tls_addr().unwrap().port();
+    curl_port(port, host, root).await
+}
+
+async fn curl_port(port: u16, host: &str, root: &Path) -> Option<String> {
     let mut curl = Command::new("curl");
     curl.args(["-fsS", "--noproxy", "*", "--resolve", &format!("{host}:{port}:127.0.0.1")]);
     curl.arg("--cacert").arg(root).arg(format!("https://{host}:{port}/"));

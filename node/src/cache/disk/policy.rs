@@ -1,6 +1,6 @@
 //! The purges, blocks and pins that the disk store's threads consult.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use wcdn_disk::Policy;
 use wcdn_types::{BlobId, Position};
@@ -16,7 +16,11 @@ impl Policy for LogPolicy {
     }
 
     fn applied(&self) -> Option<Position> {
-        self.0.positions.has_caught_up().then(|| self.0.positions.applied())
+        self.0.positions.trusts_caches().then(|| self.0.positions.applied())
+    }
+
+    fn is_rolled_back(&self, checkpoint: Position, loaded_ago: Duration) -> bool {
+        self.0.is_head_confirmed_within(loaded_ago) && self.0.positions.known() < checkpoint
     }
 
     fn is_pinned(&self, id: &BlobId) -> bool {

@@ -10,7 +10,7 @@ impl Shared {
     pub(super) fn offer_to_redis(&self, key: Key, entry: &Arc<Entry>) {
         if let Some(redis) = &self.redis
             && key.part == Part::Whole
-            && self.cache.log().positions.has_caught_up()
+            && self.cache.log().positions.trusts_caches()
         {
             redis.offer(key.id, entry);
         }

@@ -80,7 +80,7 @@ impl Task {
     /// does not know yet what was removed before it started.
     pub(super) fn route(&self) -> Route {
         let may_ask = !self.fill.by_itself.is_cancelled()
-            && self.shared.cache.log().positions.has_caught_up();
+            && self.shared.cache.log().positions.trusts_caches();
         let waiting = if may_ask { self.shared.peers_for(self.fill.key) } else { Vec::new() };
         Route { waiting: waiting.into() }
     }

@@ -52,7 +52,7 @@ impl Task {
     /// When readers were promised the blob, and neither Redis nor any origin has the rest of it.
     pub(super) async fn ask_region(&self) -> Result<FromRedis, FillError> {
         let may_ask =
-            self.fill.key.part == Part::Whole && self.shared.cache.log().positions.has_caught_up();
+            self.fill.key.part == Part::Whole && self.shared.cache.log().positions.trusts_caches();
         let Some(redis) = self.shared.redis.as_ref().filter(|_| may_ask) else {
             return Ok(FromRedis::Nothing);
         };

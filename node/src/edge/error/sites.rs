@@ -25,6 +25,13 @@ impl ServeError {
         Self::new(Code::NameUnresolved, message)
     }
 
+    /// The edge does not know yet which host names are sites.
+    pub(in crate::edge) fn sites_not_loaded() -> Self {
+        let message =
+            "the edge has not loaded the list of sites from its control plane yet; try again later";
+        Self::new(Code::NameUnresolved, message)
+    }
+
     /// The subdomain cannot name a Walrus Site.
     pub(in crate::edge) fn invalid_walrus_site_name() -> Self {
         let message = "this host name contains neither a valid SuiNS name nor a base36 object ID; check the address";

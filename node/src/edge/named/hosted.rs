@@ -57,11 +57,8 @@ pub(super) fn route_hosted_request(
         selection = match find(fallback_manifest) {
             None => return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone())),
             Some(Ok(fallback)) => fallback.file(path).map(Selection::own_file),
-            // The site's own rules and 404 page must keep working during an outage.
-            Some(Err(ManifestError::NotConnected)) => None,
-            Some(Err(ManifestError::Failed)) if request.edge.names.is_control_plane_down() => None,
             // The asset may exist, and a page in its place would break the client's application.
-            Some(Err(ManifestError::Failed)) => return Err(ServeError::manifest_unavailable()),
+            Some(Err(_)) => return Err(ServeError::manifest_unavailable()),
         };
     }
     match selection.unwrap_or_else(|| select_by_rules(&manifest, path, query)) {

@@ -2,7 +2,7 @@
 
 use wcdn_types::{BlobId, Position};
 
-use super::{Kept, journal};
+use super::{Kept, blocks};
 use crate::event_log::{removed::Removals, words::Word};
 
 const MAGIC: &[u8] = b"wcdn events 2\n";
@@ -28,7 +28,7 @@ pub(super) fn encode(kept: &Kept) -> Vec<u8> {
         bytes.extend_from_slice(&seq.to_le_bytes());
     }
     put_count(&mut bytes, words.len());
-    bytes.extend_from_slice(&journal::encode(words));
+    bytes.extend_from_slice(&blocks::encode(words));
     put_count(&mut bytes, pins.len());
     for (id, word) in pins {
         bytes.extend_from_slice(id.as_bytes());
@@ -68,8 +68,8 @@ pub(super) fn parse(text: &[u8]) -> Option<Kept> {
         let slot = rest.split_off(..4)?.try_into().ok().map(u32::from_le_bytes)?;
         slots.push((slot, number(&mut rest)?));
     }
-    let length = count(&mut rest)?.checked_mul(journal::RECORD)?;
-    let words = journal::decode(rest.split_off(..length)?);
+    let length = count(&mut rest)?.checked_mul(blocks::RECORD)?;
+    let words = blocks::decode(rest.split_off(..length)?);
     let origins = serde_json::from_slice(origins).ok();
     if !is_present {
         return rest.is_empty().then(|| Kept { words, origins, ..Kept::default() });

@@ -1,7 +1,9 @@
-use proptest::prelude::*;
-use wcdn_types::{BlobId, QuiltPatchId};
+use std::{fs::File, io::Write as _};
 
-use super::*;
+use proptest::prelude::*;
+use wcdn_types::{BlobId, Change, Events, QuiltPatchId};
+
+use super::{journal::FILE as JOURNAL, *};
 use crate::event_log::{Lease, LogFollowMode};
 
 fn at(epoch: u64, seq: u64) -> Position {
@@ -35,6 +37,14 @@ fn kept() -> Kept {
 fn log(kept: &Kept) -> Arc<Log> {
     let lease = Lease { window: Duration::from_secs(5), is_strict: false };
     Arc::new(Log::new(LogFollowMode::Log(lease), Some(kept), Arc::default()))
+}
+
+fn record(words: &[(ContentId, Word)]) -> Vec<u8> {
+    journal::encode(&Record { blocks: blocks::encode(words), ..Record::default() }).unwrap()
+}
+
+fn event(seq: u64, change: Change) -> Vec<u8> {
+    Events { first: at(2, seq), committed_at_ms: 0, changes: vec![change] }.encode()
 }
 
 fn open(dir: &Path) -> io::Result<(Disk, Kept)> {
@@ -139,7 +149,7 @@ async fn a_torn_record_leaves_room_for_the_next() {
     Arc::new(disk).journal(block(1)).await;
     let path = home.path().join(JOURNAL);
     let mut torn = fs::read(&path).unwrap();
-    torn.extend_from_slice(&journal::encode(&block(2))[..40]);
+    torn.extend_from_slice(&record(&block(2))[..40]);
     fs::write(&path, torn).unwrap();
     let (disk, again) = open(home.path()).unwrap();
     assert_eq!(again.words, block(1));
@@ -156,21 +166,26 @@ async fn partial_record_from_a_failed_write_does_not_misalign_others() {
     let disk = Arc::new(disk);
     disk.journal(block(1)).await;
     let mut torn = File::options().append(true).open(home.path().join(JOURNAL)).unwrap();
-    torn.write_all(&journal::encode(&block(2))[..40]).unwrap();
+    torn.write_all(&record(&block(2))[..40]).unwrap();
     disk.journal(block(3)).await;
     let (_, again) = open(home.path()).unwrap();
     assert_eq!(again.words, [block(1), block(3)].concat());
 }
 
-#[tokio::test]
-async fn a_block_that_the_disk_refuses_is_counted() {
+#[tokio::test(start_paused = true)]
+async fn a_failed_journal_write_is_counted_and_retried_until_it_succeeds() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("state");
     let metrics = Arc::<EventMetrics>::default();
     let (disk, _) = Disk::open(&dir, &"edge-1".parse().unwrap(), Arc::clone(&metrics)).unwrap();
     fs::remove_dir_all(&dir).unwrap();
-    Arc::new(disk).journal(kept().words).await;
-    assert_eq!(metrics.blocks_not_kept.get(), 1);
+    let disk = Arc::new(disk);
+    let mut writing = std::pin::pin!(disk.journal(kept().words));
+    assert!(timeout(Duration::from_secs(60), &mut writing).await.is_err());
+    assert!(metrics.blocks_not_kept.get() > 3);
+    fs::create_dir(&dir).unwrap();
+    writing.await;
+    assert_eq!(open(&dir).unwrap().1.words, kept().words);
 }
 
 #[tokio::test]
@@ -222,19 +237,72 @@ async fn journal_with_many_obsolete_records_is_compacted() {
     let home = tempfile::tempdir().unwrap();
     let (disk, _) = open(home.path()).unwrap();
     let (disk, log) = (Arc::new(disk), log(&kept()));
-    let words = |seq| Word { at: at(2, seq), is_set: seq % 2 == 1 };
-    let many = (31..31 + SPARE_RECORDS as u64 + 2).map(|seq| (blob(9), words(seq))).collect();
-    disk.journal(many).await;
-    disk.save(&log).unwrap();
-    let length = fs::metadata(home.path().join(JOURNAL)).unwrap().len();
-    assert_eq!(length, 2 * journal::RECORD as u64);
+    let unblock = |seq| event(seq, Change::Unblock(vec![blob(9); 5_000]));
+    disk.journal_events((1..=30).map(unblock).chain([event(31, Change::Barrier)]).collect()).await;
+    assert!(disk.is_compaction_due(&log));
+    disk.compact(&log, at(2, 30)).unwrap();
+    assert!(fs::metadata(home.path().join(JOURNAL)).unwrap().len() < 256);
+    assert_eq!(open(home.path()).unwrap().1.position, at(2, 31));
+}
+
+#[tokio::test]
+async fn damage_to_any_byte_of_a_confirmed_event_discards_the_position() {
+    let home = tempfile::tempdir().unwrap();
+    let disk = Arc::new(open(home.path()).unwrap().0);
+    for seq in [31, 32] {
+        disk.journal_events(vec![event(seq, Change::Barrier)]).await;
+    }
+    let bytes = fs::read(home.path().join(JOURNAL)).unwrap();
+    let position =
+        |bytes: &[u8]| recovery::recover(Some(kept()), journal::decode(bytes).0).0.position;
+    assert_eq!(position(&bytes), at(2, 32));
+    for index in 0..bytes.len() {
+        let mut damaged = bytes.clone();
+        damaged[index] ^= 0x40;
+        assert_eq!(position(&damaged), Position::ORIGIN, "byte {index}");
+        assert!(position(&bytes[..index]) >= at(2, 30), "a record is torn at byte {index}");
+    }
+}
+
+#[test]
+fn a_record_whose_last_sectors_were_never_written_is_torn_and_not_damaged() {
+    let first = record(&kept().words);
+    let mut bytes = [first.clone(), record(&kept().words.repeat(20))].concat();
+    bytes[1_024..].fill(0);
+    let (contents, length) = journal::decode(&bytes);
+    assert_eq!((contents.is_damaged, length), (false, first.len()));
+}
+
+#[tokio::test]
+async fn a_replaced_process_does_not_overwrite_a_checkpoint_that_the_journal_needs() {
+    let home = tempfile::tempdir().unwrap();
+    let [old, new] = [(); 2].map(|()| open(home.path()).unwrap().0);
+    new.compact(&log(&Kept { position: at(2, 40), ..kept() }), at(2, 40)).unwrap();
+    old.compact(&log(&kept()), at(2, 30)).unwrap();
+    assert_eq!(open(home.path()).unwrap().1.position, at(2, 40));
+}
+
+#[tokio::test]
+async fn the_block_journal_of_an_older_version_is_migrated() {
+    let home = tempfile::tempdir().unwrap();
+    let old_journal = home.path().join("blocks.journal");
+    fs::write(home.path().join(STATE), state::encode(&kept())).unwrap();
+    fs::write(&old_journal, blocks::encode(&[(blob(7), Word { at: at(2, 31), is_set: true })]))
+        .unwrap();
+    for _ in 0..2 {
+        let (disk, saved) = open(home.path()).unwrap();
+        assert!(saved.position == at(2, 30) && log(&saved).is_blocked(&blob(7)));
+        disk.compact(&log(&saved), saved.position).unwrap();
+        assert!(!old_journal.exists());
+    }
 }
 
 proptest! {
     #[test]
     fn no_bytes_make_the_readers_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
         prop_assert!(state::decode(&bytes).is_none());
-        let _words = journal::decode(&bytes).len();
+        let _words = blocks::decode(&bytes).len();
+        prop_assert!(journal::decode(&[b"WCJ1", &bytes[..]].concat()).0.events.is_empty());
         for version in [b"wcdn events 1\n", b"wcdn events 2\n"] {
             let _parsed = state::parse(&[&version[..], &bytes[..]].concat()).is_some();
         }

@@ -1,3 +1,4 @@
+mod crash_model;
 mod race;
 mod scene;
 
@@ -183,15 +184,16 @@ async fn more_blocks_than_may_wait_for_the_disk_are_kept_all_the_same() {
         bytes[..8].copy_from_slice(&n.to_le_bytes());
         ContentId::Blob(BlobId::from_bytes(bytes))
     };
-    for (seq, from) in (1..).zip((0..=MAX_UNKEPT).step_by(1_000)) {
+    let count = (MAX_UNKEPT_BYTES / 32).next_multiple_of(1_000);
+    for (seq, from) in (1..).zip((0..count).step_by(1_000)) {
         let block = Change::Block((from..from + 1_000).map(blob).collect());
         scene.applier.apply(&events(at(1, seq), vec![block]));
     }
-    assert!(matches!(*scene.applier.unkept.lock(), Unkept::All));
+    assert!(scene.applier.unkept.lock().events.len() < count / 1_000);
     scene.applier.keep().await;
     let node = "edge-1".parse().unwrap();
     let (_, kept) = Disk::open(home.path(), &node, Arc::default()).unwrap();
-    assert_eq!(kept.words.len(), MAX_UNKEPT + 1_000);
+    assert_eq!(kept.words.len(), count);
 }
 
 #[tokio::test]

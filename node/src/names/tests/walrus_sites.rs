@@ -80,7 +80,6 @@ async fn a_lookup_is_repeated_for_ten_seconds_while_the_site_loads() {
             (response.unwrap().problem, started_at.elapsed().as_millis()),
             (problem, millis)
         );
-        assert!(!names.is_control_plane_down());
         assert_eq!(names.walrus_site_problem(SITE), None);
     }
 }

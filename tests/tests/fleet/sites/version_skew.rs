@@ -118,8 +118,14 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
 
     let viewer = Viewer { fleet, client: Client::default() };
     let operator = &deployer.operator;
+    let state_dir = fleet.cluster.edges()[LAGGING_EDGE].node().config().node.state_dir.clone();
+    let manifests = state_dir.unwrap().join("sites/manifests");
+    let count_manifests = || {
+        let files = std::fs::read_dir(&manifests).unwrap().flatten();
+        files.filter(|file| file.path().extension().is_none()).count()
+    };
     // Disconnects the lagging edge between the announcement, which follows position `before`, and the switch.
-    let lag = async |before: u64, previous: usize, build: usize| {
+    let lag = async |before: u64, manifests: usize, previous: usize, build: usize| {
         eventually("the lagging edge confirms the announcement", async || {
             let (head, nodes) = (operator.head().await.seq, operator.nodes().await);
             let node = nodes.iter().find(|node| node.region == REGIONS[LAGGING_EDGE].0).unwrap();
@@ -127,6 +133,7 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
         })
         .await;
         // A disconnected edge cannot load routes or manifests, so it must have them by now.
+        eventually("it has loaded the manifests", async || count_manifests() >= manifests).await;
         viewer.load_assets(LAGGING_EDGE, build).await;
         far.cut_off(LAGGING_EDGE);
         far.wan.change(|weather| {
@@ -156,8 +163,10 @@ async fn no_page_loses_an_asset_across_deploys_and_rollbacks_with_a_lagging_edge
                 }
             };
             let before = operator.head().await.seq;
+            // Two fallback manifests, and that of a new deploy.
+            let manifests = count_manifests() + 2 + usize::from(!is_rollback);
             far.cut_off(GATING_EDGE);
-            tokio::join!(change, lag(before, previous, build));
+            tokio::join!(change, lag(before, manifests, previous, build));
             for edge in 0..3 {
                 assert_eq!(viewer.load_page(edge).await, build, "edge {edge} after the receipt");
                 viewer.load_assets(edge, previous).await;

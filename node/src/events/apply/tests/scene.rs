@@ -172,7 +172,10 @@ impl Scene {
         let (metrics, _) = Metrics::new("test", "test");
         let metrics = Arc::new(metrics);
         let (tasks, shutdown) = (TaskTracker::new(), CancellationToken::new());
-        let log = Arc::new(Log::new(parts.follows, None, Arc::clone(&metrics.events)));
+        let open = |dir| Disk::open(dir, &"edge-1".parse().unwrap(), Arc::default()).unwrap();
+        let (disk, saved) = parts.disk.map(open).unzip();
+        let disk = disk.map(Arc::new);
+        let log = Arc::new(Log::new(parts.follows, saved.as_ref(), Arc::clone(&metrics.events)));
         // As if events had come before.
         log.removed.begin(1);
         log.positions.hear(at(1, 0));
@@ -199,10 +202,6 @@ impl Scene {
         let removals = redis.map(|redis| {
             let (cache, outcomes) = (Arc::clone(&cache), Arc::clone(&outcomes));
             RedisRemovals::start(redis, cache, outcomes, &tasks, shutdown.clone())
-        });
-        let disk = parts.disk.map(|dir| {
-            let node = "edge-1".parse().unwrap();
-            Arc::new(Disk::open(dir, &node, Arc::default()).unwrap().0)
         });
         let (all, told) = (fills.clone(), Arc::clone(&outcomes));
         let applier = Applier::new(all, Arc::clone(&cache), removals, disk, told);

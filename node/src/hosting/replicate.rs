@@ -1,0 +1,232 @@
+//! Loads the route and manifests of every site in the background, so that sites survive a control plane outage.
+
+use std::{
+    collections::{HashMap, HashSet},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use tokio::time::{Instant, sleep, timeout};
+use wcdn_types::{
+    Backoff, Jitter, Position, pb::edge::v1::ListRoutesRequest, site::MAX_ROUTE_NAMES,
+};
+
+use super::{CallError, Hosting, manifests::Prefetch};
+use crate::names::{NameCache, RouteWork, VaultSettings};
+
+/// Interval between passes while no work is queued, and between retries of skipped manifests.
+const IDLE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Minimum delay after a failed pass, even if more work is queued.
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+const BACKOFF: Backoff = Backoff::new(MIN_RETRY_DELAY, IDLE_INTERVAL).with_jitter(Jitter::Half);
+
+/// Time for which a control plane waits for the manifests of the next deploy.
+const PREPARE_TIMEOUT: Duration = Duration::from_secs(10);
+
+const CONCURRENT_LOADS: usize = 4;
+
+/// Number of queued host names above which a pass is a bulk load.
+const BULK_NAMES: usize = 64;
+
+/// Number of failed loads that end a pass. A few broken sites must not block the others.
+const MAX_FAILURES: usize = 16;
+
+/// Disk space for the manifests of Walrus Sites, which anyone can publish.
+const MAX_WALRUS_BYTES: u64 = 256 << 20;
+
+impl Hosting {
+    /// Loads the routes and manifests that `names` queues. Never returns.
+    pub(crate) async fn replicate_sites(&self, names: &NameCache) {
+        let mut replicator = Replicator {
+            hosting: self,
+            names,
+            work: RouteWork::default(),
+            listed_at: None,
+            next_listing: Instant::now(),
+            listing_backoff: BACKOFF,
+            skipped: HashSet::new(),
+            skipped_since: Instant::now(),
+            walrus_sizes: HashMap::new(),
+        };
+        let mut backoff = BACKOFF;
+        loop {
+            let result = replicator.run_pass().await;
+            if let Err(error @ CallError::Failed(_)) = &result {
+                tracing::warn!(%error, "cannot load every site in advance; retrying");
+            }
+            let delay = if result == Ok(true) {
+                backoff = BACKOFF;
+                IDLE_INTERVAL
+            } else {
+                sleep(MIN_RETRY_DELAY).await;
+                backoff.next_delay()
+            };
+            let _was_notified = timeout(delay, names.route_work_queued().notified()).await.is_ok();
+        }
+    }
+
+    /// Loads the manifests of a deploy that is about to go live.
+    pub(crate) async fn prepare_deploy(&self, manifests: &[String]) {
+        let loading = self.prefetch(manifests.iter().map(String::as_str).collect(), Prefetch::Few);
+        if let Ok(Err(error)) = timeout(PREPARE_TIMEOUT, loading).await {
+            tracing::warn!(?manifests, %error, "cannot load the manifests of the next deploy");
+        }
+    }
+
+    /// Returns the reason that this edge could not serve every site without a control plane, if there is one.
+    pub(crate) fn readiness_problem(&self, names: &NameCache) -> Option<&'static str> {
+        if self.has_synced_hosts() && self.hosts.load().is_empty() {
+            None
+        } else if !names.has_loaded_sites() {
+            Some("not ready for sites: the edge has not loaded them from a control plane yet")
+        } else if names.is_route_table_full() {
+            Some("not ready for all sites: their routes do not fit in memory; raise sites.memory")
+        } else if self.has_skipped_sites.load(Relaxed) {
+            Some("not ready for all sites: their manifests do not fit; check node.state_dir")
+        } else {
+            None
+        }
+    }
+
+    /// Returns the bytes that the manifests use on disk, or `None` if one does not fit.
+    async fn prefetch(&self, ids: Vec<&str>, mode: Prefetch) -> Result<Option<u64>, CallError> {
+        let mut total = 0;
+        for id in ids {
+            let Some(bytes) = self.manifests.prefetch(id, self.api()?, mode).await? else {
+                return Ok(None);
+            };
+            total += bytes;
+        }
+        Ok(Some(total))
+    }
+}
+
+struct Replicator<'a> {
+    hosting: &'a Hosting,
+    names: &'a NameCache,
+    work: RouteWork,
+    /// The position of a complete listing whose manifests are still loading.
+    listed_at: Option<Position>,
+    /// A listing is expensive, so new events do not shorten its backoff.
+    next_listing: Instant,
+    listing_backoff: Backoff,
+    /// Lookup names whose manifests did not fit.
+    skipped: HashSet<Arc<str>>,
+    skipped_since: Instant,
+    /// Sizes of the manifests that count against [`MAX_WALRUS_BYTES`].
+    walrus_sizes: HashMap<String, u64>,
+}
+
+impl Replicator<'_> {
+    /// Does the queued work, and returns whether none is left.
+    async fn run_pass(&mut self) -> Result<bool, CallError> {
+        let (hosting, names) = (self.hosting, self.names);
+        if self.skipped_since.elapsed() >= IDLE_INTERVAL {
+            self.skipped_since = Instant::now();
+            self.work.names.extend(self.skipped.drain());
+            let routes = names.all_routes();
+            let routed: HashSet<&str> =
+                routes.iter().filter_map(|it| it.walrus_manifest()).collect();
+            self.walrus_sizes.retain(|id, _| routed.contains(id.as_str()));
+        }
+        names.take_route_work(&mut self.work);
+        let routes = self.list_routes().await.and(self.load_missing_routes().await);
+        names.take_route_work(&mut self.work);
+        let manifests = self.load_manifests().await;
+        hosting.has_skipped_sites.store(!self.skipped.is_empty(), Relaxed);
+        // Before a listing, the manifests of missing routes would seem unused.
+        if names.has_loaded_sites()
+            || self.listed_at.is_some()
+            || routes == Err(CallError::Unimplemented)
+        {
+            hosting.manifests.trim(|| self.retained_manifests()).await;
+        }
+        routes.and(manifests)?;
+        let is_done = self.work.names.is_empty() && !self.work.needs_listing;
+        if let Some(at) = self.listed_at.take_if(|_| is_done) {
+            names.mark_sites_loaded(at);
+        }
+        Ok(is_done)
+    }
+
+    async fn list_routes(&mut self) -> Result<(), CallError> {
+        if !self.work.needs_listing || Instant::now() < self.next_listing {
+            return Ok(());
+        }
+        let response = self.hosting.api()?.list_routes(ListRoutesRequest::default()).await;
+        if let Err(CallError::Failed(_)) = response {
+            self.next_listing = Instant::now() + self.listing_backoff.next_delay();
+        }
+        let response = response?;
+        let at = Position::from(response.position);
+        // Otherwise the control plane lags behind this edge's snapshot.
+        if at >= self.names.fresh_from() {
+            self.work.names.extend(self.names.insert_routes(response));
+            (self.work.needs_listing, self.listed_at, self.listing_backoff) =
+                (false, Some(at), BACKOFF);
+        }
+        Ok(())
+    }
+
+    async fn load_missing_routes(&mut self) -> Result<(), CallError> {
+        let missing = self.work.names.iter().filter(|name| self.names.route(name).is_none());
+        let missing: Vec<String> = missing.map(|name| name.to_string()).collect();
+        for batch in missing.chunks(MAX_ROUTE_NAMES) {
+            let request = ListRoutesRequest { names: batch.to_vec() };
+            let response = self.hosting.api()?.list_routes(request).await?;
+            for name in batch {
+                self.work.names.remove(name.as_str());
+            }
+            self.work.names.extend(self.names.insert_routes(response));
+        }
+        Ok(())
+    }
+
+    /// Loads the manifests of the queued routes, and dequeues those that did not fail.
+    async fn load_manifests(&mut self) -> Result<(), CallError> {
+        let mode = if self.work.names.len() > BULK_NAMES { Prefetch::Bulk } else { Prefetch::Few };
+        let with_route = |name: &Arc<str>| Some((Arc::clone(name), self.names.route(name)?));
+        let mut queue: Vec<_> = self.work.names.iter().filter_map(with_route).collect();
+        // Deployed sites are popped first.
+        queue.sort_by_key(|(_, route)| route.walrus_manifest().is_none());
+        let (hosting, mut loads, mut errors) = (self.hosting, FuturesUnordered::new(), Vec::new());
+        while errors.len() < MAX_FAILURES {
+            while loads.len() < CONCURRENT_LOADS
+                && let Some((name, route)) = queue.pop()
+            {
+                let fits = self.is_retained(&route)
+                    || self.walrus_sizes.values().sum::<u64>() < MAX_WALRUS_BYTES;
+                loads.push(async move {
+                    let ids = route.manifests().collect();
+                    let result = if fits { hosting.prefetch(ids, mode).await } else { Ok(None) };
+                    (name, route, result)
+                });
+            }
+            let Some((name, route, result)) = loads.next().await else { break };
+            match result {
+                Ok(size) => {
+                    self.work.names.remove(&name);
+                    self.skipped.remove(&name);
+                    self.skipped.extend(size.is_none().then_some(name));
+                    self.walrus_sizes.extend(route.walrus_manifest().map(str::to_owned).zip(size));
+                }
+                Err(error) => errors.push(error),
+            }
+        }
+        errors.pop().map_or(Ok(()), Err)
+    }
+
+    fn is_retained(&self, route: &VaultSettings) -> bool {
+        route.walrus_manifest().is_none_or(|id| self.walrus_sizes.contains_key(id))
+    }
+
+    /// Returns the IDs of the manifests that must stay on disk.
+    fn retained_manifests(&self) -> Vec<String> {
+        let routes = self.names.all_routes();
+        let retained = routes.iter().filter(|route| self.is_retained(route));
+        retained.flat_map(|route| route.manifests()).map(str::to_owned).collect()
+    }
+}

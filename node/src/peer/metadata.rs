@@ -1,0 +1,87 @@
+//! Requests to peers for names, routes and manifests, while no control plane responds.
+//!
+//! A request is a GET whose path ends with the control plane's request message in base64url. The response is 200 with the
+//! response message, or 404. Older edges return 400.
+
+use std::{future::ready, sync::Arc, time::Duration};
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use futures_util::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
+use prost::Message;
+use rand::seq::SliceRandom as _;
+use tokio::time::{Instant, timeout};
+use wcdn_types::pb::edge::v1::{
+    FindNamesRequest, FindNamesResponse, GetManifestRequest, GetManifestResponse,
+};
+
+use super::{Peers, client::Peer};
+
+const NAMES_PREFIX: &str = "/v1/names/";
+const MANIFESTS_PREFIX: &str = "/v1/manifests/";
+
+/// Maximum number of peers for one query.
+const MAX_PEERS: usize = 8;
+
+const MAX_NAMES_BYTES: usize = 64 << 10;
+const MAX_MANIFEST_BYTES: usize = 256 << 20;
+
+/// Timeout for one peer's whole response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A peer's request.
+#[derive(Debug)]
+pub(crate) enum MetadataQuery {
+    Names(FindNamesRequest),
+    Manifest(GetManifestRequest),
+}
+
+impl MetadataQuery {
+    /// Parses a request path. Returns `None` for any other request.
+    pub(crate) fn parse(path: &str) -> Option<Self> {
+        fn decode<M: Message + Default>(path: &str, prefix: &str) -> Option<M> {
+            M::decode(&URL_SAFE_NO_PAD.decode(path.strip_prefix(prefix)?).ok()?[..]).ok()
+        }
+        let names = decode(path, NAMES_PREFIX).map(Self::Names);
+        names.or_else(|| decode(path, MANIFESTS_PREFIX).map(Self::Manifest))
+    }
+}
+
+impl Peers {
+    /// Sends a lookup to several peers at once, because each caches different names.
+    pub(crate) fn find_names(
+        &self,
+        request: &FindNamesRequest,
+    ) -> BoxStream<'static, FindNamesResponse> {
+        self.query(NAMES_PREFIX, request, MAX_NAMES_BYTES, MAX_PEERS)
+    }
+
+    /// Requests a manifest from one peer after another.
+    pub(crate) async fn find_manifest(
+        &self,
+        request: &GetManifestRequest,
+    ) -> Option<GetManifestResponse> {
+        self.query(MANIFESTS_PREFIX, request, MAX_MANIFEST_BYTES, 1).next().await
+    }
+
+    fn query<M: Message + Default + 'static>(
+        &self,
+        prefix: &str,
+        request: &impl Message,
+        max_bytes: usize,
+        concurrency: usize,
+    ) -> BoxStream<'static, M> {
+        let path = format!("{prefix}{}", URL_SAFE_NO_PAD.encode(request.encode_to_vec()));
+        let mut peers: Vec<Arc<Peer>> = self.shared.known.load().values().cloned().collect();
+        peers.shuffle(&mut rand::rng());
+        peers.sort_by_cached_key(|peer| !peer.is_well(Instant::now()));
+        let request = move |peer: Arc<Peer>| {
+            let response = timeout(RESPONSE_TIMEOUT, peer.get(path.clone(), max_bytes));
+            async move { M::decode(response.await.ok()??).ok() }
+        };
+        let responses = stream::iter(peers).take(MAX_PEERS).map(request);
+        responses.buffer_unordered(concurrency).filter_map(ready).boxed()
+    }
+}

@@ -1,0 +1,33 @@
+//! Responses to peers' requests for names, routes and manifests. They use only local state.
+
+use std::sync::Arc;
+
+use http::{Response, StatusCode};
+use prost::Message as _;
+
+use super::body::Body;
+use crate::{hosting::Hosting, names::NameCache, peer::metadata::MetadataQuery};
+
+/// The state that is shared with peers.
+#[derive(Debug)]
+pub(crate) struct SharedMetadata {
+    pub(crate) names: Arc<NameCache>,
+    pub(crate) hosting: Arc<Hosting>,
+}
+
+impl SharedMetadata {
+    pub(super) async fn respond(&self, query: MetadataQuery) -> Response<Body> {
+        let found = match query {
+            MetadataQuery::Names(request) => {
+                self.names.respond_to_peer(&request).map(|it| it.encode_to_vec())
+            }
+            MetadataQuery::Manifest(request) => {
+                self.hosting.stored_manifest(&request.manifest).await
+            }
+        };
+        let status = if found.is_some() { StatusCode::OK } else { StatusCode::NOT_FOUND };
+        let mut response = Response::new(Body::from_bytes(found.unwrap_or_default().into()));
+        *response.status_mut() = status;
+        response
+    }
+}
