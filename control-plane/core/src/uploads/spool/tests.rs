@@ -131,7 +131,7 @@ async fn disk_full_is_a_distinct_error_and_keeps_existing_data() {
     // Whoever writes to it is told what a disk without room says.
     std::os::unix::fs::symlink("/dev/full", std::path::Path::new(&folder).join(&lost)).unwrap();
     let full = spool.append(&lost, 0, "lost".into()).await;
-    assert!(matches!(full, Err(SpoolError::Full)), "{full:?}");
+    assert!(matches!(full, Err(SpoolError::DiskFull)), "{full:?}");
     assert_eq!(spool.free_bytes().await.unwrap(), 96, "what was not written takes no room");
     assert_eq!(all(&spool, &kept).await, b"kept");
 }
