@@ -1,10 +1,17 @@
-//! The manifests that edges load.
+//! The manifests that edges load, and their IDs.
 
 use std::collections::BTreeMap;
 
-use wcdn_proto::pb::{edge::v1::ManifestFile, event::v1::NamedFile};
+use wcdn_proto::pb::{
+    edge::v1::{ManifestFile, NamedVault, SiteRoute},
+    event::v1::NamedFile,
+};
 
-use super::{content::from_deploy_content, model::MAX_DEPLOY_FILES, routes::FALLBACK_SUFFIX};
+use super::{
+    content::from_deploy_content,
+    model::{MAX_DEPLOY_FILES, Site},
+    routes::{FALLBACK_SUFFIX, route, settings},
+};
 use crate::{
     Store, StoreError, Tx,
     db::{row::from_row, states::with_states},
@@ -54,6 +61,32 @@ impl From<Row> for ManifestFile {
             media_type: media_type::for_name(&row.media_type, &path),
         };
         Self { path, file: Some(file) }
+    }
+}
+
+impl Site {
+    /// Returns the route of the site's own host names, if it has a live deploy.
+    pub fn live_route(&self) -> Option<SiteRoute> {
+        (!self.live.is_empty()).then(|| self.route_when_live(&self.live))
+    }
+
+    /// Returns the route that the site's own host names have while an announced deploy is live.
+    pub fn route_when_live(&self, deploy: &str) -> SiteRoute {
+        route(deploy, &self.content_tag, Some(&self.fallback_tag))
+    }
+
+    /// Returns the route of one deploy's host name.
+    pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
+        SiteRoute { noindex: true, ..route(deploy, &self.content_tag, None) }
+    }
+
+    /// Returns the settings with which edges serve one deploy's host name.
+    pub fn deploy_settings(&self, deploy: &str) -> NamedVault {
+        settings(
+            self.vault.id.to_string(),
+            self.vault.settings.max_age_s,
+            self.deploy_route(deploy),
+        )
     }
 }
 

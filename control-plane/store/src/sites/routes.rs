@@ -9,7 +9,6 @@ use wcdn_proto::{
     site::{is_replicated, lookup_name},
 };
 
-use super::model::Site;
 use crate::{
     ROWS, Store, StoreError,
     db::{row::from_row, statement::Statement},
@@ -46,32 +45,6 @@ macro_rules! select {
             $host,
         )
     };
-}
-
-impl Site {
-    /// Returns the route of the site's own host names, if it has a live deploy.
-    pub fn live_route(&self) -> Option<SiteRoute> {
-        (!self.live.is_empty()).then(|| self.route_when_live(&self.live))
-    }
-
-    /// Returns the route that the site's own host names have while an announced deploy is live.
-    pub fn route_when_live(&self, deploy: &str) -> SiteRoute {
-        route(deploy, &self.content_tag, Some(&self.fallback_tag))
-    }
-
-    /// Returns the route of one deploy's host name.
-    pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
-        SiteRoute { noindex: true, ..route(deploy, &self.content_tag, None) }
-    }
-
-    /// Returns the settings with which edges serve one deploy's host name.
-    pub fn deploy_settings(&self, deploy: &str) -> NamedVault {
-        settings(
-            self.vault.id.to_string(),
-            self.vault.settings.max_age_s,
-            self.deploy_route(deploy),
-        )
-    }
 }
 
 impl Store {
@@ -149,7 +122,7 @@ async fn select_routes(
     Ok(routes)
 }
 
-fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>) -> SiteRoute {
+pub(super) fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>) -> SiteRoute {
     let fallback = fallback_tag.map(|tag| format!("{deploy}-{tag}{FALLBACK_SUFFIX}"));
     SiteRoute {
         manifest: format!("{deploy}-{content_tag}"),
@@ -158,7 +131,7 @@ fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>) -> SiteRou
     }
 }
 
-fn settings(vault_id: String, max_age_s: u32, route: SiteRoute) -> NamedVault {
+pub(super) fn settings(vault_id: String, max_age_s: u32, route: SiteRoute) -> NamedVault {
     NamedVault {
         id: vault_id,
         // The vault's access mode applies to its named URLs only. A site is public.
