@@ -126,7 +126,13 @@ impl EdgeProcess {
         config.node.id = name.parse().expect("a name");
         config.node.state_dir = Some(data.join("edges").join(name));
         config.limits.drain_delay = Span::secs(0);
-        config.walrus.n_shards = Topology::for_tests().encoding.n_shards();
+        let topology = Topology::for_tests();
+        config.walrus.n_shards = topology.encoding.n_shards();
+        // `liveness` has no configuration key. The lease stays short, because tests wait for it after killing an edge.
+        config.cache.disk.timeout = topology.edge.cache.disk.timeout;
+        config.fetch.connect_timeout = topology.edge.fetch.connect_timeout;
+        config.peer.connect_timeout = topology.edge.peer.connect_timeout;
+        config.verify.wait = topology.edge.verify.wait;
         config.origins = fleet.origins();
         config.cluster.key_file = Some(data.join("cluster.key"));
         fleet.cluster.control_plane().expect("a control plane").connect_edge(&mut config);

@@ -6,16 +6,17 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_node::config::OriginSpec;
-use wcdn_proto::{BlobId, Span};
+use wcdn_proto::{BlobId, ByteSize, Span};
 use wcdn_tests::{
     Fleet, bytes,
     script::{self, ScriptedOrigin},
 };
 use wcdn_walrus::blob_id;
 
+/// Shortens the origin timeouts. They still outlast a two-second stall of a healthy origin on a busy host.
 fn impatient(topology: &mut Topology) {
-    topology.edge.fetch.head_timeout = Span::millis(300);
-    topology.edge.fetch.idle_timeout = Span::millis(300);
+    topology.edge.fetch.head_timeout = Span::secs(3);
+    topology.edge.fetch.idle_timeout = Span::secs(3);
 }
 
 /// Starts a fleet with short timeouts only if a fault needs them, because they can also hit a healthy origin.
@@ -40,7 +41,7 @@ fn faults() -> Vec<Value> {
         json!({"status": 429}),
         json!({"status": 404}),
         json!({"status": 502}),
-        json!({"latency_ms": 2_000}),
+        json!({"latency_ms": 3_600_000}),
         json!({"max_body": 10}),
         json!({"corrupt": true, "truncate_at": 20_000}),
         json!({"extra_bytes": 7, "truncate_at": 20_000}),
@@ -146,7 +147,7 @@ async fn all_origins_down_serves_what_is_cached_and_names_those_tried_otherwise(
         (json!({"refuse": true}), StatusCode::BAD_GATEWAY, "ORIGINS_FAILED"),
         (json!({"status": 500}), StatusCode::BAD_GATEWAY, "ORIGINS_FAILED"),
         (json!({"corrupt": true}), StatusCode::BAD_GATEWAY, "ORIGINS_FAILED"),
-        (json!({"latency_ms": 2_000}), StatusCode::GATEWAY_TIMEOUT, "ORIGINS_TIMED_OUT"),
+        (json!({"latency_ms": 3_600_000}), StatusCode::GATEWAY_TIMEOUT, "ORIGINS_TIMED_OUT"),
         (json!({"status": 429}), StatusCode::SERVICE_UNAVAILABLE, "ORIGINS_BUSY"),
     ] {
         fleet.fault_all(fault.clone()).await;
@@ -270,6 +271,8 @@ async fn an_origin_that_trickles_is_left_for_another() {
     for origins in [[&slow, &good], [&good, &slow]] {
         let fleet = before(&origins, |topology| {
             topology.edge.fetch.hedge = 0.0;
+            // Ten times the rate of the slow origin. The healthy one has ten seconds for its body.
+            topology.edge.fetch.min_rate = ByteSize::new(500);
             topology.edge.fetch.min_rate_window = Span::millis(500);
         })
         .await;

@@ -1,8 +1,8 @@
 //! One bad origin among good ones, or none at all: what viewers see, and what origins are asked.
 
-use std::time::Duration;
+use std::{cell::Cell, time::Duration};
 
-use futures_util::future::join_all;
+use futures_util::{FutureExt as _, future::join_all};
 use http::StatusCode;
 use serde_json::{Value, json};
 use wcdn_dev::Topology;
@@ -118,6 +118,8 @@ async fn an_origin_that_trickles_is_ejected() {
     let slow = ScriptedOrigin::trickling(answer.clone(), Duration::from_millis(20)).await;
     let good = ScriptedOrigin::start(move |_| answer.clone()).await;
     let fleet = at(&[&slow.url(), &good.url()], |topology| {
+        // Ten times the rate of the slow origin. The healthy one has ten seconds for its body.
+        topology.edge.fetch.min_rate = ByteSize::new(500);
         topology.edge.fetch.min_rate_window = Span::millis(300);
         topology.edge.fetch.hedge = 0.0;
         // What it sends is never the blob asked for, but that is not what this is about.
@@ -148,8 +150,8 @@ async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
     let uncached = store(&fleet, 1..2).await.remove(0);
     let path = format!("/cdn/{}", uncached.0);
     fleet.fault_all(json!({"status": 429})).await;
-    // The first backoff lasts 500 ms, which is too short to observe on a busy host. The third lasts two seconds.
-    for _ in 0..2 {
+    // The first backoff lasts 500 ms, which is too short to observe on a busy host. The fourth lasts four seconds.
+    for _ in 0..3 {
         assert_eq!(fleet.get(&path).await.code(), "ORIGINS_BUSY");
         for n in 0..3 {
             eventually("the backoff ends", || async { state(&fleet, n).await == "passing" }).await;
@@ -182,7 +184,8 @@ async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
     }
     assert_eq!(state(&fleet, 0).await, "ejected");
     let blobs = store(&fleet, 100..130).await;
-    fleet.fault(0, json!({"latency_ms": 700})).await;
+    // All thirty requests must reach the edge before the probe ends.
+    fleet.fault(0, json!({"latency_ms": 5_000})).await;
     eventually("its time-out ends", async || state(&fleet, 0).await == "passing").await;
     let before = requests(&fleet, 0).await;
     let paths: Vec<_> = blobs.iter().map(|(id, _)| format!("/cdn/{id}")).collect();
@@ -198,9 +201,18 @@ async fn no_origin_is_asked_more_at_once_than_it_may_be() {
     let fleet = Fleet::single(|topology| topology.edge.fetch.max_per_origin = 2).await;
     let blobs = store(&fleet, 0..12).await;
     // All twelve requests must reach the edge before an origin responds.
-    fleet.fault_all(json!({"latency_ms": 2_000})).await;
+    let relays = fleet.hold_origin_requests().await;
     let paths: Vec<_> = blobs.iter().map(|(id, _)| format!("/cdn/{id}")).collect();
-    let replies = join_all(paths.iter().map(|path| fleet.get(path))).await;
+    let completed = Cell::new(0_usize);
+    let count = || completed.set(completed.get() + 1);
+    let pending = paths.iter().map(|path| fleet.get(path).inspect(move |_| count()));
+    let release = async {
+        eventually("the excess requests are rejected", || async { completed.get() >= 6 }).await;
+        for relay in &relays {
+            relay.heal();
+        }
+    };
+    let (replies, ()) = tokio::join!(join_all(pending), release);
     let (served, busy): (Vec<_>, Vec<_>) =
         replies.iter().partition(|reply| reply.status == StatusCode::OK);
     assert_eq!((served.len(), busy.len()), (6, 6));
