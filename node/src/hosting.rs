@@ -33,6 +33,7 @@ use std::sync::{
 };
 
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use wcdn_daemon::tls::Certificates;
 use wcdn_types::pb::edge::v1::{FindChallengeRequest, WalrusSiteFreshness};
 
@@ -56,8 +57,8 @@ pub(crate) struct Hosting {
     /// Whether a control plane has sent the host list since this node started.
     is_synced: AtomicBool,
     manifests: Arc<ManifestCache>,
-    /// Whether manifests were skipped for lack of space.
-    has_skipped_sites: AtomicBool,
+    /// The reason that the last replication pass did not load every site.
+    replication_problem: Mutex<Option<&'static str>>,
     store: Store,
     /// The wildcard certificate for the sites domain.
     wildcard_certificate: Option<Certificates>,
@@ -75,7 +76,7 @@ impl Hosting {
             hosts: ArcSwap::from_pointee(refresh::restore(&store)),
             is_synced: AtomicBool::new(!has_control_plane),
             manifests: Arc::new(ManifestCache::new(config.sites.manifest_bytes(), store.clone())),
-            has_skipped_sites: AtomicBool::new(false),
+            replication_problem: Mutex::default(),
             store,
             wildcard_certificate: secrets.sites_certificates.clone(),
             default_certificate: secrets.certificates.clone(),

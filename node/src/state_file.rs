@@ -71,6 +71,12 @@ pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
     sync(&File::open(dir)?)
 }
 
+/// Makes an existing file durable, with the directories from it up to `root`.
+pub(crate) fn sync_path(path: &Path, root: &Path) -> io::Result<()> {
+    let mut paths = path.ancestors().take_while(|path| path.starts_with(root));
+    paths.try_for_each(|path| sync(&File::open(path)?))
+}
+
 fn write_and_rename(dir: &Path, name: &str, bytes: &[u8], is_synced: bool) -> io::Result<()> {
     // Two processes share the directory during a handover.
     let path = dir.join(format!("{name}.{:016x}.{TEMPORARY_EXTENSION}", rand::random::<u64>()));

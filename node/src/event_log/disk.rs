@@ -83,6 +83,8 @@ pub struct Origins {
 pub struct Disk {
     dir: PathBuf,
     incarnation: u64,
+    /// Stops the previous process from confirming events that this one has not read.
+    startup_lock: Mutex<Option<fs::File>>,
     metrics: Arc<EventMetrics>,
     /// Held by the thread that writes the journal: while it hangs, others wait without one of theirs.
     turn: Arc<tokio::sync::Mutex<()>>,
@@ -127,6 +129,7 @@ impl Disk {
     pub fn open(dir: &Path, node: &NodeId, metrics: Arc<EventMetrics>) -> io::Result<(Self, Kept)> {
         fs::create_dir_all(dir)?;
         let incarnation = owner::claim(dir, node)?;
+        let startup_lock = Mutex::new(Some(owner::lock(dir)?));
         tidy(dir)?;
         // The journal is read first, because another process may compact it after saving a later checkpoint.
         let mut journal = Journal::lock(dir)?.read()?;
@@ -135,6 +138,7 @@ impl Disk {
         let disk = Self {
             dir: dir.to_owned(),
             incarnation,
+            startup_lock,
             metrics,
             turn: Arc::default(),
             saving: Mutex::default(),
@@ -150,6 +154,11 @@ impl Disk {
     /// The number of this start: larger than of any before.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
+    }
+
+    /// Lets the previous process confirm events again, once this one receives them too.
+    pub(crate) fn finish_startup(&self) {
+        *self.startup_lock.lock() = None;
     }
 
     /// Keeps these origins.
@@ -240,11 +249,12 @@ impl Disk {
                 drop(turn);
                 written
             });
-            let Err(error) = self.written(writing).await else { return };
+            let Err(error) = self.written(writing).await else { break };
             tracing::error!(%error, dir = %self.dir.display(), "cannot write the event journal; changes are enforced, but not confirmed until they are saved");
             self.metrics.blocks_not_kept.inc();
             sleep(backoff.next_delay()).await;
         }
+        owner::wait_for_successor(&self.dir, self.incarnation).await;
     }
 
     /// Waits for as long as it takes, and says so if that is long.

@@ -36,21 +36,16 @@ const MAX_WAIT: Duration = Duration::from_secs(30);
 /// Time for which a failure is cached, so that waiting requests do not repeat the load one after another.
 const FAILURE_TTL: Duration = Duration::from_secs(1);
 
-/// The reason that a manifest is unavailable.
+/// A manifest is not on disk, and no control plane or peer returned it in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ManifestError {
-    /// It is not on disk, and no control plane is connected.
-    NotConnected,
-    /// A control plane is connected, but did not return it.
-    Failed,
-}
+pub(crate) struct ManifestError;
 
 /// The way in which manifests are loaded in advance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Prefetch {
     /// Each is synced to disk. Without a disk, it may evict others.
     Few,
-    /// None is synced. Without a disk, loading stops when memory is nearly full.
+    /// The caller syncs them together. Without a disk, loading stops when memory is nearly full.
     Bulk,
 }
 
@@ -125,7 +120,7 @@ impl ManifestCache {
     ) -> Result<Result<Arc<Manifest>, ManifestError>, E> {
         let loads = if is_walrus_site { &self.walrus_loads } else { &self.loads };
         let Some(_loading) = loads.acquire(id.into(), MAX_WAIT).await else {
-            return Ok(Err(ManifestError::Failed));
+            return Ok(Err(ManifestError));
         };
         if let Some(result) = self.find(id).map(Ok).or_else(|| self.failures.get(id).map(Err)) {
             return Ok(result);
@@ -137,7 +132,7 @@ impl ManifestCache {
             charge.spend();
             let acquiring = Arc::clone(&self.walrus_permits).acquire_owned();
             let Ok(Ok(acquired)) = timeout(MAX_WAIT, acquiring).await else {
-                return Ok(Err(ManifestError::Failed));
+                return Ok(Err(ManifestError));
             };
             permit = Some(Arc::new(acquired));
         }
@@ -148,15 +143,11 @@ impl ManifestCache {
             charge.spend();
         }
         Ok(self.fetch(id, permit, api).await.map_err(|error| {
-            let failure = match error {
-                CallError::NotConnected => ManifestError::NotConnected,
-                CallError::Unimplemented | CallError::Failed(_) => {
-                    tracing::warn!(manifest = id, %error, "cannot load the manifest of a site");
-                    ManifestError::Failed
-                }
-            };
-            self.failures.insert(id.to_owned(), failure);
-            failure
+            if error != CallError::NotConnected {
+                tracing::warn!(manifest = id, %error, "cannot load the manifest of a site");
+            }
+            self.failures.insert(id.to_owned(), ManifestError);
+            ManifestError
         }))
     }
 
@@ -177,12 +168,21 @@ impl ManifestCache {
             };
         }
         let stored = self.encoded(id).await.map(|bytes| bytes.len() as u64);
-        if stored.is_some() || self.is_disk_full().await {
-            return Ok(stored);
-        }
-        let wire = api.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?;
-        let saving =
-            self.run_blocking(id, None, move |cache, id| cache.save(id, &wire, mode).map(Some));
+        let wire = match stored {
+            Some(_) => None,
+            None if self.is_disk_full().await => return Ok(None),
+            None => Some(api.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?),
+        };
+        let saving = self.run_blocking(id, None, move |cache, id| {
+            // A stored manifest may be unsynced, for example if a viewer requested it as a preview.
+            if stored.is_some() && (mode == Prefetch::Bulk || cache.store.sync(Kind::Manifests, id))
+            {
+                return Some(stored);
+            }
+            // Repeating a failed sync could succeed without writing anything, so the file is replaced.
+            let wire = wire.or_else(|| cache.store.read(Kind::Manifests, id))?;
+            cache.save(id, &wire, mode).map(Some)
+        });
         saving.await.ok_or_else(|| CallError::Failed("cannot write to node.state_dir".to_owned()))
     }
 
@@ -217,7 +217,10 @@ impl ManifestCache {
         let wire = api?.get_manifest(GetManifestRequest { manifest: id.to_owned() }).await?;
         let adding = self.run_blocking(id, permit, move |cache, id| {
             let manifest = cache.insert(id, Manifest::parse(&wire)?);
-            cache.save(id, &wire, Prefetch::Bulk);
+            // A concurrent prefetch of a Walrus Site may have synced a copy.
+            if cache.store.read_encoded(Kind::Manifests, id).is_none() {
+                cache.save(id, &wire, Prefetch::Bulk);
+            }
             Some(manifest)
         });
         adding.await.ok_or_else(|| CallError::Failed("the manifest is malformed".to_owned()))

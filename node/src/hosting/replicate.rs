@@ -2,7 +2,7 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::Arc,
     time::Duration,
 };
 
@@ -84,10 +84,8 @@ impl Hosting {
             Some("not ready for sites: the edge has not loaded them from a control plane yet")
         } else if names.is_route_table_full() {
             Some("not ready for all sites: their routes do not fit in memory; raise sites.memory")
-        } else if self.has_skipped_sites.load(Relaxed) {
-            Some("not ready for all sites: their manifests do not fit; check node.state_dir")
         } else {
-            None
+            *self.replication_problem.lock()
         }
     }
 
@@ -136,7 +134,9 @@ impl Replicator<'_> {
         let routes = self.list_routes().await.and(self.load_missing_routes().await);
         names.take_route_work(&mut self.work);
         let manifests = self.load_manifests().await;
-        hosting.has_skipped_sites.store(!self.skipped.is_empty(), Relaxed);
+        // An outage alone is no failure: the queue also has the names of deleted sites.
+        let has_failed = manifests.is_err() || matches!(routes, Err(CallError::Failed(_)));
+        *hosting.replication_problem.lock() = self.problem(has_failed);
         // Before a listing, the manifests of missing routes would seem unused.
         if names.has_loaded_sites()
             || self.listed_at.is_some()
@@ -150,6 +150,22 @@ impl Replicator<'_> {
             names.mark_sites_loaded(at);
         }
         Ok(is_done)
+    }
+
+    fn problem(&self, has_failed: bool) -> Option<&'static str> {
+        if has_failed {
+            Some("not ready for all sites: one could not be loaded or saved; see the edge's log")
+        } else if self.skipped.is_empty() {
+            None
+        } else if self.has_space_for_walrus_sites() {
+            Some("not ready for all sites: their manifests do not fit; check node.state_dir")
+        } else {
+            Some("not ready for all sites: too many Walrus Sites; the rest are loaded on demand")
+        }
+    }
+
+    fn has_space_for_walrus_sites(&self) -> bool {
+        self.walrus_sizes.values().sum::<u64>() < MAX_WALRUS_BYTES
     }
 
     async fn list_routes(&mut self) -> Result<(), CallError> {
@@ -187,7 +203,8 @@ impl Replicator<'_> {
 
     /// Loads the manifests of the queued routes, and dequeues those that did not fail.
     async fn load_manifests(&mut self) -> Result<(), CallError> {
-        let mode = if self.work.names.len() > BULK_NAMES { Prefetch::Bulk } else { Prefetch::Few };
+        let queued = self.work.names.len();
+        let mode = if queued > BULK_NAMES { Prefetch::Bulk } else { Prefetch::Few };
         let with_route = |name: &Arc<str>| Some((Arc::clone(name), self.names.route(name)?));
         let mut queue: Vec<_> = self.work.names.iter().filter_map(with_route).collect();
         // Deployed sites are popped first.
@@ -197,8 +214,7 @@ impl Replicator<'_> {
             while loads.len() < CONCURRENT_LOADS
                 && let Some((name, route)) = queue.pop()
             {
-                let fits = self.is_retained(&route)
-                    || self.walrus_sizes.values().sum::<u64>() < MAX_WALRUS_BYTES;
+                let fits = self.is_retained(&route) || self.has_space_for_walrus_sites();
                 loads.push(async move {
                     let ids = route.manifests().collect();
                     let result = if fits { hosting.prefetch(ids, mode).await } else { Ok(None) };
@@ -215,6 +231,11 @@ impl Replicator<'_> {
                 }
                 Err(error) => errors.push(error),
             }
+        }
+        drop(loads);
+        if mode == Prefetch::Bulk && self.work.names.len() < queued {
+            let store = hosting.store.clone();
+            drop(tokio::task::spawn_blocking(move || store.sync_all()).await);
         }
         errors.pop().map_or(Ok(()), Err)
     }

@@ -51,8 +51,7 @@ impl Store {
 
     /// Returns whether a manifest may be added. Tenants control their size, and a full disk stops all receipts.
     pub(super) fn has_free_space(&self) -> bool {
-        let state_dir = self.0.as_deref().and_then(Path::parent);
-        state_dir.and_then(|dir| rustix::fs::statvfs(dir).ok()).is_none_or(|disk| {
+        self.state_dir().and_then(|dir| rustix::fs::statvfs(dir).ok()).is_none_or(|disk| {
             disk.f_bavail.saturating_mul(disk.f_frsize) >= RESERVED_BYTES
                 || disk.f_bavail >= disk.f_blocks / 4
         })
@@ -77,7 +76,27 @@ impl Store {
 
     /// Replaces an item atomically and durably, and returns the number of bytes written.
     pub(super) fn write(&self, kind: Kind, key: &str, message: &impl Message) -> u64 {
-        self.write_with(state_file::replace, kind, key, message)
+        let replace = |folder: &Path, name: &str, bytes: &[u8]| {
+            // The folder and its parent may be new.
+            folder.ancestors().skip(1).take(2).try_for_each(state_file::sync_dir)?;
+            state_file::replace(folder, name, bytes)
+        };
+        self.write_with(replace, kind, key, message)
+    }
+
+    /// Makes an item and its folders durable, and returns whether that succeeded.
+    pub(super) fn sync(&self, kind: Kind, key: &str) -> bool {
+        let Some((folder, root)) = self.folder(kind).zip(self.state_dir()) else { return false };
+        state_file::sync_path(&folder.join(file_name(key)), root).is_ok()
+    }
+
+    /// Syncs the whole file system, which is faster than syncing thousands of files.
+    pub(super) fn sync_all(&self) {
+        if let Some(dir) = self.state_dir()
+            && let Err(error) = fs::File::open(dir).and_then(|it| Ok(rustix::fs::syncfs(it)?))
+        {
+            warn_unsaved(&error, dir);
+        }
     }
 
     /// Like [`Self::write`], but leaves syncing to the operating system.
@@ -101,7 +120,7 @@ impl Store {
         match write() {
             Ok(()) => bytes.len() as u64,
             Err(error) => {
-                tracing::warn!(%error, dir = %folder.display(), "cannot save site data; after a restart, this edge will need a control plane to serve sites");
+                warn_unsaved(&error, &folder);
                 0
             }
         }
@@ -139,6 +158,10 @@ impl Store {
         entries.flatten().filter_map(describe).collect()
     }
 
+    fn state_dir(&self) -> Option<&Path> {
+        self.0.as_deref()?.parent()
+    }
+
     fn folder(&self, kind: Kind) -> Option<PathBuf> {
         let name = match kind {
             Kind::Hosts => "hosts",
@@ -147,6 +170,10 @@ impl Store {
         };
         Some(self.0.as_ref()?.join(name))
     }
+}
+
+fn warn_unsaved(error: &io::Error, folder: &Path) {
+    tracing::warn!(%error, dir = %folder.display(), "cannot save site data; after a restart, this edge will need a control plane to serve sites");
 }
 
 fn file_name(key: &str) -> String {

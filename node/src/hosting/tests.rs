@@ -1,3 +1,5 @@
+mod crash_model;
+
 use std::{convert::Infallible, fs, path::Path, time::Duration};
 
 use parking_lot::Mutex;
@@ -249,7 +251,7 @@ async fn a_manifest_is_fetched_once_and_survives_a_restart() {
     api.0.lock().failing = Some(("manifest", CallError::NotConnected));
     let cache = start(dir.path(), None).manifests;
     assert_eq!(load(&cache, "m1", &api).await, Ok(()));
-    assert_eq!(load(&cache, "m2", &api).await, Err(ManifestError::NotConnected));
+    assert_eq!(load(&cache, "m2", &api).await, Err(ManifestError));
 }
 
 #[tokio::test]

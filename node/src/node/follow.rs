@@ -20,7 +20,7 @@ use wcdn_types::{
 };
 use wcdn_walrus::Resolver;
 
-use super::checkpoint::Checkpointer;
+use super::{checkpoint::Checkpointer, startup};
 use crate::{
     cache::fill::prefetch::Prefetcher,
     config::Config,
@@ -137,6 +137,8 @@ pub(super) fn start(
     if let (Some(disk), Some(dir)) = (&disk, &config.node.state_dir) {
         let names = Arc::clone(&edge.names);
         names.restore(dir, &disk.take_history());
+        let releasing = startup::release_startup_lock(Arc::clone(&log), Arc::clone(disk));
+        tasks.spawn(shutdown.clone().run_until_cancelled_owned(releasing));
         let (disk, log) = (Arc::clone(disk), Arc::clone(&log));
         let state = Checkpointer { dir: dir.clone(), disk, log, names, view: edge.view.clone() };
         tasks.spawn(Arc::new(state).run(shutdown.clone()));

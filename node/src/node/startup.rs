@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::{
     cache::Cache,
     control::join_status::JoinStatus,
-    event_log::{Log, LogFreshness},
+    event_log::{Log, LogFreshness, disk::Disk},
     hosting::Hosting,
 };
 
@@ -51,6 +51,12 @@ pub(super) async fn resume_in_outage(log: Arc<Log>, sessions: JoinStatus) {
         log.positions.resume();
         log.pins.doubt_all();
     }
+}
+
+/// Releases the state directory's startup lock once the edge has caught up.
+pub(super) async fn release_startup_lock(log: Arc<Log>, disk: Arc<Disk>) {
+    poll_until(|| log.positions.has_caught_up()).await;
+    disk.finish_startup();
 }
 
 /// Waits briefly for the disk cache's index. A very large one continues to load while the edge serves.

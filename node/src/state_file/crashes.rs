@@ -2,21 +2,26 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    ffi::OsString,
     fs::{self, File},
     io, mem,
     os::unix::fs::{FileExt as _, MetadataExt as _},
-    path::Path,
+    path::{Path, PathBuf},
     sync::{Arc, Weak},
 };
 
 use parking_lot::Mutex;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
-/// The files of a directory, by name.
-pub(crate) type Image = BTreeMap<OsString, Vec<u8>>;
+/// The files of a directory, by relative path.
+pub(crate) type Image = BTreeMap<PathBuf, Vec<u8>>;
 
 static DIRECTORIES: Mutex<Vec<Weak<CrashingDir>>> = Mutex::new(Vec::new());
+
+/// Returns the seeds for a model test, and prints each. `WCDN_MODEL_SEEDS` sets their number.
+pub(crate) fn seeds() -> impl Iterator<Item = u64> {
+    let count = std::env::var("WCDN_MODEL_SEEDS").map_or(3, |count| count.parse().unwrap());
+    (0..count).inspect(|seed| println!("seed {seed}"))
+}
 
 /// A temporary directory whose syncs are simulated.
 pub(crate) struct CrashingDir {
@@ -29,8 +34,10 @@ struct State {
     sync_failure_rate: f64,
     /// Every file that was seen, with its synced content, by inode. The handle prevents reuse of the inode.
     files: HashMap<u64, (File, Vec<u8>)>,
-    names: BTreeMap<OsString, u64>,
-    synced_names: BTreeMap<OsString, u64>,
+    /// Relative paths of the directory and its subdirectories, by inode.
+    folders: HashMap<u64, PathBuf>,
+    names: BTreeMap<PathBuf, u64>,
+    synced_names: BTreeMap<PathBuf, u64>,
     images: Vec<Image>,
 }
 
@@ -38,11 +45,16 @@ impl CrashingDir {
     /// Creates a directory in which `image` is durable.
     pub(crate) fn new(image: &Image, seed: u64) -> Arc<Self> {
         let dir = tempfile::tempdir().unwrap();
-        image.iter().for_each(|(name, bytes)| fs::write(dir.path().join(name), bytes).unwrap());
+        for (name, bytes) in image {
+            let path = dir.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, bytes).unwrap();
+        }
         let mut state = State {
             rng: StdRng::seed_from_u64(seed),
             sync_failure_rate: 0.0,
             files: HashMap::new(),
+            folders: HashMap::new(),
             names: BTreeMap::new(),
             synced_names: BTreeMap::new(),
             images: Vec::new(),
@@ -76,22 +88,36 @@ impl CrashingDir {
 impl State {
     fn scan(&mut self, dir: &Path) {
         self.names.clear();
-        for entry in fs::read_dir(dir).unwrap().flatten() {
+        self.scan_folder(dir, Path::new(""));
+    }
+
+    fn scan_folder(&mut self, root: &Path, folder: &Path) {
+        self.folders.insert(fs::metadata(root.join(folder)).unwrap().ino(), folder.to_owned());
+        for entry in fs::read_dir(root.join(folder)).unwrap().flatten() {
             let Ok(file) = File::open(entry.path()) else { continue };
-            self.names.insert(entry.file_name(), inode(&file));
-            self.files.entry(inode(&file)).or_insert((file, Vec::new()));
+            let name = folder.join(entry.file_name());
+            self.names.insert(name.clone(), inode(&file));
+            if entry.path().is_dir() {
+                self.scan_folder(root, &name);
+            } else {
+                self.files.entry(inode(&file)).or_insert((file, Vec::new()));
+            }
         }
     }
 
     /// Keeps or loses each unsynced rename, and a part of each unsynced write.
     fn crash(&mut self) -> Image {
-        let mut image = Image::new();
+        let (mut image, mut lost) = (Image::new(), Vec::<&PathBuf>::new());
         for name in BTreeSet::from_iter(self.names.keys().chain(self.synced_names.keys())) {
-            if Path::new(name).extension().is_some_and(|it| it == super::TEMPORARY_EXTENSION) {
+            if lost.iter().any(|folder| name.starts_with(folder))
+                || name.extension().is_some_and(|it| it == super::TEMPORARY_EXTENSION)
+            {
                 continue;
             }
             let names = if self.rng.random() { &self.names } else { &self.synced_names };
-            let Some((file, synced)) = names.get(name).map(|inode| &self.files[inode]) else {
+            lost.extend((!names.contains_key(name)).then_some(name));
+            let Some((file, synced)) = names.get(name).and_then(|inode| self.files.get(inode))
+            else {
                 continue;
             };
             let mut bytes = content(file);
@@ -113,8 +139,8 @@ pub(super) fn before_write(file: &File) -> Option<Arc<CrashingDir>> {
     directories.into_iter().find(|dir| {
         let mut state = dir.state.lock();
         state.scan(dir.path());
-        let is_inside = state.files.contains_key(&inode(file))
-            || fs::metadata(dir.path()).unwrap().ino() == inode(file);
+        let is_inside =
+            state.files.contains_key(&inode(file)) || state.folders.contains_key(&inode(file));
         if is_inside {
             let image = state.crash();
             state.images.push(image);
@@ -130,9 +156,13 @@ pub(super) fn simulate_sync(file: &File) -> Option<io::Result<()>> {
     if state.rng.random_bool(state.sync_failure_rate) {
         return Some(Err(io::Error::other("injected sync failure")));
     }
-    match state.files.get_mut(&inode(file)) {
-        Some((file, synced)) => *synced = content(file),
-        None => state.synced_names = state.names.clone(),
+    if let Some((file, synced)) = state.files.get_mut(&inode(file)) {
+        *synced = content(file);
+    } else {
+        let folder = Some(state.folders[&inode(file)].as_path());
+        state.synced_names.retain(|name, _| name.parent() != folder);
+        let entries = state.names.iter().filter(|(name, _)| name.parent() == folder);
+        state.synced_names.extend(entries.map(|(name, inode)| (name.clone(), *inode)));
     }
     Some(Ok(()))
 }

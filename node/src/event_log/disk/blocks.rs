@@ -1,4 +1,4 @@
-//! The records of what is withheld.
+//! The encoding of blocks and unblocks.
 
 use wcdn_types::{ContentId, Position, QuiltPatchId};
 

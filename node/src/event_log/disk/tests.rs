@@ -274,6 +274,25 @@ fn a_record_whose_last_sectors_were_never_written_is_torn_and_not_damaged() {
 }
 
 #[tokio::test]
+async fn a_process_confirms_nothing_until_its_successor_has_caught_up_or_exited() {
+    tokio::time::pause();
+    let home = tempfile::tempdir().unwrap();
+    let old = Arc::new(open(home.path()).unwrap().0);
+    for has_exited in [false, true] {
+        let new = Arc::new(open(home.path()).unwrap().0);
+        let mut confirming = std::pin::pin!(old.journal_events(vec![event(31, Change::Barrier)]));
+        assert!(timeout(Duration::from_secs(1), &mut confirming).await.is_err());
+        new.journal_events(vec![event(31, Change::Barrier)]).await;
+        if has_exited {
+            drop(new);
+        } else {
+            new.finish_startup();
+        }
+        confirming.await;
+    }
+}
+
+#[tokio::test]
 async fn a_replaced_process_does_not_overwrite_a_checkpoint_that_the_journal_needs() {
     let home = tempfile::tempdir().unwrap();
     let [old, new] = [(); 2].map(|()| open(home.path()).unwrap().0);

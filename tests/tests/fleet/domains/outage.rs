@@ -190,3 +190,24 @@ async fn peers_supply_sites_and_names_only_to_an_edge_that_knows_what_it_confirm
         assert!(ready.body.starts_with(b"ready\nnot ready for sites"), "{ready:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edge_that_cannot_save_a_manifest_serves_the_site_and_reports_the_problem() {
+    let (fleet, deployer) = sites::fleet(|topology| topology.regions = 1).await;
+    let readiness = async || fleet.metric("wcdn_sites_ready", "").await;
+    eventually("the edge is ready for sites", async || readiness().await == 1.0).await;
+    let dir = fleet.cluster.edges()[0].node().config().node.state_dir.clone().unwrap();
+    fs::create_dir_all(dir.join("sites")).unwrap();
+    fs::write(dir.join("sites/manifests"), "not a folder").unwrap();
+    deployer.create_site("blog").await;
+    deployer.deploy("blog", FIRST).await;
+    assert_eq!(sites::get(&fleet, 0, "blog.localhost", "/").await.body, "first page");
+    eventually("the edge reports the failure", async || readiness().await == 0.0).await;
+    let report = Api::of(&fleet).send(Method::POST, "/doctor", Value::Null).await.json();
+    let check = report["checks"].as_array().unwrap().iter().find(|it| it["name"] == "edge-sites");
+    assert!(check.is_some_and(|it| it.to_string().contains("loaded or saved")), "{report}");
+
+    fs::remove_file(dir.join("sites/manifests")).unwrap();
+    deployer.deploy("blog", SECOND).await;
+    eventually("the edge has recovered", async || readiness().await == 1.0).await;
+}

@@ -14,8 +14,9 @@ use wcdn_types::{
 use super::*;
 use crate::{
     config::Config,
+    event_log::disk::History,
     names::{NameCacheView, NameResolution, VaultSettings},
-    state_file::crashes::{CrashingDir, Image},
+    state_file::crashes::{self, CrashingDir, Image},
 };
 
 const STEPS: usize = 120;
@@ -86,6 +87,8 @@ struct World {
     confirmed: BTreeSet<u32>,
     /// The position of the latest snapshot that the edge began to save.
     snapshot: u32,
+    /// An injected fault: a restart restores names from their checkpoint alone. Only outdated names then count as errors.
+    skips_replay: bool,
 }
 
 impl World {
@@ -130,7 +133,9 @@ impl World {
         let (disk, saved) =
             Disk::open(dir.path(), &"edge-1".parse().unwrap(), Arc::default()).unwrap();
         let log = Arc::new(Log::new(LogFollowMode::Log(LEASE), Some(&saved), Arc::default()));
-        let names = restore_names(&dir, &disk, &log);
+        let mut history = disk.take_history();
+        history.changes.retain(|_, _| !self.skips_replay);
+        let names = restore_names(&dir, &history, &log);
         let (view, settings) = (NameCacheView::new(&names), VaultSettings::new(vault(0)).unwrap());
         for subject in SUBJECTS {
             let is_confirmed = |event: &Event| self.confirmed.contains(&event.seq);
@@ -139,7 +144,8 @@ impl World {
             let allowed =
                 Vec::from_iter(self.newest_first(subject).take_while(|it| it.seq >= confirmed.seq));
             let may_be = |is_set| allowed.iter().any(|event| event.is_set == is_set);
-            let may_be_missing = may_be(false) || confirmed.seq <= self.snapshot;
+            let may_be_missing =
+                may_be(false) || confirmed.seq <= self.snapshot || self.skips_replay;
             self.look_up(&names, confirmed.seq - 1);
             let is_correct = match subject {
                 Subject::File => match view.find_file(&settings, "a") {
@@ -163,11 +169,11 @@ impl World {
     }
 }
 
-fn restore_names(dir: &CrashingDir, disk: &Disk, log: &Arc<Log>) -> Arc<NameCache> {
+fn restore_names(dir: &CrashingDir, history: &History, log: &Arc<Log>) -> Arc<NameCache> {
     let config = Config::default();
     let names = NameCache::new(&config.names, true, Arc::clone(log), Arc::default());
     let names = names.with_site_routes(&config.sites);
-    names.restore(dir.path(), &disk.take_history());
+    names.restore(dir.path(), history);
     log.keys.begin([7; 32]);
     log.positions.resume();
     Arc::new(names)
@@ -178,7 +184,7 @@ async fn run_process(world: &mut World, image: &Image, rng: &mut StdRng, steps: 
     let dir = CrashingDir::new(image, rng.random());
     let Scene { log, applier, .. } = Scene::with_disk(dir.path()).await;
     let disk = applier.disk.clone().unwrap();
-    let names = restore_names(&dir, &disk, &log);
+    let names = restore_names(&dir, &disk.take_history(), &log);
     let applier = applier.with_names(Arc::clone(&names));
     dir.set_sync_failure_rate(0.1);
     // A restarted edge reports its position, and receives the later events again.
@@ -231,15 +237,23 @@ async fn run_process(world: &mut World, image: &Image, rng: &mut StdRng, steps: 
     dir.take_images().0.pop().unwrap_or(checked)
 }
 
-#[tokio::test(start_paused = true)]
-async fn no_crash_undoes_a_confirmed_change() {
-    for seed in 0..std::env::var("WCDN_MODEL_SEEDS").map_or(3, |count| count.parse().unwrap()) {
-        println!("seed {seed}");
-        let (mut world, mut image, mut rng) =
-            (World::default(), Image::new(), StdRng::seed_from_u64(seed));
+async fn run_model(skips_replay: bool) {
+    for mut rng in crashes::seeds().map(StdRng::seed_from_u64) {
+        let (mut world, mut image) = (World { skips_replay, ..World::default() }, Image::new());
         for _ in 0..3 {
             image = run_process(&mut world, &image, &mut rng, STEPS / 3).await;
         }
         assert!(!world.confirmed.is_empty());
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_crash_undoes_a_confirmed_change() {
+    run_model(false).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[should_panic(expected = "is undone")]
+async fn the_model_detects_names_that_are_restored_without_the_journal() {
+    run_model(true).await;
 }
