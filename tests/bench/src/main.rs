@@ -94,6 +94,8 @@ enum Scenario {
     Disk,
     /// 10,000 purges per second, and their effect on cache hits.
     Flood,
+    /// Receipt latency and purge rate with the edges' journal, compared with edges that save nothing.
+    Journal,
     /// CPU instructions per cache hit.
     Instructions,
     /// 500 concurrent viewers of one uncached blob.
@@ -136,6 +138,8 @@ enum Scenario {
     ColdVideo,
     /// Hits by site host, compressed hits compared with nginx and Caddy, redeploys and rollbacks.
     Sites,
+    /// Time and memory for a new edge to load 10,000 sites, and its restart without a control plane.
+    SiteReplication,
     /// Hits on a Walrus Site compared with a deployed site, and a cold page compared with the reference portal.
     WalrusSites,
     /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
@@ -194,6 +198,7 @@ impl Scenario {
             Self::Region => claims::region::measure,
             Self::Propagation => claims::propagation::measure,
             Self::Flood => claims::flood::measure,
+            Self::Journal => claims::flood::journal::measure,
             Self::Replicas => claims::replicas::measure,
             Self::Audit => claims::audit::measure,
             Self::Events => claims::events::measure,
@@ -202,6 +207,7 @@ impl Scenario {
             Self::Names => claims::names::measure,
             Self::S3 => claims::s3::measure,
             Self::Sites => claims::sites::measure,
+            Self::SiteReplication => claims::sites::replication::measure,
             Self::WalrusSites => claims::sites::walrus::measure,
             Self::Traffic => claims::traffic::measure,
         };

@@ -1,6 +1,7 @@
 //! Ten thousand purges a second, and what the viewers of an edge notice of it.
 
 mod fleet;
+pub(crate) mod journal;
 mod operators;
 
 use std::{thread, time::Duration};
@@ -59,7 +60,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let seconds = if is_quick { 2 } else { 10 };
     // Whatever purges is elsewhere: what viewers notice is what their edge does.
     cpu::away_from(PROCESSOR, || {
-        let fleet = Fleet::start()?;
+        let fleet = Fleet::start(true)?;
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let operators = Operators::new(fleet.control_plane.grpc, fleet.control_plane.key())?;
         let stage = Stage { fleet, operators, runtime, seconds };

@@ -3,6 +3,7 @@
 mod compression;
 mod deploys;
 mod hosts;
+pub(crate) mod replication;
 pub(crate) mod walrus;
 
 use anyhow::{Context as _, ensure};

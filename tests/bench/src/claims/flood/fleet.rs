@@ -44,7 +44,7 @@ pub(super) struct ControlPlane {
 
 impl Fleet {
     /// Starts it, and waits until every edge follows the log by datagrams and by its session.
-    pub(super) fn start() -> anyhow::Result<Self> {
+    pub(super) fn start(has_state_dir: bool) -> anyhow::Result<Self> {
         let home = tempfile::tempdir()?;
         secret(&home.path().join("cluster.key"), &"5a".repeat(32))?;
         let hot = body::of(HOT);
@@ -55,7 +55,7 @@ impl Fleet {
         let control_plane = ControlPlane::start(home.path())?;
         let mut fleet = Self { control_plane, edges: Vec::new(), origin, hot, home };
         for (region, _) in REGIONS {
-            let edge = fleet.edge(region)?;
+            let edge = fleet.edge(region, has_state_dir)?;
             fleet.edges.push(edge);
         }
         for edge in &fleet.edges {
@@ -66,17 +66,16 @@ impl Fleet {
         Ok(fleet)
     }
 
-    fn edge(&self, region: &str) -> anyhow::Result<Edge> {
+    fn edge(&self, region: &str, has_state_dir: bool) -> anyhow::Result<Edge> {
         let (home, gossip) = (self.home.path(), free_udp_port()?);
-        let state = home.join(region);
-        fs::create_dir(&state)?;
+        let state_dir = has_state_dir.then(|| format!("state_dir = {:?}", home.join(region)));
         let tables = format!(
-            "[node]\nid = \"{region}-1\"\nregion = \"{region}\"\nstate_dir = \"{}\"\n\
+            "[node]\nid = \"{region}-1\"\nregion = \"{region}\"\n{}\n\
              [cluster]\nkey_file = \"{}\"\n\
              [control]\nendpoints = [\"http://127.0.0.1:{}\"]\n\
              [gossip]\nlisten = \"127.0.0.1:{gossip}\"\nseeds = [\"127.0.0.1:{}\"]\n\
              issuer_keys = [\"{}\"]\n",
-            state.display(),
+            state_dir.unwrap_or_default(),
             home.join("cluster.key").display(),
             self.control_plane.grpc,
             self.control_plane.gossip,

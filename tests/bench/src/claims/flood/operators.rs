@@ -108,6 +108,23 @@ impl Operators {
         })
     }
 
+    /// Sends `count` purges in turn, and returns the milliseconds from each call to its complete receipt.
+    pub(super) async fn receipt_millis(&self, count: usize) -> anyhow::Result<Vec<f64>> {
+        let mut client = AdminServiceClient::new(self.endpoint.connect().await?);
+        let mut times = Vec::new();
+        for _ in 0..count {
+            let request = PurgeRequest { ids: vec![self.id()], ..PurgeRequest::default() };
+            // Edges space their acknowledgements, which would hide the disk's latency.
+            tokio::time::sleep(Duration::from_millis(25)).await;
+            let started = Instant::now();
+            let change = client.purge(self.request(request)).await?.into_inner().change;
+            let id = change.context("the response has no change")?.id;
+            timeout(PATIENCE, self.everywhere(client.clone(), id)).await??;
+            times.push(millis(started.elapsed()));
+        }
+        Ok(times)
+    }
+
     /// One call after the other, until the time is over.
     async fn call(
         &self,

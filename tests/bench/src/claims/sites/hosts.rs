@@ -41,7 +41,7 @@ pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figur
 
 /// Copies the only site in the control plane's database. Each copy has its own name, deploy and manifest, and shares
 /// the original's vault, which saves an upload for each.
-async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()> {
+pub(super) async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()> {
     let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
     let tables = [
         ("deploys", "id = suffix"),
