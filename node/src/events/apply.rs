@@ -9,9 +9,10 @@
 //! Events and snapshots come from two sides, the plane and the reading of the log, and take turns: a
 //! snapshot must not undo what an event said that is being applied.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use tokio::time::{Instant, sleep_until};
 use wcdn_gossip::seam::Sink;
 use wcdn_types::{BlobId, Change, ContentId, Events, Position, Purge};
 
@@ -46,6 +47,8 @@ struct Unkept {
     events: Vec<Vec<u8>>,
     /// Their total size. Above [`MAX_UNKEPT_BYTES`], `events` is incomplete.
     bytes: usize,
+    /// The earliest time for that write.
+    not_before: Option<Instant>,
 }
 
 /// Everything that a node must know to begin, as a control plane gives it.
@@ -66,6 +69,9 @@ const LOOKED_FOR: usize = 16;
 
 /// Memory limit for events that wait for a failing disk.
 const MAX_UNKEPT_BYTES: usize = 8 << 20;
+
+/// Minimum pause between journal writes, so that a burst of events shares few syncs.
+const GROUP_COMMIT_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Unkept {
     fn add(&mut self, events: &Events) {
@@ -296,12 +302,17 @@ impl Sink for Applier {
 
     async fn keep(&self) {
         let Some(disk) = &self.disk else { return };
+        let not_before = self.unkept.lock().not_before;
+        if let Some(time) = not_before.filter(|time| *time > Instant::now()) {
+            sleep_until(time).await;
+        }
         let unkept = std::mem::take(&mut *self.unkept.lock());
         match unkept.bytes {
-            0 => {}
+            0 => return,
             1..=MAX_UNKEPT_BYTES => disk.journal_events(unkept.events).await,
             _ => disk.rewrite_journal(&self.log).await,
         }
+        self.unkept.lock().not_before = Some(Instant::now() + GROUP_COMMIT_INTERVAL);
     }
 }
 
