@@ -39,14 +39,18 @@ pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figur
     Ok(figures)
 }
 
-/// Copies the only site in the control plane's database. Each copy has its own name, deploy and manifest, and shares
-/// the original's vault, which saves an upload for each.
+/// Copies the only site in the control plane's database. Each copy has its own name, vault, deploy and manifest.
+/// Its deploy uses the files in the original's vault, which saves an upload for each.
 pub(super) async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()> {
     let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
     let tables = [
         ("deploys", "id = suffix"),
         ("deploy_files", "deploy = suffix"),
-        ("sites", "name = 'site-' || suffix, live = suffix"),
+        ("vaults", "id = substr(id, 1, 16) || suffix, name = suffix, folded = suffix"),
+        (
+            "sites",
+            "name = 'site-' || suffix, live = suffix, vault = substr(vault, 1, 16) || suffix",
+        ),
     ];
     let statements = tables.map(|(table, changes)| {
         format!(
