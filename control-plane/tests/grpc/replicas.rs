@@ -185,7 +185,7 @@ async fn a_standby_that_lacks_something_begins_a_new_log_when_it_is_promoted() {
     standby.listen(&[("fsync", "off")]).await.unwrap();
     let ports = (primary.port(), standby.port());
     let url = format!("postgres://wcdn@127.0.0.1:{},127.0.0.1:{}/postgres", ports.0, ports.1);
-    let (mut first, mut second) = two_with_store_timeout(&url, "2s").await;
+    let (mut first, mut second) = two_with_store_timeout(&url, "5s").await;
     let mut edges = [first.edge_named("a", None).await, second.edge_named("a", None).await];
     let known = purge(&mut first, 1).await.last.unwrap();
 
@@ -200,6 +200,9 @@ async fn a_standby_that_lacks_something_begins_a_new_log_when_it_is_promoted() {
     // One that is not promoted is not written.
     let refused = second.admin.barrier(second.keyed(BarrierRequest {})).await.unwrap_err();
     assert_eq!(refused.code(), Code::Unavailable);
+    let location = wcdn_store::Location::of(&first.config.store).unwrap();
+    let error = format!("{:?}", location.open().await.unwrap_err());
+    assert!(error.contains("ConnectionRefused"), "the primary's error is hidden: {error}");
     standby.promote().await.unwrap();
 
     let one = eventually_purged(&mut first, 3).await.last.unwrap();

@@ -63,7 +63,7 @@ impl Server {
     pub(crate) async fn seek(&self) -> Result<AnyConnection, sqlx::Error> {
         let (present, _) = *self.primary.borrow();
         let count = self.url.hosts().count();
-        let mut failed = None;
+        let (mut failed, mut standby) = (None, None);
         for host in (0..count).map(|n| (present + n) % count) {
             match timeout(self.acquire_timeout, self.try_host(host)).await {
                 Ok(Ok(connection)) => {
@@ -73,11 +73,13 @@ impl Server {
                     }
                     return Ok(connection);
                 }
+                // A standby's response must not hide why the primary is unavailable.
+                Ok(Err(error @ sqlx::Error::Configuration(_))) => standby = Some(error),
                 Ok(Err(error)) => failed = Some(error),
                 Err(_) => failed = failed.or(Some(sqlx::Error::PoolTimedOut)),
             }
         }
-        Err(failed.unwrap_or(sqlx::Error::PoolTimedOut))
+        Err(failed.or(standby).unwrap_or(sqlx::Error::PoolTimedOut))
     }
 
     async fn try_host(&self, host: usize) -> Result<AnyConnection, sqlx::Error> {
