@@ -100,6 +100,9 @@ impl Fleet {
     /// # Panics
     /// When it does not start.
     pub async fn among(places: Vec<GossipPlace>, change: impl FnOnce(&mut Topology)) -> Self {
+        // A failed test shows the servers' errors, or the levels in `RUST_LOG`.
+        let filter = tracing_subscriber::EnvFilter::from_default_env();
+        drop(tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init());
         let home = tempfile::tempdir().expect("a temporary folder");
         let mut topology = Topology::for_tests();
         change(&mut topology);

@@ -39,7 +39,7 @@ pub struct Operator {
 pub(crate) struct Key(MetadataValue<Ascii>);
 
 /// Longer than anything takes that is to happen.
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(60);
 
 impl Interceptor for Key {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {

@@ -162,9 +162,6 @@ fn quick(topology: &mut Topology) {
     let limits = &mut topology.edge.limits;
     limits.first_byte_timeout = Span::millis(200);
     limits.head_timeout = Span::millis(300);
-    limits.idle_timeout = Span::millis(400);
-    limits.send_timeout = Span::millis(400);
-    limits.min_send_rate = ByteSize::mib(1);
 }
 
 #[tokio::test]
@@ -186,7 +183,8 @@ async fn a_connection_that_says_nothing_or_too_slowly_is_closed() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed_after_its_answer() {
-    let fleet = Fleet::single(quick).await;
+    let fleet =
+        Fleet::single(|topology| topology.edge.limits.idle_timeout = Span::millis(400)).await;
     let answer = raw(&fleet, b"GET /status HTTP/1.1\r\nhost: x\r\n\r\n").await;
     assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("OK"), "{answer}");
 }
@@ -194,7 +192,9 @@ async fn an_idle_connection_is_closed_after_its_answer() {
 #[tokio::test]
 async fn a_viewer_that_reads_nothing_is_cut_and_its_memory_returned() {
     let fleet = Fleet::single(|topology| {
-        quick(topology);
+        // The download that fills the cache must not be cut if this thread pauses.
+        topology.edge.limits.send_timeout = Span::millis(1_500);
+        topology.edge.limits.min_send_rate = ByteSize::mib(1);
         topology.max_body = 64 << 20;
     })
     .await;

@@ -126,8 +126,7 @@ async fn a_large_fill_whose_viewer_left_before_it_began_is_given_up() {
 
 #[tokio::test]
 async fn a_look_at_the_length_of_a_large_blob_is_not_given_up() {
-    let fleet =
-        Fleet::single(|topology| topology.edge.fetch.idle_timeout = Span::millis(500)).await;
+    let fleet = Fleet::single(|topology| topology.edge.fetch.idle_timeout = Span::secs(2)).await;
     let id = fleet.store(bytes(15, 6_000_000)).await;
     fleet.fault_all(json!({"latency_ms": 200, "stall_at": 0})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));

@@ -22,11 +22,9 @@ pub(crate) fn watched(topology: &mut Topology) {
     topology.edge.fetch.idle_timeout = Span::secs(3);
 }
 
-/// For those who hang.
+/// Shortens the wait for response headers to just under the 1.5 s latency that `weather_health` injects.
 pub(crate) fn impatient(topology: &mut Topology) {
-    topology.control.health.timeout = Span::millis(500);
-    topology.edge.fetch.head_timeout = Span::millis(500);
-    topology.edge.fetch.idle_timeout = Span::millis(500);
+    topology.edge.fetch.head_timeout = Span::millis(1_400);
 }
 
 /// A fleet all of whose edges have a session.
@@ -94,13 +92,13 @@ async fn what_is_known_outlasts_a_restart() {
 async fn each_way_to_fail_has_its_reason() {
     // Rounds are made by hand.
     let fleet = fleet(|topology| {
-        impatient(topology);
+        topology.control.health.timeout = Span::secs(2);
         topology.control.health.interval = Span::secs(600);
     })
     .await;
     let (operator, blob) = (fleet.operator(), fleet.store(bytes(1, 100)).await);
     for (fault, result, reason) in [
-        (json!({"latency_ms": 9_000}), "timeout", "no response within 500ms"),
+        (json!({"latency_ms": 9_000}), "timeout", "no response within 2s"),
         (
             json!({"html": true}),
             "wrong",

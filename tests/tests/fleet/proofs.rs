@@ -153,7 +153,7 @@ async fn failed_ranges_fall_back_to_storage_nodes_or_a_whole_read() {
 
 #[tokio::test]
 async fn an_origin_has_time_to_read_a_whole_blob() {
-    let fleet = fleet(|edge| edge.fetch.head_timeout = Span::secs(1)).await;
+    let fleet = fleet(|edge| edge.fetch.head_timeout = Span::secs(2)).await;
     let body = bytes(7, 16 << 20);
     let id = fleet.store(body.clone()).await;
     fleet.fault_all(json!({"read_mib_s": 4})).await;

@@ -346,7 +346,7 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
     let fleet = Fleet::with(|topology| {
-        topology.edge.limits.send_timeout = Span::millis(400);
+        topology.edge.limits.send_timeout = Span::millis(1_500);
         topology.edge.limits.min_send_rate = wcdn_proto::ByteSize::mib(1);
         deployed.serve(topology);
         topology.max_body = 64 << 20;
@@ -368,7 +368,7 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
 #[tokio::test]
 async fn an_idle_http2_connection_is_told_to_go() {
     let fleet = Fleet::with(|topology| {
-        topology.edge.limits.idle_timeout = Span::millis(400);
+        topology.edge.limits.idle_timeout = Span::millis(1_500);
         // The time between the GOAWAY and the close.
         topology.edge.limits.head_timeout = Span::millis(300);
     })

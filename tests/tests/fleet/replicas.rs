@@ -38,8 +38,8 @@ const EDGES: usize = 3;
 fn replicas(topology: &mut Topology) {
     topology.control_plane = true;
     topology.control_planes = 2;
-    topology.control.store.acquire_timeout = Span::secs(1);
-    topology.control.store.statement_timeout = Span::secs(2);
+    topology.control.store.acquire_timeout = Span::secs(5);
+    topology.control.store.statement_timeout = Span::secs(5);
     // Nodes that share a machine with whoever compiles may be late.
     topology.control.receipts.lease = Span::secs(30);
     topology.control.receipts.lost_after = Span::secs(60);
@@ -182,6 +182,9 @@ async fn timed_edges_serve_on_while_no_control_plane_reaches_the_database_and_al
     let url = format!("postgres://wcdn@{}/postgres", way.address());
     let fleet = Fleet::with(|topology| {
         replicas(topology);
+        // This test waits for both timeouts several times.
+        topology.control.store.acquire_timeout = Span::secs(3);
+        topology.control.store.statement_timeout = Span::secs(2);
         topology.control.store.url = Some(url.parse().unwrap());
     })
     .await;

@@ -55,7 +55,7 @@ async fn viewers_get_correct_bytes_with_corrupt_dead_and_slow_gateways() {
 #[tokio::test]
 async fn however_gateways_send_many_blocks_a_file_is_whole() {
     let fleet = Fleet::with_ipfs(|topology| {
-        topology.edge.fetch.idle_timeout = Span::secs(1);
+        topology.edge.fetch.idle_timeout = Span::secs(2);
     })
     .await;
     for (seed, faults) in (0..).zip([

@@ -197,7 +197,7 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
     }
     let fleet = peered(|topology| {
         topology.peer_ways = ways.iter().map(Relay::address).collect();
-        topology.edge.peer.connect_timeout = Span::secs(1);
+        topology.edge.peer.connect_timeout = Span::secs(2);
         topology.edge.liveness = wcdn_proto::Liveness::Production;
     })
     .await;

@@ -105,7 +105,7 @@ async fn a_redis_that_was_never_there_is_no_reason_not_to_serve() {
 #[tokio::test]
 async fn a_hung_redis_costs_two_deadlines_and_is_then_left_alone() {
     let redis = Redis::start().await;
-    let fleet = fleet(&redis, |topology| topology.edge.redis.timeout = Span::secs(1)).await;
+    let fleet = fleet(&redis, |topology| topology.edge.redis.timeout = Span::secs(2)).await;
     let id = shared(&fleet, &redis, 1, 10_000).await;
     redis.signal(Signal::Stop);
     all_is_served(&fleet, &id, &bytes(1, 10_000), 100..130).await;

@@ -11,7 +11,7 @@ use std::{
 use bytes::Bytes;
 use http::StatusCode;
 use tokio_util::task::TaskTracker;
-use wcdn_proto::{BlobId, Span};
+use wcdn_proto::BlobId;
 use wcdn_tests::{Fleet, bytes, eventually, redis::RedisCluster};
 
 use super::weather_redis::{AVAILABLE, get};
@@ -72,7 +72,6 @@ async fn before_cluster(cluster: &RedisCluster) -> (Arc<Fleet>, Load) {
     let fleet = Fleet::with(|topology| {
         topology.edges_per_region = 2;
         cluster.serve(topology);
-        topology.edge.redis.timeout = Span::millis(500);
     })
     .await;
     let fleet = Arc::new(fleet);

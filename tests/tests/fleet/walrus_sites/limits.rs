@@ -1,7 +1,7 @@
 //! The limits on a site's files, routes, redirects and headers, and on the length of a path.
 
 use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
-use wcdn_proto::walrus_site::MAX_FILES;
+use wcdn_proto::{Span, walrus_site::MAX_FILES};
 use wcdn_site::walrus::{MAX_HEADER_BYTES, MAX_HEADERS, MAX_PATH_BYTES, MAX_RULES};
 use wcdn_tests::{
     sites,
@@ -13,7 +13,11 @@ use crate::cli_transfers::User;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_site_with_too_many_files_is_rejected_or_stays_at_its_last_version() {
-    let (fleet, chain) = walrus_sites::fleet(walrus_sites::disable_polling).await;
+    let (fleet, chain) = walrus_sites::fleet(|topology| {
+        walrus_sites::disable_polling(topology);
+        topology.control.limits.call_timeout = Span::secs(120);
+    })
+    .await;
     let (id, operator) = (object(1), fleet.operator());
     // All files share one blob and have no headers, which keeps the test fast.
     let file = |n| SiteFile { headers: Vec::new(), ..SiteFile::new(format!("/{n}"), "file") };
@@ -29,7 +33,8 @@ async fn a_site_with_too_many_files_is_rejected_or_stays_at_its_last_version() {
 
     site.files.push(file(0));
     chain.publish(id, &site).await.unwrap();
-    let output = User::of(&fleet).run(&format!("walrus-sites refresh {id}")).await;
+    let output =
+        User::of(&fleet).run(&format!("--call-timeout 2m walrus-sites refresh {id}")).await;
     let error = String::from_utf8(output.stderr).unwrap();
     assert!(!output.status.success() && error.contains(&format!("{MAX_FILES} files")), "{error}");
     let listed = walrus_sites::list(&operator).await.remove(0);
