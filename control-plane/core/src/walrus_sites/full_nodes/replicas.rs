@@ -13,7 +13,10 @@ use wcdn_walrus::sites::{Observed, ServiceInfo, SuiClient, SuiError};
 use super::{FullNodePool, PoolError, Priority, health};
 
 /// Number of calls after which a node counts as behind. The waits between them add up to 5.5 seconds.
-const MAX_ATTEMPTS: u32 = 9;
+const MAX_ATTEMPTS: u32 = 9 * CALLS_PER_WAIT;
+
+/// Number of calls between two waits. The next call may reach another replica, which is quicker than waiting for one.
+const CALLS_PER_WAIT: u32 = 3;
 
 /// First and longest wait before a call is repeated.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
@@ -47,7 +50,7 @@ impl FullNodePool {
             if !is_behind(response.checkpoint, since) {
                 return Ok(response);
             }
-            if attempt < MAX_ATTEMPTS {
+            if attempt < MAX_ATTEMPTS && attempt.is_multiple_of(CALLS_PER_WAIT) {
                 sleep(backoff.next_delay()).await;
             }
         }

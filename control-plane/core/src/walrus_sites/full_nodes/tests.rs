@@ -206,7 +206,10 @@ async fn a_call_is_repeated_until_a_replica_has_reached_the_checkpoint() {
             |_| std::future::ready(Ok(Observed { value: (), checkpoint: heights.lock().next() }));
         pool.call_since(Priority::Sync, Some(100), request).await.map(|it| it.checkpoint)
     };
+    let started = Instant::now();
     assert_eq!(observe(&[5, 99, 100]).await, Ok(Some(100)));
+    assert!(started.elapsed().is_zero(), "the other replicas are tried before the first wait");
+    assert_eq!(observe(&[[5; 20].as_slice(), &[100]].concat()).await, Ok(Some(100)));
     let error = observe(&[5, 99]).await.unwrap_err().to_string();
     assert!(error.contains("older than checkpoint 100"), "{error}");
     assert_eq!((pool.known_checkpoint(), healths(&pool)), (Some(100), vec![Health::Healthy]));
