@@ -26,6 +26,7 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/sites.proto",
     "wcdn/admin/v1/domains.proto",
     "wcdn/admin/v1/walrus_sites.proto",
+    "wcdn/admin/v1/tenants.proto",
 ];
 
 fn main() {

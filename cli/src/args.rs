@@ -55,6 +55,7 @@ mod origins;
 mod pins;
 pub(crate) mod sites;
 mod stats;
+pub(crate) mod tenants;
 #[cfg(test)]
 mod tests;
 mod vaults;
@@ -372,6 +373,18 @@ pub(crate) enum Command {
         "wcdn stats --usage 2026-12 --csv > december.csv",
     ]) + help::STATS)]
     Stats(Box<StatsArgs>),
+    /// Show this month's spending and traffic, budgets, caps, suspensions, and what expires next
+    ///
+    /// For each vault's usage in any month, use `wcdn stats --usage`.
+    #[command(after_long_help = examples(&["wcdn usage", "wcdn usage --owner shop"]) + tenants::USAGE_HELP)]
+    Usage {
+        /// Show only this tenant
+        #[arg(long, value_name = "OWNER", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        owner: Option<String>,
+    },
+    /// Suspend, resume and limit owners (tenants)
+    #[command(subcommand, after_long_help = examples(&["wcdn owners limit shop --traffic 2TiB"]) + tenants::CHANGE_HELP)]
+    Owners(tenants::OwnersCommand),
     /// List, export and verify the audit log
     ///
     /// Without a subcommand, lists the most recent entries that match all of the filters.

@@ -21,8 +21,8 @@ use wcdn_proto::pb::admin::v1::{
     file_service_client::FileServiceClient, hook_service_client::HookServiceClient,
     import_service_client::ImportServiceClient, key_service_client::KeyServiceClient,
     link_service_client::LinkServiceClient, member_service_client::MemberServiceClient,
-    site_service_client::SiteServiceClient, vault_service_client::VaultServiceClient,
-    walrus_site_service_client::WalrusSiteServiceClient,
+    site_service_client::SiteServiceClient, tenant_service_client::TenantServiceClient,
+    vault_service_client::VaultServiceClient, walrus_site_service_client::WalrusSiteServiceClient,
     webhook_service_client::WebhookServiceClient,
 };
 
@@ -49,6 +49,7 @@ pub(crate) struct Admin {
     pub(crate) imports: ImportServiceClient<Keyed>,
     pub(crate) vaults: VaultServiceClient<Keyed>,
     pub(crate) members: MemberServiceClient<Keyed>,
+    pub(crate) tenants: TenantServiceClient<Keyed>,
     pub(crate) sites: SiteServiceClient<Keyed>,
     pub(crate) walrus_sites: WalrusSiteServiceClient<Keyed>,
     pub(crate) domains: DomainServiceClient<Keyed>,
@@ -74,6 +75,8 @@ impl Admin {
             webhooks: WebhookServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             imports: ImportServiceClient::with_interceptor(channel.clone(), key.clone())
+                .max_decoding_message_size(MAX_ANSWER),
+            tenants: TenantServiceClient::with_interceptor(channel.clone(), key.clone())
                 .max_decoding_message_size(MAX_ANSWER),
             members: MemberServiceClient::with_interceptor(channel.clone(), key.clone()),
             vaults: VaultServiceClient::with_interceptor(channel.clone(), key.clone())

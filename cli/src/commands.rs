@@ -36,11 +36,14 @@ mod pins;
 mod preload;
 mod propagation;
 mod purge;
+mod reserved_names;
 mod secrets;
 mod sites;
 mod stats;
 mod status;
+mod tenants;
 mod upload;
+mod usage;
 mod vaults;
 mod webhooks;
 
@@ -126,6 +129,12 @@ pub(crate) async fn run(
         Command::Hooks(args) => hooks::run(&mut connect().await?, output, args).await,
         Command::Webhooks(args) => webhooks::run(&mut connect().await?, output, *args).await,
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
+        Command::Usage { owner } => {
+            usage::show(&mut connect().await?, output, owner.unwrap_or_default()).await
+        }
+        Command::Owners(command) => {
+            tenants::run_owners(&mut connect().await?, output, command).await
+        }
         Command::Audit(args) => Box::pin(audit_log(connect, output, *args)).await,
         Command::Status => status::show(&mut connect().await?, output).await,
         Command::Doctor(args) => doctor::run(&mut connect().await?, output, args).await,

@@ -8,7 +8,7 @@ use crate::{
     args::IdArgs,
     list::{self, InvalidList},
     output::complain,
-    text::{count, named_url, plain},
+    text::{count, http_url, named_url, plain},
 };
 
 /// Why there are no ids to send.
@@ -30,6 +30,9 @@ pub(crate) enum InvalidIds {
 #[derive(Debug)]
 pub(crate) struct Told(Vec<String>, u64);
 
+/// In a list of more URLs, an ID in the path is sent alone, so that the request fits into one message.
+const MAX_WHOLE_URLS: usize = 50_000;
+
 /// More than anybody reads.
 const MAX_LISTED: usize = 100;
 
@@ -37,29 +40,34 @@ const MAX_LISTED: usize = 100;
 pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
     let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     leave_out(list.not_served.count(), "content that edges do not serve");
-    checked(&args.ids, named, true, (&list, &urls), most)
+    checked(&args.ids, named, (&list, &urls), most)
 }
 
 /// The same, of a command that keeps no reasons but its own.
 pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
     let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
+    leave_out(list.not_served.count(), "content that edges do not serve");
     let reasons = list.denied().map(|(_, reason)| reason);
     if reasons.chain(urls.iter().map(|it| &*it.reason)).any(|reason| !reason.is_empty()) {
         complain(
             "warning: this command ignores the reasons in the list; use `wcdn blocks import` to keep them",
         );
     }
-    checked(&args.ids, named, true, (&list, &urls), most)
+    checked(&args.ids, named, (&list, &urls), most)
 }
 
 /// The same of blobs alone, which are to be fetched. What a list names of IPFS is left out.
 pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
-    let (mut list, urls) =
+    let (mut list, mut urls) =
         args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
     leave_out(list.not_served.count(), "content that edges do not serve");
-    leave_out(list.cids.len() as u64, "IPFS content, which must be uploaded first");
+    let is_ipfs = |it: &mut ListedUrl| named_blobs(it.url.expose()) == Err(InvalidLine::Ipfs);
+    leave_out(
+        (list.cids.len() + urls.extract_if(.., is_ipfs).count()) as u64,
+        "IPFS content, which must be uploaded first",
+    );
     list.cids.clear();
-    checked(&args.ids, named_blobs, false, (&list, &urls), most)
+    checked(&args.ids, named_blobs, (&list, &urls), most)
 }
 
 /// Counts IDs and URLs. A URL that contains an ID counts as that ID.
@@ -68,15 +76,16 @@ pub(crate) fn count_distinct(ids: &[String]) -> usize {
     ids.iter().map(key).collect::<HashSet<_>>().len()
 }
 
-/// Returns whether `text` is one HTTP URL. Any path can be valid, because the host may belong to a Walrus Site.
-fn is_http_url(text: &str) -> bool {
-    (text.starts_with("http://") || text.starts_with("https://"))
-        && !text.contains(char::is_whitespace)
-}
-
 /// Removes the fragment of a URL, which may contain a key.
 fn without_fragment(url: &str) -> String {
     url.split('#').next().unwrap_or_default().to_owned()
+}
+
+/// Returns the URL of a page that has no scheme, or has unencoded spaces.
+fn page_url(text: &str, problem: &InvalidLine) -> Option<String> {
+    let is_page =
+        *problem == InvalidLine::Unknown || text.contains("://") && !text.contains("/cdn/");
+    VaultUrl::with_host(text).filter(|_| is_page).map(|url| url.expose().to_owned())
 }
 
 /// All that an argument names.
@@ -98,51 +107,57 @@ fn leave_out(lines: u64, why: &str) {
     }
 }
 
-/// With `keeps_urls`, URL arguments keep their host: only the control plane knows whether it belongs to a Walrus Site.
+/// URLs keep their host, because only the control plane knows whether it belongs to a site.
 fn checked(
     args: &[String],
     named: fn(&str) -> Result<Vec<RemovalTarget>, InvalidLine>,
-    keeps_urls: bool,
+
     (list, urls): (&Denylist, &[ListedUrl]),
     most: usize,
 ) -> Result<Vec<String>, InvalidIds> {
     let (mut ids, mut wrong) = (Vec::new(), Vec::new());
-    let is_resolved_remotely = |text: &str| keeps_urls && is_http_url(text);
+
     // Several URLs may be pasted as one argument. A single URL may have unencoded spaces.
     let texts = args.iter().flat_map(|arg| {
         let words: Vec<&str> = arg.split_whitespace().collect();
         let are_whole = words.iter().all(|word| {
-            VaultUrl::parse(word).is_some() || is_resolved_remotely(word) || named(word).is_ok()
+            VaultUrl::parse(word).is_some() || http_url(word).is_some() || named(word).is_ok()
         });
         if are_whole && !words.is_empty() { words } else { vec![arg.as_str()] }
     });
     for text in texts {
-        if let Some(url) = VaultUrl::parse(text) {
-            ids.push(if keeps_urls { without_fragment(text) } else { url.expose().to_owned() });
+        if VaultUrl::parse(text).is_some() {
+            ids.push(without_fragment(text));
             continue;
         }
         match named(text) {
+            // On a site, a separator is part of the path.
+            Ok(all) if all.len() > 1 && !text.contains('#') && http_url(text).is_some() => {
+                ids.push(text.to_owned())
+            }
             Ok(all) => {
                 let is_list = RemovalTarget::named(text).is_err();
                 let words =
                     text.split(|c: char| is_list && (c.is_whitespace() || ",;|\0".contains(c)));
                 ids.extend(words.filter(|word| !word.is_empty()).zip(all).map(|(word, id)| {
-                    if keeps_urls && word.contains('/') {
-                        without_fragment(word)
-                    } else {
-                        id.to_string()
-                    }
+                    if word.contains('/') { without_fragment(word) } else { id.to_string() }
                 }));
             }
-            Err(_) if is_resolved_remotely(text) => ids.push(without_fragment(text)),
-            Err(problem) => match named_url(text) {
+
+            Err(problem) => match http_url(text)
+                .or_else(|| named_url(text))
+                .or_else(|| page_url(text, &problem))
+            {
                 Some(url) => ids.push(url),
                 None => wrong.push(told(None, text, &problem)),
             },
         }
     }
     ids.extend(list.denied().map(|(content, _)| content.to_string()));
-    ids.extend(urls.iter().map(|listed| listed.url.expose().to_owned()));
+    ids.extend(urls.iter().map(|listed| match RemovalTarget::named(listed.url.expose()) {
+        Ok(id) if urls.len() > MAX_WHOLE_URLS => id.to_string(),
+        _ => listed.url.expose().to_owned(),
+    }));
     let damaged = list.damaged_lines.iter();
     let count = (ids.len() + wrong.len()) as u64 + list.damaged;
     let all_wrong = wrong.len() as u64 + list.damaged;
@@ -185,23 +200,24 @@ mod tests {
     }
 
     fn of(args: &[String], file: &str, most: usize) -> Result<Vec<String>, String> {
-        let mut reader = DenylistReader::with_urls();
+        let mut reader = DenylistReader::with_hosts();
         reader.push(file.as_bytes()).unwrap();
         let (list, urls) = reader.end_with_urls().unwrap();
-        checked(args, named, true, (&list, &urls), most).map_err(|error| error.to_string())
+        checked(args, named, (&list, &urls), most).map_err(|error| error.to_string())
     }
 
     #[test]
     fn named_and_signed_urls_are_sent_to_the_control_plane() {
         let args = [format!("http://a/cdn/n/v/a?version=2\n{}", id(1)), "/cdn/n/v/a b".into()];
-        let sent = ["http://a/cdn/n/v/a?version=2", &id(1), "/cdn/n/v/a b", "/cdn/l/1~1~f~x/v/c"];
+        let sent =
+            ["http://a/cdn/n/v/a?version=2", &id(1), "/cdn/n/v/a b", "http://a/cdn/l/1~1~f~x/v/c"];
         assert_eq!(of(&args, "http://a/cdn/l/1~1~f~x/v/c spam", 10).unwrap(), sent);
         let error = of(&["see /cdn/l/1~1~f~SECRET/v/c".into()], "", 10).unwrap_err();
         assert!(error.contains("/cdn/l/REDACTED/v/c"), "{error}");
     }
 
     #[test]
-    fn urls_of_walrus_sites_are_sent_unchanged_except_to_pin_or_preload() {
+    fn urls_of_sites_are_sent_unchanged() {
         let urls = [
             "https://docs.wal.example/",
             "http://docs.wal.localhost:4510/js/a%20b.js?v=1",
@@ -214,7 +230,8 @@ mod tests {
         let sent = of(&[format!("{},{}", id(1), urls[4])], "", 10).unwrap();
         assert_eq!(sent, [&id(1), urls[4]]);
         assert_eq!(count_distinct(&sent), 1);
-        assert!(read_blobs(&IdArgs { ids: vec![urls[0].into()], from_file: None }, 10).is_err());
+        let args = IdArgs { ids: vec![urls[0].into()], from_file: None };
+        assert_eq!(read_blobs(&args, 10).unwrap(), [urls[0]]);
     }
 
     #[test]
@@ -264,14 +281,16 @@ mod tests {
     fn content_of_ipfs_is_named_by_its_cid_and_fetched_by_nobody() {
         let cid = "bafybeie6kgqpk4q4vlixjedvpcp5jr7bzfhhe6ni3m2y75kkmpvjd563pu".to_owned();
         let old = "https://a.example/ipfs/QmYzfKSE55XCjD1MW128RfciAf2DViABhEiXfgVFMabSjN";
-        assert_eq!(of(&[id(1), cid.clone()], old, 10), Ok(vec![id(1), cid.clone()]));
+        let sent = of(&[id(1), cid.clone()], old, 10).unwrap();
+        assert_eq!(sent, [&id(1), &cid, old]);
+        assert_eq!(count_distinct(&sent), 2);
         let args = IdArgs { ids: vec![id(1), cid, old.into(), "none".into()], from_file: None };
         let error = read_blobs(&args, 10).unwrap_err().to_string();
         assert!(
-            error.starts_with("3 of 4 IDs are invalid, so nothing was sent: \"bafy"),
+            error.starts_with("2 of 4 IDs are invalid, so nothing was sent: \"bafy"),
             "{error}"
         );
-        assert!(error.contains("; \"https://a.example/ipfs/Qm"), "{error}");
+        assert!(!error.contains("a.example"), "the host may belong to a site: {error}");
     }
 
     #[test]

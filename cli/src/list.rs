@@ -54,12 +54,12 @@ pub(crate) fn whole(path: &Path, lenient: bool) -> Result<(Denylist, Vec<ListedU
     }
 }
 
-/// Reads a list and its named and signed URLs, which the control plane resolves. `-` is standard input.
+/// Reads a list and its URLs, which the control plane resolves. `-` is standard input.
 pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidList> {
     let unreadable = |cause| InvalidList::Unreadable { path: path.to_owned(), cause };
     let too_large = |cause| InvalidList::TooLarge { path: path.to_owned(), cause };
     let mut source = files::open_file_or_stdin(path).map_err(unreadable)?;
-    let (mut reader, mut piece) = (DenylistReader::with_urls(), vec![0; PIECE]);
+    let (mut reader, mut piece) = (DenylistReader::with_hosts(), vec![0; PIECE]);
     loop {
         let read = match source.read(&mut piece) {
             Ok(0) => break,

@@ -14,6 +14,9 @@ pub(crate) const NOTHING: &str = "-";
 
 /// Parses an argument that identifies one blob, and returns the text to send.
 pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
+    if let Some(url) = VaultUrl::with_host(text).filter(|_| named_url(text).is_none()) {
+        return Ok(url.expose().to_owned());
+    }
     match VaultUrl::parse(text) {
         Some(url) => Ok(url.expose().to_owned()),
         None => match RemovalTarget::named(text) {
@@ -21,6 +24,12 @@ pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
             Err(problem) => named_url(text).ok_or(problem),
         },
     }
+}
+
+/// Returns the URL to send, if `text` is one HTTP URL. Any path can be valid, because the host may belong to a site.
+pub(crate) fn http_url(text: &str) -> Option<String> {
+    let url = VaultUrl::with_host(text).filter(|url| url.expose().contains("://"))?;
+    Some(url.expose().to_owned()).filter(|url| !url.contains(char::is_whitespace))
 }
 
 /// Converts a `VAULT/NAME` argument to the file's named URL. Returns `None` for a folder, and for text that looks like an ID or
@@ -37,6 +46,11 @@ pub(crate) fn named_url(text: &str) -> Option<String> {
         || RemovalTarget::named(vault).is_ok()
         || !matches!(RemovalTarget::named(&word), Err(InvalidLine::Unknown));
     (is_file && !is_other).then(|| format!("/cdn/n/{}", utf8_percent_encode(text, ENCODED)))
+}
+
+/// Formats the date of a Unix time in milliseconds, where 0 means none.
+pub(crate) fn date(unix_ms: u64) -> Option<String> {
+    Some(time(unix_ms).filter(|_| unix_ms > 0)?.split_once('T')?.0.to_owned())
 }
 
 /// A text that is no position.

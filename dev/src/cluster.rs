@@ -147,6 +147,7 @@ impl Cluster {
         if sites.domain.is_empty() {
             (sites.domain, sites.url_scheme) = ("localhost".to_owned(), "http".to_owned());
             sites.url_port = port;
+            sites.park_pending_domains = true;
         }
     }
 

@@ -207,6 +207,7 @@ impl Topology {
         if !IS_BENCHMARK.load(Relaxed) {
             // Background fetches would change hit and request counts. Tests of these features enable them.
             (topology.control.healing.warm, topology.control.storing.preload) = (false, false);
+            topology.control.uploads.match_blocked_blobs = false;
             topology.relax_timeouts();
         }
         topology

@@ -6,22 +6,21 @@
 
 mod encoder;
 mod metrics;
+mod queue;
 #[cfg(test)]
 mod tests;
 mod worker;
 
-use std::{
-    io,
-    ops::RangeInclusive,
-    sync::{Arc, mpsc::SyncSender},
-};
+use std::{io, ops::RangeInclusive, sync::Arc};
 
 use prometheus_client::registry::Registry;
+use wcdn_daemon::fair::OwnerKey;
 
 use self::{
     encoder::Encoder,
     metrics::{CompressionMetrics, JobResult},
-    worker::{Job, Worker},
+    queue::{Job, JobSender},
+    worker::Worker,
 };
 use crate::{
     cache::Cache,
@@ -40,8 +39,8 @@ const HOT_RESPONSES: u32 = 16;
 #[derive(Debug)]
 pub(crate) struct Compressor {
     compresses_by_id: bool,
-    fast_jobs: SyncSender<Job>,
-    best_jobs: SyncSender<Job>,
+    fast_jobs: JobSender,
+    best_jobs: JobSender,
     metrics: Arc<CompressionMetrics>,
 }
 
@@ -71,6 +70,7 @@ impl Compressor {
     /// Returns the best accepted variant of `entry` that is ready, and queues a job for a better one that is missing.
     pub(crate) fn select(
         &self,
+        owner: OwnerKey,
         key: &Key,
         entry: &Arc<Entry>,
         accepted: AcceptedCodings,
@@ -83,23 +83,30 @@ impl Compressor {
             let slot = entry.variant_slot(coding);
             if let Some(variant) = slot.get() {
                 if coding == Coding::Brotli && slot.count_response(HOT_RESPONSES) {
-                    self.enqueue(&self.best_jobs, key, entry, Encoder::BrotliBest);
+                    self.enqueue(&self.best_jobs, owner, key, entry, Encoder::BrotliBest);
                 }
                 self.metrics.saved_bytes.inc_by(entry.record().length - variant.record().length);
                 return Some((coding, variant));
             }
             if !has_pending_job && !slot.is_final() {
-                self.enqueue(&self.fast_jobs, key, entry, Encoder::fast(coding));
+                self.enqueue(&self.fast_jobs, owner, key, entry, Encoder::fast(coding));
                 has_pending_job = true;
             }
         }
         None
     }
 
-    fn enqueue(&self, queue: &SyncSender<Job>, key: &Key, entry: &Arc<Entry>, encoder: Encoder) {
+    fn enqueue(
+        &self,
+        queue: &JobSender,
+        owner: OwnerKey,
+        key: &Key,
+        entry: &Arc<Entry>,
+        encoder: Encoder,
+    ) {
         let slot = entry.variant_slot(encoder.coding());
         if slot.claim()
-            && queue.try_send(Job { key: *key, entry: Arc::downgrade(entry), encoder }).is_err()
+            && !queue.try_send(owner, Job { key: *key, entry: Arc::downgrade(entry), encoder })
         {
             slot.release(false);
             self.metrics.count_job(encoder, JobResult::QueueFull);

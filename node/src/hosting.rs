@@ -34,7 +34,7 @@ use std::sync::{
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use wcdn_daemon::tls::Certificates;
+use wcdn_daemon::{fair::OwnerKey, tls::Certificates};
 use wcdn_types::pb::edge::v1::{FindChallengeRequest, WalrusSiteFreshness};
 
 pub(crate) use self::{
@@ -95,7 +95,9 @@ impl Hosting {
         host: impl FnOnce() -> Option<&'a [u8]>,
     ) -> Option<SiteHost> {
         let hosts = self.hosts.load();
-        if hosts.is_empty() { None } else { hosts.find(host()?) }
+        let host = (!hosts.is_empty()).then(host)??;
+        // Any tenant can add a pending domain, which must not take one of the CDN's host names down.
+        hosts.find(host).filter(|site| !site.is_unused() || !self.is_own_host(host))
     }
 
     /// Returns whether a control plane has sent the host list, or none is configured.
@@ -126,10 +128,11 @@ impl Hosting {
     pub(crate) async fn load_manifest<E>(
         &self,
         id: &str,
+        owner: OwnerKey,
         is_walrus_site: bool,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Result<Arc<Manifest>, ManifestError>, E> {
-        self.manifests.load(id, is_walrus_site, self.api(), pay).await
+        self.manifests.load(id, owner, is_walrus_site, self.api(), pay).await
     }
 
     /// Returns the response to a custom domain's ACME challenge, if a control plane reports that it is pending.

@@ -25,6 +25,7 @@ use std::net::IpAddr;
 use http::{HeaderMap, HeaderName, StatusCode};
 use wcdn_types::{
     ContentId, KeyId,
+    billing::NO_VAULT,
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, Traffic},
 };
 
@@ -45,6 +46,8 @@ pub(crate) struct TrafficCounters {
     contents: ContentCounters<ContentId>,
     /// Requests whose URL names a vault. They are not in `contents`.
     names: ContentCounters<NamedFileCounterKey>,
+    /// Requests that no tenant pays for. They are not in `contents` either.
+    unbilled: ShardedCounts<ContentId>,
     keys: ShardedCounts<KeyId>,
     samples: RequestSampler,
     viewers: UniqueViewerCounter,
@@ -85,6 +88,7 @@ impl TrafficCounters {
         Self {
             contents: ContentCounters::default(),
             names: ContentCounters::default(),
+            unbilled: ShardedCounts::default(),
             keys: ShardedCounts::default(),
             samples: RequestSampler::new(country_header),
             viewers: UniqueViewerCounter::new(cluster_key),
@@ -125,6 +129,11 @@ impl TrafficCounters {
         }
     }
 
+    /// Records traffic that is billed to no tenant.
+    pub(crate) fn record_unbilled(&self, content: &ContentId, count: TrafficCount) {
+        self.unbilled.add(content, count);
+    }
+
     /// Moves everything counted since the last call into `traffic`, which already holds the totals from the metrics.
     pub(crate) fn drain_into(&self, traffic: &mut Traffic) {
         let entry = |content: ContentId, vault, TrafficCount { requests, bytes }| ContentTraffic {
@@ -140,6 +149,8 @@ impl TrafficCounters {
             traffic.contents.push(entry(content, vault.into(), count));
             traffic.names.push(NameTraffic { file: file.into(), requests, bytes });
         }
+        let unbilled = self.unbilled.take_counts();
+        traffic.contents.extend(unbilled.map(|(id, count)| entry(id, NO_VAULT.to_owned(), count)));
         traffic.has_vaults = !traffic.names.is_empty();
         let keys = self.keys.take_counts().map(|(key, TrafficCount { requests, bytes })| {
             KeyTraffic { id: key.to_string(), requests, bytes }

@@ -129,13 +129,16 @@ pub(crate) enum FilesCommand {
     },
     /// Permanently delete files and all their versions, and purge them from every edge
     ///
-    /// A deleted file's content stays on Walrus until its storage expires. To stop edges from serving deleted content
-    /// by its blob ID, use `wcdn block`.
+    /// A deleted file's content stays on Walrus until its storage expires. The command prints the URL that still
+    /// serves it, and the expiry date. Pins that no other file needs are removed.
     #[command(after_long_help = examples(&["wcdn files rm photos/cat.jpg --wait"]))]
     Rm {
         /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required = true)]
         files: Vec<String>,
+        /// Also block the content, so that edges serve it under no URL and for no tenant; requires the blocks:write scope
+        #[arg(long)]
+        block: bool,
         /// Skip the confirmation prompt, which appears only on a terminal
         #[arg(long, short)]
         yes: bool,

@@ -261,7 +261,7 @@ JSON output:
 
 pub(super) const EXPLAIN: &str = "\
 JSON output:
-  {id, blocked, pinned, nodes: [{node, region, unanswered, holding: {tier, partial, blocked, pinned, length, verified, contentType, \
+  {id, blocked, pinned, restriction, nodes: [{node, region, unanswered, holding: {tier, partial, blocked, pinned, length, verified, contentType, \
   token, removed, fetchedAt, applied}, pin: {state, reason}}]}
 
   `tier` shows where the edge has cached the content: memory, disk, redis, filling (being fetched) or null (not cached). \

@@ -12,7 +12,11 @@ pub(crate) use self::{
     domains::{DomainsArgs, DomainsCommand},
     walrus_sites::WalrusSitesCommand,
 };
-use super::{WaitArgs, help::examples};
+use super::{
+    WaitArgs,
+    help::examples,
+    tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
+};
 
 const DEPLOY_HELP: &str = "\
 JSON output:
@@ -81,7 +85,7 @@ pub(crate) enum HostingCommand {
     /// ID is printed.
     #[command(after_long_help = examples(&["wcdn rollback blog", "wcdn rollback blog k3v9q2m7x4ab"]) + ROLLBACK_HELP)]
     Rollback(RollbackArgs),
-    /// List, create and delete sites
+    /// List, create, delete, suspend and limit sites
     ///
     /// Without a subcommand, lists sites.
     #[command(after_long_help = examples(&["wcdn sites"]) + SITES_HELP)]
@@ -206,6 +210,41 @@ pub(crate) enum SitesCommand {
         name: String,
         #[command(flatten)]
         deletion: DeletionArgs,
+    },
+    /// Make a site's URLs return 451 until it is resumed; for operators
+    ///
+    /// Nothing is deleted. The owner cannot lift the suspension, even by deleting the site and creating it again.
+    #[command(after_long_help = examples(&["wcdn sites suspend https://blog.example.net/login --reason phishing --wait"]) + CHANGE_HELP)]
+    Suspend(SuspendArgs),
+    /// Lift a site's suspension; for operators
+    #[command(after_long_help = examples(&["wcdn sites resume blog"]) + CHANGE_HELP)]
+    Resume(SubjectArgs),
+    /// Set a site's monthly traffic cap
+    #[command(after_long_help = examples(&["wcdn sites limit blog --traffic 500GiB"]) + CHANGE_HELP)]
+    Limit(CapArgs),
+    /// List the names of deleted sites, and the names that operators reserved; for operators
+    #[command(after_long_help = examples(&["wcdn sites reserved --owner shop"]))]
+    Reserved {
+        /// List only names that are reserved for this tenant
+        #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+        owner: Option<String>,
+    },
+    /// Reserve site names that are not in use; for operators
+    #[command(after_long_help = examples(&["wcdn sites reserve www admin login"]))]
+    Reserve {
+        /// Site names
+        #[arg(required = true, value_name = "NAME")]
+        names: Vec<String>,
+        /// Tenant that may use the names [default: nobody]
+        #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+        owner: Option<String>,
+    },
+    /// Make reserved site names available to every tenant; for operators
+    #[command(after_long_help = examples(&["wcdn sites release old-blog"]))]
+    Release {
+        /// Site names, from `wcdn sites reserved`
+        #[arg(required = true, value_name = "NAME")]
+        names: Vec<String>,
     },
 }
 

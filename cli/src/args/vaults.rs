@@ -5,7 +5,11 @@ use std::path::PathBuf;
 use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use wcdn_proto::{ByteSize, Span, pb::admin::v1::VaultAccess};
 
-use super::{WaitArgs, help::examples};
+use super::{
+    WaitArgs,
+    help::examples,
+    tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
+};
 
 #[derive(Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -135,6 +139,17 @@ pub(crate) enum VaultsCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Make a vault's URLs return 451 until it is resumed; for operators
+    ///
+    /// Nothing is deleted. The owner cannot lift the suspension, even by deleting the vault and creating it again.
+    #[command(after_long_help = examples(&["wcdn vaults suspend photos --reason phishing --wait"]) + CHANGE_HELP)]
+    Suspend(SuspendArgs),
+    /// Lift a vault's suspension; for operators
+    #[command(after_long_help = examples(&["wcdn vaults resume photos"]) + CHANGE_HELP)]
+    Resume(SubjectArgs),
+    /// Set a vault's monthly traffic cap
+    #[command(after_long_help = examples(&["wcdn vaults limit photos --traffic 500GiB"]) + CHANGE_HELP)]
+    Limit(CapArgs),
     /// List the former names of renamed and deleted vaults; requires an API key that has access to all vaults
     ///
     /// Other tenants cannot use a vault's former name until an operator runs `wcdn vaults release`.

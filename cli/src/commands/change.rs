@@ -13,7 +13,7 @@ use crate::{
     failure::Failure,
     ids::{self, InvalidIds},
     outcome::CommandOutcome,
-    output::Output,
+    output::{Output, complain},
     receipt,
 };
 
@@ -147,7 +147,14 @@ impl Asked {
             }
             Self::Block(asked) => {
                 let rpc = async |admin: &mut Admin, request| admin.block(request).await;
-                ("block", client.call("block", asked, rpc).await?.change)
+                let response = client.call("block", asked, rpc).await?;
+                if !response.other_owners.is_empty() {
+                    let owners = response.other_owners.join(", ");
+                    complain(&format!(
+                        "note: these owners store the same bytes, so their files are blocked too: {owners}"
+                    ));
+                }
+                ("block", response.change)
             }
             Self::Unblock(asked) => {
                 let rpc = async |admin: &mut Admin, request| admin.unblock(request).await;

@@ -20,6 +20,8 @@ struct Document<'a> {
     id: &'a str,
     blocked: bool,
     pinned: bool,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    restriction: &'a str,
     nodes: Vec<NodeDocument<'a>>,
 }
 
@@ -139,7 +141,14 @@ fn summary(found: &ExplainResponse) -> String {
     let all = text::count(found.nodes.len() as u64, "node");
     let blocked = if found.blocked { "; the content is blocked" } else { "" };
     let pinned = if found.pinned { "; the content is pinned" } else { "" };
-    format!("{} is cached on {holders} of {all}{blocked}{pinned}", text::plain(&found.id))
+    let restricted = match found.restriction.as_str() {
+        "" => String::new(),
+        code => format!("; the URL returns {} (see `wcdn usage`)", text::plain(code)),
+    };
+    format!(
+        "{} is cached on {holders} of {all}{blocked}{pinned}{restricted}",
+        text::plain(&found.id)
+    )
 }
 
 fn keeping(pin: &PinState) -> &'static str {
@@ -173,7 +182,13 @@ impl<'a> From<&'a ExplainResponse> for Document<'a> {
                 .map(|pin| PinDocument { state: keeping(pin), reason: some(&pin.reason) }),
         });
         let (blocked, pinned) = (found.blocked, found.pinned);
-        Self { id: &found.id, blocked, pinned, nodes: nodes.collect() }
+        Self {
+            id: &found.id,
+            blocked,
+            pinned,
+            restriction: &found.restriction,
+            nodes: nodes.collect(),
+        }
     }
 }
 

@@ -71,7 +71,9 @@ pub(super) async fn run(
         C::Trash { files, wait } => batch::move_to_trash(client, output, files, &wait).await,
         C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
         C::Retry { files, vault } => retry::run(client, output, files, vault).await,
-        C::Rm { files, yes, wait } => batch::remove_files(client, output, files, yes, &wait).await,
+        C::Rm { files, block, yes, wait } => {
+            batch::remove_files(client, output, files, block, yes, &wait).await
+        }
     }
 }
 

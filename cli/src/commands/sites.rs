@@ -14,7 +14,11 @@ use wcdn_proto::pb::admin::v1::{
     Change, CreateSiteRequest, DeleteSiteRequest, GetSiteRequest, ListSitesRequest, Site,
 };
 
-use super::{confirm::confirm, propagation};
+use super::{
+    confirm::confirm,
+    propagation, reserved_names,
+    tenants::{self, Kind},
+};
 use crate::{
     args::{
         WaitArgs,
@@ -26,7 +30,7 @@ use crate::{
     output::{Output, complain},
     receipt::ChangeDocument,
     table::Table,
-    text::{self, NOTHING},
+    text::{self, NOTHING, date},
 };
 
 const SITE_LABEL: &str = "the site";
@@ -68,14 +72,34 @@ pub(super) async fn run(
             walrus_sites::run(&mut connect().await?, output, command).await
         }
         C::Sites { command: None } => list(&mut connect().await?, output).await,
-        C::Sites { command: Some(SitesCommand::Create { name, owner }) } => {
-            let site = create_site(&mut connect().await?, name, owner).await?;
-            print_site(output, site)?;
+        C::Sites { command: Some(command) } => {
+            run_sites(&mut connect().await?, output, command).await
+        }
+    }
+}
+
+async fn run_sites(
+    client: &mut Client,
+    output: &Output,
+    command: SitesCommand,
+) -> Result<CommandOutcome, Failure> {
+    use SitesCommand as C;
+    match command {
+        C::Create { name, owner } => {
+            print_site(output, create_site(client, name, owner).await?)?;
             Ok(CommandOutcome::Done)
         }
-        C::Sites { command: Some(SitesCommand::Rm { name, deletion }) } => {
-            delete(&mut connect().await?, output, &name, &deletion).await
+        C::Rm { name, deletion } => delete(client, output, &name, &deletion).await,
+        C::Suspend(args) => tenants::suspend(client, output, Kind::Site, args).await,
+        C::Resume(args) => tenants::resume(client, output, Kind::Site, args).await,
+        C::Limit(args) => tenants::limit(client, output, Kind::Site, args, None).await,
+        C::Reserved { owner } => {
+            reserved_names::list(client, output, "site", owner.unwrap_or_default()).await
         }
+        C::Reserve { names, owner } => {
+            reserved_names::reserve(client, output, names, owner.unwrap_or_default()).await
+        }
+        C::Release { names } => reserved_names::release(client, output, "site", names).await,
     }
 }
 
@@ -213,9 +237,4 @@ fn or_dash(value: &str) -> &str {
 /// Formats a Unix time in milliseconds, where 0 means none.
 fn time_or_dash(unix_ms: u64) -> String {
     text::time(unix_ms).filter(|_| unix_ms > 0).unwrap_or_else(|| NOTHING.to_owned())
-}
-
-/// Formats the date of a Unix time in milliseconds, where 0 means none.
-fn date(unix_ms: u64) -> Option<String> {
-    Some(time_or_dash(unix_ms).split_once('T')?.0.to_owned())
 }

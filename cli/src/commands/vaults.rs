@@ -1,7 +1,5 @@
 //! `wcdn vaults`: lists, creates, updates, empties and deletes vaults.
 
-mod reserved_names;
-
 use std::{io, path::PathBuf};
 
 use serde::Serialize;
@@ -14,7 +12,11 @@ use wcdn_proto::{
     },
 };
 
-use super::{confirm::confirm, propagation, secrets};
+use super::{
+    confirm::confirm,
+    propagation, reserved_names, secrets,
+    tenants::{self, Kind},
+};
 use crate::{
     args::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
@@ -103,9 +105,12 @@ pub(super) async fn run(
             propagation::report_change(client, output, response.change, &wait, show).await
         }
         Some(C::Reserved { owner }) => {
-            reserved_names::list(client, output, owner.unwrap_or_default()).await
+            reserved_names::list(client, output, "vault", owner.unwrap_or_default()).await
         }
-        Some(C::Release { names }) => reserved_names::release(client, output, names).await,
+        Some(C::Release { names }) => reserved_names::release(client, output, "vault", names).await,
+        Some(C::Suspend(args)) => tenants::suspend(client, output, Kind::Vault, args).await,
+        Some(C::Resume(args)) => tenants::resume(client, output, Kind::Vault, args).await,
+        Some(C::Limit(args)) => tenants::limit(client, output, Kind::Vault, args, None).await,
         Some(C::Empty { vault, yes, wait }) => {
             delete_all_files(client, output, vault, yes, &wait).await
         }

@@ -182,7 +182,7 @@ impl AdminService for Service {
         let ids =
             asked.get_ref().ids.iter().map(|id| 1 + usize::from(id.contains("/cdn/n/"))).sum();
         let change = Some(self.change(&asked, "block", ids)?);
-        Ok(Response::new(BlockResponse { change }))
+        Ok(Response::new(BlockResponse { change, ..Default::default() }))
     }
 
     async fn unblock(
@@ -365,6 +365,8 @@ impl AdminService for Service {
         self.admit(&asked)?;
         let nodes = self.state().holdings.clone();
         Ok(Response::new(ExplainResponse {
+            resolved_by_host: false,
+            restriction: String::new(),
             id: asked.into_inner().id,
             blocked: true,
             pinned: true,

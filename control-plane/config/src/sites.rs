@@ -22,6 +22,8 @@ pub struct Sites {
     pub max_domains: u32,
     /// Host names that cannot be custom domains. Each entry includes its subdomains.
     pub reserved_hosts: Vec<String>,
+    /// Whether a custom domain serves nothing until it is verified.
+    pub park_pending_domains: bool,
     /// Recursive DNS servers for checking custom domains. Empty means those of the system.
     pub dns_servers: Vec<SocketAddr>,
     /// Interval between DNS checks of a working custom domain.
@@ -45,6 +47,8 @@ pub struct SitesAcme {
     pub ca_file: Option<PathBuf>,
     /// Minimum delay between two orders for one host name. It doubles after each failure, up to six hours.
     pub retry: Span,
+    /// The certificate authority's limit on orders in three hours, which owners share. 0 means no limit.
+    pub max_orders: u32,
 }
 
 /// Maximum length of the sites domain, which leaves room for one more label in a host name.
@@ -59,6 +63,7 @@ impl Default for Sites {
             retained_deploys: 20,
             max_domains: 20,
             reserved_hosts: Vec::new(),
+            park_pending_domains: false,
             dns_servers: Vec::new(),
             check_interval: Span::secs(86_400),
             acme: SitesAcme::default(),
@@ -74,6 +79,7 @@ impl Default for SitesAcme {
             contact: Vec::new(),
             ca_file: None,
             retry: Span::secs(300),
+            max_orders: 300,
         }
     }
 }

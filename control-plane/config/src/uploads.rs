@@ -21,6 +21,8 @@ pub struct Uploads {
     pub spool_dir: Option<PathBuf>,
     /// Maximum concurrent uploads. Further ones are rejected.
     pub max_at_once: usize,
+    /// Whether blocked blobs are read, to block uploads that have the same bytes but no blob ID.
+    pub match_blocked_blobs: bool,
     /// How long an interrupted upload can be resumed.
     pub expire_after: Span,
     /// Allowed media types, detected from the content: `image/png`, `image/*`. An empty list allows all.
@@ -77,6 +79,7 @@ impl Default for Uploads {
             max_spool: ByteSize::mib(10 << 10),
             spool_dir: None,
             max_at_once: 512,
+            match_blocked_blobs: true,
             expire_after: Span::secs(86_400),
             allow: Vec::new(),
             deny: Vec::new(),

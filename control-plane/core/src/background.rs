@@ -107,6 +107,7 @@ impl BackgroundTasks {
                 _ = ticker.tick() => self.persist_tracker_state().await,
                 _ = key_usage.tick() => self.save_key_usage().await,
                 _ = audit.tick() => {
+                    self.log_failure("traffic_news", self.records.store.save_served_traffic().await);
                     self.log_failure("audit", self.records.audit.write(false).await);
                     // This call also reports anything unexpected that it finds in the audit log.
                     self.log_failure("audit", self.records.audit.ends().await.map(drop));
@@ -117,6 +118,7 @@ impl BackgroundTasks {
         }
         // Save once more, so that nodes that just registered are still awaited after a restart.
         self.persist_tracker_state().await;
+        self.log_failure("traffic_news", self.records.store.save_served_traffic().await);
         self.save_key_usage().await;
         self.records.audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_STOP, "", json!({})));
         self.log_failure("audit", self.records.audit.write(true).await);

@@ -12,12 +12,13 @@ mod job;
 pub mod ops;
 mod schedule;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
+use tokio::time::Instant;
 use tokio_rustls::rustls::RootCertStore;
 use wcdn_config::{Config, Sites};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::walrus_site::WalrusSiteName;
+use wcdn_proto::{site::is_within, walrus_site::WalrusSiteName};
 use wcdn_store::{
     Store, StoreError,
     domains::{
@@ -37,6 +38,8 @@ pub struct DomainManager {
     config: Arc<Sites>,
     /// The value of `walrus_sites.domain`.
     walrus_sites_domain: Arc<str>,
+    /// The host name of `s3.public_url`.
+    s3_host: Option<String>,
     store: Store,
     sealer: Sealer,
     nodes: Arc<Nodes>,
@@ -60,6 +63,7 @@ impl DomainManager {
         let manager = Self {
             config: Arc::new(config.sites.clone()),
             walrus_sites_domain: config.walrus_sites.domain.as_str().into(),
+            s3_host: config.s3.public_host(),
             store,
             sealer,
             nodes,
@@ -69,6 +73,24 @@ impl DomainManager {
         let shared = manager.clone();
         jobs.run_as_singleton("domains", move |fence| DomainJob::new(shared.clone(), fence).run());
         Ok(manager)
+    }
+
+    /// Returns the deployment's own host names, as far as it knows them.
+    pub(crate) fn own_hosts(&self) -> BTreeSet<String> {
+        let nodes = self.nodes.tracker.lock().nodes(Instant::now());
+        let urls = nodes.iter().filter_map(|node| node.who.edge_url.parse::<http::Uri>().ok());
+        let edges = urls.filter_map(|url| url.host().map(str::to_ascii_lowercase));
+        edges
+            .chain(self.config.reserved_hosts.iter().cloned())
+            .chain(self.s3_host.clone())
+            .collect()
+    }
+
+    /// Returns whether a site with this name would have one of the deployment's own host names, or be a parent of one.
+    pub(crate) fn collides_with_own_host(&self, site: &str) -> bool {
+        let (host, mut own) = (format!("{site}.{}", self.config.domain), self.own_hosts());
+        own.insert(self.walrus_sites_domain.to_string());
+        own.iter().any(|own| is_within(own, &host))
     }
 
     fn schedule(&self) -> Schedule<'_> {

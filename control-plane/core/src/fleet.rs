@@ -12,9 +12,10 @@ mod verification;
 
 use std::sync::Arc;
 
+use http::HeaderValue;
 use parking_lot::Mutex;
 use wcdn_gossip::frame::IssuerKeys;
-use wcdn_proto::{MAX_PINS, Position};
+use wcdn_proto::{MAX_PINS, Position, billing::internal_read_token};
 use wcdn_store::fleet::model::NodeRegistration;
 
 use self::{
@@ -25,6 +26,8 @@ use self::{
 /// State of all edges in the cluster.
 #[derive(Debug)]
 pub struct Nodes {
+    /// Marks this control plane's reads from edges, so that no tenant is billed for them.
+    pub(crate) internal_read_token: HeaderValue,
     /// Locked briefly, and never across an await.
     pub tracker: Arc<Mutex<Tracker>>,
     /// The same locking rule applies to `pins` and `preloads`.
@@ -45,8 +48,13 @@ impl Nodes {
         gossip: Option<Gossip>,
         issuers: IssuerKeys,
         max_sessions: usize,
+        pepper: &[u8; 32],
     ) -> Self {
+        let token = internal_read_token(pepper).to_hex();
+        let mut token = HeaderValue::from_str(&token).expect("hex digits are valid in a header");
+        token.set_sensitive(true);
         Self {
+            internal_read_token: token,
             tracker,
             // Nodes report all existing pins, even if the configured limit is now lower.
             pins: Mutex::new(Pins::new(MAX_PINS)),

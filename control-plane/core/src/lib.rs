@@ -30,7 +30,8 @@
 //! - `domains`: verification of custom domains, and their certificates
 //! - `auth`: authentication, and the table of operations with their scopes
 //! - `background`: periodic cleanup
-//! - `files`, `members`, `purge`, `signed_urls`, `vaults`: features that consist of operations only
+//! - `purge`: matching of blocks with batched uploads
+//! - `files`, `members`, `signed_urls`, `tenants`, `vaults`: features that consist of operations only
 //! - `ops`: helpers for operations
 //! - `s3`: credentials, buckets, objects and multipart uploads
 //! - `services`: the state that handlers share, and the function that runs each operation
@@ -70,6 +71,7 @@ pub mod secrets;
 pub mod services;
 pub mod signed_urls;
 pub mod sites;
+pub mod tenants;
 pub mod tusky_proxy;
 pub mod uploads;
 pub mod vaults;

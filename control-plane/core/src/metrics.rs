@@ -39,6 +39,8 @@ pub struct Metrics {
     pub(crate) audit_rewritten: Gauge,
     chores_failed: Family<Chore, Counter>,
     s3_requests: Family<S3Outcome, Counter>,
+    /// Connections above their client's limit.
+    pub rejected_connections: Counter,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -96,6 +98,7 @@ impl Metrics {
             audit_rewritten: Gauge::default(),
             chores_failed: Family::default(),
             s3_requests: Family::default(),
+            rejected_connections: Counter::default(),
         };
         let mut registry = Registry::default();
         metrics.register(registry.sub_registry_with_prefix("wcdn_control"));
@@ -137,6 +140,8 @@ impl Metrics {
         registry.register("audit_rewritten", help, self.audit_rewritten.clone());
         let help = "Failed runs of periodic maintenance tasks, by task";
         registry.register("chores_failed", help, self.chores_failed.clone());
+        let help = "Connections rejected because their client had too many";
+        registry.register("rejected_connections", help, self.rejected_connections.clone());
         let help = "S3 requests, by operation and HTTP status";
         registry.register("s3_requests", help, self.s3_requests.clone());
     }

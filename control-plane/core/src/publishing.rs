@@ -36,6 +36,7 @@ use tokio::{
 };
 use wcdn_config as config;
 use wcdn_config::Config;
+use wcdn_daemon::fair::Capacity;
 use wcdn_store::{
     Store,
     jobs::FencingToken,
@@ -125,7 +126,7 @@ struct PublishingLeader {
     shared: Arc<PublishingContext>,
     fence: FencingToken,
     /// One queue per [`BackendKind`], each with its own workers.
-    queues: [AsyncMutex<JobQueue>; 2],
+    queues: [JobQueue; 2],
     /// The uploads and quilts that workers are processing.
     in_flight: Mutex<BTreeSet<BlobKey>>,
     /// Held while a quilt is unpacked, which needs several times its size in memory.
@@ -178,6 +179,11 @@ impl Publishing {
     }
 }
 
+/// Returns the publishing slots of one kind of backend. A job can take minutes, so other owners get extra slots.
+fn job_slots(config: &config::Storing) -> Capacity {
+    Capacity { shared: config.at_once, reserved: config.at_once }
+}
+
 /// Returns limits under which files always fit into a quilt on this network. Each file takes whole columns, and so does
 /// the index.
 fn batching_limits(config: &config::Storing, encoding: Encoding) -> BatchingLimits {
@@ -194,7 +200,8 @@ fn batching_limits(config: &config::Storing, encoding: Encoding) -> BatchingLimi
 
 impl PublishingLeader {
     fn new(shared: Arc<PublishingContext>, fence: FencingToken) -> Self {
-        let (queues, in_flight, unpack_lock, preloads, tusky_state) = Default::default();
+        let queues = [(); 2].map(|()| JobQueue::new(job_slots(&shared.config)));
+        let (in_flight, unpack_lock, preloads, tusky_state) = Default::default();
         Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
     }
 
@@ -204,7 +211,7 @@ impl PublishingLeader {
                 self.store().take_over_pending_uploads(self.fence)
             })
             .await;
-        let (leader, concurrency) = (&self, self.shared.config.at_once);
+        let (leader, concurrency) = (&self, job_slots(&self.shared.config).total());
         let workers = [BackendKind::Publishers, BackendKind::Tusky]
             .into_iter()
             .flat_map(move |kind| (0..concurrency).map(move |_| leader.run_worker(kind)));

@@ -13,3 +13,14 @@ pub struct Records {
     pub log: Log,
     pub audit: Arc<AuditLog>,
 }
+
+impl Records {
+    /// Returns handles that read through the connections that are reserved for edges' lookups.
+    pub fn for_edges(&self) -> Self {
+        Self {
+            store: self.store.for_edges(),
+            log: self.log.clone(),
+            audit: Arc::clone(&self.audit),
+        }
+    }
+}

@@ -69,6 +69,8 @@ refusals! {
     TooManyFailures { wait: Duration } => ResourceExhausted, "TOO_MANY_FAILURES",
     /// More than a minute's worth was asked for.
     RateLimited { budget: Box<Decision> } => ResourceExhausted, "RATE_LIMITED",
+    /// The client has too many open connections.
+    TooManyConnections => ResourceExhausted, "RATE_LIMITED",
     /// It is good from other addresses only.
     AddressRefused { key: String, address: Option<IpAddr> } => PermissionDenied, "ADDRESS_NOT_ALLOWED",
     /// It has none of the scopes that admit.
@@ -303,7 +305,8 @@ impl Refusal {
         match self {
             Self::TooManyFailures { wait } => Some(*wait),
             Self::RateLimited { budget } => budget.wait,
-            Self::Full { .. }
+            Self::TooManyConnections
+            | Self::Full { .. }
             | Self::Draining
             | Self::StoreFailed
             | Self::EpochRaised

@@ -6,8 +6,9 @@ pub mod table;
 
 use std::sync::Arc;
 
-use wcdn_config::{Analytics, Limits};
+use wcdn_config::{Analytics, Limits, Storing};
 use wcdn_gossip::frame::IssuerKey;
+use wcdn_walrus::Encoding;
 
 use crate::{
     alerts::Alerting,
@@ -24,6 +25,7 @@ use crate::{
     ops::streams::StreamFactory,
     origins::Monitor,
     publishing::TuskyEndpoints,
+    purge::{block_matching::BlockMatcher, ops::urls::UrlContext},
     records::Records,
     s3::api::S3Api,
     sites::SiteHosting,
@@ -43,6 +45,8 @@ pub struct Services {
     pub metrics: Arc<Metrics>,
     pub lifecycle: Lifecycle,
     pub records: Records,
+    /// The same records, with the database connections for edges' lookups.
+    pub edge_records: Records,
     pub access: Arc<AccessControl>,
     pub nodes: Arc<Nodes>,
     /// Origin health monitor.
@@ -62,6 +66,10 @@ pub struct Services {
     pub sites: SiteHosting,
     pub domains: DomainManager,
     pub walrus_sites: WalrusSites,
+    /// Resolves URLs to content.
+    pub urls: UrlContext,
+    /// Extends blocks to uploads without a blob ID.
+    pub block_matcher: BlockMatcher,
     pub importer: Importer,
     /// Webhook delivery and outbound HTTP.
     pub webhook_sender: WebhookSender,
@@ -71,4 +79,7 @@ pub struct Services {
     pub live_traffic: LiveTrafficStats,
     /// Retention settings for analytics.
     pub retention: Analytics,
+    /// Settings and encoding of Walrus storage, for budgets and estimates.
+    pub storing: Storing,
+    pub encoding: Encoding,
 }

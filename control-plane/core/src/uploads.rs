@@ -27,8 +27,8 @@ mod writers;
 
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use wcdn_config::Uploads;
+use wcdn_daemon::fair::{Capacity, FairPermit, FairSemaphore, OwnerKey};
 use wcdn_store::{
     Store,
     audit::author::Author,
@@ -38,6 +38,7 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
+pub(crate) use self::staging::{MAX_SMALL_BYTES, small_file_cid};
 pub use self::{
     checksum::Checksum,
     identity::ContentHasher,
@@ -49,6 +50,7 @@ use self::{
     identity::UploadProgress,
     media::{DetectedType, MediaRules},
     scanner::{MAX_SCANNABLE_BYTES, VirusScanner},
+    share::{SpoolReservation, SpoolShares},
     spool::{Spool, SpoolError},
     spool_writer::{SpoolWriter, next_chunk},
     writers::ActiveWriters,
@@ -80,7 +82,12 @@ struct UploadPipelineInner {
     stall_timeout: Duration,
     on_ingested: OnIngested,
     config: Uploads,
-    upload_slots: Arc<Semaphore>,
+    upload_slots: FairSemaphore,
+    /// Keeps one owner's files from filling the hasher's queue.
+    hashing_slots: FairSemaphore,
+    spool_shares: SpoolShares,
+    /// Held by the one concatenation that may exceed a share until its parts are deleted.
+    unreserved_copy: tokio::sync::Mutex<()>,
     media: MediaRules,
     scanner: Option<VirusScanner>,
     hasher: ContentHasher,
@@ -138,7 +145,13 @@ impl UploadPipeline {
             stall_timeout,
             on_ingested,
             config: config.clone(),
-            upload_slots: Arc::new(Semaphore::new(config.max_at_once.min(Semaphore::MAX_PERMITS))),
+            upload_slots: FairSemaphore::new(Capacity::of_total(config.max_at_once)),
+            hashing_slots: FairSemaphore::new(Capacity {
+                shared: hasher.thread_count(),
+                reserved: 1,
+            }),
+            spool_shares: SpoolShares::default(),
+            unreserved_copy: tokio::sync::Mutex::default(),
             media: MediaRules::new(config),
             scanner: VirusScanner::new(config),
             hasher,
@@ -188,17 +201,27 @@ impl UploadPipeline {
     pub async fn ingest(
         &self,
         spec: &UploadSpec,
+        bytes: UploadStream<'_>,
+    ) -> Result<File, Refusal> {
+        self.ingest_reserved(spec, Some(&mut self.reserve_capacity(spec).await?), bytes).await
+    }
+
+    /// Like [`Self::ingest`]. Without `share`, other spool entries must hold the space for the bytes.
+    async fn ingest_reserved(
+        &self,
+        spec: &UploadSpec,
+        share: Option<&mut SpoolReservation>,
         mut bytes: UploadStream<'_>,
     ) -> Result<File, Refusal> {
-        let _permit = self.acquire_upload_permit()?;
-        self.check_capacity(spec).await?;
+        let _permit = self.acquire_upload_permit(&spec.vault.settings.owner)?;
         let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashState::Possible);
-        let result = match self.spool_stream(spec, &name, &mut bytes, &mut early_hashing).await {
-            Ok(length) => {
-                self.admit_spooled_file(spec, &name, length, early_hashing.take(), None).await
-            }
-            Err(refusal) => Err(refusal),
-        };
+        let result =
+            match self.spool_stream(spec, &name, share, &mut bytes, &mut early_hashing).await {
+                Ok(length) => {
+                    self.admit_spooled_file(spec, &name, length, early_hashing.take(), None).await
+                }
+                Err(refusal) => Err(refusal),
+            };
         match &result {
             // After a database failure the version may still have been committed. Orphaned data is swept later.
             Ok(_) | Err(Refusal::StoreFailed) => {}
@@ -207,15 +230,18 @@ impl UploadPipeline {
         result
     }
 
-    /// Checks that a file of the declared size is allowed, and that the spool has capacity for it.
-    pub(crate) async fn check_capacity(&self, spec: &UploadSpec) -> Result<(), Refusal> {
+    /// Checks that a file of the declared size is allowed, and reserves spool space for it.
+    pub(crate) async fn reserve_capacity(
+        &self,
+        spec: &UploadSpec,
+    ) -> Result<SpoolReservation, Refusal> {
         let size = spec.size.unwrap_or(0);
         self.check_size_limits(&spec.vault, spec.max_file, size)?;
-        self.check_owner_spool_limit(&spec.vault, size).await?;
+
         if self.0.spool.free_bytes().await? < size {
             return Err(Refusal::SpoolFull);
         }
-        Ok(())
+        self.reserve_spool(&spec.vault.settings.owner, size, None).await
     }
 
     /// Writes the stream to the spool, and returns its length once it is durable.
@@ -223,6 +249,7 @@ impl UploadPipeline {
         &self,
         spec: &UploadSpec,
         name: &str,
+        mut share: Option<&mut SpoolReservation>,
         bytes: &mut UploadStream<'_>,
         early_hashing: &mut EarlyHashState,
     ) -> Result<u64, Refusal> {
@@ -236,6 +263,9 @@ impl UploadPipeline {
                 writer.total_bytes() + chunk.len() as u64,
             )?;
             writer.append_to_buffer(&chunk);
+            if let Some(share) = &mut share {
+                self.grow_reservation(share, writer.total_bytes(), None).await?;
+            }
             // Check the media type early, so that a rejected file need not be sent in full.
             if !type_checked
                 && let Some(prefix) = writer.buffered_file_prefix()
@@ -260,10 +290,12 @@ impl UploadPipeline {
         Ok(length)
     }
 
-    /// Acquires a permit for one more concurrent upload.
-    pub(crate) fn acquire_upload_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
-        let permit = Arc::clone(&self.0.upload_slots).try_acquire_owned();
-        permit.map_err(|_| Refusal::Full { what: "uploads" })
+    /// Takes one of the owner's upload slots.
+    pub(crate) fn acquire_upload_permit(&self, owner: &str) -> Result<FairPermit, Refusal> {
+        self.0
+            .upload_slots
+            .try_acquire(OwnerKey::new(owner))
+            .ok_or(Refusal::Full { what: "uploads" })
     }
 
     /// Checks `length` against the file size limit of an uploader whose own limit is `max_file`.

@@ -285,7 +285,9 @@ impl WalrusSites {
         if !self.policy.may_permit(name, allow_list) {
             return Err(NOT_ALLOWED);
         }
-        let Some(route) = self.store.in_time(self.store.walrus_site_route(name)).await? else {
+        let Some(route) =
+            self.store.in_time(self.store.for_edges().walrus_site_route(name)).await?
+        else {
             return Ok(None);
         };
         let objects = [&route.pointers[..], &[route.site]].concat();

@@ -63,7 +63,8 @@ impl EdgeService for GrpcHandlers {
     ) -> GrpcResult<edge::FindNamesResponse> {
         admit::edge(&request)?;
         let found =
-            names::lookup_names(&self.0.records, &self.0.walrus_sites, request.into_inner()).await;
+            names::lookup_names(&self.0.edge_records, &self.0.walrus_sites, request.into_inner())
+                .await;
         to_grpc_response(&self.0.metrics, found)
     }
 
@@ -81,7 +82,7 @@ impl EdgeService for GrpcHandlers {
         request: Request<edge::FindCopyRequest>,
     ) -> GrpcResult<edge::FindCopyResponse> {
         admit::edge(&request)?;
-        let found = ipfs_aliases::find_alias(&self.0.records, request.into_inner()).await;
+        let found = ipfs_aliases::find_alias(&self.0.edge_records, request.into_inner()).await;
         to_grpc_response(&self.0.metrics, found)
     }
 }

@@ -11,8 +11,10 @@ use http::{
     StatusCode,
     header::{ETAG, LOCATION},
 };
+use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
 use tokio_stream::StreamExt as _;
+use utoipa::IntoParams;
 use wcdn_core::{
     auth::{Caller, Operation},
     files::ops,
@@ -233,7 +235,7 @@ pub(crate) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
     let file = file.read()?;
     let if_match = etags::if_match_is_sent(&call.head.headers)?;
     let file = load_file_and_check_revision(&call, &caller, file, &if_match).await?.id;
-    let request = admin::DeleteFilesRequest { files: vec![file.clone()] };
+    let request = admin::DeleteFilesRequest { files: vec![file.clone()], block: false };
     let response = call.services.run(&caller, request).await?;
     // A concurrent request may have deleted the file.
     let change = response.change.ok_or(Refusal::NoFile { file })?;
@@ -326,17 +328,29 @@ pub(crate) async fn restore_many(call: ApiCall, body: Body) -> Result<Json<FileR
     Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
+/// Query parameters for deleting files.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct DeleteQuery {
+    /// Also block the content of all versions, for every tenant. Requires the `blocks:write` scope and an API key that is not
+    /// restricted to specific vaults or owners.
+    #[serde(default)]
+    #[param(required = false)]
+    block: bool,
+}
+
 /// Delete multiple files permanently
 ///
 /// Deletes all versions of the files. Returns 202 if any file was deleted, and 200 otherwise.
-#[utoipa::path(post, path = "/files/delete", tag = "files", operation_id = "deleteFiles",
+#[utoipa::path(post, path = "/files/delete", tag = "files", operation_id = "deleteFiles", params(DeleteQuery),
     request_body = FileList,
     responses((status = 200, body = DeletedFiles),
         (status = 202, body = DeletedFiles, headers(("location" = String)))))]
 pub(crate) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::DeleteFiles).await?;
+    let (caller, DeleteQuery { block }) = call.admit_asking(Operation::DeleteFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
-    let request = admin::DeleteFilesRequest { files };
+    let request = admin::DeleteFilesRequest { files, block };
     let deleted = call.services.run(&caller, request).await?;
     let location = deleted.change.as_ref().map(|change| format!("{HOME}/purges/{}", change.id));
     let response = Json(DeletedFiles::from(deleted));

@@ -26,6 +26,7 @@ mod purge;
 pub mod server;
 mod signed_urls;
 mod sites;
+mod tenants;
 mod tusky_proxy;
 mod uploads;
 mod vaults;

@@ -16,7 +16,10 @@ use wcdn_core::s3::{
     error::{S3Code, S3Result},
     objects,
 };
-use wcdn_store::s3::model::{Object, ObjectChecksum};
+use wcdn_store::{
+    s3::model::{Object, ObjectChecksum},
+    vaults::model::Vault,
+};
 
 use crate::{
     conditions,
@@ -46,10 +49,11 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, query, key, caller, .. } = request;
     check_version(query.get("versionId"))?;
+    objects::check_restriction(&services.s3, &vault, parts.method == Method::GET).await?;
     let mut object = objects::head(&services.s3, &vault, &key).await?;
     let mut retries = 0..MAX_OVERWRITE_RETRIES;
     loop {
-        match respond(&services.s3, &object, &parts, &query, &caller.request_id).await {
+        match respond(&services.s3, &vault, &object, &parts, &query, &caller.request_id).await {
             Err(error) if error.code == S3Code::ServiceUnavailable && retries.next().is_some() => {
                 let current = objects::head(&services.s3, &vault, &key).await?;
                 if current == object {
@@ -64,6 +68,7 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
 
 async fn respond(
     s3: &S3Api,
+    vault: &Vault,
     object: &Object,
     parts: &Parts,
     query: &Query,
@@ -98,7 +103,7 @@ async fn respond(
     }
     describe(&mut response, object, query);
     if parts.method == Method::GET {
-        let bytes = objects::read(s3, object, range).await?;
+        let bytes = objects::serve(s3, vault, object, range).await?;
         *response.body_mut() = Body::from_stream(bytes);
     }
     Ok(response)

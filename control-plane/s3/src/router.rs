@@ -19,7 +19,8 @@ use tokio::{
 };
 use wcdn_core::{
     auth::{Caller, request_id},
-    limits::connections::PeerAddress,
+    limits::connections::{ExcessConnection, PeerAddress},
+    refusal::Refusal,
     s3::error::{S3Code, S3Result},
     services::Services,
 };
@@ -110,6 +111,9 @@ impl Server {
         let (services, address) = (Arc::clone(&self.services), exchange.address);
         let target = Target::parse(&parts, self.public_host.as_deref())?;
         exchange.bucket.clone_from(&target.bucket);
+        if parts.extensions.get::<ExcessConnection>().is_some() {
+            return Err(Refusal::TooManyConnections.into());
+        }
         if parts.method == Method::OPTIONS {
             exchange.operation = "Preflight";
             return cors::preflight(

@@ -25,6 +25,9 @@ use super::{Addresses, ControlPlane};
 /// Interval between checks of the certificate files for changes.
 const CERTIFICATE_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The S3 port allows this multiple of `limits.max_connections_per_client`, because s5cmd alone opens 256.
+const S3_CONNECTIONS_FACTOR: usize = 4;
+
 /// The TCP listeners that clients connect to.
 pub(super) struct ClientListeners {
     pub(super) grpc: TcpListener,
@@ -62,13 +65,23 @@ impl ControlPlane {
         if let Some(listener) = sockets.s3 {
             let (services, stop_accepting) = (Arc::clone(&self.services), self.refuse.clone());
             let (app, tasks) = (wcdn_s3::router(Arc::clone(&services)), self.serving.clone());
-            let server =
-                rest::serve_router(services, listener, tls.clone(), app, stop_accepting, tasks);
+            let per_client =
+                self.limits.max_connections_per_client.saturating_mul(S3_CONNECTIONS_FACTOR);
+            let server = rest::serve_router(
+                services,
+                listener,
+                tls.clone(),
+                app,
+                per_client,
+                stop_accepting,
+                tasks,
+            );
             self.serving.spawn(health.needs("the S3 port", server));
         }
         let protocol = config.listen.grpc_proxy_protocol;
         let proxies = Proxies::new(&Proxy { protocol, ..config.proxy.clone() });
-        let clients = ConnectionLimits::new(proxies, self.limits.max_connections_per_client);
+        let clients = ConnectionLimits::new(proxies, self.limits.max_connections_per_client)
+            .with_metric(self.services.metrics.rejected_connections.clone());
         let port = grpc::Port { listener: sockets.grpc, tls, clients, liveness: config.liveness };
         let server = serve_grpc(Arc::clone(&self.services), port, self.refuse.clone());
         self.serving.spawn(health.needs("the gRPC port", server));

@@ -34,6 +34,10 @@ use wcdn_core::{
     origins::Monitor,
     publishing,
     publishing::{Publishing, TuskyEndpoints},
+    purge::{
+        block_matching::BlockMatcher,
+        ops::urls::{S3Addresses, UrlContext},
+    },
     records::Records,
     s3::{api::S3Api, downloads::Downloads},
     secrets::Secrets,
@@ -192,10 +196,15 @@ async fn start_components(
         lifecycle.clone(),
         &config.limits,
     );
-    let nodes = Arc::new(Nodes::new(tracker, gossip, secrets.issuers, max_sessions));
+    let pepper = records.store.pepper().await?.of_edges();
+    let nodes =
+        Arc::new(Nodes::new(tracker, gossip, secrets.issuers, max_sessions, pepper.as_bytes()));
     let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
     let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
+    let matches_blocks = config.uploads.match_blocked_blobs && addresses.s3.is_some();
+    let block_matcher =
+        BlockMatcher::start(&jobs, &records, &health, config.walrus.encoding(), matches_blocks);
     let deps = publishing::PublishingDeps {
         records: records.clone(),
         spool: spool.clone(),
@@ -274,12 +283,20 @@ async fn start_components(
         address: addresses.s3,
         uses_tls: secrets.tls.is_some(),
     };
+    let urls = UrlContext {
+        records: records.clone(),
+        nodes: Arc::clone(&nodes),
+        domains: domains.clone(),
+        walrus_sites: walrus_sites.clone(),
+        s3: S3Addresses::new(&config.s3, addresses.s3.map(|address| address.port())),
+    };
     let services = Services {
         instance,
         issuer,
         limits: config.limits.clone(),
         metrics,
         lifecycle,
+        edge_records: records.for_edges(),
         records,
         access,
         nodes,
@@ -291,6 +308,8 @@ async fn start_components(
         streams,
         file_view: view,
         intake,
+        urls,
+        block_matcher,
         importer,
         s3,
         sites,
@@ -300,6 +319,8 @@ async fn start_components(
         tusky,
         live_traffic: live,
         retention: config.analytics.clone(),
+        storing: config.storing.clone(),
+        encoding: config.walrus.encoding(),
     };
     let plane = ControlPlane {
         addresses,

@@ -31,7 +31,7 @@ mod owners;
 mod rows;
 mod tally;
 mod top_lists;
-mod usage;
+pub(crate) mod usage;
 mod vaults;
 pub mod viewers;
 
@@ -54,6 +54,8 @@ use crate::{StoreError, Tx, number};
 pub(crate) struct TrafficWriteQueue {
     write_lock: tokio::sync::Mutex<()>,
     pending: parking_lot::Mutex<Vec<ingest::QueuedReport>>,
+    /// Traffic that this control plane has served itself and not saved yet.
+    served: parking_lot::Mutex<usage::UsageByVault>,
 }
 
 /// Progress of compaction and daily reporting.

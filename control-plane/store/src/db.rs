@@ -7,6 +7,7 @@ pub(crate) mod listen;
 pub(crate) mod location;
 pub(crate) mod lock;
 mod migrations;
+pub(crate) mod read_shares;
 mod retry;
 pub(crate) mod row;
 pub mod seed;

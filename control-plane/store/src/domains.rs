@@ -89,6 +89,21 @@ impl Store {
         Ok(hosts.collect())
     }
 
+    /// Lists the host names that were removed, or else are only claimed, each with whether it was ever verified. Owners take
+    /// turns up to `limit`, newest first.
+    pub async fn inactive_hosts(&self, limit: u32) -> Result<Vec<(String, bool)>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT host, was_verified FROM (SELECT host, owner, removed_at_ms AS at_ms, \
+             CAST(1 AS BIGINT) AS was_verified FROM removed_hosts UNION ALL \
+             SELECT d.host, v.owner, d.created_at_ms, 0 FROM domains d LEFT JOIN vaults v ON v.id = d.vault) AS c \
+             WHERE NOT EXISTS (SELECT 1 FROM verified_hosts h WHERE h.host = c.host) \
+             ORDER BY ROW_NUMBER() OVER (PARTITION BY owner ORDER BY at_ms DESC, host), host LIMIT $1",
+        );
+        let rows: Vec<(String, i64)> =
+            select.bind(i64::from(limit)).fetch_all(&self.readers).await?;
+        Ok(rows.into_iter().map(|(host, was_verified)| (host, was_verified != 0)).collect())
+    }
+
     /// Returns the verified claims to `hosts`.
     pub async fn verified_domains(&self, hosts: &[String]) -> Result<Vec<Domain>, StoreError> {
         if hosts.is_empty() {
@@ -125,11 +140,16 @@ impl Store {
         .await
     }
 
-    /// Lists the claims whose next check is due, most overdue first.
+    /// Lists the claims whose next check is due. Owners take turns. Each owner's claims with a certificate come first, and
+    /// then the most overdue.
     pub async fn due_domains(&self, now_ms: u64, limit: usize) -> Result<Vec<Domain>, StoreError> {
         select(&mut *self.readers.acquire().await?, |query| {
-            query.push("d.next_check_at_ms <= ").bind(sql(now_ms));
-            query.push(" ORDER BY d.next_check_at_ms LIMIT ").bind(sql(limit as u64));
+            query.push("d.next_check_at_ms <= ").bind(sql(now_ms)).push(
+                " ORDER BY ROW_NUMBER() OVER (PARTITION BY v.owner \
+                 ORDER BY COALESCE(h.certificate_id, '') = '', h.host IS NULL, d.next_check_at_ms), \
+                 COALESCE(h.certificate_id, '') = '', d.next_check_at_ms LIMIT ",
+            );
+            query.bind(sql(limit as u64));
         })
         .await
     }

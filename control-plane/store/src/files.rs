@@ -8,6 +8,7 @@ pub mod log_change;
 pub mod media_type;
 pub mod model;
 pub mod names;
+pub(crate) mod quota;
 pub mod selected;
 pub(crate) mod tags;
 

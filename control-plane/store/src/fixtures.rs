@@ -57,6 +57,7 @@ pub(crate) fn upload(id: &str) -> Upload {
     Upload {
         id: id.to_owned(),
         key: "k1".to_owned(),
+        owner: "ann".to_owned(),
         head: admin::UploadHead { name: "a/ü.txt".to_owned(), ..Default::default() },
         metadata: "filename YQ==".to_owned(),
         length: None,

@@ -36,6 +36,7 @@ pub mod s3;
 pub mod sealing;
 pub mod signed_urls;
 pub mod sites;
+pub mod tenants;
 pub mod uploads;
 pub mod vaults;
 pub mod walrus_sites;
@@ -51,7 +52,7 @@ use std::{
 use futures_util::future::BoxFuture;
 use sqlx::{Any, AnyConnection, AnyPool, Transaction};
 use tokio::{sync::Mutex, time::timeout};
-use wcdn_daemon::secret::SecretError;
+use wcdn_daemon::{fair::FairSemaphore, secret::SecretError};
 use wcdn_proto::Position;
 
 pub use self::db::{
@@ -82,6 +83,8 @@ pub struct Store {
     teller: u64,
     pub writer: AnyPool,
     pub readers: AnyPool,
+    edge_readers: AnyPool,
+    read_slots: FairSemaphore,
     traffic: Arc<analytics::TrafficWriteQueue>,
     head_queries: LogHeadQueries,
     /// Held while this process moves queued audit entries into the chain.
@@ -196,7 +199,7 @@ impl StoreError {
 impl Store {
     /// Connects to a store, or creates it, and brings its tables up to date.
     pub async fn open(location: &Location) -> Result<Self, StoreError> {
-        let Pools { writer, readers } = location.open().await?;
+        let Pools { writer, readers, edge_readers } = location.open().await?;
         let (teller, traffic) = (rand::random(), Arc::default());
         to_postgres::reject_incomplete_migration(location, &writer).await?;
         let head_queries = LogHeadQueries::probe(location, &writer).await?;
@@ -204,7 +207,9 @@ impl Store {
             location: location.clone(),
             teller,
             writer,
+            read_slots: db::read_shares::read_slots(&readers),
             readers,
+            edge_readers,
             traffic,
             head_queries,
             chaining: Arc::default(),
@@ -322,13 +327,14 @@ impl Store {
     /// Looks for the primary, if it may be one of several servers.
     pub async fn look_for_primary(&self) {
         let Location::Server(server) = &self.location else { return };
-        if let Err(error) = server.look([&self.writer, &self.readers]).await {
+        if let Err(error) = server.look([&self.writer, &self.readers, &self.edge_readers]).await {
             tracing::warn!(store = %self.location, %error, "no writable database server is available");
         }
     }
 
     /// Ends every connection; what was committed is there.
     pub async fn close(&self) {
+        self.edge_readers.close().await;
         self.readers.close().await;
         self.writer.close().await;
     }

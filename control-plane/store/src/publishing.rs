@@ -6,7 +6,7 @@
 pub mod aliases;
 pub mod attempts;
 pub mod blob_key;
-mod budget;
+pub mod budget;
 pub(crate) mod certify;
 pub mod due;
 pub mod expiry;
@@ -33,7 +33,7 @@ const CORRUPT_BLOB_ERROR: StoreError = StoreError::Damaged { what: "uploaded blo
 /// The storage term in epochs that all uploaders of a blob requested. A value below 1 means that one of them uses the
 /// configured default, and its magnitude is the minimum term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RequestedEpochs(i64);
+pub struct RequestedEpochs(pub(crate) i64);
 
 impl RequestedEpochs {
     /// Creates an explicitly requested term.

@@ -2,9 +2,11 @@
 //!
 //! - `deploys`: creating, listing and deleting deploys
 //! - `content`: which files of the vault a deploy uses, and their state
+//! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
 //! - `routes`, `manifests`: what edges load
 //! - `invalidate`: telling edges to load it again
+//! - `reserved`: names without a site
 //! - `retention`: removing old deploys and their content
 
 mod content;
@@ -13,8 +15,10 @@ pub(crate) mod invalidate;
 pub mod manifests;
 pub mod model;
 mod publish;
+mod reserved;
 mod retention;
 pub(crate) mod routes;
+mod summary;
 
 use serde_json::{Value, json};
 use sqlx::AnyConnection;
@@ -30,7 +34,9 @@ use crate::{
     db::{row::from_row, statement::Statement},
     domains,
     files::names,
-    number, sql, vaults,
+    now_ms, number, sql,
+    tenants::inherit,
+    vaults,
     vaults::model::{Vault, VaultScope},
 };
 
@@ -131,6 +137,7 @@ impl Store {
                 Err(refused) => return Ok(Rollback(Err(SiteRefused::Vault(refused)))),
             };
             let site = load(&mut tx, vault).await?.ok_or(StoreError::Damaged { what: "site" })?;
+            inherit::from_site(&mut tx, name, Some(&site.vault.id)).await?;
             record(&mut tx, AuditAction::SITE_CREATE, &site, json!({}), author).await?;
             Ok(Commit(tx, Ok(site)))
         })
@@ -157,9 +164,10 @@ pub(crate) async fn delete_for_vault(
     author: &Author,
 ) -> Result<(), StoreError> {
     let Some(site) = load(tx, vault.clone()).await? else { return Ok(()) };
-    sqlx::query("UPDATE sites SET vault = '', owner = $1 WHERE name = $2")
+    sqlx::query("UPDATE sites SET vault = '', owner = $1, reserved_at_ms = $3 WHERE name = $2")
         .bind(&vault.settings.owner)
         .bind(&site.name)
+        .bind(sql(now_ms()))
         .execute(&mut **tx)
         .await?;
     sqlx::query("UPDATE deploys SET remove_at_ms = $1, fallback_until_ms = 0 WHERE vault = $2")

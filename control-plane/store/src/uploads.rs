@@ -23,6 +23,8 @@ pub struct Upload {
     pub id: String,
     /// The ID of the API key that created the upload. Other keys cannot see it.
     pub key: String,
+    /// The owner whose share of the spool it uses.
+    pub owner: String,
     /// The parameters given when the upload was created.
     pub head: admin::UploadHead,
     /// Those parameters in their original header form, for clients that request them.
@@ -89,6 +91,7 @@ from_row! {
     struct Row {
         id: String,
         key: String,
+        owner: String,
         head: Vec<u8>,
         metadata: String,
         length: i64,
@@ -105,7 +108,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, key, head, metadata, length, received, kind, parts, spool, expires_at_ms, \
-             file FROM uploads ",
+             file, owner FROM uploads ",
             $rest
         )
     };
@@ -116,6 +119,7 @@ impl Row {
         Ok(Upload {
             id: self.id,
             key: self.key,
+            owner: self.owner,
             head: admin::UploadHead::decode(&self.head[..]).map_err(|_| CORRUPT_UPLOAD_ERROR)?,
             metadata: self.metadata,
             length: u64::try_from(self.length).ok(),
@@ -216,9 +220,9 @@ impl Store {
             }
             let inserted = sqlx::query(
                 "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, \
-                 spool, expires_at_ms, writer, writer_until_ms, file) \
+                 spool, expires_at_ms, writer, writer_until_ms, file, owner) \
                  VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, \
-                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $12, $13) ON CONFLICT DO NOTHING",
+                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $12, $13, $14) ON CONFLICT DO NOTHING",
             )
             .bind(&upload.id)
             .bind(&upload.key)
@@ -233,6 +237,7 @@ impl Store {
             .bind(&lease.writer)
             .bind(LEASE_MS)
             .bind(upload.version.as_ref().map(UploadedVersion::to_string).unwrap_or_default())
+            .bind(&upload.owner)
             .execute(&mut *tx)
             .await?;
             let outcome = if inserted.rows_affected() == 1 {

@@ -183,8 +183,8 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
             let expected = match method.name() {
                 // What is one's own, which has nothing of another's in it; or a result for each, which says no.
                 "GetCaller" | "ListVaults" | "TrashFiles" | "RestoreFiles" | "DeleteFiles"
-                | "GetUsage" | "ListWebhooks" | "ListSites" => Code::Ok,
-                "Purge" | "CreateWebhook" => Code::InvalidArgument,
+                | "GetUsage" | "GetUsageSummary" | "ListWebhooks" | "ListSites" => Code::Ok,
+                "Purge" | "CreateWebhook" | "SetLimits" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
                 | "GetVault"

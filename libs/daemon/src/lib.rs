@@ -11,6 +11,7 @@ mod causes;
 pub mod config;
 pub mod drain;
 mod failure;
+pub mod fair;
 pub mod gcra;
 pub mod health;
 pub mod line_ends;

@@ -183,6 +183,9 @@ pub struct FileResults {
 /// The result of deleting multiple files.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct DeletedFiles {
+    /// Up to 1,000 deleted versions that stay readable on Walrus. Omitted if empty, or without the `files:read` scope.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remaining: Vec<RemainingContent>,
     results: Vec<FileResult>,
     /// The purge that removes the files from the edges. Null if no file was deleted.
     purge: Option<Change>,
@@ -291,12 +294,35 @@ impl From<admin::RestoreFilesResponse> for FileResults {
     }
 }
 
+/// The content of a deleted file version, which Walrus keeps until its storage expires.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RemainingContent {
+    /// The deleted file, as "vault/name".
+    file: String,
+    /// The ID with which anyone can read the content from Walrus.
+    blob_id: String,
+    /// The content's URL on one edge. Null if the content was blocked.
+    url: Option<String>,
+    /// Estimated expiry. Other files with the same content or in the same batch can extend it.
+    #[schema(format = DateTime)]
+    expires_at: Option<String>,
+}
+
+impl From<admin::RemainingContent> for RemainingContent {
+    fn from(content: admin::RemainingContent) -> Self {
+        let admin::RemainingContent { file, content_id, url, expires_at_ms } = content;
+        Self { file, blob_id: content_id, url: some(url), expires_at: time(expires_at_ms) }
+    }
+}
+
 impl From<admin::DeleteFilesResponse> for DeletedFiles {
     fn from(response: admin::DeleteFilesResponse) -> Self {
         let running = response.change.as_ref().is_some_and(admin::Change::is_running);
         Self {
             results: convert_file_results(response.results),
             purge: response.change.map(Change::from),
+            remaining: response.remaining.into_iter().map(Into::into).collect(),
             running,
         }
     }
@@ -368,7 +394,7 @@ mod tests {
     fn a_deletion_is_running_until_its_change_is_committed() {
         for (committed_at_ms, running) in [(0, Some(true)), (1, None)] {
             let change = Some(admin::Change { committed_at_ms, ..admin::Change::default() });
-            let response = admin::DeleteFilesResponse { results: Vec::new(), change };
+            let response = admin::DeleteFilesResponse { change, ..Default::default() };
             assert_eq!(
                 serde_json::json!(DeletedFiles::from(response))["running"].as_bool(),
                 running

@@ -23,6 +23,7 @@ pub mod origins;
 pub mod purge;
 pub mod signed_urls;
 pub mod sites;
+pub mod tenants;
 pub mod vaults;
 pub mod walrus_sites;
 pub mod webhooks;

@@ -41,6 +41,17 @@ pub struct Changed {
     pub change: Change,
 }
 
+/// The result of blocking content.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Blocked {
+    pub change: Change,
+    /// Up to 100 owners whose files have the same bytes and are therefore blocked too, except the owner of the blocked URL.
+    /// Omitted if empty.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_owners: Vec<String>,
+}
+
 /// The result of revoking an API key.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Revoked {

@@ -4,6 +4,7 @@
 //! This crate performs no I/O. The caller reads both files and reports to a [`PathResolution`] which file names exist.
 //! [`walrus`] does the same for Walrus Sites, which have their rules on chain.
 
+pub mod deploy;
 mod destination;
 mod header_names;
 mod headers;

@@ -31,6 +31,7 @@ pub struct Aggregator {
     base: BaseUrl,
     ranges: Arc<RangeSupport>,
     bypasses_cached_404: bool,
+    extra_header: Option<Arc<(header::HeaderName, HeaderValue)>>,
 }
 
 /// What a Sui object leads to.
@@ -58,7 +59,7 @@ const MAX_LIST: usize = 4 << 20;
 impl Aggregator {
     /// The aggregator at this URL.
     pub fn new(http: HttpClient, base: BaseUrl) -> Self {
-        Self { http, base, ranges: Arc::default(), bypasses_cached_404: false }
+        Self { http, base, ranges: Arc::default(), bypasses_cached_404: false, extra_header: None }
     }
 
     /// Returns a client that repeats a request with `Cache-Control: no-cache` after a 404.
@@ -68,6 +69,13 @@ impl Aggregator {
     #[must_use]
     pub fn bypassing_cached_404(&self) -> Self {
         Self { bypasses_cached_404: true, ..self.clone() }
+    }
+
+    /// Returns a client that adds a secret header to every request.
+    #[must_use]
+    pub fn with_secret_header(self, name: header::HeaderName, mut value: HeaderValue) -> Self {
+        value.set_sensitive(true);
+        Self { extra_header: Some(Arc::new((name, value))), ..self }
     }
 
     /// Asks for a whole blob.
@@ -189,6 +197,7 @@ impl Aggregator {
             let mut request = Request::new(Full::<Bytes>::default());
             *request.method_mut() = method.clone();
             *request.uri_mut() = self.base.join(path);
+            request.headers_mut().extend(self.extra_header.as_deref().cloned());
             if let Some(range) = range {
                 let value = format!("bytes={}-{}", range.start(), range.end());
                 let value = HeaderValue::try_from(value).expect("digits are visible ASCII");

@@ -1,10 +1,8 @@
-use std::{
-    sync::mpsc::{Receiver, sync_channel},
-    time::SystemTime,
-};
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use http::{HeaderValue, header::ACCEPT_ENCODING};
+use wcdn_daemon::fair::Capacity;
 use wcdn_types::{BlobId, ByteSize, Position};
 
 use super::*;
@@ -20,7 +18,7 @@ struct Fixture {
     cache: Arc<Cache>,
     compressor: Compressor,
     worker: Worker,
-    jobs: Receiver<Job>,
+    jobs: queue::JobReceiver,
 }
 
 fn key(n: u8) -> Key {
@@ -37,7 +35,7 @@ impl Fixture {
         let config = config::Cache { memory: ByteSize::mib(memory_mib), ..Default::default() };
         let (cache, metrics) = (Arc::new(Cache::new(&config, true, Log::none())), Arc::default());
         let worker = Worker::new(&cache, &metrics);
-        let (queue, jobs) = sync_channel(2);
+        let (queue, jobs) = queue::job_queue(Capacity { shared: 2, reserved: 1 });
         let compressor = Compressor {
             compresses_by_id: true,
             fast_jobs: queue.clone(),
@@ -68,16 +66,24 @@ impl Fixture {
         self.admit_with(n, text(), |_| {});
     }
 
+    /// Requests an entry. Those from 100 belong to a second owner.
     fn request(&self, n: u8, accept: &'static str) -> Option<Arc<Entry>> {
         let Lookup::Hit(entry) = self.cache.lookup(&key(n)) else { panic!("{n} is not cached") };
         let headers = [(ACCEPT_ENCODING, HeaderValue::from_static(accept))].into_iter().collect();
-        let selected =
-            self.compressor.select(&key(n), &entry, AcceptedCodings::from_request(&headers));
+        let selected = self.compressor.select(
+            OwnerKey((n / 100).into()),
+            &key(n),
+            &entry,
+            AcceptedCodings::from_request(&headers),
+        );
         selected.map(|(_, variant)| variant)
     }
 
     fn run_jobs(&self) -> Vec<Encoder> {
-        self.jobs.try_iter().inspect(|job| self.worker.run(job)).map(|job| job.encoder).collect()
+        std::iter::from_fn(|| self.jobs.pop())
+            .inspect(|job| self.worker.run(job))
+            .map(|job| job.encoder)
+            .collect()
     }
 }
 
@@ -198,4 +204,16 @@ fn a_body_of_several_slices_round_trips() {
         assert_eq!(digest, blake3::hash(&slices.concat()));
         assert_eq!(encoder.compress(&slices, body.len() - 1).unwrap(), None);
     }
+}
+
+#[test]
+fn a_full_queue_still_accepts_the_job_of_another_owner() {
+    let fixture = Fixture::new(64);
+    for n in [1, 2, 3, 100] {
+        fixture.admit(n);
+        assert!(fixture.request(n, "gzip").is_none());
+    }
+    (0..2).for_each(|_| fixture.worker.run(&fixture.jobs.pop().unwrap()));
+    let is_compressed = [1, 2, 3, 100].map(|n| fixture.request(n, "gzip").is_some());
+    assert_eq!(is_compressed, [true, false, false, true]);
 }

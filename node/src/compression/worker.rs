@@ -3,32 +3,22 @@
 use std::{
     io,
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::{
-        Arc, Weak,
-        mpsc::{SyncSender, sync_channel},
-    },
+    sync::{Arc, Weak},
     thread,
 };
 
 use tokio::time::Instant;
+use wcdn_daemon::fair::Capacity;
 
 use super::{
     encoder::Encoder,
     metrics::{CompressionMetrics, JobResult},
+    queue::{Job, JobSender, job_queue},
 };
 use crate::{
     cache::Cache,
-    entry::{Entry, Key, budget::Budget, cost},
+    entry::{Entry, budget::Budget, cost},
 };
-
-/// A request to compute one variant.
-#[derive(Debug)]
-pub(super) struct Job {
-    pub(super) key: Key,
-    /// Weak, so that a queued job does not keep an entry from being evicted.
-    pub(super) entry: Weak<Entry>,
-    pub(super) encoder: Encoder,
-}
 
 /// Scheduling of one worker thread.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +38,7 @@ pub(super) const BEST: ThreadSettings =
     ThreadSettings { name: "recompress", niceness: 10, pause_factor: 3 };
 
 /// Maximum queued jobs per thread.
-const QUEUE_LENGTH: usize = 1_024;
+const QUEUE_LENGTH: Capacity = Capacity { shared: 1_024, reserved: 512 };
 
 /// Maximum body length for Brotli's best level, which takes seconds per MiB.
 const MAX_BEST_LENGTH: u64 = 4 << 20;
@@ -71,13 +61,13 @@ impl Worker {
     }
 
     /// Starts a thread that runs jobs until the returned queue is dropped.
-    pub(super) fn spawn(self, settings: ThreadSettings) -> io::Result<SyncSender<Job>> {
-        let (queue, jobs) = sync_channel(QUEUE_LENGTH);
+    pub(super) fn spawn(self, settings: ThreadSettings) -> io::Result<JobSender> {
+        let (queue, jobs) = job_queue(QUEUE_LENGTH);
         thread::Builder::new().name(settings.name.to_owned()).spawn(move || {
             if let Err(error) = rustix::process::nice(settings.niceness) {
                 tracing::warn!(%error, "cannot lower the priority of a compression thread");
             }
-            for job in jobs {
+            while let Some(job) = jobs.recv() {
                 let started = Instant::now();
                 self.run(&job);
                 thread::park_timeout(started.elapsed() * settings.pause_factor);

@@ -14,7 +14,7 @@ use super::{
     respond::Reply,
     serve::Asked,
 };
-use crate::{clients::Account, overload::ShedReason};
+use crate::{clients::Account, hosting::SiteHost, overload::ShedReason};
 
 /// Whose request it is, by the word of a trusted proxy if one brings it; and who pays, if that is not
 /// whoever opened the connection.
@@ -125,6 +125,9 @@ fn route_to_site(edge: &Edge, asked: &mut Asked, head: &Parts) -> Result<Target,
         let message = "the certificate of this TLS connection does not cover the requested host; open a new \
             connection with that host name in SNI";
         return Err(ServeError::new(Code::Misdirected, message));
+    }
+    if asked.site.as_ref().is_some_and(SiteHost::is_unused) {
+        return Err(ServeError::site_not_found());
     }
     asked.path = Some(head.uri.path_and_query().ok_or(PathError::Unknown)?.clone());
     Ok(Target::Named)

@@ -4,9 +4,12 @@
 //! Whoever reads needs no key: one that is unknown, or has ended, is as good as none, and an answer says of
 //! neither that it was looked at. The text goes no further than this.
 
-use http::{HeaderMap, header::AUTHORIZATION};
+use http::{HeaderMap, HeaderName, header::AUTHORIZATION};
 use wcdn_daemon::api_key::{HEADER, shown};
-use wcdn_types::KeyId;
+use wcdn_types::{
+    KeyId,
+    billing::{INTERNAL_READ_HEADER, internal_read_token},
+};
 
 use super::Edge;
 use crate::{clients::Account, event_log::keys::KnownKey};
@@ -33,4 +36,13 @@ pub(super) fn may_be_told(edge: &Edge, headers: &HeaderMap) -> bool {
 /// The key that a request shows, if it is a good one by the control plane's clock.
 pub(super) fn known(edge: &Edge, headers: &HeaderMap) -> Option<KnownKey> {
     edge.log.keys.find(shown(headers)?.as_bytes(), edge.names.clock().now_ms())
+}
+
+/// Returns whether a control plane sent the request for its own use, such as an S3 read that it bills itself.
+pub(super) fn is_internal_read(edge: &Edge, headers: &HeaderMap) -> bool {
+    const NAME: HeaderName = HeaderName::from_static(INTERNAL_READ_HEADER);
+    let token = headers.get(NAME).and_then(|value| blake3::Hash::from_hex(value).ok());
+    token.is_some_and(|token| {
+        edge.names.pepper().is_some_and(|it| internal_read_token(&it) == token)
+    })
 }

@@ -82,6 +82,8 @@ pub(super) struct End {
     pub(super) log: Option<Box<Pending>>,
     /// The vault and the file that the URL names.
     pub(super) file: Option<(Arc<VaultSettings>, Arc<NamedFile>)>,
+    /// Whether no tenant pays, even one that stores the same content: a Walrus Site, or a control plane's read.
+    pub(super) is_unbilled: bool,
     /// The API key that the request showed, where it is counted.
     pub(super) key: Option<KeyId>,
     pub(super) sent: Sent,
@@ -112,7 +114,18 @@ impl End {
                 content: file.content,
                 tally: &file.tally,
             });
-            self.connection.metrics.record_bytes_sent(content, file, self.key.as_ref(), count);
+            let metrics = &self.connection.metrics;
+            if self.is_unbilled
+                && let Some((counters, (id, _))) = metrics.traffic_counters().zip(content)
+            {
+                counters.record_unbilled(id, count);
+            }
+            metrics.record_bytes_sent(
+                content.filter(|_| !self.is_unbilled),
+                file,
+                self.key.as_ref(),
+                count,
+            );
         }
     }
 }

@@ -6,6 +6,7 @@ use http::{
     HeaderMap, HeaderValue,
     header::{IF_MATCH, RANGE, VARY},
 };
+use wcdn_daemon::fair::OwnerKey;
 
 use super::{
     Edge,
@@ -77,7 +78,10 @@ pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, found: &mut
         return;
     };
     let key = lookup::key(&found.content);
-    let Some((coding, variant)) = edge.compressor.select(&key, body, accepted) else { return };
+    let owner = found.facts.terms.as_ref().map_or(OwnerKey::NONE, |terms| terms.owner());
+    let Some((coding, variant)) = edge.compressor.select(owner, &key, body, accepted) else {
+        return;
+    };
     found.length = variant.record().length;
     (*described, *body) = (Arc::clone(&variant), variant);
     if let Some(terms) = &mut found.facts.terms {

@@ -126,6 +126,14 @@ codes! {
     OriginsFailed = BAD_GATEWAY, "ORIGINS_FAILED", "UNAVAILABLE";
     /// The blob is too large to be verified, and nothing else is served.
     Unverifiable = BAD_GATEWAY, "UNVERIFIABLE", "FAILED_PRECONDITION";
+    /// An operator has suspended the site, the vault or its owner.
+    Suspended = UNAVAILABLE_FOR_LEGAL_REASONS, "SUSPENDED", "UNAVAILABLE_FOR_LEGAL_REASONS";
+    /// The site has reached its monthly traffic cap.
+    SiteTrafficCap = TOO_MANY_REQUESTS, "SITE_TRAFFIC_CAP", "RESOURCE_EXHAUSTED";
+    /// The vault has reached its monthly traffic cap.
+    VaultTrafficCap = TOO_MANY_REQUESTS, "VAULT_TRAFFIC_CAP", "RESOURCE_EXHAUSTED";
+    /// The owner has reached its monthly traffic cap.
+    OwnerTrafficCap = TOO_MANY_REQUESTS, "OWNER_TRAFFIC_CAP", "RESOURCE_EXHAUSTED";
 }
 
 /// After how many seconds an overloaded edge asks to be tried again.

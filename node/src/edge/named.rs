@@ -31,6 +31,7 @@ use http::{
     header::{CACHE_CONTROL, LOCATION},
     uri::PathAndQuery,
 };
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 
 pub(super) use self::{
@@ -66,7 +67,7 @@ enum ResolutionStep {
     /// Load the website's rules first.
     LoadRules(RuleFileIds),
     /// Load the manifest with this ID first.
-    LoadManifest(String),
+    LoadManifest(String, OwnerKey),
     /// Serve a file.
     Serve(ResolvedFile),
     /// Serve a file of a Walrus Site, once it has passed its SHA-256 check.
@@ -116,7 +117,7 @@ pub(super) fn try_respond_from_cache(
         Ok(
             ResolutionStep::Lookup(_)
             | ResolutionStep::LoadRules(_)
-            | ResolutionStep::LoadManifest(_),
+            | ResolutionStep::LoadManifest(..),
         ) => None,
         Err(error) => Some(Err(error)),
     }
@@ -151,9 +152,11 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                 named_request.rules =
                     Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
-            ResolutionStep::LoadManifest(id) => {
-                let loaded =
-                    edge.hosting.load_manifest(&id, request.is_walrus_site(), charge).await?;
+            ResolutionStep::LoadManifest(id, owner) => {
+                let loaded = edge
+                    .hosting
+                    .load_manifest(&id, owner, request.is_walrus_site(), charge)
+                    .await?;
                 named_request.manifests.push((id, loaded));
             }
             ResolutionStep::Redirect { to, status, cache_control } => {
@@ -238,6 +241,9 @@ impl<'a> NamedUrlRequest<'a> {
                 || vault.route().is_some_and(|route| !route.walrus_manifest.is_empty()))
         {
             return walrus::route_request(self, &vault);
+        }
+        if let Some(error) = ServeError::restricted(vault.restriction()) {
+            return Err(error);
         }
         let audience = match access::authorize(self, &vault)? {
             ControlFlow::Continue(audience) => audience,

@@ -34,6 +34,11 @@ impl OwnContent {
         Self { only: content.only }
     }
 
+    /// Returns the policy for one request. A control plane has resolved a name already, so it may read by ID.
+    pub(super) fn for_request(self, is_internal: impl FnOnce() -> bool) -> Self {
+        Self { only: self.only.filter(|only| !(matches!(only, Only::Names) && is_internal())) }
+    }
+
     /// Whether a target may be asked for, as far as it names a blob.
     ///
     /// # Errors

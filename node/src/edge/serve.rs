@@ -23,6 +23,7 @@ use super::{
     http2::streams::Stream,
     ipfs, lookup, named,
     outgoing::Outgoing,
+    own_content::OwnContent,
     path::{Family, Target},
     range,
     request_id::RequestId,
@@ -172,13 +173,17 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
     }
 }
 
+fn own_content(edge: &Edge, asked: &Asked) -> OwnContent {
+    edge.own_content.for_request(|| api_key::is_internal_read(edge, &asked.headers))
+}
+
 /// What can be answered without waiting.
 fn quickly(edge: &Edge, asked: &Asked, target: &Target) -> Option<Result<Reply, ServeError>> {
     if let Target::Status = target {
         return Some(Ok(status().into()));
     }
     let admitted = is_confirmed(&edge.log)
-        .and_then(|()| edge.own_content.may_ask_for(&edge.log, target))
+        .and_then(|()| own_content(edge, asked).may_ask_for(&edge.log, target))
         .and_then(|()| may_be_asked_for(&edge.log, target));
     if let Err(error) = admitted {
         return Some(Err(error));
@@ -222,7 +227,7 @@ async fn slowly(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Ser
     is_confirmed(&edge.log)?;
     // What a name leads to was looked at when the response was made.
     if let Some(guard) = reply.guard.as_ref().filter(|_| !is_named) {
-        edge.own_content.may_ask(&edge.log, &guard.content_id().blob())?;
+        own_content(edge, asked).may_ask(&edge.log, &guard.content_id().blob())?;
     }
     Ok(reply)
 }
@@ -317,6 +322,8 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     if asked.is_head {
         *response.body_mut() = Body::empty();
     }
+    let is_unbilled =
+        file.is_none() && (asked.site.is_some() || api_key::is_internal_read(edge, &asked.headers));
     let cache = result.map(CacheResult::as_str);
     let log = asked.log.map(|log| log.answered(status, cache, source.as_str()));
     let (connection, stream) = (asked.connection, asked.stream);
@@ -326,7 +333,16 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
         (Some(stream), Some(subject)) => stream.sends(subject),
         (Some(_), None) => {}
     }
-    let end = End { connection, stream, guard, log, file, key: asked.key, sent: Sent::default() };
+    let end = End {
+        connection,
+        stream,
+        guard,
+        log,
+        file,
+        is_unbilled,
+        key: asked.key,
+        sent: Sent::default(),
+    };
     let response = response.map(|body| body.when_ended(end));
     Outgoing { response, hit, length, elapsed, source, id: asked.id }
 }

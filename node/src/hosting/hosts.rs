@@ -7,7 +7,10 @@ use std::{
 
 use bytes::Bytes;
 use rustls::sign::CertifiedKey;
-use wcdn_types::{site::lookup_name, walrus_site};
+use wcdn_types::{
+    site::{Subdomain, classify_subdomain, lookup_name},
+    walrus_site,
+};
 
 /// Maximum length of a DNS name in bytes, without the final dot.
 const MAX_HOST_BYTES: usize = 253;
@@ -25,6 +28,10 @@ pub(super) struct HostTable {
     pub(super) walrus_sites_domain: String,
     /// The custom domains that serve Walrus Sites.
     pub(super) walrus_custom_domains: HashSet<String, foldhash::fast::RandomState>,
+    /// Custom domains that are pending or were removed.
+    pub(super) inactive_hosts: HashSet<String, foldhash::fast::RandomState>,
+    /// The deployment's own hosts below the sites domain.
+    pub(super) own_hosts: Vec<String>,
 }
 
 /// The certificate of a custom domain.
@@ -53,6 +60,11 @@ impl SiteHost {
         self.lookup_name.trim_start_matches('/')
     }
 
+    /// Returns whether the host name serves nothing, whatever a lookup would return.
+    pub(crate) fn is_unused(&self) -> bool {
+        self.lookup_name.is_empty()
+    }
+
     /// Returns whether the host name is a custom domain.
     pub(crate) fn is_custom_domain(&self) -> bool {
         self.is_custom_domain
@@ -69,6 +81,7 @@ impl HostTable {
     pub(super) fn is_empty(&self) -> bool {
         self.sites_domain.is_empty()
             && self.custom_domains.is_empty()
+            && self.inactive_hosts.is_empty()
             && self.walrus_sites_domain.is_empty()
     }
 
@@ -76,32 +89,23 @@ impl HostTable {
     pub(super) fn find(&self, host: &[u8]) -> Option<SiteHost> {
         with_normalized(host, |host| {
             let is_custom_domain = self.custom_domains.contains_key(host);
-            let (lookup_name, is_walrus_site) = if is_custom_domain {
-                (lookup_name(host), self.walrus_custom_domains.contains(host))
-            } else if let Some(label) = self.site_label(host) {
-                (lookup_name(label), false)
-            } else {
-                (walrus_site::lookup_name(self.walrus_subdomain(host)?), true)
+            let (lookup_name, is_walrus_site) = match self.subdomain(host) {
+                _ if is_custom_domain => {
+                    (lookup_name(host), self.walrus_custom_domains.contains(host))
+                }
+                Some(Subdomain::Site(label)) => (lookup_name(label), false),
+                // Decoding base36 is too slow for cache hits, so the labels are validated only before a lookup.
+                Some(Subdomain::WalrusSite(labels)) => (walrus_site::lookup_name(labels), true),
+                None if !self.inactive_hosts.contains(host) => return None,
+                Some(Subdomain::Unused) | None => (String::new(), false),
             };
             Some(SiteHost { lookup_name, is_custom_domain, is_walrus_site })
         })
     }
 
-    /// Returns the labels in front of the Walrus Sites domain in a normalized host name. They are validated only before
-    /// a lookup, because decoding base36 is too slow for cache hits.
-    pub(super) fn walrus_subdomain<'a>(&self, host: &'a str) -> Option<&'a str> {
-        if self.walrus_sites_domain.is_empty() {
-            return None;
-        }
-        host.strip_suffix(&self.walrus_sites_domain)?.strip_suffix('.')
-    }
-
-    /// Returns the first label of a normalized host name, if the rest is the sites domain.
-    pub(super) fn site_label<'a>(&self, host: &'a str) -> Option<&'a str> {
-        let label = host.strip_suffix(&self.sites_domain)?.strip_suffix('.')?;
-        let is_label = !label.is_empty()
-            && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
-        (is_label && !self.sites_domain.is_empty()).then_some(label)
+    /// Classifies a normalized host name that is not a custom domain.
+    pub(super) fn subdomain<'a>(&self, host: &'a str) -> Option<Subdomain<'a>> {
+        classify_subdomain(host, &self.sites_domain, &self.walrus_sites_domain, &self.own_hosts)
     }
 
     /// Returns the certificate of a custom domain.
@@ -170,10 +174,7 @@ mod tests {
         for host in [
             "",
             "sites.test",
-            ".sites.test",
             "blogsites.test",
-            "www.shop.test.sites.test",
-            "a/b.sites.test",
             "blog.sites.test..",
             "blog.sites.test.example",
             "shop.test",
@@ -181,6 +182,9 @@ mod tests {
             &too_long,
         ] {
             assert_eq!(table("sites.test").find(host.as_bytes()), None, "{host}");
+        }
+        for host in [".sites.test", "www.shop.test.sites.test", "a/b.sites.test"] {
+            assert!(table("sites.test").find(host.as_bytes()).unwrap().is_unused(), "{host}");
         }
         assert_eq!(table("sites.test").find(b"\xff.sites.test"), None);
         assert_eq!(table("").find(b"blog.."), None);

@@ -11,11 +11,8 @@ use std::{
 
 use moka::sync::Cache;
 use parking_lot::RwLock;
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    task::spawn_blocking,
-    time::timeout,
-};
+use tokio::{task::spawn_blocking, time::timeout};
+use wcdn_daemon::fair::{Capacity, FairPermit, FairSemaphore, OwnerKey};
 use wcdn_types::pb::edge::v1::{GetManifestRequest, GetManifestResponse};
 
 use super::{
@@ -24,11 +21,11 @@ use super::{
 };
 use crate::{clients::Charge, single_flight::SingleFlight};
 
-/// Maximum number of manifests that are loaded at the same time.
-const MAX_CONCURRENT_LOADS: usize = 256;
+/// Maximum number of manifests that are being loaded or wait for a slot.
+const MAX_PENDING_LOADS: usize = 16_384;
 
-/// Maximum manifests of Walrus Sites that are read or parsed at the same time. Anyone can publish a large one.
-const MAX_WALRUS_LOADS: usize = 4;
+/// Manifests that are read or parsed at the same time. Each takes memory that the cache does not count yet.
+const LOAD_SLOTS: Capacity = Capacity { shared: 2, reserved: 4 };
 
 /// Maximum time that a request waits for another request's load.
 const MAX_WAIT: Duration = Duration::from_secs(30);
@@ -59,15 +56,17 @@ pub(super) struct ManifestCache {
     loads: SingleFlight<Box<str>>,
     /// Separate from `loads`, so that Walrus Sites that wait for a permit cannot delay deployed sites.
     walrus_loads: SingleFlight<Box<str>>,
-    walrus_permits: Arc<Semaphore>,
+    restore_slots: FairSemaphore,
+    /// Separate from `restore_slots`, so that a stalled control plane does not delay manifests that are on disk.
+    fetch_slots: FairSemaphore,
     failures: Cache<String, ManifestError>,
     store: Store,
     /// Bytes written to disk since the last trim.
     written_bytes: AtomicU64,
 }
 
-/// The permit for a Walrus Site's load. Blocking work holds a clone, because it continues if the request is cancelled.
-type LoadPermit = Option<Arc<OwnedSemaphorePermit>>;
+/// The slot of a viewer's load. Blocking work holds a clone, because it continues if the request is cancelled.
+type LoadPermit = Option<Arc<FairPermit>>;
 
 #[derive(Debug, Default)]
 struct Entries {
@@ -86,13 +85,14 @@ struct Entry {
 impl ManifestCache {
     /// Creates an empty cache.
     pub(super) fn new(max_bytes: u64, store: Store) -> Self {
-        let failures = Cache::builder().max_capacity(MAX_CONCURRENT_LOADS as u64);
+        let failures = Cache::builder().max_capacity(MAX_PENDING_LOADS as u64);
         Self {
             entries: RwLock::default(),
             max_bytes,
-            loads: SingleFlight::new(MAX_CONCURRENT_LOADS),
-            walrus_loads: SingleFlight::new(MAX_CONCURRENT_LOADS),
-            walrus_permits: Arc::new(Semaphore::new(MAX_WALRUS_LOADS)),
+            loads: SingleFlight::new(MAX_PENDING_LOADS),
+            walrus_loads: SingleFlight::new(MAX_PENDING_LOADS),
+            restore_slots: FairSemaphore::new(LOAD_SLOTS),
+            fetch_slots: FairSemaphore::new(LOAD_SLOTS),
             failures: failures.time_to_live(FAILURE_TTL).build(),
             // Earlier runs may have left unused manifests.
             written_bytes: AtomicU64::new(max_bytes),
@@ -114,6 +114,7 @@ impl ManifestCache {
     pub(super) async fn load<E>(
         self: &Arc<Self>,
         id: &str,
+        owner: OwnerKey,
         is_walrus_site: bool,
         api: Result<&dyn HostingApi, CallError>,
         pay: impl FnOnce() -> Result<Charge, E>,
@@ -126,23 +127,25 @@ impl ManifestCache {
             return Ok(result);
         }
         let charge = pay()?;
-        let mut permit = None;
+
         if is_walrus_site {
             // A restore is charged too, because a client can request more sites than fit in memory.
             charge.spend();
-            let acquiring = Arc::clone(&self.walrus_permits).acquire_owned();
-            let Ok(Ok(acquired)) = timeout(MAX_WAIT, acquiring).await else {
-                return Ok(Err(ManifestError));
-            };
-            permit = Some(Arc::new(acquired));
         }
-        if let Some(manifest) = self.run_blocking(id, permit.clone(), Self::restore).await {
+        let Ok(permit) = timeout(MAX_WAIT, self.restore_slots.acquire(owner)).await else {
+            return Ok(Err(ManifestError));
+        };
+
+        if let Some(manifest) = self.run_blocking(id, Some(permit.into()), Self::restore).await {
             return Ok(Ok(manifest));
         }
         if !is_walrus_site {
             charge.spend();
         }
-        Ok(self.fetch(id, permit, api).await.map_err(|error| {
+        let Ok(permit) = timeout(MAX_WAIT, self.fetch_slots.acquire(owner)).await else {
+            return Ok(Err(ManifestError));
+        };
+        Ok(self.fetch(id, Some(permit.into()), api).await.map_err(|error| {
             if error != CallError::NotConnected {
                 tracing::warn!(manifest = id, %error, "cannot load the manifest of a site");
             }

@@ -135,6 +135,11 @@ fn build_table(
         custom_domains: list.hosts.iter().map(entry).collect(),
         walrus_sites_domain: list.walrus_sites_domain.clone(),
         walrus_custom_domains: walrus_hosts.map(|custom| custom.host.clone()).collect(),
+        inactive_hosts: list.inactive_hosts.iter().cloned().collect(),
+        own_hosts: match list.has_own_hosts {
+            true => list.own_hosts.clone(),
+            false => vec![list.sites_domain.clone()],
+        },
         ..HostTable::default()
     }
 }

@@ -85,6 +85,7 @@ impl HostingApi for FakeControlPlane {
                 sites_domain: "sites.test".into(),
                 hosts,
                 walrus_sites_domain: "wal.test".into(),
+                ..Default::default()
             },
         )
     }
@@ -156,7 +157,7 @@ async fn load(
 ) -> Result<(), ManifestError> {
     let clients = Clients::new(&Config::default().limits);
     let pay = || Ok::<_, Infallible>(clients.own_account().charge().unwrap());
-    cache.load(id, false, Ok(api), pay).await.unwrap().map(drop)
+    cache.load(id, wcdn_daemon::fair::OwnerKey::NONE, false, Ok(api), pay).await.unwrap().map(drop)
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use rustls::{
     sign::CertifiedKey,
 };
 use wcdn_daemon::tls::{Certificates, covers_name};
+use wcdn_types::site::Subdomain;
 
 use super::{Hosting, hosts::with_normalized};
 
@@ -17,19 +18,24 @@ impl Hosting {
         server_name: Option<&str>,
     ) -> Option<Arc<CertifiedKey>> {
         let hosts = self.hosts.load();
-        let of_site = |name: &str| match hosts.certificate(name) {
-            Some(custom) => Some(Arc::clone(&custom.key)),
-            None if hosts.site_label(name).is_some() => {
-                self.wildcard_certificate.as_ref()?.current()
+        let wildcard = || self.wildcard_certificate.as_ref()?.current();
+        let of_site = |name: &str| match (hosts.certificate(name), hosts.subdomain(name)) {
+            (Some(custom), _) => Some(Arc::clone(&custom.key)),
+            (None, Some(Subdomain::Site(_))) => wildcard(),
+            (None, Some(Subdomain::WalrusSite(_))) => {
+                wildcard().filter(|key| covers_name(key, name))
             }
-            None => {
-                let wildcard = hosts.walrus_subdomain(name).and(self.wildcard_certificate.as_ref());
-                wildcard?.current().filter(|key| covers_name(key, name))
-            }
+            (None, _) => None,
         };
         server_name
             .and_then(|name| with_normalized(name.as_bytes(), of_site))
             .or_else(|| self.default_certificate.as_ref().and_then(Certificates::current))
+    }
+
+    /// Returns whether the edge's own certificate covers a `Host` header.
+    pub(super) fn is_own_host(&self, host: &[u8]) -> bool {
+        let certificate = self.default_certificate.as_ref().and_then(Certificates::current);
+        with_normalized(host, |host| Some(covers_name(&*certificate?, host))).unwrap_or(false)
     }
 
     /// Returns whether a TLS connection that was opened for `server_name` may carry requests for `host`.

@@ -1,9 +1,10 @@
 //! Settings shared by all names in a vault: access mode and cache lifetime.
 
 use http::HeaderValue;
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::{
     link::LinkSecret,
-    pb::edge::v1::{Access, NamedVault, SiteRoute},
+    pb::edge::v1::{Access, NamedVault, Restriction, SiteRoute},
 };
 
 /// A vault's settings, as received from a control plane.
@@ -37,6 +38,16 @@ impl VaultSettings {
     /// Returns the vault's ID, under which its files are keyed.
     pub(crate) fn id(&self) -> &str {
         &self.settings.id
+    }
+
+    /// Returns the key of the owner's fair share.
+    pub(crate) fn owner(&self) -> OwnerKey {
+        OwnerKey(self.settings.owner_key)
+    }
+
+    /// Returns the suspension or traffic cap that stops the vault from being served.
+    pub(crate) fn restriction(&self) -> Restriction {
+        self.settings.restriction()
     }
 
     /// Returns the access mode. An unknown mode denies everyone.

@@ -139,6 +139,10 @@ pub struct DenylistReader {
     header: Header,
     /// The named and signed URLs so far. `None` if the caller cannot resolve them.
     urls: Option<Vec<ListedUrl>>,
+    /// Whether every URL with a host is collected.
+    keeps_hosts: bool,
+    /// The last line that allows an ID, if collected URLs precede it.
+    allowed_at: BTreeMap<RemovalTarget, u64>,
 }
 
 /// Whether what was read may turn out to be a header.
@@ -157,6 +161,11 @@ impl DenylistReader {
     /// Creates a reader that collects named and signed URLs. The default reader reports them as damaged lines.
     pub fn with_urls() -> Self {
         Self { urls: Some(Vec::new()), ..Self::default() }
+    }
+
+    /// Creates a reader that also collects every URL with a host, even if its path has an ID.
+    pub fn with_hosts() -> Self {
+        Self { keeps_hosts: true, ..Self::with_urls() }
     }
 
     /// Reads on.
@@ -188,7 +197,12 @@ impl DenylistReader {
         if !self.line.is_empty() || self.is_too_long {
             self.end_line()?;
         }
-        Ok((self.list, self.urls.unwrap_or_default()))
+        let mut urls = self.urls.unwrap_or_default();
+        urls.retain(|listed| {
+            let id = RemovalTarget::named(listed.url.expose()).ok();
+            id.and_then(|id| self.allowed_at.get(&id)).is_none_or(|line| *line < listed.line)
+        });
+        Ok((self.list, urls))
     }
 
     fn names_nothing(&self) -> bool {
@@ -243,7 +257,7 @@ impl DenylistReader {
 
     fn take(&mut self, text: &str) -> Result<(), DenylistTooLarge> {
         let is_above = self.names_nothing();
-        match line::parse(text, self.columns.as_ref(), is_above) {
+        match line::parse(text, self.columns.as_ref(), is_above, self.keeps_hosts) {
             Ok(Line::Nothing) => {}
             Ok(Line::Remark) => self.list.remarks += 1,
             Ok(Line::Mark) => self.end_header(),
@@ -255,6 +269,10 @@ impl DenylistReader {
                             urls.push(ListedUrl { line: self.list.lines, url, reason });
                         }
                         (Item::DenyUrl(..), Some(_)) => return Err(DenylistTooLarge::Ids),
+                        (Item::Allow(id), Some(urls)) if !urls.is_empty() => {
+                            self.allowed_at.insert(id.clone(), self.list.lines);
+                            self.list.say(Item::Allow(id), text)?;
+                        }
                         (item, _) => self.list.say(item, text)?,
                     }
                 }

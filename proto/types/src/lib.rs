@@ -25,6 +25,7 @@
 mod amount;
 pub mod audit;
 mod backoff;
+pub mod billing;
 mod blob;
 mod breaker;
 mod certified;

@@ -4,15 +4,16 @@ use std::{borrow::Cow, fmt};
 
 use crate::written;
 
-/// The path and query of a named or signed URL. `Display` and `Debug` omit the signature.
+/// The path and query of a named or signed URL, or a [whole URL](Self::with_host).
+/// `Display` and `Debug` omit the signature.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct VaultUrl(String);
 
 /// Replaces a signature in messages and logs.
 const REDACTED: &str = "REDACTED";
 
-/// The start of a signed path: plain, and percent-encoded as one segment of a REST path.
-const SIGNED_PATH_PREFIXES: [&str; 2] = ["/cdn/l/", "%2fcdn%2fl%2f"];
+/// The start of a signed path or of an S3 signature: plain, and percent-encoded as one segment of a REST path.
+const SIGNED_PATH_PREFIXES: [&str; 4] = ["/cdn/l/", "%2fcdn%2fl%2f", "signature=", "signature%3d"];
 
 impl VaultUrl {
     /// Parses a URL or a path, ignoring the scheme, the host, a path prefix and the fragment. Returns `None` for any other text,
@@ -24,6 +25,33 @@ impl VaultUrl {
         let is_origin = !origin.contains(|c: char| c.is_whitespace() || "?,;|!".contains(c))
             && !origin.contains("/ipfs/");
         (is_in_vault && is_origin && !path.contains(char::is_control)).then(|| Self(path.into()))
+    }
+
+    /// Keeps a whole URL without its fragment, if it has a host. Only a control plane knows whether the host belongs to a site.
+    ///
+    /// The scheme may be missing. URLs that an abuse report has defanged, such as `hxxps://example[.]com/`, are restored.
+    pub fn with_host(text: &str) -> Option<Self> {
+        if !text.contains('/') {
+            return None;
+        }
+        let text = written::trim_pasted_text(text.trim_start_matches('=')).split('#').next()?;
+        let text = text.replace("[.]", ".").replace("[:]", ":").replace("[://]", "://");
+        let (scheme, rest) = match text.split_once("://") {
+            Some((scheme, rest)) if !scheme.contains(['/', '.']) => (
+                scheme.replace(written::is_invisible, "").to_ascii_lowercase().replace("xx", "tt")
+                    + "://",
+                rest,
+            ),
+            _ => (String::new(), text.as_str()),
+        };
+        let (host, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let host = host.replace(written::is_invisible, "");
+        let is_http = match scheme.as_str() {
+            "" => host.trim_matches('.').contains('.') && !host.starts_with('!'),
+            scheme => matches!(scheme, "http://" | "https://") && !host.is_empty(),
+        };
+        let is_one = !host.contains(char::is_whitespace) && !rest.contains(char::is_control);
+        (is_http && is_one).then(|| Self(format!("{scheme}{host}{path}")))
     }
 
     /// Returns the path and query with the signature. Never print or log it.

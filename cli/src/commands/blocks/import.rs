@@ -10,13 +10,14 @@ use serde::Serialize;
 use wcdn_json::purge::denylist as json;
 use wcdn_proto::{
     Denylist, ListedUrl, NotServed, RemovalTarget,
-    pb::admin::v1::{Change, ImportBlocksRequest, ImportBlocksResponse},
+    pb::admin::v1::{Change, DamagedLine, ImportBlocksRequest, ImportBlocksResponse},
 };
 
 use crate::{
     args::ImportArgs,
     client::{Admin, Client},
     failure::Failure,
+    ids::count_distinct,
     list::{self, InvalidList, Listed},
     outcome::CommandOutcome,
     output::{Output, complain},
@@ -51,6 +52,9 @@ struct Done {
     changes: Vec<Change>,
     blocked: u64,
     already: u64,
+    /// The number of URLs that did not resolve, and the first of them.
+    unresolved: u64,
+    unresolved_lines: Vec<DamagedLine>,
 }
 
 /// What a list withholds, and why.
@@ -104,17 +108,39 @@ impl Import {
 
     async fn send(&self, client: &mut Client, progress: &Progress) -> Result<Done, Failure> {
         let (mut done, mut sent, of) = (Done::default(), 0, self.list.denies() + self.urls.len());
+        if !self.lenient && !self.dry_run {
+            // An invalid URL in a later request must fail the import before anything is blocked.
+            for urls in self.urls.chunks(MAX_URLS).skip(1) {
+                self.surely(client, url_lines(urls), false, true).await?;
+            }
+        }
         // URLs go first, because only the control plane can tell whether they resolve.
         let urls =
             self.urls.chunks(MAX_URLS).map(|urls| (urls.len(), url_lines(urls), self.lenient));
-        let ids = Pieces::of(&self.list).map(|(ids, piece)| (ids, piece, false));
-        for (ids, piece, lenient) in urls.chain(ids) {
-            let answer = self.surely(client, piece, lenient).await;
-            let answer = answer.map_err(|failure| failure.partly(sent, of))?;
+        let (mut urls, mut ids) =
+            (Vec::from_iter(urls), Pieces::of(&self.list).map(|(ids, piece)| (ids, piece, false)));
+        // A short list is one change.
+        if let [(count, lines, _)] = &mut urls[..]
+            && of <= MAX_IDS
+            && let Some((more, piece, _)) = ids.next()
+        {
+            *count += more;
+            lines.push_str(&piece);
+        }
+        for (ids, piece, lenient) in urls.into_iter().chain(ids) {
+            let answer = self.surely(client, piece, lenient, self.dry_run).await;
+            let answer = answer.map_err(|failure| {
+                match sent == 0 && failure.is_refused_for("INVALID_REQUEST") {
+                    true => failure,
+                    false => failure.partly(sent, of),
+                }
+            })?;
             sent += ids;
             progress.changed(&format!("{sent} of {} sent", text::count(of as u64, "ID")));
-            for line in &answer.damaged_lines {
+            done.unresolved += answer.damaged;
+            for line in answer.damaged_lines {
                 complain(&text::plain(&format!("skipped: {} ({})", line.text, line.problem)));
+                done.unresolved_lines.push(line);
             }
             done.changes.extend(answer.changes);
             done.blocked += answer.blocked;
@@ -129,11 +155,12 @@ impl Import {
         client: &mut Client,
         piece: String,
         lenient: bool,
+        dry_run: bool,
     ) -> Result<ImportBlocksResponse, Failure> {
         let request = ImportBlocksRequest {
             list: piece.into(),
             reason: self.reason.clone(),
-            dry_run: self.dry_run,
+            dry_run,
             lenient,
         };
         let rpc = async |admin: &mut Admin, request| admin.import_blocks(request).await;
@@ -173,23 +200,32 @@ impl Import {
         if !others.is_empty() {
             said = format!("{said}; skipped unsupported entries: {}", others.join(", "));
         }
-        if self.list.damaged > 0 {
-            said = format!("{said}; {} skipped", text::count(self.list.damaged, "invalid line"));
+        let invalid = self.list.damaged + done.unresolved;
+        if invalid > 0 {
+            said = format!("{said}; {} skipped", text::count(invalid, "invalid line"));
         }
         said
     }
 
-    fn document(&self, done: &Done) -> Document<'_> {
+    fn document<'a>(&'a self, done: &'a Done) -> Document<'a> {
+        let urls = self.urls.iter().map(|it| it.url.expose().to_owned());
+        let ids = Vec::from_iter(self.list.denied().map(|(id, _)| id.to_string()).chain(urls));
+        let unresolved = done.unresolved_lines.iter().map(|line| LineDocument {
+            line: line.number,
+            text: &line.text,
+            problem: line.problem.clone(),
+        });
         let Denylist { lines, allowed, not_served, damaged, damaged_lines, .. } = &self.list;
         let NotServed { ipfs, ipns, hashed } = *not_served;
         Document {
             lines: *lines,
-            ids: self.list.denies() + self.urls.len(),
+            ids: count_distinct(&ids)
+                .saturating_sub(usize::try_from(done.unresolved).unwrap_or(usize::MAX)),
             blocked: done.blocked,
             already: done.already,
             allowed: *allowed,
             not_served: json::NotServed { ipfs, ipns, hashed },
-            damaged: *damaged,
+            damaged: damaged + done.unresolved,
             damaged_lines: damaged_lines
                 .iter()
                 .map(|line| LineDocument {
@@ -197,6 +233,7 @@ impl Import {
                     text: &line.text,
                     problem: line.problem.to_string(),
                 })
+                .chain(unresolved)
                 .collect(),
             dry_run: self.dry_run,
             changes: done.changes.iter().map(ChangeDocument::from).collect(),
@@ -204,10 +241,16 @@ impl Import {
     }
 }
 
-/// Formats URLs and their reasons as CSV rows.
+/// Formats URLs and their reasons as CSV rows. Blank lines keep the line numbers in errors the same as in the file.
 fn url_lines(urls: &[ListedUrl]) -> String {
     let cell = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
-    urls.iter().map(|it| [cell(it.url.expose()), cell(&it.reason)].join(",") + "\n").collect()
+    let (mut lines, mut next) = (String::new(), 1);
+    for listed in urls {
+        lines.extend((next..listed.line).map(|_| '\n'));
+        lines.push_str(&format!("{},{}\n", cell(listed.url.expose()), cell(&listed.reason)));
+        next = next.max(listed.line) + 1;
+    }
+    lines
 }
 
 impl<'a> Pieces<'a> {

@@ -3,8 +3,10 @@
 use std::io;
 
 use serde::Serialize;
+use wcdn_json::files as json;
 use wcdn_proto::pb::admin::v1::{
-    Change, DeleteFilesRequest, FileResult, RestoreFilesRequest, TrashFilesRequest,
+    Change, DeleteFilesRequest, FileResult, RemainingContent, RestoreFilesRequest,
+    TrashFilesRequest,
 };
 
 use crate::{
@@ -15,10 +17,13 @@ use crate::{
     outcome::CommandOutcome,
     output::{Output, complain},
     receipt::{self, ChangeDocument},
-    text::count,
+    text::{self, count},
 };
 
 const CALL_LABEL: &str = "the file update";
+
+/// Maximum number of deleted versions that are printed.
+const MAX_PRINTED: usize = 20;
 
 /// Per-file results, as JSON.
 #[derive(Debug, Serialize)]
@@ -26,6 +31,8 @@ struct BatchResultsJson<'a> {
     results: Vec<FileResultJson<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     change: Option<ChangeDocument>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remaining: Vec<json::RemainingContent>,
 }
 
 /// Differs from REST, which has an `error` object instead of `problem`.
@@ -71,6 +78,7 @@ pub(super) async fn remove_files(
     client: &mut Client,
     output: &Output,
     files: Vec<String>,
+    block: bool,
     yes: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
@@ -80,19 +88,55 @@ pub(super) async fn remove_files(
         confirm(&question, "cancelled; nothing was deleted")?;
     }
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
-    let response = client.call(CALL_LABEL, DeleteFilesRequest { files }, rpc).await?;
+    let response = client.call(CALL_LABEL, DeleteFilesRequest { files, block }, rpc).await?;
     let is_printed = output.is_json() && (response.change.is_none() || !wait.wait);
     if is_printed {
         let change = response.change.as_ref().map(ChangeDocument::from);
-        output
-            .document(&BatchResultsJson { results: results_to_json(&response.results), change })?;
+        let remaining = response.remaining.iter().cloned().map(Into::into).collect();
+        output.document(&BatchResultsJson {
+            results: results_to_json(&response.results),
+            change,
+            remaining,
+        })?;
     }
     print_failures(&response.results);
     let outcome = match response.change {
         Some(change) if !is_printed => receipt::committed(client, output, change, wait).await?,
         _ => CommandOutcome::Done,
     };
+    if !is_printed && !output.is_quiet() {
+        print_remaining(&response.remaining, block);
+    }
+    client.present(
+        CALL_LABEL,
+        (response.blocked || !block).then_some(()),
+        "no block, because it is too old for --block",
+    )?;
     require_all_succeeded(&response.results, "files could not be deleted").map(|_done| outcome)
+}
+
+/// Prints where and until when deleted content can still be read.
+fn print_remaining(remaining: &[RemainingContent], is_blocked: bool) {
+    for RemainingContent { file, content_id, url, expires_at_ms } in
+        remaining.iter().take(MAX_PRINTED)
+    {
+        let until = text::date(*expires_at_ms)
+            .map_or("its storage expires".to_owned(), |date| format!("at least {date}"));
+        let place = if url.is_empty() { content_id } else { url };
+        complain(&format!("{file} stays readable on Walrus until {until}: {place}"));
+    }
+    if remaining.len() > MAX_PRINTED {
+        complain(&format!("and {}", count((remaining.len() - MAX_PRINTED) as u64, "more version")));
+    }
+    match (remaining.is_empty(), is_blocked) {
+        (true, _) => {}
+        (false, true) => {
+            complain("the content is blocked on the edges; other Walrus aggregators still serve it")
+        }
+        (false, false) => {
+            complain("to stop serving it, pass that URL to `wcdn block`; next time, add --block")
+        }
+    }
 }
 
 /// Prints the results of a batch operation.
@@ -104,7 +148,7 @@ fn print_results(
 ) -> io::Result<()> {
     if output.is_json() {
         let (results, change) = (results_to_json(results), change.map(ChangeDocument::from));
-        return output.document(&BatchResultsJson { results, change });
+        return output.document(&BatchResultsJson { results, change, remaining: Vec::new() });
     }
     let success_count = results.iter().filter(|result| succeeded(result)).count();
     output.remark(&format!("{} {action}", count(success_count as u64, "file")))

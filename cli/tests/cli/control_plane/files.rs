@@ -265,7 +265,7 @@ impl FileService for Service {
         self.state().shelf.files.retain(|file| !is_gone(file));
         let done = results.iter().filter(|result| !result.id.is_empty()).count();
         let change = if done > 0 { Some(self.change(&asked, "file.delete", done)?) } else { None };
-        Ok(Response::new(DeleteFilesResponse { results, change }))
+        Ok(Response::new(DeleteFilesResponse { results, change, ..Default::default() }))
     }
 
     async fn watch_file(

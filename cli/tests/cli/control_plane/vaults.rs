@@ -150,6 +150,7 @@ impl VaultService for Service {
         let (name, next) =
             if asked.get_ref().page_token.is_empty() { ("old", "more") } else { ("older", "") };
         let names = vec![ReservedName {
+            kind: "vault".to_owned(),
             name: name.to_owned(),
             owner: "shop".to_owned(),
             vault_id: "vlt_1".to_owned(),

@@ -145,6 +145,19 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
              requesting it. A site on the allow list or with a custom domain gets its own alert.",
         ),
         build_rule(
+            "traffic-cap-near",
+            Notice,
+            threshold_above(AlertMetric::TrafficCapsNearlyReached, GroupBy::Cap, 0.0, 0),
+            "Run `wcdn usage` to compare this month's traffic with the cap. At 100%, viewers get 429.",
+        ),
+        build_rule(
+            "traffic-cap-reached",
+            Warning,
+            threshold_above(AlertMetric::TrafficCapsReached, GroupBy::Cap, 0.0, 0),
+            "Viewers get 429 until next month. Run `wcdn usage` to see the cap, and raise it with \
+             `wcdn sites limit`, `wcdn vaults limit` or `wcdn owners limit`.",
+        ),
+        build_rule(
             "publisher-failing",
             Critical,
             audit_pattern_condition(AuditAction::PUBLISHER_FAILING, 1.0, HOUR_SECS),
@@ -254,7 +267,7 @@ mod tests {
     #[test]
     fn default_rules_are_valid_and_include_a_remedy() {
         let rules = built_in_rules();
-        assert!((10..=23).contains(&rules.len()));
+        assert!((10..=25).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());
         for rule in rules {

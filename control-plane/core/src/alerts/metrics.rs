@@ -14,6 +14,8 @@ pub enum GroupBy {
     Webhook,
     /// A Walrus Site, by object ID.
     Site,
+    /// The site, vault or owner that has a traffic cap.
+    Cap,
 }
 
 /// The unit of a metric's values.
@@ -115,6 +117,10 @@ figures! {
         "Walrus Sites that expire within 14 days, have not expired yet, and are neither on the allow list nor have a custom domain";
     BudgetSpent = "budget_spent", Percent [] "daily storage budget used",
         "Percentage of storing.max_frost_per_day spent in the last 24 hours";
+    TrafficCapsNearlyReached = "traffic_caps_nearly_reached", Count [Cap] "traffic caps at 80%",
+        "Sites, vaults and owners that have used at least 80% of their monthly traffic cap";
+    TrafficCapsReached = "traffic_caps_reached", Count [Cap] "traffic caps reached",
+        "Sites, vaults and owners that return 429 because they have reached their monthly traffic cap";
     CertificateDays = "certificate_days", Days [] "time until certificate expiry",
         "Days until this control plane's TLS certificate expires; for edges, use the Prometheus metric \
          wcdn_certificate_expires_timestamp_seconds";
@@ -180,6 +186,7 @@ impl GroupBy {
             Self::Channel => "channel",
             Self::Webhook => "webhook",
             Self::Site => "site",
+            Self::Cap => "cap",
         }
     }
 }

@@ -18,6 +18,7 @@ use wcdn_store::{
         standing::Level,
         target::{Kind, Target},
     },
+    tenants::model::CAP_WARNING_PERCENT,
 };
 
 use super::{
@@ -248,7 +249,13 @@ impl MetricSources {
         spent
             .into_iter()
             .for_each(|spent| readings.set_ungrouped_value(AlertMetric::BudgetSpent, spent));
+        let caps = self.store.in_time(self.store.cap_thresholds()).await?;
+        let caps_at = |percent| {
+            Vec::from_iter(caps.iter().map(|(name, reached)| (name.clone(), *reached >= percent)))
+        };
         for (metric, group_by, statuses) in [
+            (AlertMetric::TrafficCapsNearlyReached, GroupBy::Cap, &caps_at(CAP_WARNING_PERCENT)),
+            (AlertMetric::TrafficCapsReached, GroupBy::Cap, &caps_at(100)),
             (AlertMetric::ChannelsFailing, GroupBy::Channel, &stored.channels),
             (AlertMetric::WebhooksFailing, GroupBy::Webhook, &stored.webhooks),
         ] {

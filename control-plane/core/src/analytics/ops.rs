@@ -143,7 +143,7 @@ fn parse_month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
     }
 }
 
-fn format_month(month_ms: u64) -> String {
+pub(crate) fn format_month(month_ms: u64) -> String {
     let at = i64::try_from(month_ms).ok().and_then(|at| jiff::Timestamp::from_millisecond(at).ok());
     at.map(|at| at.strftime("%Y-%m").to_string()).unwrap_or_default()
 }

@@ -1,5 +1,5 @@
 //! Analytics maintenance, run by one control plane at a time. It adds control-plane activity to the metrics, compacts
-//! the per-content counts of finished hours, records the daily summary and prunes old data.
+//! the per-content counts of finished hours, enforces traffic caps, records the daily summary and prunes old data.
 
 use std::{sync::Arc, time::Duration};
 
@@ -12,6 +12,9 @@ use crate::{jobs::Jobs, metrics::Metrics};
 
 /// Interval between passes that add control-plane activity to the metrics.
 const ACTIVITY_INGEST_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Interval between comparisons of recorded traffic with caps.
+const CAP_INTERVAL: Duration = Duration::from_secs(2);
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -31,6 +34,22 @@ struct AnalyticsMaintenance {
 
 impl AnalyticsMaintenance {
     async fn run(self, fence: FencingToken) {
+        // Compaction can take long, and must not delay the caps.
+        tokio::join!(self.enforce_caps(fence), self.maintain(fence));
+    }
+
+    async fn enforce_caps(&self, fence: FencingToken) {
+        let mut ticker = new_interval(CAP_INTERVAL);
+        loop {
+            ticker.tick().await;
+            self.log_failure(
+                "traffic_caps",
+                self.store.enforce_traffic_caps(now_ms(), fence).await,
+            );
+        }
+    }
+
+    async fn maintain(&self, fence: FencingToken) {
         let (mut activity, mut minute, mut hour) =
             (new_interval(ACTIVITY_INGEST_INTERVAL), new_interval(MINUTE), new_interval(HOUR));
         loop {
@@ -39,11 +58,15 @@ impl AnalyticsMaintenance {
                 _ = minute.tick() => ("traffic_contents", self.roll_up(fence).await),
                 _ = hour.tick() => ("traffic_old", self.prune_expired_analytics(fence).await),
             };
-            if let Err(error) = result {
-                self.metrics.chore_failed(chore);
-                let error = &error as &dyn std::error::Error;
-                tracing::error!(chore, error, "analytics maintenance failed; retrying");
-            }
+            self.log_failure(chore, result);
+        }
+    }
+
+    fn log_failure(&self, chore: &'static str, result: Result<(), StoreError>) {
+        if let Err(error) = result {
+            self.metrics.chore_failed(chore);
+            let error = &error as &dyn std::error::Error;
+            tracing::error!(chore, error, "analytics maintenance failed; retrying");
         }
     }
 

@@ -3,6 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use tokio::time::Instant;
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::Scope;
 use wcdn_store::{audit::author::Author, keys::model::Key};
 
@@ -54,6 +55,16 @@ impl Caller {
     /// [`Refusal::ScopeMissing`].
     pub fn needs(&self, scope: Scope) -> Result<(), Refusal> {
         if self.key.settings.scopes.has(scope) { Ok(()) } else { Err(self.lacks(&[scope])) }
+    }
+
+    /// Returns the owner whose fair share a request uses if it names no vault. Empty for an operator.
+    pub(crate) fn share_name(&self) -> &str {
+        let settings = &self.key.settings;
+        settings.owners.first().or(settings.vaults.first()).map_or("", String::as_str)
+    }
+
+    pub(crate) fn owner_key(&self) -> OwnerKey {
+        OwnerKey::new(self.share_name())
     }
 
     fn lacks(&self, any_of: &[Scope]) -> Refusal {

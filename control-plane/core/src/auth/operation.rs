@@ -102,6 +102,15 @@ impl Operation {
         self.row().vault_role.is_some()
     }
 
+    /// Returns whether tenants may call the operation and it only reads the database. It then runs in the caller's turn.
+    pub(crate) fn is_tenant_read(self) -> bool {
+        let is_read = ["Get", "List"].iter().any(|verb| self.name().starts_with(verb));
+        // `GetUpload` may have to finish the upload, and the others read single rows.
+        let exempt =
+            [Self::GetUpload, Self::GetReceipt, Self::GetCaller, Self::GetFile, Self::GetVault];
+        is_read && self.is_within_vaults() && !exempt.contains(&self)
+    }
+
     /// Returns the role that a member needs to perform the operation in a shared vault.
     pub(crate) fn role(self) -> Role {
         self.row().vault_role.unwrap_or(Role::Owner)

@@ -13,6 +13,7 @@ use wcdn_acme::{
     renewal_info::{self, RenewalInfo},
     schedule::Tries,
 };
+use wcdn_daemon::fair::Capacity;
 use wcdn_store::{
     StoreError,
     domains::{
@@ -20,6 +21,7 @@ use wcdn_store::{
         model::{Certificate, Challenge, Domain},
     },
     jobs::FencingToken,
+    now_ms,
 };
 
 use super::{
@@ -59,6 +61,9 @@ impl AcmeClient {
     /// # Cancel safety
     /// The attempt is stored as failed before it starts, so an interrupted order is retried after the backoff.
     pub(super) async fn order(&self, domain: &Domain) -> Result<(), StoreError> {
+        if !self.admit_order(domain).await? {
+            return Ok(());
+        }
         // Naming the replaced certificate lifts rate limits, but may be why the previous attempt was rejected.
         let names_replaced = domain.status.suggested_renewal_at_ms.is_some()
             && domain.certificate_failure().is_none();
@@ -107,6 +112,31 @@ impl AcmeClient {
         })
         .await
         .map(drop)
+    }
+
+    /// Counts an order against the account's limit, or postpones it. A renewal's first attempt is never postponed.
+    async fn admit_order(&self, domain: &Domain) -> Result<bool, StoreError> {
+        const PROBLEM: &str = "too many certificates were ordered in the last 3 hours (sites.acme.max_orders); \
+                               the order is retried automatically";
+        let DomainManager { store, config, .. } = &self.manager;
+        // A tenth is left for the renewals that become due later.
+        let orders = config.acme.max_orders as usize;
+        let limit = match (&domain.certificate, domain.certificate_failure()) {
+            (None, _) => orders - orders / 10,
+            (Some(_), Some(_)) => orders,
+            (Some(_), None) => 0,
+        };
+        let limit = (limit > 0).then(|| Capacity::of_total(limit));
+        if store.count_certificate_order(domain, limit, now_ms(), self.fence).await? {
+            return Ok(true);
+        }
+        let postpone = |current: &mut Domain| {
+            PROBLEM.clone_into(&mut current.status.certificate_problem);
+            update_backoff(current, |tries| {
+                tries.asked_to_wait(SystemTime::now(), config.acme.retry.duration())
+            });
+        };
+        self.update(domain, postpone).await.map(|_| false)
     }
 
     /// Fetches and stores the renewal time that the certificate authority suggests.

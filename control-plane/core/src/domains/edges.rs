@@ -2,7 +2,10 @@
 
 use prost::Message as _;
 use wcdn_config::is_host_name;
-use wcdn_proto::pb::edge::v1 as edge;
+use wcdn_proto::{
+    pb::edge::v1 as edge,
+    site::{is_within, subdomain_of},
+};
 use wcdn_store::domains::model::Domain;
 
 use super::{DomainManager, certificate::open_key};
@@ -10,14 +13,28 @@ use crate::{records::Records, refusal::Refusal};
 
 const MAX_HOSTS_PER_REQUEST: usize = 50;
 
-/// Lists the domains of both kinds of site and all verified host names, unless the edge already has this list.
+/// Maximum number of pending and removed domains that edges receive.
+const MAX_INACTIVE_HOSTS: u32 = 10_000;
+
+/// Lists the domains of both kinds of site and the custom domains, unless the edge already has this list.
 pub async fn list_hosts(
     records: &Records,
     domains: &DomainManager,
     request: edge::ListHostsRequest,
 ) -> Result<edge::ListHostsResponse, Refusal> {
     let hosts = records.store.in_time(records.store.verified_hosts()).await?;
+    let inactive = records.store.in_time(records.store.inactive_hosts(MAX_INACTIVE_HOSTS)).await?;
+    let own_hosts = domains.own_hosts();
+    // A pending claim proves nothing. Unless the operator has listed its host names, it could be for one of them.
+    let trusts_claims = domains.config.park_pending_domains;
+    let inactive = inactive.into_iter().filter(|(host, was_verified)| {
+        (*was_verified || trusts_claims) && !own_hosts.iter().any(|own| is_within(host, own))
+    });
+    let is_below_sites = |host: &&String| subdomain_of(host, &domains.config.domain).is_some();
     let list = edge::ListHostsResponse {
+        inactive_hosts: inactive.map(|(host, _)| host).collect(),
+        own_hosts: own_hosts.iter().filter(is_below_sites).cloned().collect(),
+        has_own_hosts: true,
         sites_domain: domains.config.domain.clone(),
         walrus_sites_domain: domains.walrus_sites_domain.to_string(),
         hosts,

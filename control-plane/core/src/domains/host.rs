@@ -1,6 +1,7 @@
 //! Parsing of custom host names.
 
 use wcdn_config::{Sites, is_host_name};
+use wcdn_proto::site::is_within;
 
 use super::dns::OWNERSHIP_PREFIX;
 use crate::refusal::Refusal;
@@ -36,9 +37,6 @@ pub(super) fn check_claimable(
     walrus_sites_domain: &str,
     edge_urls: &[String],
 ) -> Result<(), Refusal> {
-    let is_within = |parent: &str| {
-        host.strip_suffix(parent).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
-    };
     let is_edge = |url: &String| {
         url.parse::<http::Uri>()
             .is_ok_and(|url| url.host().is_some_and(|edge| edge.eq_ignore_ascii_case(host)))
@@ -48,7 +46,7 @@ pub(super) fn check_claimable(
         .iter()
         .map(String::as_str)
         .chain([&*config.domain, walrus_sites_domain])
-        .any(is_within)
+        .any(|parent| is_within(host, parent))
         || edge_urls.iter().any(is_edge)
     {
         return Err(invalid(host, "this host name is reserved for the CDN; use your own domain"));

@@ -4,6 +4,7 @@ use std::{collections::HashMap, error::Error, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use tokio::{task::JoinSet, time::sleep};
+use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_store::{
     StoreError,
     domains::{change::Updater, model::Domain},
@@ -23,8 +24,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RESEAL_INTERVAL: Duration = Duration::from_secs(60 * 60);
 const RESEAL_BATCH_SIZE: usize = 50;
 
-/// Maximum number of domains that are processed at once.
-const MAX_CONCURRENT_DOMAINS: usize = 32;
+/// Domains that are processed at once.
+const DOMAIN_SLOTS: Capacity = Capacity { shared: 32, reserved: 16 };
 
 /// The job, for the duration of one lease.
 #[derive(Debug)]
@@ -55,20 +56,22 @@ impl DomainJob {
 
     async fn process_due_domains(self: &Arc<Self>) {
         let (store, mut tasks) = (&self.manager.store, JoinSet::new());
-        let mut running = HashMap::new();
+        let (mut running, slots) = (HashMap::new(), FairSemaphore::new(DOMAIN_SLOTS));
         loop {
             sleep(POLL_INTERVAL).await;
             while let Some(finished) = tasks.try_join_next_with_id() {
                 running.remove(&finished.map_or_else(|error| error.id(), |(id, ())| id));
             }
-            let due = store.in_time(store.due_domains(now_ms(), 2 * MAX_CONCURRENT_DOMAINS)).await;
+            let due = store.in_time(store.due_domains(now_ms(), 2 * DOMAIN_SLOTS.total())).await;
             for domain in log_failure(due).unwrap_or_default() {
                 let key = (domain.vault.clone(), domain.host.clone());
-                if running.len() < MAX_CONCURRENT_DOMAINS && !running.values().any(|it| *it == key)
+                if !running.values().any(|it| *it == key)
+                    && let Some(slot) = slots.try_acquire(OwnerKey::new(&domain.owner))
                 {
                     let job = Arc::clone(self);
                     let task = tasks.spawn(async move {
                         log_failure(Box::pin(job.process(domain)).await);
+                        drop(slot);
                     });
                     running.insert(task.id(), key);
                 }

@@ -1,5 +1,6 @@
 //! File operations: get, update, trash, restore, delete and watch.
 
+mod delete;
 pub mod ipfs_aliases;
 pub mod list;
 pub mod names;
@@ -8,12 +9,11 @@ mod view;
 use std::sync::Arc;
 
 use tokio::time::{Instant, timeout};
-use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_proto::pb::{admin::v1 as admin, edge::v1::Restriction};
 use wcdn_store::{
     StoreError,
     files::{
         FileChange, FileRefused,
-        log_change::FileDeletion,
         model::{File, FileId, FileName},
     },
     members::model::Role,
@@ -21,6 +21,7 @@ use wcdn_store::{
 };
 
 pub use self::{
+    delete::delete,
     list::{list, list_folder},
     view::{FileView, encode_path},
 };
@@ -31,7 +32,6 @@ use crate::{
         parse,
         streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
-    purge::ops::bulk,
     records::Records,
     refusal::Refusal,
     uploads::UploadPipeline,
@@ -166,6 +166,12 @@ async fn resolve_move_destination(
         let role = Role::Owner.as_str();
         return Err(Refusal::RoleMissing { vault: from.name, role });
     }
+    if caller.key.settings.is_bound()
+        && records.store.in_time(records.store.restriction(&from)).await? == Restriction::Suspended
+    {
+        let what = "only an operator can move files out of a suspended vault".to_owned();
+        return Err(Refusal::BeyondCaller { what });
+    }
     let is_encrypted = to.settings.is_encrypted || from.settings.is_encrypted;
     if is_encrypted { Err(Refusal::VaultEncrypted) } else { Ok(to.id) }
 }
@@ -226,29 +232,6 @@ pub async fn restore(
 ) -> Result<admin::RestoreFilesResponse, Refusal> {
     let (results, change) = trash_or_restore_files(records, caller, request.files, false).await?;
     Ok(admin::RestoreFilesResponse { results, change })
-}
-
-pub async fn delete(
-    records: &Records,
-    caller: &Caller,
-    request: admin::DeleteFilesRequest,
-) -> Result<admin::DeleteFilesResponse, Refusal> {
-    check_file_count(&request.files)?;
-    let (mut results, mut ids) = (Vec::new(), Vec::new());
-    for id_or_path in request.files {
-        let found = find(records, caller, &id_or_path).await;
-        if let Ok(file) = &found
-            && !ids.contains(&file.id)
-        {
-            ids.push(file.id.clone());
-        }
-        results.push(batch_file_result(id_or_path, found.map(|file| file.id))?);
-    }
-    let change = match ids.is_empty() {
-        true => None,
-        false => Some(bulk::delete_files(records, caller, FileDeletion::Files(ids), None).await?),
-    };
-    Ok(admin::DeleteFilesResponse { results, change })
 }
 
 pub async fn watch_file_status(

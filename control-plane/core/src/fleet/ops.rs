@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     analytics::LiveTrafficStats, auth::Caller, committee::CommitteeTracker, ops::parse,
-    records::Records, refusal::Refusal,
+    purge::ops::urls::UrlContext, records::Records, refusal::Refusal,
 };
 
 /// How long a node may take to say what it holds.
@@ -135,10 +135,11 @@ fn to_wire(
 pub async fn explain(
     records: &Records,
     nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     request: admin::ExplainRequest,
 ) -> Result<admin::ExplainResponse, Refusal> {
-    let id = crate::purge::ops::urls::resolve_one(records, nodes, caller, &request.id).await?;
+    let (id, resolved) = urls.resolve_one(caller, &request.id).await?;
     let named = parse::content("id", &id)?;
     let content = named.id();
     let (blocked, pinned) = {
@@ -160,7 +161,21 @@ pub async fn explain(
         admin::NodeHolding { node: name, region, holding, unanswered, pin }
     });
     let nodes = join_all(asked).await;
-    Ok(admin::ExplainResponse { id: named.to_string(), blocked, pinned, nodes })
+    let restriction = match resolved.as_ref().and_then(|it| it.vault.as_ref()) {
+        Some(vault) => {
+            records.store.in_time(records.store.restriction(vault)).await?.code().to_owned()
+        }
+        None => String::new(),
+    };
+    let resolved_by_host = resolved.is_some_and(|it| it.is_by_host);
+    Ok(admin::ExplainResponse {
+        id: named.to_string(),
+        blocked,
+        pinned,
+        nodes,
+        resolved_by_host,
+        restriction,
+    })
 }
 
 pub async fn status(

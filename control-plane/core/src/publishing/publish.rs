@@ -8,7 +8,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 use wcdn_proto::OriginName;
-use wcdn_store::publishing::pending::BeginAttemptOutcome;
+use wcdn_store::publishing::{budget::OWNER_BUDGET_PROBLEM, pending::BeginAttemptOutcome};
 use wcdn_walrus::{PublisherError, StoreOptions, Stored, StreamingBody};
 
 use super::{
@@ -84,6 +84,10 @@ impl PublishingLeader {
             {
                 BeginAttemptOutcome::Started => {}
                 BeginAttemptOutcome::OverBudget => return Err(PublishFailure::over_budget()),
+                BeginAttemptOutcome::OverOwnerBudget => {
+                    let problem = OWNER_BUDGET_PROBLEM.to_owned();
+                    return Err(PublishFailure { problem, ..PublishFailure::over_budget() });
+                }
                 BeginAttemptOutcome::Deleted => return Err(PublishFailure::file_deleted()),
             }
             // An earlier upload of the same bytes may have paid, too.

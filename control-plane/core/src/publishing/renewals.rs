@@ -7,7 +7,10 @@ use tokio::time::timeout;
 use wcdn_proto::BlobId;
 use wcdn_store::{
     now_ms,
-    publishing::expiry::{DueRenewal, PAGE_ROWS},
+    publishing::{
+        budget::OWNER_BUDGET_PROBLEM,
+        expiry::{DueRenewal, ExpiryPage, PAGE_ROWS},
+    },
 };
 
 use super::{PublishingLeader, request::PublishRequest};
@@ -44,7 +47,8 @@ impl PublishingLeader {
             let page = self.store().retry_forever("list renewals", read_page).await;
             let renewals = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
-            let renewing = |renewal| Box::pin(self.renew_blob(renewal, end_epoch > 0, next_epoch));
+            let renewing =
+                |renewal| Box::pin(self.renew_blob(&page, renewal, end_epoch > 0, next_epoch));
             stream::iter(renewals).for_each_concurrent(self.shared.config.at_once, renewing).await;
             last = page.last;
             if last.is_none() {
@@ -53,7 +57,13 @@ impl PublishingLeader {
         }
     }
 
-    async fn renew_blob(&self, renewal: DueRenewal, has_end: bool, next_epoch: u32) {
+    async fn renew_blob(
+        &self,
+        page: &ExpiryPage,
+        renewal: DueRenewal,
+        has_end: bool,
+        next_epoch: u32,
+    ) {
         let DueRenewal { blob, .. } = &renewal;
         // A concurrent upload of the same content stores it for at least as long.
         let Some(_claim) = self.try_claim_blobs(vec![*blob]) else { return };
@@ -67,7 +77,7 @@ impl PublishingLeader {
             return;
         };
         let spool_name = content.spool_name();
-        let upload = PublishRequest {
+        let mut upload = PublishRequest {
             blob: *blob,
             length: info.length,
             epochs: renewal_epochs(renewal.epochs),
@@ -77,7 +87,19 @@ impl PublishingLeader {
             attempts: 1,
             last_publisher: String::new(),
         };
-        match self.publish(&upload).await {
+        let mut other_payers = page.other_payers(&renewal, self.shared.config.epochs);
+        let published = loop {
+            // One owner's budget must not let another owner's file with the same bytes expire.
+            match (self.publish(&upload).await, other_payers.pop_last()) {
+                (Err(failure), Some((epochs, payer)))
+                    if failure.problem == OWNER_BUDGET_PROBLEM =>
+                {
+                    (upload.epochs, upload.payer) = (renewal_epochs(epochs), payer);
+                }
+                (result, _) => break result,
+            }
+        };
+        match published {
             Ok(certificate) => {
                 let files = self
                     .store()

@@ -1,11 +1,17 @@
-//! Scheduling of publishing jobs. Vaults take turns, and one whose files only wait for their batch is rarely read.
+//! Scheduling of publishing jobs. Owners take turns, as do each owner's vaults. A vault whose files only wait for their
+//! batch is rarely read.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-use tokio::time::{Instant, sleep, timeout_at};
+use parking_lot::Mutex;
+use tokio::{
+    sync::{Mutex as AsyncMutex, Notify},
+    time::{Instant, sleep, timeout_at},
+};
+use wcdn_daemon::fair::{Capacity, FairQueue, OwnerKey};
 use wcdn_store::{
     now_ms,
     publishing::{
@@ -37,15 +43,33 @@ const JOBS_PER_TURN: usize = 8;
 const MAX_IDLE_MS: u64 = 60_000;
 
 /// The scheduling state for one kind of backend.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct JobQueue {
-    /// The remaining jobs of the current turn.
-    jobs: VecDeque<PublishJob>,
-    /// The vaults that have not had their turn in the current round.
-    round: VecDeque<DueVault>,
+    work: Mutex<FairQueue<Work>>,
+    /// Held by the one worker that looks for a job.
+    rounds: AsyncMutex<Rounds>,
+    slot_freed: Notify,
+}
+
+#[derive(Debug)]
+enum Work {
+    /// Read a vault's uploads, and plan their jobs.
+    Plan(DueVault),
+    Run(Box<PublishJob>),
+}
+
+/// The state of the searches for vaults with due uploads.
+#[derive(Debug, Default)]
+struct Rounds {
+    started_at: Option<Instant>,
+    /// The IDs of the vaults that wait for their turn.
+    queued: BTreeSet<String>,
     /// Vaults whose uploads all wait for their batch, by ID, with the time at which to read them again.
     idle: BTreeMap<String, (DueVault, u64)>,
 }
+
+/// One of an owner's publishing slots, which is released on drop.
+pub(super) struct JobSlot<'a>(&'a JobQueue, OwnerKey);
 
 /// The result of one vault's turn.
 #[derive(Debug, PartialEq, Eq)]
@@ -57,53 +81,106 @@ enum Turn {
 }
 
 impl JobQueue {
-    /// Starts a round over the vaults that are not idle.
-    fn start_round(&mut self, vaults: Vec<DueVault>, now_ms: u64) {
-        let mut idle = std::mem::take(&mut self.idle);
-        for vault in vaults {
-            match idle.remove(&vault.id) {
-                Some((seen, until_ms)) if seen == vault && now_ms < until_ms => {
-                    self.idle.insert(vault.id, (seen, until_ms));
-                }
-                _ => self.round.push_back(vault),
-            }
+    pub(super) fn new(slots: Capacity) -> Self {
+        Self {
+            work: Mutex::new(FairQueue::new(slots)),
+            rounds: AsyncMutex::default(),
+            slot_freed: Notify::new(),
         }
+    }
+}
+
+impl Drop for JobSlot<'_> {
+    fn drop(&mut self) {
+        self.0.work.lock().finish(self.1);
+        self.0.slot_freed.notify_one();
+    }
+}
+
+impl Rounds {
+    /// Starts a round, and returns the vaults that are neither idle nor queued already.
+    fn start(&mut self, mut vaults: Vec<DueVault>, now_ms: u64) -> Vec<DueVault> {
+        let mut idle = std::mem::take(&mut self.idle);
+        vaults.retain(|vault| match idle.remove(&vault.id) {
+            Some((seen, until_ms)) if seen == *vault && now_ms < until_ms => {
+                self.idle.insert(vault.id.clone(), (seen, until_ms));
+                false
+            }
+            _ => self.queued.insert(vault.id.clone()),
+        });
+        vaults
     }
 }
 
 impl PublishingLeader {
     /// Returns the next job. One worker looks for jobs while the others wait on the queue's lock.
-    pub(super) async fn next_job(&self, kind: BackendKind) -> (PublishJob, BlobClaim<'_>) {
-        let mut queue = self.queues[kind as usize].lock().await;
-        let mut round_started_at = None;
+    pub(super) async fn next_job(
+        &self,
+        kind: BackendKind,
+    ) -> (PublishJob, JobSlot<'_>, BlobClaim<'_>) {
+        let queue = &self.queues[kind as usize];
+        let mut rounds = queue.rounds.lock().await;
+        // Queued jobs must not hide an owner whose uploads arrived later.
+        let mut has_searched = rounds.started_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL);
+        if has_searched {
+            self.start_round(kind, &mut rounds).await;
+        }
         loop {
-            while let Some(job) = queue.jobs.pop_front() {
-                if self.is_backing_off(&job) {
-                    // The vault's next turn postpones its uploads to this endpoint at once.
-                    queue.jobs.clear();
-                    break;
-                }
-                // Skip a blob that is being renewed; a later round picks it up.
-                if let Some(claim) = self.try_claim_blobs(job.lock_keys()) {
-                    return (job, claim);
-                }
-            }
-            if let Some(vault) = queue.round.pop_front() {
-                match self.take_turn(kind, &vault).await {
-                    Turn::Jobs(jobs) => queue.jobs = jobs.into(),
-                    Turn::IdleUntil(until_ms) => {
-                        queue.idle.insert(vault.id.clone(), (vault, until_ms));
+            let next = queue.work.lock().start_next();
+            let Some((owner, work)) = next else {
+                if let Some(started_at) = rounds.started_at.filter(|_| has_searched) {
+                    tokio::select! {
+                        () = self.wait_for_uploads(kind, started_at) => {}
+                        () = queue.slot_freed.notified() => {}
                     }
                 }
+                has_searched = true;
+                self.start_round(kind, &mut rounds).await;
                 continue;
+            };
+            let job = match work {
+                Work::Run(job) => Some(*job),
+                Work::Plan(vault) => self.queue_jobs(kind, &mut rounds, vault).await,
+            };
+            // A later turn picks up a blob that is being renewed, and postpones those whose endpoint is backing off.
+            if let Some(job) = job.filter(|job| !self.is_backing_off(job))
+                && let Some(claim) = self.try_claim_blobs(job.lock_keys())
+            {
+                return (job, JobSlot(queue, owner), claim);
             }
-            if let Some(started_at) = round_started_at {
-                self.wait_for_uploads(kind, started_at).await;
-            }
-            round_started_at = Some(Instant::now());
-            let vaults = || self.store().due_vaults(kind, now_ms());
-            queue.start_round(self.store().retry_forever("due vaults", vaults).await, now_ms());
+            queue.work.lock().finish(owner);
         }
+    }
+
+    /// Queues a turn for each vault that has due uploads.
+    async fn start_round(&self, kind: BackendKind, rounds: &mut Rounds) {
+        rounds.started_at = Some(Instant::now());
+        let due = || self.store().due_vaults(kind, now_ms());
+        let due = self.store().retry_forever("due vaults", due).await;
+        let mut work = self.queues[kind as usize].work.lock();
+        for vault in rounds.start(due, now_ms()) {
+            work.push(vault.owner, Work::Plan(vault));
+        }
+    }
+
+    /// Runs a vault's turn. Returns its first job, and queues the others.
+    async fn queue_jobs(
+        &self,
+        kind: BackendKind,
+        rounds: &mut Rounds,
+        vault: DueVault,
+    ) -> Option<PublishJob> {
+        rounds.queued.remove(&vault.id);
+        let mut jobs = match self.take_turn(kind, &vault).await {
+            Turn::Jobs(jobs) => jobs.into_iter(),
+            Turn::IdleUntil(until_ms) => {
+                rounds.idle.insert(vault.id.clone(), (vault, until_ms));
+                return None;
+            }
+        };
+        let (first, mut work) = (jobs.next(), self.queues[kind as usize].work.lock());
+        jobs.rev().for_each(|job| work.push_front(vault.owner, Work::Run(job.into())));
+        first
     }
 
     /// Waits for a notification or the next poll, after a round that found no job.
@@ -178,7 +255,13 @@ mod tests {
     use crate::publishing::plan::tests::{BATCHING, blob};
 
     fn vault(id: &str, batch_delay_s: u64) -> DueVault {
-        DueVault { id: id.to_owned(), last_due_at_ms: 0, batch_delay_s, may_use_tusky: false }
+        DueVault {
+            id: id.to_owned(),
+            owner: OwnerKey::NONE,
+            last_due_at_ms: 0,
+            batch_delay_s,
+            may_use_tusky: false,
+        }
     }
 
     fn small(count: u32) -> Vec<PendingBlob> {
@@ -230,13 +313,14 @@ mod tests {
 
     #[test]
     fn an_idle_vault_is_skipped_until_it_changes_or_its_time_comes() {
-        let mut queue = JobQueue::default();
+        let mut queue = Rounds::default();
         for (id, until_ms) in [("idle", 10), ("due", 9), ("changed", 10), ("gone", 10)] {
             queue.idle.insert(id.to_owned(), (vault(id, 60), until_ms));
         }
         let changed = DueVault { last_due_at_ms: 8, ..vault("changed", 60) };
-        queue.start_round(vec![vault("idle", 60), vault("due", 60), changed, vault("new", 0)], 9);
-        let round: Vec<_> = queue.round.iter().map(|vault| vault.id.as_str()).collect();
+        let round =
+            queue.start(vec![vault("idle", 60), vault("due", 60), changed, vault("new", 0)], 9);
+        let round: Vec<_> = round.iter().map(|vault| vault.id.as_str()).collect();
         assert_eq!(round, ["due", "changed", "new"]);
         assert_eq!(Vec::from_iter(queue.idle.keys()), ["idle"]);
     }

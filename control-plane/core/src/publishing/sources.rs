@@ -5,8 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use http::HeaderName;
 use rand::seq::SliceRandom as _;
 use tokio::time::Instant;
+use wcdn_proto::billing::INTERNAL_READ_HEADER;
 use wcdn_store::origins::model::target::{Kind, Target};
 use wcdn_walrus::{Aggregator, HttpClient};
 
@@ -21,8 +23,10 @@ const MAX_EDGE_SOURCES: usize = 2;
 /// Number of aggregators tried when downloading a stored blob.
 const MAX_AGGREGATOR_SOURCES: usize = 3;
 
-/// Picks live edges of different regions. `http` must be allowed to reach private addresses.
+/// Picks live edges of different regions. `http` must be allowed to reach private addresses. The edges bill these
+/// reads to no tenant.
 pub(crate) fn pick_edges(nodes: &Nodes, http: &HttpClient) -> Vec<Aggregator> {
+    let token = &nodes.internal_read_token;
     let mut nodes = nodes.tracker.lock().nodes(Instant::now());
     nodes.shuffle(&mut rand::rng());
     let mut regions = BTreeSet::new();
@@ -30,7 +34,10 @@ pub(crate) fn pick_edges(nodes: &Nodes, http: &HttpClient) -> Vec<Aggregator> {
     live.filter_map(|node| Some((&node.who.region, node.who.edge_url.parse().ok()?)))
         .filter(|(region, _)| regions.insert(*region))
         .take(MAX_EDGE_SOURCES)
-        .map(|(_, url)| Aggregator::new(http.clone(), url))
+        .map(|(_, url)| {
+            Aggregator::new(http.clone(), url)
+                .with_secret_header(HeaderName::from_static(INTERNAL_READ_HEADER), token.clone())
+        })
         .collect()
 }
 

@@ -5,7 +5,7 @@ pub mod bulk;
 pub mod hooks;
 pub mod purge;
 pub mod receipts;
-pub(crate) mod urls;
+pub mod urls;
 
 use std::sync::Arc;
 
@@ -20,37 +20,47 @@ use wcdn_store::{
 };
 
 pub use self::purge::{purge, selector_from_fields};
-use crate::{
-    auth::Caller, fleet::Nodes, ops::parse, records::Records, refusal::Refusal,
-    walrus_sites::WalrusSites,
-};
+use self::urls::UrlContext;
+use super::block_matching::BlockMatcher;
+use crate::{auth::Caller, ops::parse, records::Records, refusal::Refusal};
+
+const MAX_LISTED_OWNERS: usize = 100;
 
 pub async fn block(
     records: &Records,
-    nodes: &Nodes,
-    walrus_sites: &WalrusSites,
+    urls: &UrlContext,
+    matcher: &BlockMatcher,
     caller: &Caller,
     mut request: admin::BlockRequest,
 ) -> Result<admin::BlockResponse, Refusal> {
-    urls::walrus_site::resolve_all(records, walrus_sites, caller, &mut request.ids).await?;
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    let url_owners = urls.replace_all(caller, &mut request.ids).await?;
     let ids = parse::blocked(&request.ids)?;
     let reason: Arc<str> = parse::text("reason", request.reason)?.into();
     let token = parse::token(request.idempotency_token)?;
-    let ids = ids.into_iter().map(|id| (id, Arc::clone(&reason))).collect();
-    let change = append(records, Action::block(ids), caller, token).await?;
-    Ok(admin::BlockResponse { change: Some(change) })
+    let blocks = ids.iter().map(|id| (id.clone(), Arc::clone(&reason))).collect();
+    let change = append(records, Action::block(blocks), caller, token).await?;
+    Box::pin(matcher.match_now(&ids, &reason)).await;
+    // The block is committed, so a failed lookup must not fail the call.
+    let owners = records.store.in_time(records.store.owners_of_content(&ids)).await;
+    let owners = owners
+        .inspect_err(|error| tracing::warn!(%error, "cannot list the owners of blocked content"));
+    let others = owners
+        .into_iter()
+        .flatten()
+        .filter(|owner| !owner.is_empty() && !url_owners.contains(owner));
+    Ok(admin::BlockResponse {
+        change: Some(change),
+        other_owners: others.take(MAX_LISTED_OWNERS).collect(),
+    })
 }
 
 pub async fn unblock(
     records: &Records,
-    nodes: &Nodes,
-    walrus_sites: &WalrusSites,
+    urls: &UrlContext,
     caller: &Caller,
     mut request: admin::UnblockRequest,
 ) -> Result<admin::UnblockResponse, Refusal> {
-    urls::walrus_site::resolve_all(records, walrus_sites, caller, &mut request.ids).await?;
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    urls.replace_all(caller, &mut request.ids).await?;
     let ids = parse::blocked(&request.ids)?;
     let token = parse::token(request.idempotency_token)?;
     let change = append(records, Action::Unblock(ids), caller, token).await?;
@@ -59,11 +69,11 @@ pub async fn unblock(
 
 pub async fn pin(
     records: &Records,
-    nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     mut request: admin::PinRequest,
 ) -> Result<admin::PinResponse, Refusal> {
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    urls.replace_all(caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let note = parse::text("note", request.note)?;
     let token = parse::token(request.idempotency_token)?;
@@ -73,11 +83,11 @@ pub async fn pin(
 
 pub async fn unpin(
     records: &Records,
-    nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     mut request: admin::UnpinRequest,
 ) -> Result<admin::UnpinResponse, Refusal> {
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    urls.replace_all(caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let token = parse::token(request.idempotency_token)?;
     let change = append(records, Action::Unpin(ids), caller, token).await?;

@@ -28,6 +28,11 @@ impl Refusal {
             Self::KeyRotated { key } => {
                 format!("the API key {key:?} was rotated and this secret is no longer valid; use the new secret")
             }
+            Self::TooManyConnections => {
+                "this IP address has too many open connections (limits.max_connections_per_client); lower the client's \
+                 concurrency, and try again"
+                    .into()
+            }
             Self::TooManyFailures { wait } => format!(
                 "too many invalid API keys were sent from this IP address; try again in {} s",
                 wait.as_secs().max(1)
@@ -164,7 +169,7 @@ impl Refusal {
                 format!("site {site:?} does not exist, or this API key cannot access it; `wcdn sites` lists your sites")
             }
             Self::SiteNameTaken { name } => {
-                format!("the site name {name:?} is in use or reserved for another owner; choose another name")
+                format!("the site name {name:?} is in use or reserved; choose another name")
             }
             Self::NoDeploy { deploy } => {
                 format!("deploy {deploy:?} does not exist; `wcdn deployments SITE` lists the retained deploys")
@@ -209,7 +214,7 @@ impl Refusal {
                  or have an operator run `wcdn vaults release`"
             ),
             Self::NameNotReserved { name } => {
-                format!("the vault name {name:?} is not reserved; `wcdn vaults reserved` lists the reserved names")
+                format!("the name {name:?} is not reserved; `wcdn vaults reserved` and `wcdn sites reserved` list the reserved names")
             }
             Self::TooManyReserved { most } => format!(
                 "this tenant has reached the limit of {most} reserved vault names; reuse one of the tenant's \

@@ -74,6 +74,7 @@ impl From<SiteRefused> for Refusal {
         match refused {
             SiteRefused::NameTaken(name) => Self::SiteNameTaken { name },
             SiteRefused::Vault(refused) => refused.into(),
+            SiteRefused::Quota(refused) => refused.into(),
             SiteRefused::NoSite(site) => Self::NoSite { site },
             SiteRefused::NoDeploy(deploy) => Self::NoDeploy { deploy },
             SiteRefused::Conflict { live } => Self::DeployConflict { live },

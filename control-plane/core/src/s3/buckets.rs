@@ -50,7 +50,8 @@ pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
     let query = VaultQuery { scope, text: String::new(), owner: String::new(), tag: String::new() };
     let (mut buckets, mut after) = (Vec::new(), String::new());
     loop {
-        let vaults = store.in_time(store.list_vaults(&query, &after, BATCH_SIZE)).await?;
+        let vaults = store.in_time(store.list_vaults(&query, &after, BATCH_SIZE));
+        let vaults = store.in_turn(caller.owner_key(), vaults).await?;
         buckets.extend(vaults.iter().map(|vault| Bucket {
             name: bucket_name(&vault.name, &vault.id),
             created_at_ms: vault.created_at_ms,
@@ -135,7 +136,7 @@ async fn lookup(s3: &S3Api, bucket: &str) -> S3Result<Option<Vault>> {
         return Ok(None);
     }
     // An alias never matches a name, so that nobody can take over an alias by naming a vault after it.
-    let (store, id) = (&s3.records.store, parse_alias(bucket));
+    let (store, id) = (&s3.records.store, VaultId::from_bucket_alias(bucket));
     Ok(store.in_time(store.vault(id.as_ref().map_or(bucket, VaultId::as_str))).await?)
 }
 
@@ -163,10 +164,6 @@ fn bucket_name(name: &str, id: &VaultId) -> String {
     if check_name(name).is_ok() { name.to_owned() } else { id.as_str().replacen('_', "-", 1) }
 }
 
-fn parse_alias(bucket: &str) -> Option<VaultId> {
-    format!("vlt_{}", bucket.strip_prefix("vlt-")?).parse().ok()
-}
-
 /// Applies S3's naming rules, and returns the one that the name breaks.
 fn check_name(name: &str) -> Result<(), &'static str> {
     let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
@@ -180,7 +177,7 @@ fn check_name(name: &str) -> Result<(), &'static str> {
         Err("must have a letter or digit at each end, and on both sides of each dot")
     } else if name.parse::<Ipv4Addr>().is_ok() {
         Err("must not be an IP address")
-    } else if parse_alias(name).is_some() {
+    } else if VaultId::from_bucket_alias(name).is_some() {
         Err("must not look like the alias of a vault ID")
     } else {
         Ok(())
@@ -195,7 +192,7 @@ mod tests {
     fn vaults_whose_names_break_the_rules_are_listed_by_alias() {
         let id = VaultId::new(1);
         let alias = bucket_name("My Photos", &id);
-        assert_eq!(parse_alias(&alias), Some(id.clone()));
+        assert_eq!(VaultId::from_bucket_alias(&alias), Some(id.clone()));
         for name in ["abc", "1.2.3", "a-b.c--d", "vlt-photos", &"a".repeat(63)] {
             assert_eq!(bucket_name(name, &id), name);
         }

@@ -113,7 +113,7 @@ pub async fn list(
     }
     let store = &s3.records.store;
     let list = store.list_multipart_uploads(&vault.id, required_api_key(caller), query);
-    Ok(store.in_time(list).await?)
+    Ok(store.in_turn(vault.owner_key(), store.in_time(list)).await?)
 }
 
 impl From<MultipartRefused> for S3Error {
@@ -124,6 +124,9 @@ impl From<MultipartRefused> for S3Error {
             ),
             MultipartRefused::Completing => S3Code::OperationAborted
                 .error("the multipart upload is being completed, and cannot be changed meanwhile"),
+            MultipartRefused::OverQuota => S3Code::QuotaExceeded.error(
+                "the part would exceed the storage quota of the bucket or the API key; delete objects, or abort unused multipart uploads",
+            ),
             MultipartRefused::NoSpace => S3Code::SlowDown.error(
                 "the upload spool, or this API key's share of it, is full; retry later, or abort unused multipart uploads",
             ),

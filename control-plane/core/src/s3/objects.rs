@@ -9,9 +9,10 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use futures_util::{
-    StreamExt as _,
+    StreamExt as _, TryStreamExt as _,
     stream::{self, BoxStream},
 };
+use wcdn_proto::pb::edge::v1::Restriction;
 use wcdn_store::{
     s3::model::{ListQuery, Object, ObjectKey, ObjectPage, ObjectRefused, WriteConditions},
     vaults::model::Vault,
@@ -34,6 +35,34 @@ use crate::{auth::Caller, refusal::Refusal};
 pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
     let (store, key) = (&s3.records.store, ObjectKey::parse(key).map_err(|_| not_found())?);
     store.in_time(store.find_object(&vault.id, &key)).await?.ok_or_else(not_found)
+}
+
+/// Rejects a request for a suspended vault's objects. A traffic cap stops only downloads, so that uploads and copies work.
+pub async fn check_restriction(s3: &S3Api, vault: &Vault, is_download: bool) -> S3Result<()> {
+    let restriction = s3.records.store.in_time(s3.records.store.restriction(vault)).await?;
+    let code = match restriction {
+        Restriction::Suspended => S3Code::Suspended,
+        Restriction::OwnerTrafficCap if is_download => S3Code::OwnerTrafficCap,
+        Restriction::SiteTrafficCap if is_download => S3Code::SiteTrafficCap,
+        Restriction::VaultTrafficCap if is_download => S3Code::VaultTrafficCap,
+        _ => return Ok(()),
+    };
+    Err(code.error(restriction.message()))
+}
+
+/// Like [`read`], and bills the request and its bytes to the vault.
+pub async fn serve(
+    s3: &S3Api,
+    vault: &Vault,
+    object: &Object,
+    range: Range<u64>,
+) -> S3Result<BoxStream<'static, S3Result<Bytes>>> {
+    let (chunks, store, vault) =
+        (read(s3, object, range).await?, s3.records.store.clone(), vault.clone());
+    store.count_served_traffic(&vault, 1, 0);
+    Ok(chunks
+        .inspect_ok(move |chunk| store.count_served_traffic(&vault, 0, chunk.len() as u64))
+        .boxed())
 }
 
 /// Streams a range of an object. The stream ends with an error if its bytes turn out to be wrong.
@@ -62,7 +91,10 @@ pub async fn read(
 
 /// Returns one page of a listing.
 pub async fn list(s3: &S3Api, vault: &Vault, query: &ListQuery) -> S3Result<ObjectPage> {
-    Ok(s3.records.store.in_time(s3.records.store.list_objects(&vault.id, query)).await?)
+    let store = &s3.records.store;
+    Ok(store
+        .in_turn(vault.owner_key(), store.in_time(store.list_objects(&vault.id, query)))
+        .await?)
 }
 
 /// Deletes objects, and returns one result for each. Deleting a missing object succeeds.

@@ -56,7 +56,13 @@ macro_rules! handlers {
                 services: &'a super::Services,
                 caller: &'a crate::auth::Caller,
             ) -> futures_util::future::BoxFuture<'a, Result<Self::Response, crate::refusal::Refusal>> {
-                Box::pin(async move { $($function)::+($(&services.$field,)+ caller, self)$(.$await)? })
+                let work = Box::pin(async move {
+                    $($function)::+($(&services.$field,)+ caller, self)$(.$await)?
+                });
+                match Operation::$name.is_tenant_read() {
+                    true => services.records.store.in_turn(caller.owner_key(), work),
+                    false => work,
+                }
             }
         })*
 

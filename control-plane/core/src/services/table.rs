@@ -17,23 +17,23 @@ use crate::{
     s3::credentials,
     signed_urls, sites,
     sites::ops::deploys,
-    uploads, vaults,
+    tenants, uploads, vaults,
     vaults::ops::reserved_names,
     walrus_sites, webhooks,
 };
 
 handlers! {
     // AdminService
-    Purge                   => purge::ops::purge(records, nodes, walrus_sites).await;
-    Block                   => purge::ops::block(records, nodes, walrus_sites).await;
-    Unblock                 => purge::ops::unblock(records, nodes, walrus_sites).await;
-    ImportBlocks            => blocks::import(records, nodes).await;
+    Purge                   => purge::ops::purge(records, urls).await;
+    Block                   => purge::ops::block(records, urls, block_matcher).await;
+    Unblock                 => purge::ops::unblock(records, urls).await;
+    ImportBlocks            => blocks::import(records, urls).await;
     ListBlocks              => blocks::list(records).await;
-    Pin                     => purge::ops::pin(records, nodes).await;
-    Unpin                   => purge::ops::unpin(records, nodes).await;
+    Pin                     => purge::ops::pin(records, urls).await;
+    Unpin                   => purge::ops::unpin(records, urls).await;
     ListPins                => pins::list(records, nodes).await;
-    WatchPins               => pins::watch(records, nodes, streams).await as stream;
-    Preload                 => preloads::begin(records, nodes).await;
+    WatchPins               => pins::watch(records, nodes, streams, urls).await as stream;
+    Preload                 => preloads::begin(records, nodes, urls).await;
     WatchPreload            => preloads::watch(nodes, streams) as stream;
     Barrier                 => purge::ops::barrier(records).await;
     GetReceipt              => receipts::get(records, nodes).await;
@@ -47,7 +47,7 @@ handlers! {
     ProbeOrigins            => health::probe(records, health, streams) as stream;
     RefreshOrigins          => origins::ops::refresh(health).await;
     TailEvents              => log::ops::tail(records, streams).await as stream;
-    Explain                 => fleet::ops::explain(records, nodes).await;
+    Explain                 => fleet::ops::explain(records, nodes, urls).await;
     GetStatus               => fleet::ops::status(records, nodes, committees).await;
 
     // AlertService
@@ -93,7 +93,7 @@ handlers! {
     TrashFiles              => files::ops::trash(records).await;
     RestoreFiles            => files::ops::restore(records).await;
     RetryUploads            => publishing::ops::requeue_retained_uploads(records).await;
-    DeleteFiles             => files::ops::delete(records).await;
+    DeleteFiles             => files::ops::delete(records, file_view).await;
     WatchFile               => files::ops::watch_file_status(records, file_view, streams).await as stream;
 
     // ImportService
@@ -137,7 +137,7 @@ handlers! {
     RotateLinkKey           => signed_urls::ops::rotate_signing_key(records).await;
 
     // SiteService
-    CreateSite              => sites::ops::create(records, sites).await;
+    CreateSite              => sites::ops::create(records, sites, domains).await;
     GetSite                 => sites::ops::get(records, sites).await;
     ListSites               => sites::ops::list(records, sites).await;
     DeleteSite              => sites::ops::delete(records, sites).await;
@@ -147,6 +147,13 @@ handlers! {
     PublishDeploy           => deploys::publish(records, sites).await;
     RollBackSite            => deploys::roll_back(records, sites).await;
     DeleteDeploy            => deploys::delete(records, sites).await;
+
+    // TenantService
+    Suspend                 => tenants::ops::suspend(urls).await;
+    Resume                  => tenants::ops::resume(urls).await;
+    SetLimits               => tenants::ops::set_limits(urls, storing).await;
+    GetUsageSummary         => tenants::ops::usage::summary(records, committees, storing, encoding).await;
+    ReserveSiteName         => sites::ops::reserve_name(records).await;
 
     // VaultService
     CreateVault             => vaults::ops::create_with_backend(records, tusky).await;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     pb::edge::v1 as edge,
     site::{self, MAX_ROUTE_NAMES},
@@ -43,13 +44,17 @@ pub(crate) async fn lookup_host(
 }
 
 /// Resolves a custom domain, `SITE` or `DEPLOY--SITE` to the deploy that it serves.
-async fn resolve_host(store: &Store, host: &str) -> Result<Option<edge::NamedVault>, StoreError> {
+pub(crate) async fn resolve_host(
+    store: &Store,
+    host: &str,
+) -> Result<Option<edge::NamedVault>, StoreError> {
     let Some((deploy, name)) = host.split_once("--").filter(|_| !host.contains('.')) else {
         return Ok(store.live_routes(Some(&[site::lookup_name(host)])).await?.into_values().next());
     };
     let Some(site) = store.site(name).await? else { return Ok(None) };
     let published = store.deploy(&site, deploy).await?.filter(|deploy| deploy.is_published);
-    Ok(published.map(|deploy| site.deploy_settings(&deploy.id)))
+    let restriction = store.restriction(&site.vault).await?;
+    Ok(published.map(|deploy| site.deploy_settings(&deploy.id).restricted(restriction)))
 }
 
 /// Returns the routes that every edge holds, or the requested ones among them.
@@ -61,7 +66,9 @@ pub async fn list_routes(
     walrus_sites: &WalrusSites,
     request: edge::ListRoutesRequest,
 ) -> Result<edge::ListRoutesResponse, Refusal> {
-    let (store, names) = (&records.store, request.names);
+    let names = request.names;
+    // A complete list is too slow for the connections that serve lookups.
+    let store = if names.is_empty() { records.store.clone() } else { records.store.for_edges() };
     if names.len() > MAX_ROUTE_NAMES || names.iter().any(|name| name.contains('\0')) {
         let problem = format!("must contain at most {MAX_ROUTE_NAMES} valid lookup names");
         return Err(Refusal::invalid("names", problem));
@@ -89,12 +96,16 @@ pub async fn get_manifest(
     if id.len() > 64 || id.contains('\0') {
         return Err(unknown());
     }
+    let store = &records.store;
     let load = || async {
         if id.starts_with(MANIFEST_ID_PREFIX) {
-            let found = records.store.in_time(records.store.walrus_site_manifest(&id)).await?;
+            let read = store.in_time(store.walrus_site_manifest(&id));
+            let found = store.in_turn(OwnerKey::NONE, read).await?;
             return Ok(manifest_pages(found.ok_or_else(unknown)?).into());
         }
-        let found = records.store.in_time(records.store.manifest(&id)).await?;
+        // The inverted key is a second queue, so that edges do not wait behind the owner's own requests.
+        let owner = OwnerKey(!store.in_time(store.for_edges().manifest_owner(&id)).await?.0);
+        let found = store.in_turn(owner, store.in_time(store.manifest(&id))).await?;
         let Manifest { redirects, headers, files } = found.ok_or_else(unknown)?;
         let rules = edge::GetManifestResponse {
             redirects: redirects.into(),

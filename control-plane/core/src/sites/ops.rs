@@ -16,6 +16,7 @@ use wcdn_store::{
 use super::SiteHosting;
 use crate::{
     auth::Caller,
+    domains::DomainManager,
     ops::page::PageBuilder,
     records::Records,
     refusal::Refusal,
@@ -42,11 +43,15 @@ pub async fn find(records: &Records, caller: &Caller, name: &str) -> Result<Site
 pub async fn create(
     records: &Records,
     sites: &SiteHosting,
+    domains: &DomainManager,
     caller: &Caller,
     request: admin::CreateSiteRequest,
 ) -> Result<admin::CreateSiteResponse, Refusal> {
     let (name, now, author) = (request.name, now_ms(), caller.author());
     check_name(&name)?;
+    if domains.collides_with_own_host(&name) {
+        return Err(Refusal::SiteNameTaken { name });
+    }
     let mut vault = Vault {
         id: VaultId::new(now),
         name: format!("site-{name}"),
@@ -125,6 +130,22 @@ pub async fn delete(
         );
     }
     Ok(admin::DeleteSiteResponse { change })
+}
+
+pub async fn reserve_name(
+    records: &Records,
+    caller: &Caller,
+    request: admin::ReserveSiteNameRequest,
+) -> Result<admin::ReserveSiteNameResponse, Refusal> {
+    let admin::ReserveSiteNameRequest { name, mut owner } = request;
+    check_name(&name)?;
+    if !owner.is_empty() {
+        owner = vaults::ops::resolve_owner(caller, owner)?;
+    }
+    match records.store.reserve_site_name(&name, &owner, &caller.author()).await? {
+        true => Ok(admin::ReserveSiteNameResponse {}),
+        false => Err(Refusal::SiteNameTaken { name }),
+    }
 }
 
 fn to_wire(sites: &SiteHosting, site: &Site) -> admin::Site {

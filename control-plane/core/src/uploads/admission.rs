@@ -74,10 +74,12 @@ impl UploadPipeline {
         hash_task: Option<HashTask>,
     ) -> Result<NewVersion, Refusal> {
         self.check_size_limits(&spec.vault, spec.max_file, length)?;
-        self.check_owner_spool_limit(&spec.vault, length).await?;
+
         let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
-        let identity =
-            Box::pin(self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task));
+        let identity = Box::pin(async {
+            let _turn = self.0.hashing_slots.acquire(spec.vault.owner_key()).await;
+            self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task).await
+        });
         let ((), hashes) = tokio::try_join!(self.scan_for_viruses(name), identity)?;
         Ok(spec.to_version(name, length, media_type, hashes))
     }

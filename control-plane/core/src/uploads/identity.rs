@@ -32,6 +32,8 @@ pub struct ContentHasher {
     encoding: Encoding,
     cores: u32,
     threads: Arc<Semaphore>,
+    /// One more thread for small files, because a large file can take all others.
+    spare_thread: Arc<Semaphore>,
     /// Separate disk budgets for complete files and for files still arriving, whose duration the client controls.
     disk: DiskBudget,
     early_disk: DiskBudget,
@@ -69,7 +71,19 @@ impl ContentHasher {
         let cores = u32::try_from(cores).unwrap_or(u32::MAX);
         let threads = Arc::new(Semaphore::new(usize::try_from(cores).unwrap_or(1)));
         let [disk, early_disk] = [(); 2].map(|()| DiskBudget::new(config.max_file.bytes()));
-        Self { encoding, cores, threads, disk, early_disk }
+        Self {
+            encoding,
+            cores,
+            threads,
+            spare_thread: Arc::new(Semaphore::new(1)),
+            disk,
+            early_disk,
+        }
+    }
+
+    /// Returns the number of files that are hashed at the same time.
+    pub(super) fn thread_count(&self) -> usize {
+        self.cores as usize
     }
 
     /// Computes the identity of the spooled file `name`, which has `length` bytes.
@@ -120,7 +134,11 @@ impl ContentHasher {
         name: &str,
         length: u64,
     ) -> Result<ContentHashes, Refusal> {
-        let _thread = self.acquire_thread(length).await;
+        let _thread = tokio::select! {
+            biased;
+            thread = self.acquire_thread(length) => thread,
+            Ok(spare) = Arc::clone(&self.spare_thread).acquire_owned() => spare,
+        };
         let (mut chunks, mut offset) = (Vec::new(), 0);
         while offset < length {
             let remaining = usize::try_from(length - offset).unwrap_or(usize::MAX);

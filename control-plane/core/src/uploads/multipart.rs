@@ -5,10 +5,7 @@ use futures_util::{Stream, StreamExt as _};
 use tokio::time::timeout;
 use wcdn_store::{now_ms, s3::multipart::PartLimits};
 
-use super::{
-    UploadPipeline, resumable::SPOOL_RESERVATION_TTL_MS, spool::SpoolError,
-    spool_writer::SpoolWriter,
-};
+use super::{UploadPipeline, spool::SpoolError, spool_writer::SpoolWriter};
 
 impl UploadPipeline {
     /// Returns the space available to the parts of an object that may have `max_upload_bytes`.
@@ -20,7 +17,7 @@ impl UploadPipeline {
             free_bytes: self.0.spool.free_bytes().await?,
             max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
             max_upload_bytes,
-            idle_cutoff_ms: self.next_expiry_ms().saturating_sub(SPOOL_RESERVATION_TTL_MS),
+            idle_cutoff_ms: self.idle_cutoff_ms(),
         })
     }
 

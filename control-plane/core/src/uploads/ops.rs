@@ -51,7 +51,14 @@ pub async fn ingest(
     spec: &UploadSpec,
     bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
-    let result = intake.ingest(spec, bytes).await;
+    audit_refusal(records, spec, intake.ingest(spec, bytes).await)
+}
+
+fn audit_refusal<T>(
+    records: &Records,
+    spec: &UploadSpec,
+    result: Result<T, Refusal>,
+) -> Result<T, Refusal> {
     result.inspect_err(|refusal| {
         note_refused(
             records,
@@ -272,9 +279,9 @@ async fn receive_resumable(
             head::check_fits_quota(vault, description.size)?;
             let (length, metadata, kind) =
                 (description.size, String::new(), UploadConcatRole::Whole);
-            let key = key.to_owned();
+            let (key, owner) = (key.to_owned(), vault.settings.owner.clone());
             let new_upload =
-                NewUpload { id, key, head: description, metadata, length, kind, max_file };
+                NewUpload { id, key, owner, head: description, metadata, length, kind, max_file };
             intake.create_resumable(new_upload).await?.ok_or(Refusal::UploadBusy)?
         }
     };

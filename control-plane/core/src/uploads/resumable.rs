@@ -30,6 +30,8 @@ pub struct NewUpload {
     pub id: String,
     /// ID of the API key that creates the upload.
     pub key: String,
+    /// The owner whose share of the spool it uses.
+    pub owner: String,
     pub head: admin::UploadHead,
     /// The metadata as it appeared in the request header.
     pub metadata: String,
@@ -68,9 +70,6 @@ pub struct UploadWriter {
 /// Interval between progress checkpoints. Each one also renews the write lease.
 const LEASE_RENEW_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How long spool space stays reserved for an idle upload. Longer than a client needs to reconnect.
-pub(super) const SPOOL_RESERVATION_TTL_MS: u64 = 10 * 60 * 1_000;
-
 impl UploadPipeline {
     /// Creates an upload. Returns `None` if the ID already exists.
     ///
@@ -80,11 +79,14 @@ impl UploadPipeline {
         &self,
         new_upload: NewUpload,
     ) -> Result<Option<UploadWriter>, Refusal> {
-        let NewUpload { id, key, head, metadata, length, kind, max_file } = new_upload;
+        let NewUpload { id, key, owner, head, metadata, length, kind, max_file } = new_upload;
         self.check_file_size(max_file, length.unwrap_or(0))?;
+        let size = length.unwrap_or(self.size_limit(max_file));
+        let _share = self.reserve_spool(&owner, size, None).await?;
         let upload = Upload {
             id,
             key,
+            owner,
             head,
             metadata,
             length,
@@ -98,7 +100,7 @@ impl UploadPipeline {
             free_bytes: self.0.spool.free_bytes().await?,
             max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
             max_upload_bytes: self.size_limit(max_file),
-            idle_cutoff_ms: upload.expires_at_ms.saturating_sub(SPOOL_RESERVATION_TTL_MS),
+            idle_cutoff_ms: self.idle_cutoff_ms(),
         };
         match self.0.store.add_upload(&upload, Some(space)).await? {
             CreateUploadOutcome::Created(lease) => {
@@ -114,6 +116,12 @@ impl UploadPipeline {
     /// # Errors
     /// [`Refusal::UploadBusy`] if another live writer holds the lease.
     pub async fn resume_upload(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
+        let lapsed =
+            self.0.store.lapsed_reservation(id, self.idle_cutoff_ms(), self.size_limit(max_file));
+        let _share = match self.0.store.in_time(lapsed).await? {
+            Some((owner, bytes)) => Some(self.reserve_spool(&owner, bytes, Some(id)).await?),
+            None => None,
+        };
         let acquire = self.0.store.acquire_upload_lease(id, self.next_expiry_ms());
         let (lease, upload) = acquire.await?.ok_or(Refusal::UploadBusy)?;
         let mut writer = self.open_writer(lease, upload, max_file).await?;
@@ -222,7 +230,7 @@ impl UploadWriter {
         part: PartParams,
         mut bytes: UploadStream<'_>,
     ) -> Result<(), Refusal> {
-        let _permit = self.intake.acquire_upload_permit()?;
+        let _permit = self.intake.acquire_upload_permit(&self.upload.owner)?;
         let PartParams { offset, length, is_last, mut checksum } = part;
         if offset != self.upload.received {
             return Err(Refusal::UploadOffset { offset: self.upload.received });

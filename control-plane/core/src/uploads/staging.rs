@@ -7,6 +7,7 @@ use std::{io, pin::pin};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt as _, stream};
+use wcdn_ipfs::Cid;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::files::model::NewVersion;
 
@@ -15,13 +16,14 @@ use super::{
     early_hashing::EarlyHashState,
     identity::ContentHashes,
     media::SNIFF_LEN,
+    share::SpoolReservation,
     spool::{SpoolError, run_blocking},
     spool_writer::next_chunk,
 };
 use crate::refusal::Refusal;
 
 /// Largest object that gets a placeholder ID.
-const MAX_SMALL_BYTES: u64 = 1 << 20;
+pub(crate) const MAX_SMALL_BYTES: u64 = 1 << 20;
 
 /// Largest object that is hashed without a blocking thread.
 const MAX_INLINE_HASH_BYTES: usize = 64 << 10;
@@ -40,19 +42,24 @@ impl UploadPipeline {
         &self,
         spec: &UploadSpec,
         name: &str,
+        share: &mut SpoolReservation,
         mut bytes: UploadStream<'_>,
     ) -> Result<NewVersion, Refusal> {
-        let _permit = self.acquire_upload_permit()?;
+        let _permit = self.acquire_upload_permit(&spec.vault.settings.owner)?;
         let mut buffer = BytesMut::new();
         while is_small(spec, spec.size.unwrap_or(0).max(buffer.len() as u64)) {
             match next_chunk(&mut bytes, self.0.stall_timeout).await? {
                 Some(chunk) => buffer.extend_from_slice(&chunk),
-                None => return self.stage_small_file(spec, name, buffer.freeze()).await,
+                None => {
+                    self.grow_reservation(share, buffer.len() as u64, None).await?;
+                    return self.stage_small_file(spec, name, buffer.freeze()).await;
+                }
             }
         }
         let mut bytes: UploadStream<'_> = pin!(stream::iter([Ok(buffer.freeze())]).chain(bytes));
         let mut early_hashing = EarlyHashState::Possible;
-        let length = self.spool_stream(spec, name, &mut bytes, &mut early_hashing).await?;
+        let length =
+            self.spool_stream(spec, name, Some(share), &mut bytes, &mut early_hashing).await?;
         self.inspect_spooled_file(spec, name, length, early_hashing.take()).await
     }
 
@@ -122,6 +129,11 @@ impl UploadPipeline {
         };
         Ok(spec.to_version(name, length, media_type, hashes))
     }
+}
+
+/// Returns the CID that a small object with these bytes gets.
+pub(crate) fn small_file_cid(bytes: &[u8]) -> Cid {
+    ContentHashes::with_placeholder_id(bytes).cid
 }
 
 /// Returns whether a file of this length gets a placeholder ID.

@@ -129,7 +129,7 @@ impl WalrusSites {
         let Some(host) = name.strip_prefix('/').filter(|host| host.contains('.')) else {
             return Ok(None);
         };
-        let id = self.store.in_time(self.store.walrus_site_of_host(host)).await?;
+        let id = self.store.in_time(self.store.for_edges().walrus_site_of_host(host)).await?;
         Ok(id.map(|id| (WalrusSiteName::Object(id), AllowList::Ignore)))
     }
 
@@ -218,6 +218,7 @@ impl WalrusSites {
             link_keys: Vec::new(),
             compress: true,
             route: Some(edge::SiteRoute { walrus_manifest, ..Default::default() }),
+            ..Default::default()
         }
     }
 }

@@ -26,7 +26,7 @@ impl HostingService for GrpcHandlers {
     ) -> GrpcResult<edge::ListHostsResponse> {
         admit::edge(&request)?;
         let found =
-            domains::edges::list_hosts(&self.0.records, &self.0.domains, request.into_inner());
+            domains::edges::list_hosts(&self.0.edge_records, &self.0.domains, request.into_inner());
         to_grpc_response(&self.0.metrics, found.await)
     }
 
@@ -36,7 +36,7 @@ impl HostingService for GrpcHandlers {
     ) -> GrpcResult<edge::GetCertificatesResponse> {
         admit::edge(&request)?;
         let found = domains::edges::get_certificates(
-            &self.0.records,
+            &self.0.edge_records,
             &self.0.domains,
             request.into_inner(),
         );
@@ -48,8 +48,11 @@ impl HostingService for GrpcHandlers {
         request: Request<edge::FindChallengeRequest>,
     ) -> GrpcResult<edge::FindChallengeResponse> {
         admit::edge(&request)?;
-        let found =
-            domains::edges::find_challenge(&self.0.records, &self.0.domains, request.into_inner());
+        let found = domains::edges::find_challenge(
+            &self.0.edge_records,
+            &self.0.domains,
+            request.into_inner(),
+        );
         to_grpc_response(&self.0.metrics, found.await)
     }
 

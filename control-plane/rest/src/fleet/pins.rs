@@ -77,7 +77,9 @@ pub(crate) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
 pub(crate) async fn get(call: ApiCall, id: Id) -> Result<Json<Pin>, Problem> {
     let caller = call.admit(Operation::ListPins).await?;
     let id = id.read()?;
-    let pin = pins::get(&call.services.records, &call.services.nodes, &caller, &id).await?;
+    let pin =
+        pins::get(&call.services.records, &call.services.nodes, &call.services.urls, &caller, &id)
+            .await?;
     Ok(Json(pin.into()))
 }
 

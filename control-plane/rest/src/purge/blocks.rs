@@ -12,7 +12,7 @@ use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     purge::{
-        Changed,
+        Blocked, Changed,
         blocks::{Block, NewBlock},
         denylist::{Denylist, Imported},
     },
@@ -20,7 +20,7 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::server::{
-    accepted::accepted_change_response,
+    accepted::{accepted_change_response, accepted_with},
     error::Problem,
     id::Id,
     read,
@@ -45,15 +45,15 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Block>>, Problem> {
     params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),
     request_body(content = Option<NewBlock>),
-    responses((status = 202, body = Changed, headers(("location" = String)))))]
+    responses((status = 202, body = Blocked, headers(("location" = String)))))]
 pub(crate) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Block).await?;
     let id = id.read()?;
     let NewBlock { reason } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::BlockRequest { ids: vec![id], reason, idempotency_token };
-    let response = call.services.run(&caller, request).await?;
-    Ok(accepted_change_response(response.change))
+    let admin::BlockResponse { change, other_owners } = call.services.run(&caller, request).await?;
+    Ok(accepted_with(change, |change| Blocked { change, other_owners }))
 }
 
 /// Unblock content

@@ -22,5 +22,5 @@ pub(crate) async fn call(
     )
     .await?;
     let body = read::bytes(body, LARGE_BODY).await?;
-    Ok(purged(hook_call.receive(&call.services.nodes, &call.services.walrus_sites, &body).await?))
+    Ok(purged(hook_call.receive(&call.services.urls, &body).await?))
 }

@@ -151,6 +151,8 @@ const WORDS: &[(&str, &[&str])] = &[
 const WORDS_OF: &[(&str, &str, &[&str])] = &[
     // As a form sends it that asks for all.
     ("listPins", "state", &["", "requested", "filling", "held", "degraded", "over_budget"]),
+    ("listReservedNames", "kind", &["", "vault", "site"]),
+    ("releaseReservedName", "kind", &["", "vault", "site"]),
     ("getTraffic", "format", &["json", "csv"]),
     ("getTraffic", "step", &["1m", "1h", "1d"]),
     ("getUsage", "format", &["json", "csv"]),

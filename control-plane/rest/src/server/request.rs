@@ -26,8 +26,11 @@ use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 use wcdn_core::{
     auth::{AccessControl, Caller, Operation, request_id},
-    limits::connections::PeerAddress,
-    limits::{Decision, whole_seconds},
+    limits::{
+        Decision,
+        connections::{ExcessConnection, PeerAddress},
+        whole_seconds,
+    },
     metrics::Metrics,
     refusal::Refusal,
     services::Services,
@@ -188,9 +191,12 @@ pub(crate) async fn handle(
     let is_held = !brings_files || paths::needs_body_buffering(&head, &body);
     let body = if is_held { body_budget.admit(body, &taken) } else { body };
     let request = Request::from_parts(head, body);
-    let is_last = leads_beyond(request.version(), request.headers());
+    let is_excess = request.extensions().get::<ExcessConnection>().is_some();
+    let is_last = is_excess || leads_beyond(request.version(), request.headers());
     let answered = if is_preflight {
         cors.preflight(request.headers())
+    } else if is_excess {
+        Problem::from(Refusal::TooManyConnections).into_response()
     } else if brings_files {
         next.run(request).await
     } else {

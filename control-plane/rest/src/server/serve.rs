@@ -32,7 +32,7 @@ use tower::{
 };
 use wcdn_core::{
     lifecycle::Lifecycle,
-    limits::connections::{ConnectionLimits, PeerAddress},
+    limits::connections::{ConnectionLimits, ExcessConnection, PeerAddress},
     secrets::ServerTls,
     services::Services,
 };
@@ -101,7 +101,11 @@ pub async fn serve(
     tasks: TaskTracker,
 ) {
     let app = grpc_calls::add_to_router(router(&services, cors, assets), &services);
-    let app = App { router: app, rewrite: leave_out_last_slash };
+    let app = App {
+        router: app,
+        rewrite: leave_out_last_slash,
+        per_client: services.limits.max_connections_per_client,
+    };
     accept(services, listener, tls, app, refuse, tasks).await;
 }
 
@@ -111,11 +115,12 @@ pub async fn serve_router(
     listener: TcpListener,
     tls: Option<ServerTls>,
     app: Router,
+    per_client: usize,
     refuse: CancellationToken,
     tasks: TaskTracker,
 ) {
     let manage = from_fn_with_state(services.lifecycle.clone(), manage_connection);
-    let app = App { router: app.layer(manage), rewrite: |_| () };
+    let app = App { router: app.layer(manage), rewrite: |_| (), per_client };
     accept(services, listener, tls, app, refuse, tasks).await;
 }
 
@@ -127,7 +132,8 @@ async fn manage_connection(
     next: Next,
 ) -> Response {
     let _under_way = request.extensions().get::<UnderWay>().map(UnderWay::begin);
-    let is_last = leads_beyond(request.version(), request.headers());
+    let is_last = leads_beyond(request.version(), request.headers())
+        || request.extensions().get::<ExcessConnection>().is_some();
     let (head, body) = request.into_parts();
     let expects_continue = head.version <= Version::HTTP_11 && head.headers.contains_key(EXPECT);
     let is_empty = body.is_end_stream();
@@ -147,6 +153,8 @@ async fn manage_connection(
 struct App {
     router: Router,
     rewrite: fn(&mut Uri),
+    /// Maximum connections of one client.
+    per_client: usize,
 }
 
 async fn accept(
@@ -159,8 +167,8 @@ async fn accept(
 ) {
     let acceptor = tls.map(|tls| TlsAcceptor::from(tls.certificates.server_config(&ALPN, None)));
     let room = Arc::new(Semaphore::new(services.limits.max_connections));
-    let most = services.limits.max_connections_per_client;
-    let clients = Arc::new(ConnectionLimits::new(services.access.proxies.clone(), most));
+    let clients = ConnectionLimits::new(services.access.proxies.clone(), app.per_client);
+    let clients = Arc::new(clients.with_metric(services.metrics.rejected_connections.clone()));
     let admit = |stream, permit| {
         let connection = Connection {
             services: Arc::clone(&services),
@@ -210,17 +218,22 @@ type Failure = Box<dyn std::error::Error + Send + Sync>;
 impl Connection {
     async fn run(self, mut stream: TcpStream) -> Result<(), Failure> {
         stream.set_nodelay(true)?;
-        let (peer, _permit) = self.clients.admit(&mut stream).await?;
+        let (peer, _permit, excess) = self.clients.admit_with_excess(&mut stream).await?;
         match self.acceptor.clone() {
             Some(acceptor) => {
                 let stream = timeout(BEGIN, acceptor.accept(stream)).await??;
-                self.speak(stream, peer).await
+                self.speak(stream, peer, excess).await
             }
-            None => self.speak(stream, peer).await,
+            None => self.speak(stream, peer, excess).await,
         }
     }
 
-    async fn speak<S>(self, stream: S, peer: IpAddr) -> Result<(), Failure>
+    async fn speak<S>(
+        self,
+        stream: S,
+        peer: IpAddr,
+        excess: Option<ExcessConnection>,
+    ) -> Result<(), Failure>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
@@ -245,11 +258,14 @@ impl Connection {
         let has_asked = asked.clone();
         let under_way = UnderWay::default();
         let timed = TimedStream::new(stream, stall.duration(), under_way.clone());
-        let App { router, rewrite } = self.app;
+        let App { router, rewrite, .. } = self.app;
         let noted = MapRequestLayer::new(move |mut request: http::Request<_>| {
             has_asked.cancel();
             request.extensions_mut().insert(PeerAddress(peer));
             request.extensions_mut().insert(under_way.clone());
+            if let Some(excess) = excess {
+                request.extensions_mut().insert(excess);
+            }
             rewrite(request.uri_mut());
             request
         });
@@ -265,7 +281,10 @@ impl Connection {
         // The library closes a connection of which it has read nothing when it is told to end it, though a
         // request may be under way.
         let refused = async {
-            self.refuse.cancelled().await;
+            // A connection above the limit closes after its first response.
+            if excess.is_none() {
+                self.refuse.cancelled().await;
+            }
             drop(timeout(FIRST_REQUEST, asked.cancelled()).await);
         };
         tokio::select! {

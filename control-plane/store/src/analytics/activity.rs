@@ -141,6 +141,37 @@ async fn enqueue_activity(tx: &mut Tx, activities: Vec<PendingActivity>) -> Resu
 }
 
 impl Store {
+    /// Counts traffic that this control plane has served from a vault. It is kept in memory until [`Self::save_served_traffic`].
+    pub fn count_served_traffic(&self, vault: &Vault, requests: u64, bytes: u64) {
+        let tally = BucketCounters {
+            requests,
+            bytes,
+            label: vault.name.clone(),
+            ..BucketCounters::default()
+        };
+        let key = (vault.id.to_string(), vault.settings.owner.clone());
+        self.traffic.served.lock().entry(key).or_default().add(&tally);
+    }
+
+    /// Queues the counted traffic for the analytics. A failed write is not repeated, because it may have committed.
+    pub async fn save_served_traffic(&self) -> Result<(), StoreError> {
+        if self.traffic.served.lock().is_empty() {
+            return Ok(());
+        }
+        self.transaction_once(None, |mut tx| async {
+            let served = std::mem::take(&mut *self.traffic.served.lock());
+            let to_activity = |((name, owner), tally)| PendingActivity {
+                subject: TrafficDimension::Vault,
+                name,
+                owner,
+                tally,
+            };
+            enqueue_activity(&mut tx, served.into_iter().map(to_activity).collect()).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
+    }
+
     /// Adds one batch of queued activity to the analytics. Returns whether more may remain.
     pub async fn aggregate_activity(&self, fence: FencingToken) -> Result<bool, StoreError> {
         let any: Option<String> = sqlx::query_scalar("SELECT id FROM traffic_news LIMIT 1")
@@ -171,7 +202,8 @@ impl Store {
                 let tally =
                     BucketCounters::decode(&figures[..]).map_err(|_| CORRUPT_ACTIVITY_ERROR)?;
                 increments.add_activity(subject, (name, owner), number(*at_ms), &tally);
-                let all = BucketCounters { label: String::new(), ..tally };
+                // The regions' traffic is what their edges report.
+                let all = BucketCounters { label: String::new(), requests: 0, bytes: 0, ..tally };
                 increments.add_activity(TrafficDimension::Region, ("", ""), number(*at_ms), &all);
             }
             increments.apply_to_store(&mut tx).await?;

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Usage by vault ID and owner.
-type UsageByVault = BTreeMap<(String, String), BucketCounters>;
+pub(crate) type UsageByVault = BTreeMap<(String, String), BucketCounters>;
 
 from_row! {
     struct Row {
@@ -78,7 +78,7 @@ impl Store {
     }
 }
 
-async fn recorded_usage(
+pub(crate) async fn recorded_usage(
     connection: &mut AnyConnection,
     month_ms: u64,
     scope: &VaultScope,

@@ -41,7 +41,10 @@ const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Connections that read a file.
-const READERS: u32 = 4;
+const READERS: u32 = 8;
+
+/// Further connections, for edges' lookups.
+const EDGE_READERS: u32 = 4;
 
 /// What was acknowledged survives a loss of power; readers do not wait for the writer.
 const WRITES: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
@@ -65,11 +68,13 @@ pub enum Location {
 pub struct Pools {
     pub(crate) writer: AnyPool,
     pub(crate) readers: AnyPool,
+    pub(crate) edge_readers: AnyPool,
 }
 
 impl Pools {
     /// Closes every connection.
     pub async fn close(&self) {
+        self.edge_readers.close().await;
         self.readers.close().await;
         self.writer.close().await;
     }
@@ -173,7 +178,8 @@ async fn open_file(path: &Path) -> Result<Pools, sqlx::Error> {
     };
     let writer = pool(1, WRITES).connect_with(file_options(path, "rwc")?).await?;
     let readers = pool(READERS, READS).connect_lazy_with(file_options(path, "ro")?);
-    Ok(Pools { writer, readers })
+    let edge_readers = pool(EDGE_READERS, READS).connect_lazy_with(file_options(path, "ro")?);
+    Ok(Pools { writer, readers, edge_readers })
 }
 
 /// A path has characters that mean something in URLs, and dots that they would resolve.

@@ -50,6 +50,9 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0034_audit_queue"
     "0035_s3"
     "0036_walrus_sites"
+    "0037_fair_shares"
+    "0038_block_matching"
+    "0039_tenant_limits"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

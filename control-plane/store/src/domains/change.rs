@@ -16,12 +16,16 @@ use crate::{
     },
     files::names,
     jobs::FencingToken,
-    sql,
+    now_ms, sql,
+    tenants::inherit,
     vaults::load_and_lock,
 };
 
 /// Key of the advisory lock that serializes new claims of Walrus Sites: "wdom" in ASCII.
 const WALRUS_SITE_CLAIMS_LOCK_KEY: i64 = 0x7764_6f6d;
+
+/// Minimum time for which a removed host name is remembered.
+const REMOVED_HOST_RETENTION_MS: u64 = 365 * 86_400_000;
 
 /// The reason why a claim cannot be added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,6 +80,7 @@ impl Store {
             let Some(domain) = load(&mut tx, vault, host).await? else {
                 return Ok(Rollback(Err(DomainRefused::NoSite)));
             };
+            names::enqueue_vault(&mut tx, &[site::HOSTS_LOOKUP_NAME]).await?;
             let entry = audit_entry(AuditAction::DOMAIN_ADD, &domain, Updater::Caller(author));
             audit::append(&mut tx, &[entry]).await?;
             Ok(Commit(tx, Ok(domain)))
@@ -99,9 +104,13 @@ impl Store {
                 return Ok(Rollback(None));
             };
             let mut after = before.clone();
+            if !before.is_verified {
+                after.status.order_backoff = inherited_backoff(&mut tx, host).await?;
+            }
             change(&mut after);
             let mut entries = Vec::new();
             if after.is_verified && !before.is_verified {
+                inherit::from_host(&mut tx, &after).await?;
                 entries.extend(revoke_other_claim(&mut tx, &mut after).await?);
                 entries.push(audit_entry(AuditAction::DOMAIN_VERIFY, &after, updater));
             } else if after.certificate_id() != before.certificate_id() {
@@ -155,13 +164,39 @@ pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &str) -> Result<(), Sto
 }
 
 async fn delete(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> {
+    sqlx::query(
+        "INSERT INTO removed_hosts (host, vault, owner, status, removed_at_ms) \
+         SELECT d.host, d.vault, COALESCE((SELECT owner FROM vaults WHERE id = $2), ''), d.status, $3 FROM domains d \
+         JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault WHERE d.host = $1 AND d.vault = $2 \
+         ON CONFLICT (host) DO UPDATE SET vault = excluded.vault, owner = excluded.owner, status = excluded.status, \
+         removed_at_ms = excluded.removed_at_ms",
+    )
+    .bind(host)
+    .bind(vault)
+    .bind(sql(now_ms()))
+    .execute(&mut **tx)
+    .await?;
+    let expire = sqlx::query("DELETE FROM removed_hosts WHERE removed_at_ms < $1");
+    expire.bind(sql(now_ms().saturating_sub(REMOVED_HOST_RETENTION_MS))).execute(&mut **tx).await?;
     let claim = sqlx::query("DELETE FROM domains WHERE host = $1 AND vault = $2");
     claim.bind(host).bind(vault).execute(&mut **tx).await?;
     let verified = sqlx::query("DELETE FROM verified_hosts WHERE host = $1 AND vault = $2");
     if verified.bind(host).bind(vault).execute(&mut **tx).await?.rows_affected() > 0 {
-        notify_edges(tx, host).await?;
+        return notify_edges(tx, host).await;
     }
-    Ok(())
+    names::enqueue_vault(tx, &[site::HOSTS_LOOKUP_NAME]).await
+}
+
+/// Returns the order backoff of a host name's current or last verified claim, so that a new claim does not reset it.
+async fn inherited_backoff(tx: &mut Tx, host: &str) -> Result<serde_json::Value, StoreError> {
+    let status: String = sqlx::query_scalar(
+        "SELECT COALESCE((SELECT d.status FROM domains d JOIN verified_hosts h ON h.host = d.host \
+         AND h.vault = d.vault WHERE d.host = $1), (SELECT status FROM removed_hosts WHERE host = $1), '{}')",
+    )
+    .bind(host)
+    .fetch_one(&mut **tx)
+    .await?;
+    Ok(serde_json::from_str::<DomainStatus>(&status).map_err(|_| CORRUPT_DOMAIN)?.order_backoff)
 }
 
 /// Keeps other transactions from adding a claim for `site`.

@@ -5,7 +5,7 @@ mod name;
 use std::collections::BTreeMap;
 
 use wcdn_ipfs::Cid;
-use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+use wcdn_proto::{BlobId, ContentId, RemovalTarget, pb::admin::v1::VersionState};
 
 pub use self::name::{FileName, InvalidFileName};
 use crate::{
@@ -58,6 +58,14 @@ pub struct Version {
     pub created_at_ms: u64,
     pub created_by: String,
     pub stored: BlobStorageStatus,
+}
+
+impl Version {
+    /// Returns the ID by which the version is blocked. A file that waits for its batch has only a CID.
+    pub fn removal_target(&self) -> Option<RemovalTarget> {
+        let cid = || self.cid.clone().map(RemovalTarget::Ipfs);
+        self.stored.content.map(RemovalTarget::Walrus).or_else(cid)
+    }
 }
 
 /// Storage status of uploaded bytes.

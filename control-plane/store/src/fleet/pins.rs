@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use wcdn_proto::BlobId;
 
-use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number};
+use crate::{
+    ROWS, Store, StoreError, Tx, db::statement::Statement, number,
+    publishing::content_id_upper_bound,
+};
 
 /// What is pinned, and by whom.
 #[derive(Debug, Clone)]
@@ -127,4 +130,25 @@ pub(crate) async fn some(tx: &mut Tx, count: u64) -> Result<Spared, StoreError> 
 
 pub(crate) fn blob(bytes: &[u8]) -> Result<BlobId, StoreError> {
     BlobId::try_from(bytes).map_err(|_| StoreError::Damaged { what: "pin" })
+}
+
+/// Removes the pins of those of these deleted files' blobs that no other file uses, and returns them.
+pub(crate) async fn delete_unused(tx: &mut Tx, ids: &[BlobId]) -> Result<Vec<BlobId>, StoreError> {
+    let mut unused = Vec::new();
+    for ids in ids.chunks(ROWS) {
+        let mut select = Statement::new(tx, "SELECT content FROM pins WHERE content IN ");
+        select.list(ids.iter().map(|id| id.as_bytes().to_vec()));
+        for pinned in select.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await? {
+            let id =
+                BlobId::try_from(&pinned[..]).map_err(|_| StoreError::Damaged { what: "pin" })?;
+            let user = sqlx::query(
+                "SELECT id FROM blobs WHERE content >= $1 AND content < $2 ORDER BY content LIMIT 1",
+            );
+            let user =
+                user.bind(pinned).bind(content_id_upper_bound(&id)).fetch_optional(&mut **tx);
+            unused.extend(user.await?.is_none().then_some(id));
+        }
+    }
+    delete(tx, &unused).await?;
+    Ok(unused)
 }

@@ -22,7 +22,10 @@ use crate::{
     fleet::{pins, pins::Spared},
     keys,
     publishing::{aliases, certify},
-    purge::{blocks, bulk},
+    purge::{
+        block_matching::{MATCHER_NAME, is_blocked},
+        blocks, bulk,
+    },
     sites::invalidate,
     sql,
     webhooks::model::AffectedFile,
@@ -40,6 +43,8 @@ pub(crate) struct ChangeEffect {
     pub(crate) blocked: Vec<ContentId>,
     /// Blobs that are no longer referenced.
     pub(crate) removed: Vec<BlobId>,
+    /// Those of them whose pins were removed.
+    pub(crate) unpinned: Vec<BlobId>,
     /// Number of blobs of the deleted files, including those that stay cached for other files.
     pub(crate) released: usize,
     /// Names whose target has changed.
@@ -64,12 +69,13 @@ impl ChangeEffect {
     /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
     /// name points to the blob, and a name's new target before its old blob is purged.
     pub(crate) fn into_events(self, action: &Action) -> Vec<Change> {
-        let Self { key, blocked, removed, names, .. } = self;
+        let Self { key, blocked, removed, unpinned, names, .. } = self;
         let mut changes = frame::split(Change::Block(blocked));
         if !matches!(action, Action::DeleteFiles(_) | Action::Batch(_) | Action::MoveNames) {
             changes.extend(action.changes(key));
         }
         changes.extend(frame::split(Change::Names(names)));
+        changes.extend(frame::split(Change::Unpin(unpinned)));
         changes.extend(frame::split(Change::Purge(Purge::Ids(removed))));
         if changes.is_empty() {
             // The caller still gets a receipt.
@@ -94,6 +100,13 @@ impl Batch {
                 Action::Origins { pool, replaces }
             }
             Action::Block { ids, is_listed } => {
+                if request.by.key_id.is_empty()
+                    && request.by.name == MATCHER_NAME
+                    && let [(id, _)] = &ids[..]
+                    && !is_blocked(&mut self.tx, id.id()).await?
+                {
+                    return Ok(Cow::Owned(Request { action: Action::Barrier, ..request.clone() }));
+                }
                 let names: Vec<&RemovalTarget> = ids.iter().map(|(id, _)| id).collect();
                 let alias_groups = aliases::all_content_aliases(&mut self.tx, &names).await?;
                 if alias_groups.is_empty() {
@@ -206,6 +219,7 @@ impl Batch {
                 effect.names.extend(invalidate::for_changed_files(tx, &paths).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
+                effect.unpinned = pins::delete_unused(tx, &effect.removed).await?;
             }
             Action::Batch(batch) => {
                 if let Some(lease) = &batch.completes
@@ -216,6 +230,9 @@ impl Batch {
                 let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
                 effect.names = names::resolve_name_targets(tx, paths.collect()).await?;
                 effect.removed.clone_from(&batch.blobs);
+                if batch.is_deletion {
+                    effect.unpinned = pins::delete_unused(tx, &batch.blobs).await?;
+                }
             }
             Action::Certify(certified) => match certify::mark_certified(tx, certified, now).await {
                 // The other requests in this transaction need not fail.
@@ -265,6 +282,7 @@ impl Batch {
             | Action::Origins { .. }
             | Action::Barrier => {}
         }
+        self.pins.gone(effect.unpinned.len() as u64);
         if let Some(pool) = request.action.next_pool() {
             self.pool = Some(pool);
         }

@@ -60,6 +60,9 @@ pub(crate) async fn all_content_aliases(
             "SELECT id, content, cid, digest FROM blobs WHERE cid <> '' AND cid IN ",
         );
         select.list(cids.iter().cloned());
+        // A blocked blob that was never uploaded has no digest, so its ID fills that column.
+        select.push(" UNION ALL SELECT content, content, matching_cid, content FROM blocks");
+        select.push(" WHERE matching_cid <> '' AND matching_cid IN ").list(cids.iter().cloned());
         let rows: Vec<AliasRow> = select.build_as().fetch_all(&mut **tx).await?;
         for (key, content, cid, digest) in rows {
             let blob = BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?.blob();
@@ -93,7 +96,8 @@ async fn cids_for_content_ids(
         ") SELECT COALESCE( \
            (SELECT b.cid FROM blobs b WHERE b.content = s.id AND LENGTH(b.cid) > 0 LIMIT 1), \
            (SELECT b.cid FROM blobs b WHERE LENGTH(s.id) = 32 AND b.id >= s.id AND b.id < s.upper_id \
-            AND LENGTH(b.cid) > 0 ORDER BY b.id LIMIT 1), '') FROM sought s",
+            AND LENGTH(b.cid) > 0 ORDER BY b.id LIMIT 1), \
+         (SELECT k.matching_cid FROM blocks k WHERE k.content = s.id), '') FROM sought s",
     );
     let mut cids: Vec<String> = select.build_scalar().fetch_all(&mut **tx).await?;
     cids.retain(|cid| !cid.is_empty());
@@ -101,6 +105,32 @@ async fn cids_for_content_ids(
 }
 
 impl Store {
+    /// Returns the owners that have a file with the bytes of one of `ids`, or in one of those quilts.
+    pub async fn owners_of_content(
+        &self,
+        ids: &[RemovalTarget],
+    ) -> Result<BTreeSet<String>, StoreError> {
+        const FILES: &str = " CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
+                             WHERE r.blob = b.id AND f.id = r.file AND v.id = f.vault AND ";
+        let (mut tx, mut owners) = (self.begin_index_scan_snapshot().await?, BTreeSet::new());
+        let aliases = all_content_aliases(&mut tx, &Vec::from_iter(ids)).await?;
+        let all: BTreeSet<_> = ids.iter().chain(aliases.iter().flatten()).collect();
+        for ids in Vec::from_iter(all).chunks(ROWS) {
+            let mut select = Statement::new(&tx, "WITH a (id, upper_id, cid) AS (VALUES ");
+            select.rows(ids, |row, id| {
+                let (first, cid) = (id.id().to_vec(), id.cid().map(ToString::to_string));
+                let upper = [&first[..], &[u8::MAX; 6]].concat();
+                row.bind(first).bind(upper).bind(cid.unwrap_or_default());
+            });
+            select.push(") SELECT v.owner FROM a CROSS JOIN blobs b").push(FILES);
+            select.push("b.content >= a.id AND b.content < a.upper_id");
+            select.push(" UNION SELECT v.owner FROM a CROSS JOIN blobs b").push(FILES);
+            select.push("b.cid <> '' AND b.cid = a.cid");
+            owners.extend(select.build_scalar::<String>().fetch_all(&mut *tx).await?);
+        }
+        Ok(owners)
+    }
+
     /// Looks up the CID of an uploaded blob.
     pub async fn cid_for_blob(&self, id: &BlobId) -> Result<Option<BlobWithCid>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("content"))

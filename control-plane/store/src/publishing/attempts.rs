@@ -95,11 +95,11 @@ impl Store {
         self.transaction(fence, |mut tx| async {
             let now = now_ms();
             let counted = if outcome == FailedAttemptCost::Unknown { *frost } else { 0 };
-            budget::settle_reservation(&mut tx, blob, counted, now).await?;
+            let owner = budget::settle_reservation(&mut tx, blob, counted, now).await?;
             let statement = match outcome {
                 FailedAttemptCost::RetryRejected | FailedAttemptCost::Unknown => None,
                 FailedAttemptCost::ServerError => {
-                    budget::place_hold(&mut tx, blob, publisher, *frost, now).await?;
+                    budget::place_hold(&mut tx, blob, publisher, &owner, *frost, now).await?;
                     None
                 }
                 FailedAttemptCost::Unpaid => {
@@ -146,11 +146,11 @@ fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
     [&blob.as_bytes()[..], payer.as_bytes()].concat()
 }
 
-/// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
+/// Reserves budget for an attempt and records it as possibly paid. Returns the budget that is too small, if any.
 pub(super) async fn reserve_budget_for_attempt(
     tx: &mut Tx,
     attempt: &PublishAttempt<'_>,
-) -> Result<bool, StoreError> {
+) -> Result<Option<budget::ExceededBudget>, StoreError> {
     let PublishAttempt {
         blob,
         payer,
@@ -162,8 +162,10 @@ pub(super) async fn reserve_budget_for_attempt(
     } = attempt;
     let now = now_ms();
     let needed = frost.saturating_sub(budget::held_amount(tx, blob, publisher, now).await?);
-    if !budget::reserve_purchase_cost(tx, blob, needed, *max_frost_per_day, now).await? {
-        return Ok(false);
+    let exceeded =
+        budget::reserve_purchase_cost(tx, blob, payer, needed, *max_frost_per_day, now).await?;
+    if exceeded.is_some() {
+        return Ok(exceeded);
     }
     // Older control planes recorded purchases without their payer.
     sqlx::query(
@@ -189,7 +191,7 @@ pub(super) async fn reserve_budget_for_attempt(
         .execute(&mut **tx)
         .await?;
     }
-    Ok(true)
+    Ok(None)
 }
 
 /// Deletes the unconfirmed purchases of a blob.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use sqlx::AnyConnection;
+use wcdn_daemon::fair::OwnerKey;
 
 use super::{
     pending::{BackendKind, PendingBlob, Row, backend, select},
@@ -19,6 +20,7 @@ use crate::{
 pub struct DueVault {
     /// Empty for uploads from before rows belonged to vaults.
     pub id: String,
+    pub owner: OwnerKey,
     /// The latest time at which one of the uploads became due, as Unix time in milliseconds.
     pub last_due_at_ms: u64,
     /// The vault's batch delay in seconds; 0 for the configured default.
@@ -42,7 +44,8 @@ pub(super) fn select_due_vaults(connection: &AnyConnection, now_ms: u64) -> Stat
     select.bind(sql(now_ms)).push(
         ") AND b.vault >= p.vault ORDER BY b.vault DESC, b.next_at_ms DESC LIMIT 1), -1), \
          COALESCE((SELECT v.batch_delay_s FROM vaults v WHERE v.id = p.vault), 0), \
-         COALESCE((SELECT v.backend FROM vaults v WHERE v.id = p.vault), 'unknown') \
+         COALESCE((SELECT v.backend FROM vaults v WHERE v.id = p.vault), 'unknown'), \
+         COALESCE((SELECT v.owner FROM vaults v WHERE v.id = p.vault), '') \
          FROM p WHERE p.vault IS NOT NULL",
     );
     select
@@ -76,11 +79,12 @@ impl Store {
     ) -> Result<Vec<DueVault>, StoreError> {
         let mut readers = self.begin_index_scan_snapshot().await?;
         let select = select_due_vaults(&readers, now_ms);
-        let rows: Vec<(String, i64, i64, String)> =
+        let rows: Vec<(String, i64, i64, String, String)> =
             select.build_as().fetch_all(&mut *readers).await?;
-        let vaults = rows.into_iter().filter_map(|(id, last_due_at_ms, delay, backend)| {
+        let vaults = rows.into_iter().filter_map(|(id, last_due_at_ms, delay, backend, owner)| {
             Some(DueVault {
                 id,
+                owner: OwnerKey::new(&owner),
                 last_due_at_ms: u64::try_from(last_due_at_ms).ok()?,
                 batch_delay_s: number(delay),
                 may_use_tusky: !backend.is_empty(),

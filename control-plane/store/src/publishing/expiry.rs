@@ -5,7 +5,7 @@ mod page;
 use serde_json::json;
 use wcdn_proto::BlobId;
 
-pub use self::page::{DueRenewal, ExpiryCounts, ExpiryTotals, PAGE_ROWS};
+pub use self::page::{DueRenewal, ExpiryCounts, ExpiryPage, ExpiryTotals, PAGE_ROWS};
 use super::CORRUPT_BLOB_ERROR;
 use crate::{
     Commit, Store, StoreError, audit,

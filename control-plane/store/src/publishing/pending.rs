@@ -73,6 +73,8 @@ pub enum BeginAttemptOutcome {
     Started,
     /// The attempt could exceed the daily budget.
     OverBudget,
+    /// The attempt would exceed the budget of the paying vault's owner.
+    OverOwnerBudget,
     /// The blob's files were deleted.
     Deleted,
 }
@@ -226,8 +228,11 @@ impl Store {
     ) -> Result<BeginAttemptOutcome, StoreError> {
         let PublishAttempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
         self.transaction(fence, |mut tx| async {
-            if !attempts::reserve_budget_for_attempt(&mut tx, attempt).await? {
-                return Ok(Rollback(BeginAttemptOutcome::OverBudget));
+            if let Some(exceeded) = attempts::reserve_budget_for_attempt(&mut tx, attempt).await? {
+                return Ok(Rollback(match exceeded {
+                    budget::ExceededBudget::Deployment => BeginAttemptOutcome::OverBudget,
+                    budget::ExceededBudget::Owner => BeginAttemptOutcome::OverOwnerBudget,
+                }));
             }
             if !uploads.is_empty() {
                 let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");

@@ -20,7 +20,7 @@ use crate::{
     db::{statement::Statement, states::with_states},
     files::model::FileId,
     jobs::FencingToken,
-    now_ms, number, sql,
+    now_ms, sql,
     vaults::model::VaultId,
 };
 
@@ -117,38 +117,6 @@ impl Store {
             Ok(Commit(tx, queued))
         })
         .await
-    }
-
-    /// Returns the spool bytes of an owner's failed and suspended uploads, plus those of its pending ones if it has failed uploads.
-    ///
-    /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
-    /// all be retained.
-    pub async fn stuck_upload_spool_bytes(&self, owner: &str) -> Result<u64, StoreError> {
-        let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) =
-            sqlx::query_as(with_states!(
-                "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), \
-                 COUNT(NULLIF(b.state, {blob.received})), COUNT(NULLIF(b.problem, '')), \
-                 (SELECT COUNT(*) FROM (SELECT id FROM vaults WHERE owner <> $1 LIMIT 1) \
-                 AS others) FROM (SELECT length, state, '' AS problem, vault, owner FROM blobs \
-                 WHERE retained <> '' UNION ALL SELECT 0, state, problem, vault, owner FROM blobs \
-                 WHERE spool <> '' AND problem <> '' AND state = {blob.received}) AS b \
-                 LEFT JOIN vaults v ON v.id = b.vault WHERE COALESCE(v.owner, b.owner) = $1"
-            ))
-            .bind(owner)
-            .fetch_one(&self.readers)
-            .await?;
-        // This runs for each upload to a half-full spool, so a healthy backlog must not be read.
-        if failed == 0 && (delayed == 0 || other_owners == 0) {
-            return Ok(number(bytes));
-        }
-        let pending: i64 = sqlx::query_scalar(
-            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM blobs b \
-             LEFT JOIN vaults v ON v.id = b.vault WHERE b.spool <> '' AND COALESCE(v.owner, b.owner) = $1",
-        )
-        .bind(owner)
-        .fetch_one(&self.readers)
-        .await?;
-        Ok(number(bytes).saturating_add(number(pending)))
     }
 
     /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.

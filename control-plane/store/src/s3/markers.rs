@@ -13,10 +13,13 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    files::FileRefused,
+    files::{FileRefused, quota},
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultId},
 };
+
+/// Bytes that a marker counts against quotas in addition to its key, headers and body.
+const MARKER_OVERHEAD_BYTES: usize = 64;
 
 type Row = (Vec<u8>, Vec<u8>, String, String, i64);
 
@@ -50,18 +53,31 @@ pub(super) async fn delete(
     key: &ObjectKey,
     author: &Author,
 ) -> Result<AuditDraft, StoreError> {
-    sqlx::query("DELETE FROM folder_markers WHERE vault = $1 AND name = $2")
-        .bind(vault.id.as_str())
-        .bind(key.name().as_str().as_bytes())
-        .execute(&mut **tx)
-        .await?;
+    remove_row(tx, &vault.id, key).await?;
     Ok(audit_draft(AuditAction::FILE_DELETE, vault, key, author))
+}
+
+/// Deletes a marker's row, and returns the bytes that this frees in the quotas.
+async fn remove_row(tx: &mut Tx, vault: &VaultId, key: &ObjectKey) -> Result<u64, StoreError> {
+    let charges = sqlx::query_as(
+        "DELETE FROM folder_markers WHERE vault = $1 AND name = $2 RETURNING created_by, charged_bytes",
+    )
+    .bind(vault.as_str())
+    .bind(key.name().as_str().as_bytes())
+    .fetch_all(&mut **tx)
+    .await?;
+    quota::refund(tx, vault.as_str(), charges).await
 }
 
 /// Deletes the markers of a vault that is being deleted, and returns their number.
 pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<u64, StoreError> {
-    let delete = sqlx::query("DELETE FROM folder_markers WHERE vault = $1");
-    Ok(delete.bind(vault.as_str()).execute(&mut **tx).await?.rows_affected())
+    let delete = sqlx::query_as(
+        "DELETE FROM folder_markers WHERE vault = $1 RETURNING created_by, charged_bytes",
+    );
+    let charges = delete.bind(vault.as_str()).fetch_all(&mut **tx).await?;
+    let count = charges.len() as u64;
+    quota::refund(tx, vault.as_str(), charges).await?;
+    Ok(count)
 }
 
 /// Builds an entry whose target is the vault. It causes no webhook event, because it names no file.
@@ -82,27 +98,33 @@ impl Store {
     ) -> Result<Result<Object, ObjectRefused>, StoreError> {
         let ObjectWrite { key, details, conditions } = write;
         self.transaction(None, |mut tx| async {
-            let Some(vault) = vaults::load_and_lock(&mut tx, vault).await? else {
+            let Some(mut vault) = vaults::load_and_lock(&mut tx, vault).await? else {
                 return Ok(Rollback(Err(ObjectRefused::File(FileRefused::NoVault))));
             };
             if let Err(refused) = conditions.check(find(&mut tx, &vault.id, key).await?.as_ref()) {
                 return Ok(Rollback(Err(refused)));
             }
-            let now = sql(now_ms());
+            let (now, encoded) = (sql(now_ms()), StoredDetails::encode(details, ""));
+            let charged =
+                (MARKER_OVERHEAD_BYTES + key.as_str().len() + encoded.len() + body.len()) as u64;
+            vault.bytes = vault.bytes.saturating_sub(remove_row(&mut tx, &vault.id, key).await?);
+            if let Err(refused) = quota::charge(&mut tx, &vault, &author.name, charged).await? {
+                return Ok(Rollback(Err(ObjectRefused::File(refused))));
+            }
             sqlx::query(
                 "INSERT INTO folder_markers (vault, name, spelling, etag, s3_details, \
-                 changed_at_ms, body) VALUES ($1, $2, $3, $4, $5, $6, $7) \
-                 ON CONFLICT (vault, name) DO UPDATE SET spelling = excluded.spelling, \
-                 etag = excluded.etag, s3_details = excluded.s3_details, \
-                 changed_at_ms = excluded.changed_at_ms, body = excluded.body",
+                 changed_at_ms, body, created_by, charged_bytes) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
             )
             .bind(vault.id.as_str())
             .bind(key.name().as_str().as_bytes())
             .bind(key.as_str().as_bytes())
             .bind(&details.etag)
-            .bind(StoredDetails::encode(details, ""))
+            .bind(encoded)
             .bind(now)
             .bind(body)
+            .bind(&author.name)
+            .bind(sql(charged))
             .execute(&mut *tx)
             .await?;
             audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author)])

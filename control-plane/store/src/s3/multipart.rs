@@ -76,6 +76,8 @@ pub enum MultipartRefused {
     Completing,
     /// The part does not fit into the spool, or into the API key's share of it.
     NoSpace,
+    /// The part does not fit into the quota of the vault or of the API key.
+    OverQuota,
 }
 
 /// The time after its last renewal at which a completion lease expires.

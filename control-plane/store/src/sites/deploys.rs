@@ -14,7 +14,7 @@ use crate::{
     audit::{author::Author, model::AuditAction},
     base32,
     db::{row::from_row, statement::Statement},
-    files::names,
+    files::{names, quota},
     now_ms, number, sql,
 };
 
@@ -37,6 +37,7 @@ from_row! {
         created_at_ms: i64,
         created_by: String,
         published_at_ms: i64,
+        summary: String,
     }
 }
 
@@ -45,8 +46,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, number, base, preview, message, files, bytes, cost_frost, created_at_ms, \
-             created_by, published_at_ms FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
-            $rest
+             created_by, published_at_ms, summary FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ", $rest
         )
     };
 }
@@ -65,6 +65,7 @@ impl From<Row> for Deploy {
             cost_frost: number(row.cost_frost),
             created_at_ms: number(row.created_at_ms),
             created_by: row.created_by,
+            summary: row.summary,
         }
     }
 }
@@ -99,7 +100,8 @@ impl Store {
         new: &NewDeploy,
         author: &Author,
     ) -> SiteResult<Deploy> {
-        let names = self.choose_file_names(site, &new.files).await?;
+        let choose = Box::pin(self.choose_file_names(site, &new.files));
+        let names = self.in_turn(site.vault.owner_key(), choose).await?;
         let deploy = match self.insert_deploy(site, new, author).await? {
             Ok(deploy) => deploy,
             refused => return Ok(refused),
@@ -151,6 +153,11 @@ impl Store {
             let Some(site) = lock(&mut tx, site).await? else {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
+            let charged = new.manifest_bytes();
+            if let Err(refused) = quota::charge(&mut tx, &site.vault, &author.name, charged).await?
+            {
+                return Ok(Rollback(Err(SiteRefused::Quota(refused))));
+            }
             let count = "UPDATE sites SET deploys = deploys + 1 WHERE name = $1 RETURNING deploys";
             let count: i64 = sqlx::query_scalar(count).bind(&site.name).fetch_one(&mut *tx).await?;
             let (now, bytes) =
@@ -158,8 +165,8 @@ impl Store {
             sqlx::query(
                 "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, \
                  headers, files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, \
-                 fallback_until_ms, remove_at_ms) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13)",
+                 fallback_until_ms, remove_at_ms, charged_bytes) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13, $14)",
             )
             .bind(&id)
             .bind(site.vault.id.as_str())
@@ -174,6 +181,7 @@ impl Store {
             .bind(sql(now))
             .bind(&author.name)
             .bind(sql(now + UNPUBLISHED_LIFETIME_MS))
+            .bind(sql(charged))
             .execute(&mut *tx)
             .await?;
             retention::limit_unpublished(&mut tx, &site).await?;

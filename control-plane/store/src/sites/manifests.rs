@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::pb::{
     edge::v1::{ManifestFile, NamedVault, SiteRoute},
     event::v1::NamedFile,
@@ -84,6 +85,7 @@ impl Site {
     pub fn deploy_settings(&self, deploy: &str) -> NamedVault {
         settings(
             self.vault.id.to_string(),
+            &self.vault.settings.owner,
             self.vault.settings.max_age_s,
             self.deploy_route(deploy),
         )
@@ -91,6 +93,16 @@ impl Site {
 }
 
 impl Store {
+    /// Returns the owner in whose turn a manifest is loaded.
+    pub async fn manifest_owner(&self, id: &str) -> Result<OwnerKey, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT v.owner FROM deploys p JOIN vaults v ON v.id = p.vault WHERE p.id = $1",
+        );
+        let select = select.bind(id.split('-').next().unwrap_or_default());
+        let owner: Option<String> = select.fetch_optional(&self.readers).await?;
+        Ok(owner.as_deref().map_or(OwnerKey::NONE, OwnerKey::new))
+    }
+
     /// Loads a manifest in its current state, which is at least as new as the tag in its ID. Returns `None` unless its
     /// deploy is published or announced.
     pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {

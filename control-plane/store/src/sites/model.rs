@@ -1,12 +1,15 @@
 //! Sites and their deploys.
 
 use crate::{
-    files::model::FileName,
+    files::{FileRefused, model::FileName},
     vaults::{VaultRefused, model::Vault},
 };
 
 /// Maximum number of files in a deploy.
 pub const MAX_DEPLOY_FILES: usize = 50_000;
+
+/// Bytes that a manifest entry counts in addition to its path.
+const ENTRY_OVERHEAD_BYTES: usize = 128;
 
 /// A website with its own host name.
 #[derive(Debug, Clone)]
@@ -43,6 +46,8 @@ pub struct Deploy {
     pub cost_frost: u64,
     pub created_at_ms: u64,
     pub created_by: String,
+    /// The last count of its files, as JSON.
+    pub(super) summary: String,
 }
 
 /// A validated request for a deploy.
@@ -53,6 +58,15 @@ pub struct NewDeploy {
     pub headers: Vec<u8>,
     pub message: String,
     pub is_preview: bool,
+}
+
+impl NewDeploy {
+    /// Returns the bytes that the manifest counts against quotas.
+    pub(super) fn manifest_bytes(&self) -> u64 {
+        let entries: usize =
+            self.files.iter().map(|file| file.path.as_str().len() + ENTRY_OVERHEAD_BYTES).sum();
+        (entries + self.redirects.len() + self.headers.len()) as u64
+    }
 }
 
 /// One entry of a manifest.
@@ -94,4 +108,6 @@ pub enum SiteRefused {
     Conflict { live: String },
     /// The deploy with this ID is live.
     Live(String),
+    /// The manifest does not fit into the quota of the vault or of the API key.
+    Quota(FileRefused),
 }

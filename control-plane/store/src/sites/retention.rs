@@ -8,8 +8,11 @@ use super::{
     model::{Deploy, Site},
 };
 use crate::{
-    Commit, Store, StoreError, Tx, db::statement::Statement, files::names, jobs::FencingToken, sql,
-    vaults,
+    Commit, Store, StoreError, Tx,
+    db::statement::Statement,
+    files::{names, quota},
+    jobs::FencingToken,
+    sql, vaults,
 };
 
 /// Maximum number of unpublished deploys of one site. Creating another deletes the oldest.
@@ -103,8 +106,10 @@ async fn remove_batch(tx: &mut Tx, vault: &str, id: &str, now_ms: u64) -> Result
     .fetch_all(&mut **tx)
     .await?;
     if released.is_empty() {
-        sqlx::query("DELETE FROM deploys WHERE id = $1").bind(id).execute(&mut **tx).await?;
-        return Ok(());
+        let delete =
+            sqlx::query_as("DELETE FROM deploys WHERE id = $1 RETURNING created_by, charged_bytes");
+        let charges = delete.bind(id).fetch_all(&mut **tx).await?;
+        return quota::refund(tx, vault, charges).await.map(drop);
     }
     let mut trash =
         Statement::new(tx, "UPDATE files SET revision = revision + 1, trashed_at_ms = ");

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::AnyConnection;
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     ChangedRoute, Name, NameKey, NameTarget, normalize_nfc,
     pb::edge::v1::{Access, NamedVault, SiteRoute},
@@ -12,6 +13,7 @@ use wcdn_proto::{
 use crate::{
     ROWS, Store, StoreError,
     db::{row::from_row, statement::Statement},
+    tenants::restriction::{decode_restriction, restriction_of_vault},
 };
 
 /// The end of a fallback manifest's ID.
@@ -21,11 +23,13 @@ from_row! {
     struct Row {
         host: String,
         vault: String,
+        owner: String,
         live: String,
         content_tag: String,
         fallback_tag: String,
         max_age_s: i64,
         fallback_deploys: i64,
+        restriction: i64,
     }
 }
 
@@ -36,9 +40,11 @@ macro_rules! select {
             concat!(
                 "SELECT ",
                 $host,
-                " AS host, s.vault, s.live, s.content_tag, s.fallback_tag, v.max_age_s, \
+                " AS host, s.vault, v.owner, s.live, s.content_tag, s.fallback_tag, v.max_age_s, \
                  (SELECT COUNT(*) FROM deploys p WHERE p.vault = s.vault AND p.fallback_until_ms <> 0) \
-                 AS fallback_deploys FROM ",
+                 AS fallback_deploys, ",
+                restriction_of_vault!(),
+                " AS restriction FROM ",
                 $from,
                 " JOIN vaults v ON v.id = s.vault WHERE s.live <> ''"
             ),
@@ -116,7 +122,11 @@ async fn select_routes(
             let fallback_tag = (row.fallback_deploys > 0).then_some(&*row.fallback_tag);
             let route = route(&row.live, &row.content_tag, fallback_tag);
             let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();
-            routes.insert(lookup_name(&row.host), settings(row.vault, max_age_s, route));
+            let vault = settings(row.vault, &row.owner, max_age_s, route);
+            routes.insert(
+                lookup_name(&row.host),
+                vault.restricted(decode_restriction(row.restriction)),
+            );
         }
     }
     Ok(routes)
@@ -131,7 +141,12 @@ pub(super) fn route(deploy: &str, content_tag: &str, fallback_tag: Option<&str>)
     }
 }
 
-pub(super) fn settings(vault_id: String, max_age_s: u32, route: SiteRoute) -> NamedVault {
+pub(super) fn settings(
+    vault_id: String,
+    owner: &str,
+    max_age_s: u32,
+    route: SiteRoute,
+) -> NamedVault {
     NamedVault {
         id: vault_id,
         // The vault's access mode applies to its named URLs only. A site is public.
@@ -141,5 +156,7 @@ pub(super) fn settings(vault_id: String, max_age_s: u32, route: SiteRoute) -> Na
         link_keys: Vec::new(),
         compress: true,
         route: Some(route),
+        owner_key: OwnerKey::new(owner).0,
+        ..NamedVault::default()
     }
 }

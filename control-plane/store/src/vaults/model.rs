@@ -1,5 +1,6 @@
 //! Vaults, their settings and their access rules.
 
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::pb::{
     admin::v1::{self as admin, VaultAccess},
     edge::v1 as edge,
@@ -51,6 +52,13 @@ pub(crate) use id;
 id! {
     /// The id of a vault.
     VaultId, "vlt"
+}
+
+impl VaultId {
+    /// Parses `vlt-…`, the form of an ID that is a valid S3 bucket name.
+    pub fn from_bucket_alias(bucket: &str) -> Option<Self> {
+        format!("vlt_{}", bucket.strip_prefix("vlt-")?).parse().ok()
+    }
 }
 
 /// A stored vault record.
@@ -198,6 +206,11 @@ impl VaultScope {
 }
 
 impl Vault {
+    /// Returns the key of the owner's fair share.
+    pub fn owner_key(&self) -> OwnerKey {
+        OwnerKey::new(&self.settings.owner)
+    }
+
     pub fn to_wire(&self) -> admin::Vault {
         let VaultSettings {
             owner,

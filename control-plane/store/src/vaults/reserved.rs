@@ -16,6 +16,7 @@ use crate::{
     },
     db::statement::Statement,
     now_ms, number, sql,
+    tenants::inherit,
 };
 
 /// Number of reserved names at which an owner's keys can only reuse those names.
@@ -38,6 +39,7 @@ pub(super) async fn reserve_old_name(
         owner: vault.settings.owner.clone(),
         vault_id: vault.id.to_string(),
         reserved_at_ms: now_ms(),
+        ..ReservedName::default()
     };
     insert_reserved_name(tx, &name, operator_limit).await
 }
@@ -57,6 +59,9 @@ pub(super) async fn claim_name(
     .bind(normalize_nfc(&vault.name))
     .fetch_optional(&mut **tx)
     .await?;
+    if let Some((_, previous, _)) = &reserved {
+        inherit::from_vault(tx, previous, &vault.id).await?;
+    }
     let refused = || Err(VaultRefused::NameReserved(vault.name.clone()));
     Ok(match (reserved, caller) {
         (Some((owner, ..)), _) if owner != vault.settings.owner => refused(),
@@ -82,27 +87,34 @@ pub(super) async fn claim_name(
 }
 
 impl Store {
-    /// Lists reserved names that sort after `after`. An empty `owner` matches all.
+    /// Lists reserved vault and site names whose name and kind sort after `after`. An empty `owner` or `kind` matches all.
     pub async fn reserved_names(
         &self,
         owner: &str,
-        after: &str,
+        kind: &str,
+        after: (&str, &str),
         limit: u32,
     ) -> Result<Vec<ReservedName>, StoreError> {
         self.reserve_freed_names().await?;
         let mut readers = self.readers.acquire().await?;
         let mut list = Statement::new(
             &readers,
-            "SELECT name, owner, vault, reserved_at_ms FROM reserved_names WHERE name > ",
+            "SELECT name, owner, vault, reserved_at_ms, kind FROM (SELECT name, owner, vault, reserved_at_ms, \
+             'vault' AS kind FROM reserved_names UNION ALL SELECT name, owner, vault, reserved_at_ms, 'site' \
+             FROM sites WHERE vault = '') AS reserved WHERE (name, kind) > ",
         );
-        list.bind(after.to_owned());
+        list.list([after.0, after.1]);
+        if !kind.is_empty() {
+            list.push(" AND kind = ").bind(kind.to_owned());
+        }
         if !owner.is_empty() {
             list.push(" AND owner = ").bind(owner.to_owned());
         }
-        list.push(" ORDER BY name LIMIT ").bind(i64::from(limit));
-        let rows: Vec<(String, String, String, i64)> =
+        list.push(" ORDER BY name, kind LIMIT ").bind(i64::from(limit));
+        let rows: Vec<(String, String, String, i64, String)> =
             list.build_as().fetch_all(&mut *readers).await?;
-        let reserved = |(name, owner, vault_id, at_ms)| ReservedName {
+        let reserved = |(name, owner, vault_id, at_ms, kind)| ReservedName {
+            kind,
             name,
             owner,
             vault_id,
@@ -181,8 +193,13 @@ impl Store {
                         name_freed_by_audit_entry(&mut tx, seq, &action, &vault_id, &detail).await?
                         && find_by_normalized_name(&mut tx, &name, "").await?.is_none()
                     {
-                        let name =
-                            ReservedName { name, owner, vault_id, reserved_at_ms: number(at_ms) };
+                        let name = ReservedName {
+                            name,
+                            owner,
+                            vault_id,
+                            reserved_at_ms: number(at_ms),
+                            ..ReservedName::default()
+                        };
                         insert_reserved_name(&mut tx, &name, 0).await?;
                     }
                 }

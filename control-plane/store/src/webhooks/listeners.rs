@@ -109,7 +109,8 @@ impl ActiveWebhook {
         let can_access_vault = match &self.scope {
             VaultScope::All => true,
             VaultScope::Only { owners, vaults } => {
-                !event.vault.is_empty()
+                // Other events without a vault concern the whole deployment.
+                (!event.vault.is_empty() || event.kind.starts_with("tenant."))
                     && (owners.contains(&event.owner)
                         || vaults.iter().any(|vault| vault.as_str() == event.vault))
             }

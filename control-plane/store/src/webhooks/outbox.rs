@@ -141,7 +141,12 @@ async fn events_for_audit_entry(
             kinds.iter().take(count).map(|kind| file.to_event(kind, draft)).collect()
         }
         (_, AuditAction::DOMAIN_CERTIFICATE) if draft.detail["deleted"] == true => Vec::new(),
-        ("vault" | "site" | "domain", _) => vec![vault_event(tx, kind, draft).await?],
+        ("tenant", _) if draft.detail["kind"] == "owner" => {
+            let mut event_draft = EventDraft::new(kind, &draft.target, audit_payload(draft));
+            event_draft.event.owner.clone_from(&draft.target);
+            vec![event_draft]
+        }
+        ("vault" | "site" | "domain" | "tenant", _) => vec![vault_event(tx, kind, draft).await?],
         ("key", _) => vec![key_event(tx, kind, &draft.target, draft).await?],
         ("webhook", _) => {
             let creator = draft.detail["madeBy"].as_str().unwrap_or_default();

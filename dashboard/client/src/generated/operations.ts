@@ -318,7 +318,7 @@ export interface Operations {
     /** Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once. */
     idempotencyKey?: string;
     body?: Api.NewBlock | null;
-  }; gives: Api.Changed };
+  }; gives: Api.Blocked };
   /**
    * Purge one blob from every edge
    *
@@ -471,6 +471,11 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   deleteFiles: { takes: {
+    /**
+     * Also block the content of all versions, for every tenant. Requires the `blocks:write` scope and an API key that is not
+     * restricted to specific vaults or owners.
+     */
+    block?: boolean;
     body: Api.FileList;
   }; gives: Api.DeletedFiles };
   /**
@@ -822,6 +827,38 @@ export interface Operations {
     id: string;
   }; gives: Api.S3Credentials };
   /**
+   * Set a traffic cap or a storage budget
+   *
+   * Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
+   * exceed a budget wait.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  setLimits: { takes: {
+    body: Api.NewLimits;
+  }; gives: Api.ChangedLimits };
+  /**
+   * Resume a site, a vault or an owner
+   *
+   * Lifts only this subject's own suspension. Requires an API key that is not restricted to specific vaults or owners.
+   *
+   * Requires an API key with the scope `blocks:write`.
+   */
+  resume: { takes: {
+    body: Api.Resumption;
+  }; gives: Api.ChangedLimits };
+  /**
+   * Suspend a site, a vault or an owner
+   *
+   * Its named, signed, site and S3 URLs return 451 until an operator resumes it. Nothing is deleted. Requires an API key
+   * that is not restricted to specific vaults or owners.
+   *
+   * Requires an API key with the scope `blocks:write`.
+   */
+  suspend: { takes: {
+    body: Api.Suspension;
+  }; gives: Api.ChangedLimits };
+  /**
    * Create a signed URL
    *
    * Anyone with a signed URL can download the file or folder from any edge, without an API key. The server does not
@@ -1056,9 +1093,9 @@ export interface Operations {
     wait?: string;
   }; gives: Api.Receipt };
   /**
-   * List reserved vault names
+   * List reserved vault and site names
    *
-   * Returns the former names of renamed and deleted vaults, sorted by name. Requires an API key that is not restricted
+   * Returns the reserved names, sorted by name. Requires an API key that is not restricted
    * to specific vaults or owners.
    *
    * Requires an API key with the scope `files:read`.
@@ -1070,18 +1107,33 @@ export interface Operations {
     limit?: number;
     /** Only return names that are reserved for this owner. */
     owner?: string;
+    /** Only return names of this kind: `vault` or `site`. */
+    kind?: "" | "vault" | "site";
   }; gives: Api.Page<Api.ReservedName> };
   /**
-   * Release a reserved vault name
+   * Reserve a site name
    *
-   * After a name is released, any owner can create a vault with that name and serve files at the old vault's URLs.
+   * The name must not belong to an existing site. An earlier reservation is replaced. Requires an API key that is not
+   * restricted to specific vaults or owners.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  reserveName: { takes: {
+    body: Api.NewReservedName;
+  }; gives: undefined };
+  /**
+   * Release a reserved vault or site name
+   *
+   * After a name is released, any owner can create a vault or site with that name and serve files at the old URLs.
    * Requires an API key that is not restricted to specific vaults or owners.
    *
    * Requires an API key with the scope `files:write`.
    */
   releaseReservedName: { takes: {
-    /** Reserved vault name. */
+    /** Reserved name. */
     id: string;
+    /** `vault` or `site`. By default, the vault name is released if it is reserved, and otherwise the site name. */
+    kind?: "" | "vault" | "site";
   }; gives: undefined };
   /**
    * Sign in
@@ -1325,6 +1377,17 @@ export interface Operations {
     /** Upload ID: the last path segment of the upload's URL. */
     id: string;
   }; gives: Api.Upload };
+  /**
+   * Get a summary of spending, limits and expiries
+   *
+   * Covers the vaults that the API key owns. For each vault's usage in any month, use `GET /analytics/usage`.
+   *
+   * Requires an API key with the scope `analytics:read`.
+   */
+  getUsageSummary: { takes: {
+    /** Only cover this owner (tenant). */
+    owner?: string;
+  }; gives: Api.UsageSummary };
   /**
    * List vaults
    *
@@ -1768,6 +1831,9 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   updateKey: ["PATCH", "/keys/{id}", ["keys:admin"]],
   rotateKey: ["POST", "/keys/{id}/rotate", ["keys:admin"]],
   getS3Credentials: ["GET", "/keys/{id}/s3-credentials", []],
+  setLimits: ["POST", "/limits", ["files:write"]],
+  resume: ["POST", "/limits/resume", ["blocks:write"]],
+  suspend: ["POST", "/limits/suspend", ["blocks:write"]],
   createLink: ["POST", "/links", ["files:read"]],
   liveEvents: ["GET", "/live", ["events:read"]],
   getCaller: ["GET", "/me", []],
@@ -1788,6 +1854,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   getPreload: ["GET", "/preload/{id}", ["cache:preload","cache:read"]],
   getPurge: ["GET", "/purges/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin"]],
   listReservedNames: ["GET", "/reserved-names", ["files:read"]],
+  reserveName: ["POST", "/reserved-names", ["files:write"]],
   releaseReservedName: ["DELETE", "/reserved-names/{id}", ["files:write"]],
   signIn: ["POST", "/sign-in", []],
   listSilences: ["GET", "/silences", ["analytics:read"]],
@@ -1810,6 +1877,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write"]],
   getStatus: ["GET", "/status", ["nodes:read"]],
   getUpload: ["GET", "/uploads/{id}", ["files:upload"]],
+  getUsageSummary: ["GET", "/usage", ["analytics:read"]],
   listVaults: ["GET", "/vaults", ["files:read"]],
   createVault: ["POST", "/vaults", ["files:write"]],
   deleteVault: ["DELETE", "/vaults/{id}", ["files:write"]],

@@ -163,6 +163,23 @@ export type Block = {
   reason?: string | null;
 };
 
+/** The result of blocking content. */
+export type Blocked = {
+  change: Change;
+  /**
+   * Up to 100 owners whose files have the same bytes and are therefore blocked too, except the owner of the blocked URL.
+   * Omitted if empty.
+   */
+  otherOwners?: string[];
+};
+
+/** A limit on storage purchases in any 24 hours, in FROST (10⁻⁹ WAL). */
+export type Budget = {
+  maxFrostPerDay: number;
+  /** Purchases in progress count at their highest possible price. */
+  remainingFrost: number;
+};
+
 /** An origin's health check results for one 15-minute interval. */
 export type Cell = {
   bad: number;
@@ -200,6 +217,12 @@ export type ChangedDeploy = Deploy & {
 /** An updated file. */
 export type ChangedFile = File & {
   change?: Change | null;
+};
+
+/** Changed limits, and the change that applies them on the edges. */
+export type ChangedLimits = {
+  change: Change;
+  limits: TenantLimits;
 };
 
 /** An updated vault. */
@@ -280,6 +303,8 @@ export type DamagedLine = {
 /** The result of deleting multiple files. */
 export type DeletedFiles = {
   purge?: Change | null;
+  /** Up to 1,000 deleted versions that stay readable on Walrus. Omitted if empty, or without the `files:read` scope. */
+  remaining?: RemainingContent[];
   results: FileResult[];
   /**
    * True if the deletion continues in the background. While `running` is true, the purge's status report (its
@@ -494,6 +519,10 @@ export type Explanation = {
   id: string;
   nodes: NodeHolding[];
   pinned: boolean;
+  /** Whether the request had the URL of a site or of the S3 API. An ID or a vault name in its path was then ignored. Omitted if false. */
+  resolvedByHost?: boolean;
+  /** The error code that the URL returns because of a suspension or a traffic cap. Omitted if there is none. */
+  restriction?: string;
 };
 
 /** An invalid field of a request. */
@@ -1190,6 +1219,23 @@ export type NewKey = {
   vaults?: string[];
 };
 
+/** New limits for a site, a vault or an owner. Set exactly one of the three. An omitted limit is unchanged. */
+export type NewLimits = {
+  /** An owner's storage budget for any 24 hours in FROST, or 0 to remove it. Requires an unrestricted API key. */
+  maxFrostPerDay?: number | null;
+  /** The name of an owner (tenant). */
+  owner?: string;
+  /** The name of a site, or one of its URLs. */
+  site?: string;
+  /**
+   * The monthly traffic cap, or 0 to remove it. An unrestricted API key sets the operator's cap. Any other key sets the
+   * tenant's cap, which cannot exceed the operator's.
+   */
+  trafficCapBytes?: number | null;
+  /** The name or ID of a vault, or a named, signed or S3 URL in it. */
+  vault?: string;
+};
+
 /** Settings for a new signed URL: the files that it gives access to, and when it expires. */
 export type NewLink = {
   /**
@@ -1242,6 +1288,13 @@ export type NewPreload = {
   ids: string[];
   /** Regions to preload the blobs in. Default: all regions. */
   regions?: string[];
+};
+
+/** A site name to reserve. */
+export type NewReservedName = {
+  name: string;
+  /** The owner that may use the name. By default, nobody may. */
+  owner?: string;
 };
 
 /** A new encryption key pair for a vault. */
@@ -1352,6 +1405,20 @@ export type NewWebhook = {
   url: string;
   /** IDs or names of the vaults to receive events for. Default: all vaults. */
   vaults?: string[];
+};
+
+/** The files of one vault that expire first. */
+export type NextExpiry = {
+  /** The Walrus epoch at whose start the files expire. */
+  endEpoch: number;
+  /** The estimated cost of renewing the files at list prices, in FROST. */
+  estimatedRenewalFrost: number;
+  /** The estimated time of that. */
+  expiresAt?: string | null;
+  files: number;
+  /** Whether the vault renews its files automatically. */
+  renews: boolean;
+  vault: string;
 };
 
 /** An edge node. */
@@ -1719,18 +1786,43 @@ export type RegionTraffic = {
   requests: number;
 };
 
+/** The content of a deleted file version, which Walrus keeps until its storage expires. */
+export type RemainingContent = {
+  /** The ID with which anyone can read the content from Walrus. */
+  blobId: string;
+  /** Estimated expiry. Other files with the same content or in the same batch can extend it. */
+  expiresAt?: string | null;
+  /** The deleted file, as "vault/name". */
+  file: string;
+  /** The content's URL on one edge. Null if the content was blocked. */
+  url?: string | null;
+};
+
 /** The result of removing a site, a deploy or a custom domain. */
 export type Removal = {
   change?: Change | null;
 };
 
-/** The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name. */
+/** The name of a renamed or deleted vault or site, or a name that an operator reserved. Only its owner can use it. */
 export type ReservedName = {
+  /** `vault` or `site`. */
+  kind: string;
   name: string;
+  /** Empty if nobody may use the name. */
   owner: string;
   reservedAt?: string | null;
-  /** ID of the vault that last had the name. */
+  /** ID of the vault that last had the name. Empty for a site name. */
   vaultId: string;
+};
+
+/** The site, vault or owner to resume. Set exactly one of the three. */
+export type Resumption = {
+  /** The name of an owner (tenant). */
+  owner?: string;
+  /** The name of a site, or one of its URLs. */
+  site?: string;
+  /** The name or ID of a vault, or a named, signed or S3 URL in it. */
+  vault?: string;
 };
 
 /** The result of retrying the failed uploads of a vault. */
@@ -1927,6 +2019,41 @@ export type Status = {
   version: string;
 };
 
+/** The site, vault or owner to suspend. Set exactly one of the three. */
+export type Suspension = {
+  /** The name of an owner (tenant). */
+  owner?: string;
+  /** The reason, which the owner can read. */
+  reason?: string;
+  /** The name of a site, or one of its URLs. */
+  site?: string;
+  /** The name or ID of a vault, or a named, signed or S3 URL in it. */
+  vault?: string;
+};
+
+/** The limits of one site, vault or owner, and their use. */
+export type TenantLimits = {
+  budget?: Budget | null;
+  /** `site`, `vault` or `owner`. */
+  kind: string;
+  name: string;
+  /** The monthly traffic cap that an operator set. 0 if there is none. */
+  operatorCapBytes: number;
+  owner: string;
+  /** The reason for the suspension. */
+  reason?: string | null;
+  /** The error code that viewers get because of this subject or its owner, such as `SUSPENDED`. */
+  restriction?: string | null;
+  /** Null unless this subject itself is suspended. */
+  suspendedAt?: string | null;
+  /** The monthly traffic cap that the tenant set. 0 if there is none. The lower cap applies. */
+  tenantCapBytes: number;
+  /** The traffic of the current month (UTC). */
+  trafficBytes: number;
+  /** The number of vaults that the subject covers, including those of sites. */
+  vaults: number;
+};
+
 /** One entry in a traffic ranking. */
 export type Top = {
   /** Number of bytes sent for this item, or 0 if only the request count is known. */
@@ -1998,6 +2125,23 @@ export type Usage = {
   uploadBytes: number;
   uploads: number;
   vault: string;
+};
+
+/** The spending and traffic of the current month, the limits, and the next expiries. */
+export type UsageSummary = {
+  budget?: Budget | null;
+  /** The month's storage cost, in FROST (10⁻⁹ WAL). */
+  costFrost: number;
+  /** The part of `costFrost` that is an estimate, because a publisher did not report the cost. */
+  estimatedCostFrost: number;
+  /** The 20 vaults whose files expire first, in that order. */
+  expiries: NextExpiry[];
+  /** Up to 10,000 subjects that are suspended, or have a cap or a budget. */
+  limits: TenantLimits[];
+  /** The current month (UTC). */
+  month: string;
+  storedBytes: number;
+  trafficBytes: number;
 };
 
 /** A vault: a container for files, like a bucket, with an owner and shared settings. */

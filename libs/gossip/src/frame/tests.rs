@@ -155,7 +155,14 @@ fn the_longest_routes_are_split_into_frames_that_fit_and_keep_their_order() {
     };
     let id = || "m".repeat(64);
     let route = Some(SiteRoute { manifest: id(), fallback_manifest: id(), ..SiteRoute::default() });
-    let vault = NamedVault { id: id(), max_age_s: u32::MAX, route, ..NamedVault::default() };
+    let vault = NamedVault {
+        id: id(),
+        max_age_s: u32::MAX,
+        route,
+        owner_key: u64::MAX,
+        restriction: 4,
+        ..NamedVault::default()
+    };
     let name = |length| ChangedRoute::new("/".repeat(length), Some(&vault)).into();
     let sent: Vec<Name> = (2..=254).step_by(9).map(name).collect();
     let first = Position { epoch: u64::MAX, seq: 1 << 62 };

@@ -34,6 +34,12 @@ pub struct Explanation {
     blocked: bool,
     pinned: bool,
     nodes: Vec<NodeHolding>,
+    /// Whether the request had the URL of a site or of the S3 API. An ID or a vault name in its path was then ignored. Omitted if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    resolved_by_host: bool,
+    /// The error code that the URL returns because of a suspension or a traffic cap. Omitted if there is none.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    restriction: String,
 }
 
 /// The cache and pin status of a blob, as reported by one node.
@@ -95,7 +101,14 @@ struct PinState {
 impl From<admin::ExplainResponse> for Explanation {
     fn from(response: admin::ExplainResponse) -> Self {
         let nodes = response.nodes.into_iter().map(NodeHolding::from).collect();
-        Self { id: response.id, blocked: response.blocked, pinned: response.pinned, nodes }
+        Self {
+            id: response.id,
+            blocked: response.blocked,
+            pinned: response.pinned,
+            resolved_by_host: response.resolved_by_host,
+            restriction: response.restriction,
+            nodes,
+        }
     }
 }
 
@@ -137,7 +150,7 @@ impl From<admin::ExplainResponse> for Blob {
     fn from(response: admin::ExplainResponse) -> Self {
         /// The better comes first.
         const LEVELS: [&str; 3] = ["full", "attested", "origin"];
-        let admin::ExplainResponse { id, blocked, pinned, nodes } = response;
+        let admin::ExplainResponse { id, blocked, pinned, nodes, .. } = response;
         let held = |tier: &str| matches!(tier, "memory" | "disk" | "redis");
         let holdings =
             || nodes.iter().filter_map(|node| node.holding.as_ref().map(|it| (node, it)));

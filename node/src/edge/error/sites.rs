@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use http::{HeaderMap, Method, StatusCode, header::ACCEPT};
-use wcdn_types::pb::edge::v1::WalrusSiteProblem;
+use wcdn_types::pb::edge::v1::{Restriction, WalrusSiteProblem};
 
 use super::{Code, ServeError};
 use crate::edge::ipfs::escape_html;
@@ -12,6 +12,20 @@ impl ServeError {
     pub(in crate::edge) fn site_not_found() -> Self {
         let message = "no site is deployed at this host name; check the address, or publish a site with `wcdn deploy`";
         Self::new(Code::SiteNotFound, message)
+    }
+
+    /// Returns the error for a suspension or a traffic cap, if there is one.
+    pub(in crate::edge) fn restricted(restriction: Restriction) -> Option<Self> {
+        /// Short, because a cap can be raised at any time.
+        const RETRY_AFTER_S: Option<u64> = Some(60);
+        let (code, retry_after) = match restriction {
+            Restriction::Unspecified => return None,
+            Restriction::Suspended => (Code::Suspended, None),
+            Restriction::SiteTrafficCap => (Code::SiteTrafficCap, RETRY_AFTER_S),
+            Restriction::VaultTrafficCap => (Code::VaultTrafficCap, RETRY_AFTER_S),
+            Restriction::OwnerTrafficCap => (Code::OwnerTrafficCap, RETRY_AFTER_S),
+        };
+        Some(Self { retry_after, ..Self::new(code, restriction.message()) })
     }
 
     /// A site has no file, rule or 404 page for the path.

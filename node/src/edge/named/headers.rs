@@ -7,6 +7,7 @@ use http::{
     HeaderMap, HeaderName, HeaderValue, StatusCode,
     header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
 };
+use wcdn_daemon::fair::OwnerKey;
 
 use super::access::ResponseAudience;
 use crate::{
@@ -58,7 +59,7 @@ pub(in crate::edge) struct NamedHeaders {
 #[derive(Debug, Clone)]
 enum ServedFile {
     /// A file in a vault.
-    Vault(Arc<FileVersion>),
+    Vault(Arc<FileVersion>, OwnerKey),
     /// A file of a Walrus Site, and the coding in which the edge compressed it.
     WalrusSite(Arc<WalrusFile>, Option<Coding>),
 }
@@ -140,7 +141,7 @@ impl ResolvedFile {
             None => Some(SANDBOX),
         };
         NamedHeaders {
-            file: ServedFile::Vault(file),
+            file: ServedFile::Vault(file, vault.owner()),
             status,
             cache_control,
             opaque_etag,
@@ -207,6 +208,14 @@ fn cap_cache_control(cache_control: HeaderValue, vault: &VaultSettings) -> Optio
 }
 
 impl NamedHeaders {
+    /// Returns the key of the fair share that the file uses.
+    pub(in crate::edge) fn owner(&self) -> OwnerKey {
+        match self.file {
+            ServedFile::Vault(_, owner) => owner,
+            ServedFile::WalrusSite(..) => OwnerKey::NONE,
+        }
+    }
+
     /// Builds the status and headers for a file of a Walrus Site. Its host is its own origin, so it needs no sandbox.
     pub(super) fn for_walrus_file(
         file: Arc<WalrusFile>,
@@ -246,7 +255,7 @@ impl NamedHeaders {
         content_etag: &'t HeaderValue,
     ) -> &'t HeaderValue {
         match &self.file {
-            ServedFile::Vault(_) => self.opaque_etag.as_deref().unwrap_or(content_etag),
+            ServedFile::Vault(..) => self.opaque_etag.as_deref().unwrap_or(content_etag),
             ServedFile::WalrusSite(file, coding) => file.headers.etag(*coding),
         }
     }
@@ -255,7 +264,7 @@ impl NamedHeaders {
     pub(in crate::edge) fn media(&self) -> Option<&MediaType> {
         let custom = self.overrides.as_ref().and_then(|custom| custom.media.as_ref());
         match &self.file {
-            ServedFile::Vault(file) => custom.or(file.media.as_ref()),
+            ServedFile::Vault(file, _) => custom.or(file.media.as_ref()),
             ServedFile::WalrusSite(file, _) => file.media(),
         }
     }
@@ -299,7 +308,7 @@ impl NamedHeaders {
     /// only the on-chain headers apply, apart from the encoding of the edge's own variant.
     pub(in crate::edge) fn sends_stored_header(&self, name: &HeaderName) -> bool {
         match &self.file {
-            ServedFile::Vault(_) => *name != X_QUILT_PATCH_IDENTIFIER,
+            ServedFile::Vault(..) => *name != X_QUILT_PATCH_IDENTIFIER,
             ServedFile::WalrusSite(_, coding) => coding.is_some() && *name == CONTENT_ENCODING,
         }
     }
@@ -307,7 +316,7 @@ impl NamedHeaders {
     /// Returns whether no header overrides those of a prebuilt response head.
     pub(in crate::edge) fn has_no_overrides(&self) -> bool {
         match &self.file {
-            ServedFile::Vault(_) => {
+            ServedFile::Vault(..) => {
                 self.overrides.as_ref().is_none_or(|overrides| overrides.headers.is_empty())
             }
             ServedFile::WalrusSite(file, _) => !file.headers.replaces_edge_headers(),

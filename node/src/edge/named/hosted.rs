@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use http::{HeaderName, HeaderValue, StatusCode};
-use wcdn_types::{pb::edge::v1::SiteRoute, site::is_asset_path};
+use http::{HeaderName, HeaderValue};
+use wcdn_site::deploy;
+use wcdn_types::pb::edge::v1::SiteRoute;
 
 use super::{AuthorizedRequest, ResolutionStep, is_file_name, site::header_overrides};
 use crate::{
     edge::{Edge, error::ServeError},
     hosting::{Manifest, ManifestError},
     names::FileVersion,
-    site::{PathResolution, Step},
 };
 
 const X_ROBOTS_TAG: HeaderName = HeaderName::from_static("x-robots-tag");
@@ -18,22 +18,7 @@ const X_ROBOTS_TAG: HeaderName = HeaderName::from_static("x-robots-tag");
 /// The result of loading a manifest.
 pub(super) type LoadedManifest = Result<Arc<Manifest>, ManifestError>;
 
-/// The outcome for a path in one deploy.
-#[derive(Debug, PartialEq)]
-enum Selection {
-    /// Serve a file. `name` is its path in the manifest, if that matters and differs from the requested path.
-    File {
-        file: Arc<FileVersion>,
-        name: Option<String>,
-        status: StatusCode,
-        is_substitute: bool,
-    },
-    Redirect {
-        to: String,
-        status: StatusCode,
-    },
-    NotFound,
-}
+type Selection = deploy::Selection<Arc<FileVersion>>;
 
 /// Routes a request to a site's host name.
 pub(super) fn route_hosted_request(
@@ -44,9 +29,10 @@ pub(super) fn route_hosted_request(
     let route = authorized.vault.route().filter(|route| !route.manifest.is_empty());
     let SiteRoute { manifest, fallback_manifest, noindex, .. } =
         route.ok_or_else(ServeError::site_not_found)?;
+    let owner = authorized.vault.owner();
     let find = |id: &str| find_manifest(request.edge, &request.manifests, id);
     let Some(loaded) = find(manifest) else {
-        return Ok(ResolutionStep::LoadManifest(manifest.clone()));
+        return Ok(ResolutionStep::LoadManifest(manifest.clone(), owner));
     };
     let manifest = loaded.map_err(|_| ServeError::manifest_unavailable())?;
     let mut selection = select_own_file(&manifest, path, query);
@@ -55,8 +41,8 @@ pub(super) fn route_hosted_request(
         && is_missing_asset(&manifest, path, query)
     {
         selection = match find(fallback_manifest) {
-            None => return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone())),
-            Some(Ok(fallback)) => fallback.file(path).map(Selection::own_file),
+            None => return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone(), owner)),
+            Some(Ok(fallback)) => fallback.file(path).cloned().map(Selection::own_file),
             // The asset may exist, and a page in its place would break the client's application.
             Some(Err(_)) => return Err(ServeError::manifest_unavailable()),
         };
@@ -87,47 +73,20 @@ pub(super) fn find_manifest(
     edge.hosting.cached_manifest(id).map(Ok).or_else(own)
 }
 
-impl Selection {
-    fn own_file(file: &Arc<FileVersion>) -> Self {
-        let file = Arc::clone(file);
-        Self::File { file, name: None, status: StatusCode::OK, is_substitute: false }
-    }
-}
-
 /// Selects the path's own file or folder index without allocating, where [`select_by_rules`] would select the same.
 fn select_own_file(manifest: &Manifest, path: &str, query: Option<&str>) -> Option<Selection> {
     let (file, rules) = (manifest.file(path)?, manifest.rules());
     // An encoding can be set for the name of the index file, which only the full search builds.
     let needs_name = rules.has_encodings() && !is_file_name(path);
-    (!needs_name && !rules.is_forced(path, query)).then(|| Selection::own_file(file))
+    (!needs_name && !rules.is_forced(path, query)).then(|| Selection::own_file(Arc::clone(file)))
 }
 
-/// Returns whether another deploy may supply the path: it names an asset, and neither a file nor a forced rule applies.
 fn is_missing_asset(manifest: &Manifest, path: &str, query: Option<&str>) -> bool {
-    let is_missing = |suffix: &str| manifest.file(&format!("{path}{suffix}")).is_none();
-    is_asset_path(path)
-        && ["", ".html", "/"].into_iter().all(is_missing)
-        && !manifest.rules().is_forced(path, query)
+    deploy::is_missing_asset(manifest.rules(), path, query, |name| manifest.file(name))
 }
 
 fn select_by_rules(manifest: &Manifest, path: &str, query: Option<&str>) -> Selection {
-    let mut search = PathResolution::new(manifest.rules(), path, query);
-    let mut last: Option<(&Arc<FileVersion>, String)> = None;
-    loop {
-        match search.next(last.is_some()) {
-            Step::Look(name) => last = manifest.file(&name).map(|file| (file, name)),
-            Step::Serve(status) => {
-                return last.map_or(Selection::NotFound, |(file, name)| Selection::File {
-                    file: Arc::clone(file),
-                    name: Some(name),
-                    status,
-                    is_substitute: search.is_fallback(),
-                });
-            }
-            Step::Redirect { to, status } => return Selection::Redirect { to, status },
-            Step::Nothing => return Selection::NotFound,
-        }
-    }
+    deploy::select(manifest.rules(), path, query, |name| manifest.file(name).cloned())
 }
 
 #[cfg(test)]

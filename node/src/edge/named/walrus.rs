@@ -64,7 +64,7 @@ pub(super) fn route_request(
     let id = vault.route().map(|route| &route.walrus_manifest).filter(|id| !id.is_empty());
     let id = id.ok_or_else(ServeError::manifest_unavailable)?;
     let Some(loaded) = find_manifest(edge, &request.manifests, id) else {
-        return Ok(ResolutionStep::LoadManifest(id.clone()));
+        return Ok(ResolutionStep::LoadManifest(id.clone(), vault.owner()));
     };
     let manifest = loaded.as_ref().ok().and_then(|manifest| manifest.walrus_site());
     let default_cache_control = vault.public_cache_control(true);

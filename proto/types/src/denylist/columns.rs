@@ -82,7 +82,7 @@ impl ColumnLayout {
     }
 
     /// Parses a data row.
-    pub(super) fn parse_row(&self, line: &str) -> Result<Item, InvalidLine> {
+    pub(super) fn parse_row(&self, line: &str, keeps_hosts: bool) -> Result<Item, InvalidLine> {
         let cells = split_cells(line, self.separator)?;
         let cell = |at: usize| cells.get(at).map_or("", String::as_str);
         let others = || {
@@ -90,7 +90,7 @@ impl ColumnLayout {
                 cells.iter().enumerate().filter(|(at, cell)| *at != self.id && !cell.is_empty());
             others.map(|(_, cell)| cell.as_str()).collect::<Vec<_>>().join(", ")
         };
-        item(cell(self.id), &self.reason.map_or_else(others, |at| cell(at).to_owned()))
+        item(cell(self.id), &self.reason.map_or_else(others, |at| cell(at).to_owned()), keeps_hosts)
     }
 }
 

@@ -131,6 +131,7 @@ pub(super) fn parse(
     line: &str,
     columns: Option<&ColumnLayout>,
     is_above: bool,
+    keeps_hosts: bool,
 ) -> Result<Line, InvalidLine> {
     let line = line.trim_start_matches(|c: char| c.is_whitespace() || written::is_invisible(c));
     let line =
@@ -141,7 +142,7 @@ pub(super) fn parse(
     if let Some(rest) = line.strip_prefix('#') {
         // In a table that does not start with its IDs, `#` can be part of a cell, such as a ticket number.
         if let Some(Ok(item)) =
-            columns.filter(|it| !it.starts_with_id()).map(|it| it.parse_row(line))
+            columns.filter(|it| !it.starts_with_id()).map(|it| it.parse_row(line, keeps_hosts))
         {
             return Ok(Line::Items(vec![item]));
         }
@@ -167,11 +168,17 @@ pub(super) fn parse(
     let all = RemovalTarget::all_named(line).or_else(several);
     let all = all.filter(|all| columns.is_none() || all.len() == 1 && !is_row);
     if let Some(all) = all {
-        return Ok(Line::Items(all.into_iter().map(|it| Item::Deny(it, String::new())).collect()));
+        let items = content_ref::split_words(line).zip(all).map(|(word, id)| {
+            match VaultUrl::with_host(word).filter(|_| keeps_hosts) {
+                Some(url) => Item::DenyUrl(url, String::new()),
+                None => Item::Deny(id, String::new()),
+            }
+        });
+        return Ok(Line::Items(items.collect()));
     }
     let read = match columns {
-        Some(columns) => columns.parse_row(line),
-        None => row(line),
+        Some(columns) => columns.parse_row(line, keeps_hosts),
+        None => row(line, keeps_hosts),
     };
     match read {
         Ok(item) => Ok(Line::Items(vec![item])),
@@ -188,18 +195,18 @@ pub(super) fn names_another_version(line: &str) -> bool {
 
 /// An item, and what follows it: after white space words, or a remark behind `#`; after a comma, a semicolon, a tab or
 /// `|` the other cells of a table.
-fn row(line: &str) -> Result<Item, InvalidLine> {
+fn row(line: &str, keeps_hosts: bool) -> Result<Item, InvalidLine> {
     let (first, rest) = columns::split_first_cell(line)?;
     let between = rest.trim_start_matches(' ').chars().next();
     let Some(separator) = between.filter(|c| columns::SEPARATORS.contains(c)) else {
-        return item(&first, words(rest));
+        return item(&first, words(rest), keeps_hosts);
     };
     let cells = columns::split_cells(line, separator)?;
     let others = cells.iter().skip(1).filter(|cell| !cell.is_empty());
     let others: Vec<&str> = others.map(String::as_str).collect();
     match separator {
-        '\t' => item(&first, words(&others.join(" "))),
-        _ => item(&first, &others.join(", ")),
+        '\t' => item(&first, words(&others.join(" ")), keeps_hosts),
+        _ => item(&first, &others.join(", "), keeps_hosts),
     }
 }
 
@@ -209,14 +216,26 @@ fn words(said: &str) -> &str {
 }
 
 /// What is named, and why.
-pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
+pub(super) fn item(name: &str, said: &str, keeps_hosts: bool) -> Result<Item, InvalidLine> {
     let name = written::trim_pasted_text(name);
-    if let Some(url) = VaultUrl::parse(name) {
+    let whole = VaultUrl::with_host(name).filter(|_| keeps_hosts);
+    // Public denylists have many gateway URLs that no edge serves.
+    let whole =
+        whole.filter(|_| !matches!(content_ref::parse_ref(name), Ok(ContentRef::Unsupported(_))));
+    if let Some(url) = whole.or_else(|| VaultUrl::parse(name)) {
+        let by_path = RemovalTarget::named(name).ok();
+        let is_page = by_path.is_none() && VaultUrl::parse(name).is_none();
+        if is_page && RemovalTarget::within(said).next().is_some() {
+            return Err(InvalidLine::Column);
+        }
         // A second URL on the line would otherwise be stored as the reason, and never be blocked.
-        if said.contains("/cdn/n/") || said.contains("/cdn/l/") {
+        let has_named_url = said.contains("/cdn/n/") || said.contains("/cdn/l/");
+        if (by_path.is_none() && has_named_url)
+            || (is_page && said.trim_start().starts_with("http"))
+        {
             return Err(InvalidLine::IdInReason);
         }
-        return Ok(Item::DenyUrl(url, reason(said, None)?));
+        return Ok(Item::DenyUrl(url, reason(said, by_path.as_ref())?));
     }
     let allowed = name.strip_prefix('!');
     let named = content_ref::parse_ref(allowed.unwrap_or(name)).map_err(|problem| {

@@ -21,6 +21,9 @@ use crate::{
     output::complain,
 };
 
+/// Maximum number of rule errors that are printed.
+const MAX_PRINTED_ERRORS: usize = 20;
+
 /// The API's limit on the files in a deploy.
 const MAX_FILES: usize = 50_000;
 
@@ -74,6 +77,9 @@ impl Manifest {
             None => Ok(Vec::new()),
         });
         let (redirects, headers) = (redirects?, headers?);
+        if errors > MAX_PRINTED_ERRORS {
+            complain(&format!("and {} more", errors - MAX_PRINTED_ERRORS));
+        }
         if errors > 0 {
             return Err(SiteError::InvalidRules { errors }.into());
         }
@@ -110,7 +116,7 @@ pub(super) fn find_build_folder(folder: &Path) -> Option<PathBuf> {
     candidates.find(|candidate| candidate.join(INDEX).is_file())
 }
 
-/// Reads a rule file. Prints each line that edges would ignore, and counts it in `errors`.
+/// Reads a rule file. Counts the lines that edges would ignore in `errors`, and prints the first ones.
 fn read_rules(file: &LocalFile, errors: &mut usize) -> Result<Vec<u8>, UploadError> {
     let (mut bytes, path) = (Vec::new(), file.path.display());
     if file.size() > wcdn_site::MAX_FILE as u64 {
@@ -123,7 +129,9 @@ fn read_rules(file: &LocalFile, errors: &mut usize) -> Result<Vec<u8>, UploadErr
     read.map_err(|cause| file.to_upload_read_error(cause))?;
     for Ignored { line, reason } in wcdn_site::ignored(&file.name, &bytes) {
         let line = line.map(|number| format!(" line {number}")).unwrap_or_default();
-        complain(&format!("{path}{line}: {reason}"));
+        if *errors < MAX_PRINTED_ERRORS {
+            complain(&format!("{path}{line}: {reason}"));
+        }
         *errors += 1;
     }
     Ok(bytes)

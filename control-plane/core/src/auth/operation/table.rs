@@ -138,7 +138,7 @@ operations! {
     UseVersion          [FilesWrite]                 Contributor FILE_USE             [useVersion(404)];
     TrashFiles          [FilesWrite]                 Contributor FILE_TRASH           [trashFiles, trashFile(404)];
     RestoreFiles        [FilesWrite]                 Contributor FILE_RESTORE         [restoreFiles, restoreFile(404, 409)];
-    DeleteFiles         [FilesWrite]                 Owner       FILE_DELETE          [deleteFiles, deleteFile(404, 412)];
+    DeleteFiles         [FilesWrite]                 Owner       FILE_DELETE          [deleteFiles(409), deleteFile(404, 412)];
     WatchFile           [FilesRead]                  Viewer      -                    [];
 
     // Sites
@@ -153,6 +153,13 @@ operations! {
     PublishDeploy       [FilesWrite]                 Contributor SITE_DEPLOY          [publishDeploy(404, 409)];
     RollBackSite        [FilesWrite]                 Contributor SITE_ROLLBACK        [rollBackSite(404, 409)];
     DeleteDeploy        [FilesWrite]                 Owner       SITE_DEPLOY_DELETE   [deleteDeploy(404, 409)];
+
+    // Tenants
+    Suspend             [BlocksWrite]                -           TENANT_SUSPEND       [suspend(404)];
+    Resume              [BlocksWrite]                -           TENANT_RESUME        [resume(404)];
+    SetLimits           [FilesWrite]                 Owner       TENANT_LIMIT         [setLimits(404)];
+    GetUsageSummary     [AnalyticsRead]              Owner       -                    [getUsageSummary];
+    ReserveSiteName     [FilesWrite]                 -           SITE_RESERVE_NAME    [reserveName(409)];
 
     // Walrus Sites
     ListWalrusSites     [FilesRead]                  -           -                    [listWalrusSites];

@@ -91,10 +91,11 @@ pub async fn lookup_names(
         Some(key) => Some(lookup_read_access(records, &key, &vault).await?),
         None => None,
     };
+    let restriction = store.in_time(store.restriction(&vault)).await?;
     let link_keys = store.in_time(store.url_signing_keys(&vault.id)).await?;
     Ok(edge::FindNamesResponse {
         position,
-        vault: Some(vault_to_edge_wire(&vault, &link_keys)),
+        vault: Some(vault_to_edge_wire(&vault, &link_keys).restricted(restriction)),
         names: names.iter().map(Name::to_wire).collect(),
         reads,
         ..Default::default()
@@ -128,7 +129,9 @@ fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::Named
         site: vault.settings.is_site,
         link_keys: link_keys.iter().map(link_key).collect(),
         compress: vault.settings.compresses,
-        route: None,
+
+        owner_key: vault.owner_key().0,
+        ..Default::default()
     }
 }
 

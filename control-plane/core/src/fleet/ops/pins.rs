@@ -20,7 +20,7 @@ use crate::{
         parse,
         streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
-    purge::ops::urls,
+    purge::ops::urls::UrlContext,
     records::Records,
     refusal::Refusal,
 };
@@ -80,11 +80,11 @@ pub async fn list(
 pub async fn get(
     records: &Records,
     nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     id: &str,
 ) -> Result<admin::PinnedId, Refusal> {
-    let id =
-        parse::content("id", &urls::resolve_one(records, nodes, caller, id).await?)?.id().blob();
+    let id = parse::content("id", &urls.resolve_one(caller, id).await?.0)?.id().blob();
     let row = records.store.in_time(records.store.pin(&id)).await?;
     let row = row.ok_or_else(|| Refusal::NotPinned { id: id.to_string() })?;
     Ok(to_wire(&nodes.pins.lock(), row))
@@ -99,10 +99,11 @@ pub async fn watch(
     records: &Records,
     nodes: &Arc<Nodes>,
     streams: &StreamFactory,
+    urls: &UrlContext,
     caller: &Caller,
     mut request: admin::WatchPinsRequest,
 ) -> Result<ResponseReceiver<admin::WatchPinsResponse>, Refusal> {
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    urls.replace_all(caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let room = streams.acquire_permit(caller)?;
     if !records.log.catch_up(request.after.into()).await {

@@ -17,7 +17,7 @@ use crate::{
         parse,
         streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
-    purge::ops::urls,
+    purge::ops::urls::UrlContext,
     records::Records,
     refusal::Refusal,
 };
@@ -28,10 +28,11 @@ const BETWEEN: Duration = Duration::from_millis(200);
 pub async fn begin(
     records: &Records,
     nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     mut request: admin::PreloadRequest,
 ) -> Result<admin::PreloadResponse, Refusal> {
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    urls.replace_all(caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let job = start_job(nodes, caller, &ids, &request.regions)?;
     let draft = AuditDraft::new_successful(

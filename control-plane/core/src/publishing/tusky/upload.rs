@@ -132,9 +132,9 @@ impl PublishingLeader {
             .await
         {
             BeginAttemptOutcome::Started => Ok(()),
-            BeginAttemptOutcome::Deleted | BeginAttemptOutcome::OverBudget => {
-                Err(TuskyUploadError::NoDestination)
-            }
+            BeginAttemptOutcome::Deleted
+            | BeginAttemptOutcome::OverBudget
+            | BeginAttemptOutcome::OverOwnerBudget => Err(TuskyUploadError::NoDestination),
         }
     }
 

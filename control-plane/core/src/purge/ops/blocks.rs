@@ -3,16 +3,15 @@
 //! Of a denylist, what is withheld already is left as it is, so an import that broke off is made once more, and goes on where
 //! it was: it needs no token.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use tokio::task::spawn_blocking;
 use wcdn_proto::{Denylist, DenylistReader, ListedUrl, RemovalTarget, pb::admin::v1 as admin};
 use wcdn_store::log::model::Action;
 
-use super::{append, note_refused, urls, urls::UrlResolver};
+use super::{append, note_refused, urls, urls::UrlContext};
 use crate::{
     auth::{Caller, Operation},
-    fleet::Nodes,
     ops::{page::PageBuilder, parse, parse::MAX_BLOCKED},
     records::Records,
     refusal::{Refusal, Violation},
@@ -46,7 +45,7 @@ pub async fn list(
 
 pub async fn import(
     records: &Records,
-    nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     request: admin::ImportBlocksRequest,
 ) -> Result<admin::ImportBlocksResponse, Refusal> {
@@ -58,8 +57,8 @@ pub async fn import(
     // A hundred thousand lines take a while.
     let list = spawn_blocking(move || read(&list, lenient)).await;
     let (mut list, listed) = list.expect("reading a list does not panic, and is not aborted")?;
-    let resolver = UrlResolver::new(records, nodes, caller);
-    let unresolved = add_urls(resolver, &mut list, listed, lenient).await?;
+
+    let unresolved = add_urls(urls, caller, &mut list, listed, lenient).await?;
     let (new, already) = lacking(records, &list, &reason).await;
     let mut response = summary(&list, new.len(), already);
     response.damaged += unresolved.len() as u64;
@@ -85,21 +84,35 @@ pub async fn import(
     Ok(response)
 }
 
-/// Adds the content behind the list's named and signed URLs to it. With `lenient`, returns the lines that did not resolve.
+/// Adds the content behind the list's URLs to it. With `lenient`, returns the lines that did not resolve.
 async fn add_urls(
-    mut resolver: UrlResolver<'_>,
+    urls: &UrlContext,
+    caller: &Caller,
     list: &mut Denylist,
     listed: Vec<ListedUrl>,
     lenient: bool,
 ) -> Result<Vec<admin::DamagedLine>, Refusal> {
     let mut unresolved = Vec::new();
-    for ListedUrl { line, url, reason } in listed {
-        match resolver.resolve(&url).await? {
-            Ok(contents) => list.blocks.extend(contents.into_iter().map(|id| (id, reason.clone()))),
-            Err(problem) => {
-                let (text, problem) = (urls::redacted_url(&url), format!("the URL {problem}"));
-                unresolved.push(admin::DamagedLine { number: line, text, problem });
+    let texts = Vec::from_iter(listed.iter().map(|it| it.url.expose().to_owned()));
+    let mut outcomes = BTreeMap::from_iter(Box::pin(urls.resolve(caller, &texts)).await?);
+    for (n, ListedUrl { line, url, reason }) in listed.into_iter().enumerate() {
+        let contents = match outcomes.remove(&n) {
+            Some(Ok(resolved)) => Ok(resolved.contents),
+            Some(Err(problem)) => Err(format!("the URL {problem}")),
+            None => {
+                RemovalTarget::named(url.expose()).map(|id| vec![id]).map_err(|it| it.to_string())
             }
+        };
+        let contents = contents.unwrap_or_else(|problem| {
+            let text = urls::redacted(url.expose());
+            unresolved.push(admin::DamagedLine { number: line, text, problem });
+            Vec::new()
+        });
+        for content in contents {
+            match content {
+                RemovalTarget::Walrus(id) => list.blocks.insert(id, reason.clone()),
+                RemovalTarget::Ipfs(cid) => list.cids.insert(cid, reason.clone()),
+            };
         }
     }
     if lenient || unresolved.is_empty() {
@@ -115,7 +128,7 @@ async fn add_urls(
 }
 
 fn read(list: &[u8], lenient: bool) -> Result<(Denylist, Vec<ListedUrl>), Refusal> {
-    let mut reader = DenylistReader::with_urls();
+    let mut reader = DenylistReader::with_hosts();
     let read = reader.push(list).and_then(|()| reader.end_with_urls());
     let (list, urls) = read.map_err(|error| Refusal::invalid("list", error.to_string()))?;
     if list.damaged == 0 || lenient {

@@ -16,16 +16,14 @@ use wcdn_store::{
     },
 };
 
-use super::note_refused;
+use super::{note_refused, urls::UrlContext};
 use crate::{
     auth::{AccessControl, Caller, Operation, check_rate_limit, request_id},
-    fleet::Nodes,
     limits::Attempt,
     ops::parse,
     purge::ops,
     records::Records,
     refusal::Refusal,
-    walrus_sites::WalrusSites,
 };
 
 /// What a call through a hook asks for.
@@ -226,22 +224,16 @@ impl HookCall<'_> {
     /// Why it is not done, as the caller is told.
     pub async fn receive(
         self,
-        nodes: &Nodes,
-        walrus_sites: &WalrusSites,
+        urls: &UrlContext,
         body: &[u8],
     ) -> Result<admin::PurgeResponse, Refusal> {
         let author = self.author.clone();
         let records = self.records;
-        let done = self.pass(nodes, walrus_sites, body).await;
+        let done = self.pass(urls, body).await;
         done.inspect_err(|refusal| note_refused(records, AuditAction::HOOK_CALL, author, refusal))
     }
 
-    async fn pass(
-        self,
-        nodes: &Nodes,
-        walrus_sites: &WalrusSites,
-        body: &[u8],
-    ) -> Result<admin::PurgeResponse, Refusal> {
+    async fn pass(self, urls: &UrlContext, body: &[u8]) -> Result<admin::PurgeResponse, Refusal> {
         let Self { records, access, hook, key, headers, address, author } = self;
         let signed = access.hook_root.secret(&hook.id).verify(headers, body, now_ms() / 1_000);
         let id = match signed {
@@ -268,7 +260,7 @@ impl HookCall<'_> {
         let idempotency_token = format!("{}.{id}", hook.id);
         let files = ops::selector_from_fields(&ids, all, [vault, owner, tag, prefix, pattern])?;
         let request = admin::PurgeRequest { ids, all, force, idempotency_token, files, dry_run };
-        let purged = ops::purge(records, nodes, walrus_sites, &caller, request).await?;
+        let purged = ops::purge(records, urls, &caller, request).await?;
         // It did what it should: that this is noted is not worth an error.
         if let Err(error) = records.store.hook_used(&hook).await {
             tracing::warn!(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use wcdn_proto::{BlobId, Purge, RemovalTarget, Scope, VaultUrl, pb::admin::v1 as admin};
+use wcdn_proto::{BlobId, Purge, RemovalTarget, Scope, pb::admin::v1 as admin};
 use wcdn_store::{
     audit::model::AuditAction,
     files::log_change::Selector,
@@ -15,14 +15,12 @@ use wcdn_store::{
     },
 };
 
-use super::{append, bulk, note_refused, urls};
+use super::{append, bulk, note_refused, urls, urls::UrlContext};
 use crate::{
     auth::{Caller, Operation},
-    fleet::Nodes,
     ops::parse,
     records::Records,
     refusal::Refusal,
-    walrus_sites::WalrusSites,
 };
 
 const AUDIT_ACTION: AuditAction = Operation::Purge.audit_action();
@@ -34,14 +32,12 @@ const MAX_PAGES_BEFORE_BULK_JOB: usize = 32;
 /// sees only those IDs in an error that it sent itself.
 pub async fn purge(
     records: &Records,
-    nodes: &Nodes,
-    walrus_sites: &WalrusSites,
+    urls: &UrlContext,
     caller: &Caller,
-    mut request: admin::PurgeRequest,
+    request: admin::PurgeRequest,
 ) -> Result<admin::PurgeResponse, Refusal> {
-    urls::walrus_site::resolve_all(records, walrus_sites, caller, &mut request.ids).await?;
     let sent = request.ids.clone();
-    let mut result = Box::pin(execute_purge(records, nodes, caller, request, &sent)).await;
+    let mut result = Box::pin(execute_purge(records, urls, caller, request, &sent)).await;
     if let Err(Refusal::Pinned { spared }) = &mut result
         && caller.needs(Scope::FilesRead).is_err()
     {
@@ -55,7 +51,7 @@ pub async fn purge(
 /// Runs a purge. `sent` has the request's IDs before its URLs are resolved.
 async fn execute_purge(
     records: &Records,
-    nodes: &Nodes,
+    urls: &UrlContext,
     caller: &Caller,
     mut request: admin::PurgeRequest,
     sent: &[String],
@@ -70,7 +66,7 @@ async fn execute_purge(
         return Box::pin(purge_files(records, caller, request, files)).await;
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
-    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    urls.replace_all(caller, &mut request.ids).await?;
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
             return Box::pin(purge_ids_for_tenant(records, caller, &request, sent, content, token))
@@ -132,14 +128,11 @@ async fn purge_ids_for_tenant(
     let is_foreign = |text: &String| {
         RemovalTarget::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };
-    if let Some((n, text)) = request.ids.iter().enumerate().find(|(_, text)| is_foreign(text)) {
+    if let Some(n) = request.ids.iter().position(is_foreign) {
         let problem = "was not uploaded to a vault that this API key can access";
         let refusal = match sent.get(n) {
             Some(sent) => {
-                let quoted = VaultUrl::parse(sent).map_or_else(
-                    || text.chars().take(80).collect(),
-                    |url| urls::redacted_url(&url),
-                );
+                let quoted = urls::redacted(sent);
                 Refusal::invalid(
                     format!("ids[{n}]"),
                     format!("is {quoted:?}, whose content {problem}"),
@@ -183,7 +176,8 @@ async fn purge_files(
     let files = parse::selector(files, caller.accessible_vaults(&records.store).await?)?;
     let token = parse::token(request.idempotency_token)?;
     if request.dry_run {
-        let matched = records.store.in_time(records.store.count_selected_blobs(&files)).await?;
+        let count = records.store.in_time(records.store.count_selected_blobs(&files));
+        let matched = records.store.in_turn(caller.owner_key(), count).await?;
         return Ok(admin::PurgeResponse { change: None, matched });
     }
     let change = purge_by_selector(records, caller, files, request.force, token).await?;

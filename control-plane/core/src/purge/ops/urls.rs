@@ -1,25 +1,42 @@
-//! Resolution of named and signed URLs to the content that they serve, for every call that takes content IDs.
+//! Resolution of URLs to the content that they serve, for every call that takes content IDs.
+//!
+//! The host decides first, as on an edge (`hosts`, `by_host`). On any other host the path decides: a named or signed URL
+//! is looked up (`named`), and the rest is left to the parser of IDs.
 
-mod site;
-pub(super) mod walrus_site;
+mod address;
+mod by_host;
+mod deploy;
+mod hosts;
+mod named;
+mod walrus_site;
 
-use std::{borrow::Cow, collections::HashMap, net::Ipv4Addr};
-
-use percent_encoding::percent_decode_str;
-use wcdn_proto::{
-    ContentId, Scope, VaultUrl,
-    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope},
-    normalize_nfc,
+use std::{
+    borrow::Cow,
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
 };
-use wcdn_site::Rules;
-use wcdn_store::vaults::model::{Vault, VaultAccessPolicy, VaultId};
 
+use tokio::time::Instant;
+use url::Url;
+use wcdn_proto::{RemovalTarget, VaultUrl};
+use wcdn_site::Rules;
+use wcdn_store::{
+    StoreError,
+    vaults::model::{Vault, VaultId},
+};
+
+pub use self::hosts::S3Addresses;
+use self::{
+    by_host::LoadedSite,
+    hosts::{HostKind, Hosts},
+};
 use crate::{
     auth::{Caller, Operation},
+    domains::{self, DomainManager},
     fleet::Nodes,
     records::Records,
     refusal::{Refusal, Violation},
-    vaults::ops,
+    walrus_sites::WalrusSites,
 };
 
 /// Maximum number of URLs in one request, counting each file of a folder URL as one.
@@ -32,16 +49,56 @@ const MAX_URLS_IN_ERROR: usize = 100;
 const NOT_FOUND_MESSAGE: &str =
     "matches no file that this API key can access; check the vault, the name and the version";
 
+const AMBIGUOUS_MESSAGE: &str =
+    "names both a host and a vault; start it with https://, or use the vault's ID";
+
+/// The components that resolve URLs.
+#[derive(Debug)]
+pub struct UrlContext {
+    pub records: Records,
+    pub nodes: Arc<Nodes>,
+    pub domains: DomainManager,
+    pub walrus_sites: WalrusSites,
+    pub s3: S3Addresses,
+}
+
+/// What a URL serves.
+pub(crate) struct Resolved {
+    /// Never empty. A file that waits for its batch has only a CID.
+    pub(crate) contents: Vec<RemovalTarget>,
+    /// `None` for a Walrus Site.
+    pub(crate) vault: Option<Vault>,
+    pub(crate) is_by_host: bool,
+}
+
+/// The index of a URL in a request, and what it serves or the predicate of a sentence about its problem.
+type UrlOutcome = (usize, Result<Resolved, Cow<'static, str>>);
+
 /// Resolves the URLs of one request.
-pub(crate) struct UrlResolver<'a> {
+struct UrlResolver<'a> {
+    context: &'a UrlContext,
     records: &'a Records,
-    nodes: &'a Nodes,
     caller: &'a Caller,
     /// How many more files the request may resolve.
     budget: usize,
+    /// Loaded for the first URL that has a host.
+    hosts: Option<Hosts>,
     vaults: HashMap<String, Vault>,
-    /// The rules of the website that was used last.
+    /// The rules of the website vault that was used last.
     rules: Option<(VaultId, Rules)>,
+    /// The site that was used last, with its host name.
+    last_site: Option<(String, LoadedSite)>,
+    loaded_sites: usize,
+}
+
+/// A URL that needs a lookup.
+enum Target {
+    Host(HostKind, Url),
+    Named(VaultUrl),
+    /// A named URL without a host, which the CLI sends for `VAULT/NAME`.
+    Name(VaultUrl),
+    /// A `VAULT/NAME` whose vault has the name of a site's host.
+    Ambiguous,
 }
 
 /// Why a URL was not resolved.
@@ -52,182 +109,218 @@ enum ResolveError {
     Request(Refusal),
 }
 
-/// The decoded parts of a URL, as an edge reads them.
-struct UrlParts {
-    link: Option<String>,
-    vault: String,
-    name: String,
-    query: Option<String>,
-}
-
-/// Replaces every named or signed URL in `ids` with a content ID. The other files of a folder URL are appended.
-pub(crate) async fn resolve_all(
-    records: &Records,
-    nodes: &Nodes,
-    caller: &Caller,
-    ids: &mut Vec<String>,
-) -> Result<(), Refusal> {
-    let mut resolver = UrlResolver::new(records, nodes, caller);
-    let (mut extra_ids, mut violations) = (Vec::new(), Vec::new());
-    for (n, text) in ids.iter_mut().enumerate().filter(|(_, text)| text.contains(['/', '%'])) {
-        let Some(url) = VaultUrl::parse(text) else {
-            // An error message may quote it.
-            *text = VaultUrl::redact(text).into_owned();
-            continue;
-        };
-        match Box::pin(resolver.resolve(&url)).await? {
-            Ok(contents) => {
-                let mut contents = contents.iter().map(ToString::to_string);
-                *text = contents.next().unwrap_or_default();
-                extra_ids.extend(contents);
+impl UrlContext {
+    /// Replaces each URL in `ids` with the ID of its content, and returns the owners of those URLs. The other files of a folder URL
+    /// are appended.
+    pub(crate) async fn replace_all(
+        &self,
+        caller: &Caller,
+        ids: &mut Vec<String>,
+    ) -> Result<BTreeSet<String>, Refusal> {
+        let (mut owners, mut violations) = (BTreeSet::new(), Vec::new());
+        // Most purges have only IDs, and must not pay for the resolver's state.
+        let may_be_url = |text: &String| text.contains(['/', '%', '.']);
+        if !ids.iter().any(may_be_url) {
+            return Ok(owners);
+        }
+        *ids = Box::pin(UrlResolver::new(self, caller).split_lists(ids)).await?;
+        for (n, outcome) in Box::pin(self.resolve(caller, ids)).await? {
+            match outcome {
+                Ok(Resolved { contents, vault, .. }) => {
+                    let mut contents = contents.iter().map(ToString::to_string);
+                    ids[n] = contents.next().unwrap_or_default();
+                    ids.extend(contents);
+                    owners.extend(vault.map(|vault| vault.settings.owner));
+                }
+                Err(problem) => violations.push(violation(format!("ids[{n}]"), &ids[n], &problem)),
             }
-            Err(problem) => violations.push(url_violation(format!("ids[{n}]"), &url, &problem)),
         }
-        if violations.len() == MAX_URLS_IN_ERROR {
-            break;
+        // A later error message may quote them.
+        for text in ids.iter_mut().filter(|text| may_be_url(text)) {
+            *text = VaultUrl::redact(text).into_owned();
         }
+        violations.truncate(MAX_URLS_IN_ERROR);
+        if violations.is_empty() { Ok(owners) } else { Err(Refusal::Invalid { violations }) }
     }
-    ids.append(&mut extra_ids);
-    if violations.is_empty() { Ok(()) } else { Err(Refusal::Invalid { violations }) }
+
+    /// Resolves the field `id` of a request for one blob. Returns the text to parse, and the lookup's result if there was one.
+    pub(crate) async fn resolve_one(
+        &self,
+        caller: &Caller,
+        text: &str,
+    ) -> Result<(String, Option<Resolved>), Refusal> {
+        let problem = match Box::pin(self.resolve(caller, &[text.to_owned()])).await?.pop() {
+            None => return Ok((VaultUrl::redact(text).into_owned(), None)),
+            Some((_, Ok(resolved))) => match &resolved.contents[..] {
+                [content] => return Ok((content.to_string(), Some(resolved))),
+                all => format!("covers {} files; add the name of one file to it", all.len()).into(),
+            },
+            Some((_, Err(problem))) => problem,
+        };
+        Err(Refusal::Invalid { violations: vec![violation("id".to_owned(), text, &problem)] })
+    }
+
+    /// Resolves those of `texts` that need a lookup, and returns their outcomes in order.
+    pub(crate) async fn resolve(
+        &self,
+        caller: &Caller,
+        texts: &[String],
+    ) -> Result<Vec<UrlOutcome>, Refusal> {
+        let (mut resolver, mut targets) = (UrlResolver::new(self, caller), Vec::new());
+        for (n, text) in texts.iter().enumerate() {
+            if let Some(target) = resolver.classify(text).await? {
+                resolver.consume_file_budget(1)?;
+                targets.push((n, target));
+            }
+            tokio::task::coop::consume_budget().await;
+        }
+        // Only one site's manifest is in memory at a time.
+        targets.sort_by_cached_key(|(_, target)| match target {
+            Target::Host(_, url) => address::host(url).to_owned(),
+            _ => String::new(),
+        });
+        let mut outcomes = Vec::new();
+        for (n, target) in targets {
+            outcomes.push(match resolver.resolve(target).await {
+                Ok(resolved) => (n, Ok(resolved)),
+                Err(ResolveError::Url(problem)) => (n, Err(problem)),
+                Err(ResolveError::Request(refusal)) => return Err(refusal),
+            });
+            tokio::task::coop::consume_budget().await;
+        }
+        outcomes.sort_by_key(|(n, _)| *n);
+        Ok(outcomes)
+    }
+
+    /// Returns the vault that serves a URL or a host name, even if the path has no file. Returns `None` for other text.
+    pub(crate) async fn vault_of(
+        &self,
+        caller: &Caller,
+        field: &str,
+        text: &str,
+    ) -> Result<Option<Vault>, Refusal> {
+        let mut resolver = UrlResolver::new(self, caller);
+        let found = match resolver.classify(text).await? {
+            None | Some(Target::Ambiguous) => return Ok(None),
+            Some(Target::Host(kind, url)) => resolver.vault_of_host(kind, &url).await,
+            Some(Target::Named(url) | Target::Name(url)) => resolver.vault_of_named(&url).await,
+        };
+        found.map(Some).map_err(|error| match error {
+            ResolveError::Url(problem) => {
+                Refusal::Invalid { violations: vec![violation(field.to_owned(), text, &problem)] }
+            }
+            ResolveError::Request(refusal) => refusal,
+        })
+    }
 }
 
-/// Resolves the named or signed URL in a request whose field `id` identifies one blob.
-pub(crate) async fn resolve_one(
-    records: &Records,
-    nodes: &Nodes,
-    caller: &Caller,
-    text: &str,
-) -> Result<String, Refusal> {
-    let Some(url) = VaultUrl::parse(text) else { return Ok(VaultUrl::redact(text).into_owned()) };
-    let problem = match UrlResolver::new(records, nodes, caller).resolve(&url).await?.as_deref() {
-        Ok([content]) => return Ok(content.to_string()),
-        Ok(all) => format!("covers {} files; add the name of one file to it", all.len()),
-        Err(problem) => problem.clone(),
-    };
-    Err(Refusal::Invalid { violations: vec![url_violation("id".to_owned(), &url, &problem)] })
+/// Returns a URL as error messages quote it: shortened, and without its signature and fragment.
+pub(crate) fn redacted(text: &str) -> String {
+    VaultUrl::redact(text).chars().take_while(|c| *c != '#').take(200).collect()
 }
 
-/// Returns a URL as error messages quote it: shortened, and without its signature.
-pub(crate) fn redacted_url(url: &VaultUrl) -> String {
-    url.to_string().chars().take(200).collect()
-}
-
-fn url_violation(field: String, url: &VaultUrl, problem: &str) -> Violation {
-    Violation { field, problem: format!("is {:?}, which {problem}", redacted_url(url)) }
+fn violation(field: String, text: &str, problem: &str) -> Violation {
+    Violation { field, problem: format!("is {:?}, which {problem}", redacted(text)) }
 }
 
 impl<'a> UrlResolver<'a> {
-    pub(crate) fn new(records: &'a Records, nodes: &'a Nodes, caller: &'a Caller) -> Self {
-        Self { records, nodes, caller, budget: MAX_URLS, vaults: HashMap::new(), rules: None }
+    fn new(context: &'a UrlContext, caller: &'a Caller) -> Self {
+        let (hosts, vaults, rules, last_site, loaded_sites) = Default::default();
+        let (records, budget) = (&context.records, MAX_URLS);
+        Self { context, records, caller, budget, hosts, vaults, rules, last_site, loaded_sites }
     }
 
-    /// Returns the content behind a URL, which is never empty, or what is wrong with the URL.
-    pub(crate) async fn resolve(
-        &mut self,
-        url: &VaultUrl,
-    ) -> Result<Result<Vec<ContentId>, String>, Refusal> {
-        self.consume_file_budget(1)?;
-        match Box::pin(self.resolve_content_ids(url)).await {
-            Ok(contents) if contents.is_empty() => Ok(Err(NOT_FOUND_MESSAGE.to_owned())),
-            Ok(contents) => Ok(Ok(contents)),
-            Err(ResolveError::Url(problem)) => Ok(Err(problem.into_owned())),
-            Err(ResolveError::Request(refusal)) => Err(refusal),
+    fn operation(&self) -> Option<Operation> {
+        self.caller.grant.map(|grant| grant.operation)
+    }
+
+    /// Splits entries such as `URL,ID`, unless they are on a site, where a separator is part of the path.
+    async fn split_lists(&mut self, texts: &[String]) -> Result<Vec<String>, Refusal> {
+        const SEPARATORS: [char; 3] = [',', ';', '|'];
+        let mut split = Vec::with_capacity(texts.len());
+        for text in texts {
+            let is_list = text.contains(SEPARATORS)
+                && RemovalTarget::all_named(text).is_some_and(|all| all.len() > 1);
+            match is_list && self.classify(text).await?.is_none() {
+                true => split
+                    .extend(text.split(SEPARATORS).filter(|it| !it.is_empty()).map(str::to_owned)),
+                false => split.push(text.clone()),
+            }
         }
+        Ok(split)
     }
 
-    async fn resolve_content_ids(
-        &mut self,
-        url: &VaultUrl,
-    ) -> Result<Vec<ContentId>, ResolveError> {
-        let parts = UrlParts::parse(url).ok_or("is not a valid named or signed URL")?;
-        let vault = self.find_vault(&parts.vault).await?;
-        let covers = match &parts.link {
-            Some(link) => Some(self.verify_signature(&vault, link, &parts.name).await?),
-            None => None,
+    /// Returns `None` for text that needs no lookup, such as an ID or an aggregator's URL.
+    async fn classify(&mut self, text: &str) -> Result<Option<Target>, Refusal> {
+        let named = || {
+            VaultUrl::parse(text).map(if text.starts_with("/cdn/n/") {
+                Target::Name
+            } else {
+                Target::Named
+            })
         };
-        // A blob ID gives access to the bytes. Only a purge does not return it.
-        let grant = self.caller.grant.as_ref();
-        let returns_ids = grant.is_some_and(|grant| grant.operation != Operation::Purge);
-        if returns_ids && covers.is_none() && vault.settings.access != VaultAccessPolicy::Public {
-            self.caller.needs(Scope::FilesRead)?;
+        // The CLI reads `example.com/page` as `VAULT/NAME`. It is a URL if no vault has that name.
+        let unnamed = text.strip_prefix("/cdn/n/").and_then(address::percent_decode_utf8);
+        let Some(url) = address::parse(unnamed.as_deref().unwrap_or(text)) else {
+            return Ok(named());
+        };
+        let Some(kind) = self.hosts().await?.classify(&url) else {
+            // Without s3.public_url, only its signature identifies an S3 URL.
+            let is_presigned = url.query_pairs().any(|(name, _)| name == "X-Amz-Signature")
+                && RemovalTarget::named(text).is_err();
+            return Ok(named().or(is_presigned.then_some(Target::Host(HostKind::S3(None), url))));
+        };
+        if let Some((vault, _)) = unnamed.as_deref().and_then(|path| path.split_once('/')) {
+            match self.find_vault(vault).await {
+                // Any tenant can create such a vault, and must not choose what is blocked.
+                Ok(_) if self.operation() == Some(Operation::Block) && kind != HostKind::Unused => {
+                    return Ok(Some(Target::Ambiguous));
+                }
+                Ok(_) => return Ok(named()),
+                Err(ResolveError::Url(_)) => {}
+                Err(ResolveError::Request(refusal)) => return Err(refusal),
+            }
         }
-        let found = match vault.settings.is_site {
-            true => self.resolve_site_content(&vault.id, &parts, covers).await?,
-            false => {
-                self.find_file_content(&vault.id, &parts.name, parts.requested_file_version())
-                    .await?
+        Ok(Some(Target::Host(kind, url)))
+    }
+
+    async fn hosts(&mut self) -> Result<&Hosts, Refusal> {
+        let UrlContext { records, nodes, domains, s3, .. } = self.context;
+        let hosts = match self.hosts.take() {
+            Some(hosts) => hosts,
+            None => {
+                let list = domains::edges::list_hosts(records, domains, Default::default());
+                let list = records.store.in_turn(self.caller.owner_key(), Box::pin(list)).await?;
+                let nodes = nodes.tracker.lock().nodes(Instant::now());
+                let edges = nodes.iter().filter_map(|node| node.who.edge_url.parse().ok());
+                Hosts::new(list, edges.collect(), s3.clone())
             }
         };
-        let is_folder = parts.name.is_empty() || parts.name.ends_with('/');
-        match (found, covers) {
-            (None, Some(SignedUrlScope::Folder(_))) if is_folder => {
-                self.list_folder_content(&vault.id, &parts.name).await
+        Ok(self.hosts.insert(hosts))
+    }
+
+    async fn resolve(&mut self, target: Target) -> Result<Resolved, ResolveError> {
+        use Operation::{Block, Explain, ImportBlocks, Unblock};
+        let is_takedown = matches!(self.operation(), Some(Block | Unblock | ImportBlocks));
+        let mut resolved = match target {
+            Target::Host(kind, url) => Box::pin(self.resolve_by_host(kind, url)).await?,
+            Target::Named(url) => Box::pin(self.resolve_named(&url, false)).await?,
+            Target::Name(url) => Box::pin(self.resolve_named(&url, is_takedown)).await?,
+            Target::Ambiguous => return Err(AMBIGUOUS_MESSAGE.into()),
+        };
+        if resolved.contents.is_empty() {
+            return Err(NOT_FOUND_MESSAGE.into());
+        }
+        if !is_takedown && self.operation() != Some(Explain) {
+            resolved.contents.retain(|content| content.cid().is_none());
+        }
+        match resolved.contents.is_empty() {
+            true => {
+                Err("waits for its batch, so no edge can cache it yet; retry once it is stored"
+                    .into())
             }
-            (None, _) if is_folder && !vault.settings.is_site => {
-                Err("is a folder; use the URL of a file, or purge by vault and prefix".into())
-            }
-            (found, _) => Ok(found.into_iter().collect()),
+            false => Ok(resolved),
         }
-    }
-
-    async fn find_vault(&mut self, name: &str) -> Result<Vault, ResolveError> {
-        if let Some(vault) = self.vaults.get(name) {
-            return Ok(vault.clone());
-        }
-        match ops::find(self.records, self.caller, name).await {
-            Ok(vault) => Ok(self.vaults.entry(name.to_owned()).or_insert(vault).clone()),
-            Err(Refusal::NoVault { .. }) => Err(NOT_FOUND_MESSAGE.into()),
-            Err(refusal) => Err(refusal.into()),
-        }
-    }
-
-    /// Checks that the URL was signed for this vault and path, and not for an earlier vault of the same name. An expired or revoked
-    /// URL passes: the API key authorizes the request.
-    async fn verify_signature(
-        &self,
-        vault: &Vault,
-        link: &str,
-        name: &str,
-    ) -> Result<SignedUrlScope, ResolveError> {
-        let store = &self.records.store;
-        let pepper = store.in_time(store.pepper()).await.map_err(Refusal::from)?.of_edges();
-        let secret = |key| Some(LinkSecret::new(pepper.as_bytes(), vault.id.as_str(), key));
-        let any_use =
-            SignedUrlRequest { now_s: 0, client: Ipv4Addr::UNSPECIFIED.into(), is_head: true };
-        let fields = link.rsplit_once('~').and_then(|(fields, _)| fields.parse::<Link>().ok());
-        match (SignedLink::new(link).and_then(|link| link.check(name, any_use, secret)), fields) {
-            (Ok(_) | Err(LinkRefused::Ended | LinkRefused::Network), Some(link)) => Ok(link.covers),
-            _ => Err("was not signed for this vault and path; copy the whole URL, or use /cdn/n/VAULT/NAME".into()),
-        }
-    }
-
-    async fn find_file_content(
-        &self,
-        vault: &VaultId,
-        name: &str,
-        version: Option<u32>,
-    ) -> Result<Option<ContentId>, Refusal> {
-        let store = &self.records.store;
-        Ok(store
-            .in_time(store.content_for_name(vault, name, version))
-            .await?
-            .map(|(content, _)| content))
-    }
-
-    /// Returns the content of every file that a signed folder URL gives access to.
-    async fn list_folder_content(
-        &mut self,
-        vault: &VaultId,
-        prefix: &str,
-    ) -> Result<Vec<ContentId>, ResolveError> {
-        let store = &self.records.store;
-        let names = store.in_time(store.names_with_prefix(vault, prefix, self.budget + 2)).await;
-        let (names, mut contents) = (names.map_err(Refusal::from)?, Vec::new());
-        self.consume_file_budget(names.len().saturating_sub(1))?;
-        for name in names {
-            contents.extend(self.find_file_content(vault, &name, None).await?);
-        }
-        Ok(contents)
     }
 
     fn consume_file_budget(&mut self, files: usize) -> Result<(), Refusal> {
@@ -241,40 +334,10 @@ impl<'a> UrlResolver<'a> {
     }
 }
 
-impl UrlParts {
-    fn parse(url: &VaultUrl) -> Option<Self> {
-        let (path, query) = split_query(url.expose());
-        let (link, rest) = match path.strip_prefix("/cdn/l/") {
-            Some(rest) => rest.split_once('/').map(|(link, rest)| (Some(link), rest))?,
-            None => (None, path.strip_prefix("/cdn/n/")?),
-        };
-        let (vault, name) = rest.split_once('/').unwrap_or((rest, ""));
-        let link = match link {
-            Some(link) => Some(percent_decode_utf8(link)?),
-            None => None,
-        };
-        Some(Self {
-            link,
-            vault: percent_decode_utf8(vault)?,
-            name: percent_decode_utf8(name)?,
-            query,
-        })
+impl From<StoreError> for ResolveError {
+    fn from(error: StoreError) -> Self {
+        Self::Request(error.into())
     }
-
-    /// Returns the version that the query selects. Edges ignore it in a signed URL.
-    fn requested_file_version(&self) -> Option<u32> {
-        let pairs = self.query.as_deref().filter(|_| self.link.is_none())?.split('&');
-        let numbers = pairs.filter_map(|pair| pair.strip_prefix("version="));
-        numbers.filter(|text| !text.starts_with('+')).find_map(|text| text.parse().ok())
-    }
-}
-
-fn split_query(url: &str) -> (&str, Option<String>) {
-    url.split_once('?').map_or((url, None), |(path, query)| (path, Some(query.to_owned())))
-}
-
-fn percent_decode_utf8(text: &str) -> Option<String> {
-    Some(normalize_nfc(&percent_decode_str(text).decode_utf8().ok()?).into_owned())
 }
 
 impl From<Refusal> for ResolveError {

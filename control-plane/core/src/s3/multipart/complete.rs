@@ -48,7 +48,7 @@ pub async fn complete(
     id: &str,
     request: &CompleteRequest,
 ) -> S3Result<Completion> {
-    let _permit = s3.intake.acquire_upload_permit()?;
+    let _permit = s3.intake.acquire_upload_permit(&vault.settings.owner)?;
     let store = &s3.records.store;
     let (upload, lease) = loop {
         let upload = find(s3, caller, vault, key, id).await?;
@@ -94,7 +94,8 @@ async fn write_object(
     request: &CompleteRequest,
 ) -> S3Result<Object> {
     let (store, key) = (&s3.records.store, upload.key.as_str());
-    let stored = store.in_time(store.list_parts(&upload.id, 0, MAX_PARTS)).await?;
+    let stored = store.in_time(store.list_parts(&upload.id, 0, MAX_PARTS));
+    let stored = store.in_turn(vault.owner_key(), stored).await?;
     let Assembly { sources, size, details } = request.validate(&upload.settings, &stored)?;
     objects::check_upload(s3, caller, vault, key, Some(size))?;
     let current = store.in_time(store.find_object(&vault.id, &ObjectKey::parse(key)?)).await?;

@@ -44,7 +44,7 @@ pub async fn upload_part(
             .error("a part needs Content-Length or x-amz-decoded-content-length")
     })?;
     check_size(s3, caller, vault, upload, number, size).await?;
-    receive_part(s3, caller, upload, number, size, payload).await
+    receive_part(s3, caller, vault, upload, number, size, payload).await
 }
 
 /// Checks that the object stays within its limits with a part of `size` bytes.
@@ -57,7 +57,8 @@ async fn check_size(
     size: u64,
 ) -> S3Result<()> {
     let store = &s3.records.store;
-    let others = store.in_time(store.size_of_other_parts(&upload.id, number)).await?;
+    let others = store.in_time(store.size_of_other_parts(&upload.id, number));
+    let others = store.in_turn(vault.owner_key(), others).await?;
     objects::check_upload(s3, caller, vault, &upload.key, Some(others.saturating_add(size)))
 }
 
@@ -65,6 +66,7 @@ async fn check_size(
 async fn receive_part(
     s3: &S3Api,
     caller: &Caller,
+    vault: &Vault,
     upload: &MultipartUpload,
     number: u32,
     size: u64,
@@ -81,7 +83,9 @@ async fn receive_part(
         payload.default_checksum(mode.algorithm);
     }
     let (shared, caller, id) = (s3.clone(), caller.clone(), upload.id.clone());
-    let work = async move { store_part(&shared, &caller, &id, number, size, payload).await };
+    let owner = vault.settings.owner.clone();
+    let work =
+        async move { store_part(&shared, &caller, &owner, &id, number, size, payload).await };
     s3.intake.run_detached(Box::pin(work)).await
 }
 
@@ -99,11 +103,11 @@ pub async fn copy_part(
     range: Range<u64>,
 ) -> S3Result<Part> {
     let size = range.end - range.start;
-    objects::check_copy(s3, caller, source_vault, vault)?;
+    objects::check_copy(s3, caller, source_vault, vault).await?;
     check_size(s3, caller, vault, upload, number, size).await?;
     let bytes = objects::read(s3, source, range).await?;
     let payload = Payload::new(bytes, Some(size), ExpectedDigests::default());
-    receive_part(s3, caller, upload, number, size, payload).await
+    receive_part(s3, caller, vault, upload, number, size, payload).await
 }
 
 /// Lists up to `limit` parts with numbers above `after`, and returns whether more follow.
@@ -128,19 +132,22 @@ pub async fn list_parts(
 async fn store_part(
     s3: &S3Api,
     caller: &Caller,
+    owner: &str,
     upload: &str,
     number: u32,
     size: u64,
     mut payload: Payload,
 ) -> S3Result<Part> {
     let (intake, store) = (&s3.intake, &s3.records.store);
-    let _permit = intake.acquire_upload_permit()?;
+    let _permit = intake.acquire_upload_permit(owner)?;
+    let share = intake.reserve_spool(owner, size, Some(upload)).await?;
     let (spool, api_key) = (Spool::new_entry_name(), caller.key.id.as_str());
     let limits = intake.part_limits(objects::max_size(s3, caller)).await?;
     let expires_at_ms = intake.next_expiry_ms();
     let reservation =
         PartReservation { upload, api_key, number, spool: &spool, size, expires_at_ms };
     store.reserve_part(reservation, limits).await??;
+    drop(share);
 
     if let Err(error) = intake.spool_part(&spool, &mut payload, stalled).await {
         discard(s3, &spool).await;

@@ -28,12 +28,13 @@ use crate::{
 /// Largest source without an MD5 that is read only to compute the ETag of its copy. A larger one keeps its ETag.
 const MAX_REHASH_BYTES: u64 = 256 << 20;
 
-/// Rejects a copy into or out of an encrypted vault, because each has its own keys.
-pub fn check_copy(s3: &S3Api, caller: &Caller, from: &Vault, to: &Vault) -> S3Result<()> {
+/// Rejects a copy into or out of an encrypted vault, because each has its own keys. Also rejects a
+/// suspended source.
+pub async fn check_copy(s3: &S3Api, caller: &Caller, from: &Vault, to: &Vault) -> S3Result<()> {
     if (from.settings.is_encrypted || to.settings.is_encrypted) && from.id != to.id {
         return Err(audit_refusal(s3, caller, Refusal::VaultEncrypted));
     }
-    Ok(())
+    super::check_restriction(s3, from, false).await
 }
 
 /// Copies an object that the caller may read. `replace` replaces its attributes, and `algorithm` its kind of checksum.
@@ -53,7 +54,7 @@ pub async fn copy(
 ) -> S3Result<Object> {
     let (source_vault, object) = source;
     check_upload(s3, caller, vault, key, Some(object.size))?;
-    check_copy(s3, caller, source_vault, vault)?;
+    check_copy(s3, caller, source_vault, vault).await?;
     let algorithm = algorithm.or(checksum_algorithm(object));
     let attributes = replace.unwrap_or_else(|| object.details.attributes.clone());
     let details = ObjectDetails { attributes, ..object.details.clone() };

@@ -17,7 +17,7 @@ use futures_util::{
     StreamExt as _, TryStreamExt as _,
     stream::{self, BoxStream},
 };
-use wcdn_proto::{ContentId, RemovalTarget};
+use wcdn_proto::{ContentId, RemovalTarget, pb::admin::v1::VersionState};
 use wcdn_store::{files::model::Version, s3::model::ObjectContent};
 
 use super::source::{ReadError, SourceReader};
@@ -37,12 +37,29 @@ pub(super) async fn start(
     range: Range<u64>,
 ) -> S3Result<BoxStream<'static, S3Result<Bytes>>> {
     let download = Box::new(Download::new(s3, content, range));
+    check_pending_not_blocked(s3, &content.version).await?;
     let mut chunks = stream::try_unfold(download, |mut download| async move {
         Ok(download.next_chunk().await?.map(|chunk| (chunk, download)))
     })
     .boxed();
     let first = chunks.try_next().await?;
     Ok(stream::iter(first.map(Ok)).chain(chunks).boxed())
+}
+
+const BLOCKED_MESSAGE: &str = "the operator has blocked this object's content";
+
+/// Rejects an upload that has the bytes of a blocked blob. Its own IDs are blocked only when it is certified.
+async fn check_pending_not_blocked(s3: &S3Api, version: &Version) -> S3Result<()> {
+    let (store, has_blocks) =
+        (&s3.records.store, !s3.records.log.state().read().blocks().is_empty());
+    if has_blocks
+        && version.stored.state != VersionState::Certified
+        && let Some(cid) = &version.cid
+        && store.in_time(store.matches_blocked_blob(cid)).await?
+    {
+        return Err(S3Code::AccessDenied.error(BLOCKED_MESSAGE));
+    }
+    Ok(())
 }
 
 /// Rejects content that is blocked under any of its IDs, or whose quilt is blocked.
@@ -60,7 +77,7 @@ pub(super) fn check_not_blocked(s3: &S3Api, version: &Version) -> S3Result<()> {
         version.cid.clone().map(|cid| RemovalTarget::Ipfs(cid).id()),
     ];
     match ids.iter().flatten().any(|id| blocks.contains(id)) {
-        true => Err(S3Code::AccessDenied.error("the operator has blocked this object's content")),
+        true => Err(S3Code::AccessDenied.error(BLOCKED_MESSAGE)),
         false => Ok(()),
     }
 }

@@ -133,7 +133,8 @@ impl Upload {
             return self.put_folder_marker(payload).await;
         }
         let intake = self.s3.intake.clone();
-        intake.check_capacity(&self.spec).await.map_err(|refusal| self.refuse(refusal))?;
+        let mut share =
+            intake.reserve_capacity(&self.spec).await.map_err(|refusal| self.refuse(refusal))?;
         self.check_conditions_early().await?;
         let (name, mut payload_error) = (Spool::new_entry_name(), None);
         let staged = {
@@ -141,7 +142,7 @@ impl Upload {
                 payload_error = Some(error);
                 Refusal::UploadBroken
             }));
-            intake.stage_stream(&self.spec, &name, bytes).await
+            intake.stage_stream(&self.spec, &name, &mut share, bytes).await
         };
         match staged {
             Ok(version) => {

@@ -1,7 +1,10 @@
 //! Deploy operations: create, get, list, publish, roll back and delete.
 
 use wcdn_proto::pb::admin::v1::{self as admin, DeployState};
-use wcdn_store::sites::model::{Deploy, DeployProgress, Site};
+use wcdn_store::{
+    now_ms,
+    sites::model::{Deploy, DeployProgress, Site},
+};
 
 use super::{find as find_site, manifest};
 use crate::{
@@ -23,7 +26,8 @@ pub async fn create(
     let (site, store) = (find_site(records, caller, &request.site).await?, &records.store);
     let new = manifest::parse(request)?;
     let deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
-    let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id)).await?;
+    let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id));
+    let missing = store.in_turn(site.vault.owner_key(), missing).await?;
     let progress = progress(records, sites, &site, &deploy).await?;
     Ok(admin::CreateDeployResponse {
         deploy: Some(to_wire(sites, &site, deploy, progress)),
@@ -59,7 +63,10 @@ pub async fn list(
         let mut batch = Vec::new();
         for deploy in records.store.in_time(records.store.list_deploys(&site, before, rows)).await?
         {
-            let progress = progress(records, sites, &site, &deploy).await?;
+            let progress = match deploy.stored_progress(&site, sites.committees.epoch(), now_ms()) {
+                Some(stored) => stored,
+                None => progress(records, sites, &site, &deploy).await?,
+            };
             batch.push((
                 deploy.number.to_be_bytes().to_vec(),
                 to_wire(sites, &site, deploy, progress),
@@ -86,7 +93,9 @@ pub async fn publish(
             return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
         }
         let replaces = (!deploy.is_preview).then_some(deploy.base.as_str());
-        (site, deploy) = switch(records, sites, caller, &site, &deploy, replaces).await?;
+        let counted = site;
+        (site, deploy) = switch(records, sites, caller, &counted, &deploy, replaces).await?;
+        save_progress(records, sites, &counted, &deploy, &progress).await;
     }
     let change = try_notify_edges(records, caller).await;
     Ok(admin::PublishDeployResponse {
@@ -199,17 +208,34 @@ async fn progress(
     site: &Site,
     deploy: &Deploy,
 ) -> Result<DeployProgress, Refusal> {
-    let mut progress =
-        records.store.in_time(records.store.deploy_progress(site, &deploy.id)).await?;
+    let count = records.store.in_time(records.store.deploy_progress(site, &deploy.id));
+    let mut progress = records.store.in_turn(site.vault.owner_key(), count).await?;
+    save_progress(records, sites, site, deploy, &progress).await;
     // Files are marked as expired with a delay.
     if sites.committees.epoch().is_some_and(|epoch| (1..=epoch).contains(&progress.end_epoch)) {
         progress.missing = progress.missing.max(1);
     }
-    if deploy.is_published && progress.missing > 0 && progress.problem.is_empty() {
-        progress.problem =
-            "some files have expired or were deleted; deploy this build again".to_owned();
-    }
     Ok(progress)
+}
+
+/// Stores a count for listings. After a failure, the next listing counts again.
+async fn save_progress(
+    records: &Records,
+    sites: &SiteHosting,
+    site: &Site,
+    deploy: &Deploy,
+    progress: &DeployProgress,
+) {
+    let save = records.store.save_deploy_progress(
+        site,
+        deploy,
+        progress,
+        sites.committees.epoch(),
+        now_ms(),
+    );
+    if let Err(error) = save.await {
+        tracing::debug!(deploy = deploy.id, %error, "cannot store the file count of a deploy");
+    }
 }
 
 /// Returns whether Walrus has every file.
@@ -221,8 +247,13 @@ fn to_wire(
     sites: &SiteHosting,
     site: &Site,
     deploy: Deploy,
-    progress: DeployProgress,
+    mut progress: DeployProgress,
 ) -> admin::Deploy {
+    if deploy.is_published && progress.missing > 0 && progress.problem.is_empty() {
+        progress.problem =
+            "some files have expired or were deleted; deploy this build again".to_owned();
+    }
+
     let is_warming = !deploy.is_published && progress.warming > 0 && sites.has_live_edges();
     let storing = progress.storing + if is_warming { progress.warming } else { 0 };
     let state = match deploy.is_published {

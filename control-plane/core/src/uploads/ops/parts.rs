@@ -1,6 +1,6 @@
 //! Resumable uploads, which span several requests.
 
-use std::pin::pin;
+use std::{collections::HashSet, pin::pin};
 
 use bytes::Bytes;
 use futures_util::stream;
@@ -10,12 +10,13 @@ use wcdn_store::{
     uploads::{Upload, UploadConcatRole, UploadedVersion},
 };
 
-use super::{head, ingest, note_refused};
+use super::{audit_refusal, head, note_refused};
 use crate::{
     auth::{Caller, Operation},
     records::Records,
     refusal::Refusal,
     uploads::{NewUpload, PartParams, UploadPipeline, UploadStream, UploadWriter, spool::Spool},
+    vaults,
 };
 
 /// Parameters for creating a resumable upload.
@@ -40,16 +41,23 @@ pub async fn start_upload(
     params: ResumableUploadParams,
 ) -> Result<UploadWriter, Refusal> {
     let ResumableUploadParams { head: description, metadata, length, is_part } = params;
+    let mut owner = caller.share_name().to_owned();
     if !is_part {
         // Fail early, before the client sends any data.
         let vault = head::parse_upload_spec(records, caller, description.clone()).await?.vault;
         head::check_fits_quota(&vault, length)?;
-        intake.check_owner_spool_limit(&vault, length.unwrap_or(0)).await?;
+        owner = vault.settings.owner;
+    } else if caller.key.settings.owners.is_empty()
+        && let Ok(vault) = vaults::ops::find(records, caller, &owner).await
+    {
+        // Keys for different vaults of one owner use the same share.
+        owner = vault.settings.owner;
     }
     let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
     let kind = if is_part { UploadConcatRole::Part } else { UploadConcatRole::Whole };
     let max_file = caller.key.settings.max_file;
-    let new_upload = NewUpload { id, key, head: description, metadata, length, kind, max_file };
+    let new_upload =
+        NewUpload { id, key, owner, head: description, metadata, length, kind, max_file };
     intake.create_resumable(new_upload).await?.ok_or(Refusal::UploadBusy)
 }
 
@@ -123,10 +131,21 @@ pub async fn concatenate(
     let description = admin::UploadHead { size: Some(length), ..params.head.clone() };
     let spec = head::parse_upload_spec(records, caller, description).await?;
     let bytes = pin!(concat_stream(intake, &parts));
-    let file = ingest(records, intake, &spec, bytes).await?;
+    // The parts hold their space in the owner's share already, unless they are in another share or are used twice.
+    let is_held = parts.iter().all(|part| part.owner == spec.vault.settings.owner)
+        && HashSet::<&String>::from_iter(&ids).len() == ids.len();
+    let (mut share, _exemption) = match intake.reserve_capacity(&spec).await {
+        Err(Refusal::SpoolFull) if is_held => {
+            (None, Some(intake.0.unreserved_copy.try_lock().map_err(|_| Refusal::SpoolFull)?))
+        }
+        reserved => (Some(audit_refusal(records, &spec, reserved)?), None),
+    };
+    let file =
+        audit_refusal(records, &spec, intake.ingest_reserved(&spec, share.as_mut(), bytes).await)?;
     let joined = Upload {
         id: Spool::new_entry_name(),
         key: caller.key.id.to_string(),
+        owner: spec.vault.settings.owner.clone(),
         head: params.head,
         metadata: params.metadata,
         length: Some(length),

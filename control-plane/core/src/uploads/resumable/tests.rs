@@ -44,6 +44,7 @@ async fn begin(intake: &UploadPipeline, length: u64) -> UploadWriter {
     let new = NewUpload {
         id: "one".to_owned(),
         key: "k1".to_owned(),
+        owner: String::new(),
         head: admin::UploadHead::default(),
         metadata: String::new(),
         length: Some(length),

@@ -1,4 +1,4 @@
-//! Operator calls that list and release the former names of vaults.
+//! Operator calls that list and release the reserved names of vaults and sites.
 
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -16,11 +16,17 @@ pub async fn list(
 ) -> Result<admin::ListReservedNamesResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     parse::search_terms([("owner", &request.owner)])?;
+    check_kind(&request.kind)?;
     while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
-        let query = records.store.reserved_names(&request.owner, &after, rows);
+        // Only the cursor of a site name has its kind.
+        let after = after.split_once('\n').unwrap_or((&after, "vault"));
+        let query = records.store.reserved_names(&request.owner, &request.kind, after, rows);
         let names = records.store.in_time(query).await?;
-        page.extend(names.into_iter().map(|name| (name.name.clone().into_bytes(), name)));
+        page.extend(names.into_iter().map(|name| {
+            let suffix = if name.kind == "site" { "\nsite" } else { "" };
+            (format!("{}{suffix}", name.name).into_bytes(), name)
+        }));
     }
     let (names, next_page_token) = page.finish();
     Ok(admin::ListReservedNamesResponse { names, next_page_token })
@@ -29,12 +35,23 @@ pub async fn list(
 pub async fn release(
     records: &Records,
     caller: &Caller,
-    admin::ReleaseReservedNameRequest { name }: admin::ReleaseReservedNameRequest,
+    admin::ReleaseReservedNameRequest { name, kind }: admin::ReleaseReservedNameRequest,
 ) -> Result<admin::ReleaseReservedNameResponse, Refusal> {
     let (store, by) = (&records.store, caller.author());
+    check_kind(&kind)?;
     // PostgreSQL rejects NUL in text.
-    if name.contains('\0') || !store.in_time(store.release_name(&name, &by)).await? {
+    let is_released = !name.contains('\0')
+        && ((kind != "site" && store.in_time(store.release_name(&name, &by)).await?)
+            || (kind != "vault" && store.release_site_name(&name, &by).await?));
+    if !is_released {
         return Err(Refusal::NameNotReserved { name: name.chars().take(100).collect() });
     }
     Ok(admin::ReleaseReservedNameResponse {})
+}
+
+fn check_kind(kind: &str) -> Result<(), Refusal> {
+    match kind {
+        "" | "vault" | "site" => Ok(()),
+        _ => Err(Refusal::invalid("kind", "must be vault or site")),
+    }
 }

@@ -11,7 +11,7 @@ use crate::{
     testing::{Backend, TestStore, on_both},
 };
 
-on_both!(the_format_of_d864193_opens, the_format_of_8926c1c_opens);
+on_both!(the_format_of_d864193_opens, the_format_of_8926c1c_opens, the_format_of_cea1c61d_opens);
 
 /// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`.
 async fn old_store(backend: Backend, version: i64, blob: BlobId, statements: &[&str]) -> TestStore {
@@ -74,4 +74,28 @@ async fn the_format_of_8926c1c_opens(backend: Backend) {
     let pending: Vec<_> =
         pending.iter().map(|it| (&*it.spool, &*it.vault, it.is_batchable)).collect();
     assert_eq!(pending, [("place", "vlt_000000000000000000000001", false)], "it joins no quilt");
+}
+
+async fn the_format_of_cea1c61d_opens(backend: Backend) {
+    let blob = BlobId::from_bytes([1; 32]);
+    let statements = [
+        "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
+         created_at_ms, created_by, revision, files, bytes) VALUES \
+         ('vlt_000000000000000000000001', 'ann', 'ann', 'ann', '', 0, 0, 1, 0, 1, 'test', 1, 0, 0)",
+        "INSERT INTO sites SELECT 'shop', id, owner, 'first', 'a', 'b', 1, 1, 1 FROM vaults",
+        "INSERT INTO sites VALUES ('deleted', '', 'bob', '', 'a', 'b', 0, 1, 0)",
+        "INSERT INTO deploys SELECT 'first', id, 1, '', 0, 'launch', $1, $1, 0, 0, 0, 1, 'test', 1, \
+         0, 0, 0 FROM vaults",
+        "INSERT INTO blocks VALUES ($1, 'law', 'ann', 1, '')",
+    ];
+    let fresh = old_store(backend, 36, blob, &statements).await;
+    let store = fresh.open().await;
+    let site = store.site("shop").await.unwrap().unwrap();
+    let deploy = store.deploy(&site, &site.live).await.unwrap().unwrap();
+    assert_eq!(deploy.message, "launch");
+    assert!(deploy.stored_progress(&site, None, now_ms()).is_none());
+    assert_eq!(store.restriction(&site.vault).await.unwrap().code(), "");
+    let reserved = store.reserved_names("bob", "site", ("", ""), 9).await.unwrap();
+    assert_eq!(reserved[0].name, "deleted");
+    assert_eq!(store.unmatched_blocks(now_ms(), 9).await.unwrap()[0].blob, blob);
 }

@@ -91,7 +91,7 @@ impl Server {
 
     /// Looks which host is the primary by now, if there are several; connections to another one are not
     /// used any more.
-    pub(crate) async fn look(&self, pools: [&AnyPool; 2]) -> Result<(), sqlx::Error> {
+    pub(crate) async fn look(&self, pools: [&AnyPool; 3]) -> Result<(), sqlx::Error> {
         if !self.has_choice() {
             return Ok(());
         }
@@ -112,7 +112,10 @@ impl Server {
         let (host, _) = *self.primary.borrow();
         let options = self.options(host, self.statement_timeout)?;
         let pool = |most| self.pool(most).connect_lazy_with(options.clone());
-        Ok(Pools { writer: pool(writers), readers: pool(self.max_connections - writers) })
+        let for_edges = (self.max_connections - writers) / 3;
+        let readers = pool(self.max_connections - writers - for_edges);
+        let edge_readers = if for_edges == 0 { readers.clone() } else { pool(for_edges) };
+        Ok(Pools { writer: pool(writers), readers, edge_readers })
     }
 
     /// Each connection is looked at before and after it is used: one that is cut off would keep those

@@ -1,6 +1,6 @@
 //! The content behind a file name, for requests that identify content by URL.
 
-use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
+use wcdn_proto::{RemovalTarget, pb::admin::v1::VersionState};
 
 use crate::{
     Store, StoreError,
@@ -12,17 +12,17 @@ use crate::{
 
 impl Store {
     /// Returns the content that edges serve for a name or for one version of it, and true. If they serve none yet, returns the
-    /// content that they are about to serve, and false.
+    /// content that they are about to serve, and false. A file that waits for its batch has only a CID.
     pub async fn content_for_name(
         &self,
         vault: &VaultId,
         name: &str,
         version: Option<u32>,
-    ) -> Result<Option<(ContentId, bool)>, StoreError> {
-        let row: Option<(Vec<u8>, i64)> = sqlx::query_as(with_states!(
-            "SELECT b.content, b.state FROM files f JOIN versions r ON r.file = f.id \
+    ) -> Result<Option<(RemovalTarget, bool)>, StoreError> {
+        let row: Option<(Vec<u8>, String, i64)> = sqlx::query_as(with_states!(
+            "SELECT b.content, b.cid, b.state FROM files f JOIN versions r ON r.file = f.id \
              JOIN blobs b ON b.id = r.blob \
-             WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND LENGTH(b.content) > 0 \
+             WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND LENGTH(b.content) + LENGTH(b.cid) > 0 \
              AND (r.number = $3 OR $3 < 0 AND r.number <= f.current) \
              ORDER BY b.state = {blob.certified} DESC, r.number DESC LIMIT 1"
         ))
@@ -31,9 +31,13 @@ impl Store {
         .bind(version.map_or(-1, i64::from))
         .fetch_optional(&self.readers)
         .await?;
-        let Some((content, state)) = row else { return Ok(None) };
+        let Some((content, cid, state)) = row else { return Ok(None) };
         let is_certified = state == VersionState::Certified as i64;
-        Ok(Some((content[..].try_into().map_err(|_| CORRUPT_FILE_ERROR)?, is_certified)))
+        let content = match content.is_empty() {
+            true => cid.parse().ok().map(RemovalTarget::Ipfs),
+            false => content[..].try_into().ok().map(RemovalTarget::Walrus),
+        };
+        Ok(Some((content.ok_or(CORRUPT_FILE_ERROR)?, is_certified)))
     }
 
     /// Returns up to `limit` file names that start with `prefix`, excluding the trash.

@@ -1,6 +1,6 @@
 //! The blobs of one end epoch, page by page, and the renewals and warnings that follow from them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::AnyConnection;
 use wcdn_proto::BlobId;
@@ -114,6 +114,21 @@ impl ExpiryPage {
             payer: payer.clone(),
         };
         longest.into_iter().map(to_renewal).collect()
+    }
+
+    /// Lists the other vaults that could pay for a renewal, each with its own term. The longest comes last.
+    pub fn other_payers(
+        &self,
+        renewal: &DueRenewal,
+        default_epochs: u32,
+    ) -> BTreeSet<(u32, String)> {
+        let can_pay = |row: &&Row| {
+            row.renews != 0
+                && row.vault != renewal.payer
+                && content_blob_id(&row.content) == Some(renewal.blob)
+        };
+        let term = |row: &Row| RequestedEpochs(row.epochs).longest_with_default(default_epochs);
+        self.rows.iter().filter(can_pay).map(|row| (term(row), row.vault.clone())).collect()
     }
 }
 

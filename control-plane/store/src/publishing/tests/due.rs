@@ -104,7 +104,7 @@ async fn an_upload_is_suspended_while_all_of_its_files_are_in_the_trash(on: Back
     store.take_over_pending_uploads(scene.fence).await.unwrap();
     assert_eq!(scene.open().await, due[1..]);
     assert!(store.release_retained_uploads().await.unwrap().is_empty());
-    assert_eq!(store.stuck_upload_spool_bytes("somebody").await.unwrap(), 100);
+    assert_eq!(store.spool_usage("somebody", None, 0, 0).await.unwrap().0, 100);
     let metrics = store.alert_metrics(now_ms()).await.unwrap();
     assert_eq!((metrics.uploads_waiting, metrics.uploads_retained), (1, 0));
     store.run("UPDATE vaults SET batch_delay_s = 3600").await;

@@ -187,8 +187,8 @@ async fn retained_bytes_are_retried_or_released(on: Backend) {
     let names = ["place of a".to_owned(), "place of b".to_owned()];
     assert_eq!(store.filter_needed_spool_names(&names).await.unwrap().len(), 2);
     assert_eq!(store.alert_metrics(now_ms() + 9 * DAY_MS).await.unwrap().uploads_retained, 2);
-    assert_eq!(store.stuck_upload_spool_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(store.stuck_upload_spool_bytes("another").await.unwrap(), 0);
+    assert_eq!(store.spool_usage("somebody", None, 0, 0).await.unwrap().0, 200);
+    assert_eq!(store.spool_usage("another", None, 0, 0).await.unwrap().0, 0);
     assert_eq!(store.retry_uploads(&VaultId::new(1), None, &by).await.unwrap(), 0);
 
     let file = scene.file_in("photos", "a").await.id;
@@ -205,11 +205,11 @@ async fn delayed_uploads_count_against_their_owner_only_among_several_owners(on:
     scene.upload("a", 1, 0).await;
     scene.upload("b", 2, 0).await;
     scene.store.postpone_blobs(scene.fence, &[key(1)], "no publisher", true, 0).await.unwrap();
-    assert_eq!(scene.store.stuck_upload_spool_bytes("somebody").await.unwrap(), 0);
+    assert_eq!(scene.store.spool_usage("somebody", None, 0, 0).await.unwrap().0, 0);
     scene.switch("theirs", "another", VaultAccessPolicy::Public).await;
     scene.upload("c", 3, 0).await;
-    assert_eq!(scene.store.stuck_upload_spool_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(scene.store.stuck_upload_spool_bytes("another").await.unwrap(), 0);
+    assert_eq!(scene.store.spool_usage("somebody", None, 0, 0).await.unwrap().0, 200);
+    assert_eq!(scene.store.spool_usage("another", None, 0, 0).await.unwrap().0, 100);
 }
 
 async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on: Backend) {
@@ -221,7 +221,7 @@ async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on:
     scene.give_up(1, "no publisher").await;
     for (epochs, retained) in [(2, 100), (53, 0)] {
         scene.certify_for(epochs, 1, &content, 40 + epochs, 0).await;
-        assert_eq!(scene.store.stuck_upload_spool_bytes("somebody").await.unwrap(), retained);
+        assert_eq!(scene.store.spool_usage("somebody", None, 0, 0).await.unwrap().0, retained);
         assert_eq!(scene.version("a").await.stored.problem.is_empty(), retained == 0);
     }
 }

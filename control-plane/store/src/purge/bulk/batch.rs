@@ -16,6 +16,8 @@ pub struct BulkBatch {
     pub names: Vec<FilePath>,
     /// Blobs to purge.
     pub blobs: Vec<BlobId>,
+    /// Whether the blobs belonged to deleted files, whose pins are then removed.
+    pub is_deletion: bool,
     /// The batch is rejected if any of these blobs is pinned.
     pub unless_pinned: Vec<BlobId>,
     /// Present on the last batch.

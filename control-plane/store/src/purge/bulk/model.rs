@@ -204,6 +204,6 @@ impl BulkJob {
         let names = self.names.split_off(self.names.len().saturating_sub(MAX_FILES_PER_BATCH));
         let max_blobs = if self.names.is_empty() { MAX_BLOBS_PER_BATCH } else { 0 };
         let blobs = self.blobs.split_off(self.blobs.len().saturating_sub(max_blobs));
-        BulkBatch { names, blobs, ..BulkBatch::default() }
+        BulkBatch { names, blobs, is_deletion: self.summary.is_deletion, ..BulkBatch::default() }
     }
 }

@@ -7,7 +7,10 @@
 use serde_json::json;
 
 use super::{CORRUPT_UPLOAD_ERROR, MultipartRefused, decode, lock_and_extend};
-use crate::{Commit, Rollback, Store, StoreError, Tx, number, s3::model::ObjectChecksum, sql};
+use crate::{
+    Commit, Rollback, Store, StoreError, Tx, files::quota::has_quota_for_part, number,
+    s3::model::ObjectChecksum, sql,
+};
 
 /// A part that was received completely.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,13 +65,19 @@ impl Store {
             if let Err(refused) = lock_and_extend(&mut tx, part.upload, part.expires_at_ms).await? {
                 return Ok(Rollback(Err(refused)));
             }
+            if !has_quota_for_part(&mut tx, part.upload, part.api_key, (part.number, part.size))
+                .await?
+            {
+                return Ok(Rollback(Err(MultipartRefused::OverQuota)));
+            }
             if !has_space(&mut tx, part, limits).await? {
                 return Ok(Rollback(Err(MultipartRefused::NoSpace)));
             }
             sqlx::query(
                 "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, \
-                 spool, expires_at_ms, writer, writer_until_ms, file) \
-                 VALUES ($1, $2, $3, '', $4, 0, 1, $5, $1, $6, '', 0, '')",
+                 spool, expires_at_ms, writer, writer_until_ms, file, owner) \
+                 VALUES ($1, $2, $3, '', $4, 0, 1, $5, $1, $6, '', 0, '', COALESCE( \
+                 (SELECT v.owner FROM s3_uploads m JOIN vaults v ON v.id = m.vault WHERE m.id = $5), ''))",
             )
             .bind(part.spool)
             .bind(part.api_key)

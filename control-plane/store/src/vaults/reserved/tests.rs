@@ -64,7 +64,7 @@ async fn limit(store: &Store, by: &Author, id: &VaultId, bytes: u64) -> Result<(
 
 /// Lists reservations as "name:owner".
 async fn reserved(store: &Store) -> Vec<String> {
-    let names = store.reserved_names("", "", 100).await.unwrap();
+    let names = store.reserved_names("", "", ("", ""), 100).await.unwrap();
     names.iter().map(|it| format!("{}:{}", it.name, it.owner)).collect()
 }
 

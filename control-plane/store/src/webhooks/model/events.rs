@@ -54,6 +54,10 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::SITE_DEPLOY, &["site.deployed"]),
     (AuditAction::SITE_PREVIEW, &["site.previewed"]),
     (AuditAction::SITE_ROLLBACK, &["site.rolled_back"]),
+    (AuditAction::TENANT_CAP_REACHED, &["tenant.cap_reached"]),
+    (AuditAction::TENANT_CAP_WARNING, &["tenant.cap_warning"]),
+    (AuditAction::TENANT_RESUME, &["tenant.resumed"]),
+    (AuditAction::TENANT_SUSPEND, &["tenant.suspended"]),
     (AuditAction::UNBLOCK, &["cache.unblocked"]),
     (AuditAction::UNPIN, &["cache.unpinned"]),
     (AuditAction::VAULT_CREATE, &["vault.created"]),
@@ -112,7 +116,7 @@ pub fn custom_event_type(name: &str) -> Option<String> {
 /// Returns the scope that an API key needs to receive an event type or class.
 pub fn required_scope(kind: &str) -> Option<Scope> {
     match kind.split('.').next().unwrap_or_default() {
-        "file" | "vault" | "site" | "domain" => Some(Scope::FilesRead),
+        "file" | "vault" | "site" | "domain" | "tenant" => Some(Scope::FilesRead),
         "cache" => Some(Scope::CacheRead),
         "key" => Some(Scope::KeysAdmin),
         "report" => Some(Scope::AnalyticsRead),

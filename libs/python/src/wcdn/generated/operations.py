@@ -486,7 +486,7 @@ class Operations(BaseClient):
         body: api.NewBlock | None = None,
         *,
         idempotency_key: str | None = None,
-    ) -> api.Changed:
+    ) -> api.Blocked:
         """Block content on every edge
 
         Edges return HTTP 451 for blocked content, and abort any downloads of it that are in progress.
@@ -496,7 +496,7 @@ class Operations(BaseClient):
         - `id`: The content's Walrus ID, IPFS CID or percent-encoded URL. You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).
         - `idempotency_key`: Unique value that makes retries safe. If several requests have the same idempotency key, the operation is applied only once.
         """
-        result: api.Changed = self._call(
+        result: api.Blocked = self._call(
             "PUT",
             f"/blocks/{quote_segment(id)}",
             headers={"Idempotency-Key": idempotency_key},
@@ -673,14 +673,22 @@ class Operations(BaseClient):
         result: api.UploadedFiles = self._call("POST", "/files", query={"wait": wait}, body=body)
         return result
 
-    def delete_files(self, body: api.FileList) -> api.DeletedFiles:
+    def delete_files(self, body: api.FileList, *, block: bool | None = None) -> api.DeletedFiles:
         """Delete multiple files permanently
 
         Deletes all versions of the files. Returns 202 if any file was deleted, and 200 otherwise.
 
         Requires an API key with the scope `files:write`.
+
+        - `block`: Also block the content of all versions, for every tenant. Requires the `blocks:write` scope and an API key that is not
+        restricted to specific vaults or owners.
         """
-        result: api.DeletedFiles = self._call("POST", "/files/delete", body=body)
+        result: api.DeletedFiles = self._call(
+            "POST",
+            "/files/delete",
+            query={"block": block},
+            body=body,
+        )
         return result
 
     def restore_files(self, body: api.FileList) -> api.FileResults:
@@ -1102,6 +1110,38 @@ class Operations(BaseClient):
         result: api.S3Credentials = self._call("GET", f"/keys/{quote_segment(id)}/s3-credentials")
         return result
 
+    def set_limits(self, body: api.NewLimits) -> api.ChangedLimits:
+        """Set a traffic cap or a storage budget
+
+        Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
+        exceed a budget wait.
+
+        Requires an API key with the scope `files:write`.
+        """
+        result: api.ChangedLimits = self._call("POST", "/limits", body=body)
+        return result
+
+    def resume(self, body: api.Resumption) -> api.ChangedLimits:
+        """Resume a site, a vault or an owner
+
+        Lifts only this subject's own suspension. Requires an API key that is not restricted to specific vaults or owners.
+
+        Requires an API key with the scope `blocks:write`.
+        """
+        result: api.ChangedLimits = self._call("POST", "/limits/resume", body=body)
+        return result
+
+    def suspend(self, body: api.Suspension) -> api.ChangedLimits:
+        """Suspend a site, a vault or an owner
+
+        Its named, signed, site and S3 URLs return 451 until an operator resumes it. Nothing is deleted. Requires an API key
+        that is not restricted to specific vaults or owners.
+
+        Requires an API key with the scope `blocks:write`.
+        """
+        result: api.ChangedLimits = self._call("POST", "/limits/suspend", body=body)
+        return result
+
     def create_link(self, body: api.NewLink) -> api.Link:
         """Create a signed URL
 
@@ -1386,10 +1426,11 @@ class Operations(BaseClient):
         cursor: str | None = None,
         limit: int | None = None,
         owner: str | None = None,
+        kind: Literal["", "vault", "site"] | None = None,
     ) -> Pages[api.ReservedName]:
-        """List reserved vault names
+        """List reserved vault and site names
 
-        Returns the former names of renamed and deleted vaults, sorted by name. Requires an API key that is not restricted
+        Returns the reserved names, sorted by name. Requires an API key that is not restricted
         to specific vaults or owners.
 
         Requires an API key with the scope `files:read`.
@@ -1397,24 +1438,41 @@ class Operations(BaseClient):
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         - `owner`: Only return names that are reserved for this owner.
+        - `kind`: Only return names of this kind: `vault` or `site`.
         """
         return self._list(
             "GET",
             "/reserved-names",
-            query={"cursor": cursor, "limit": limit, "owner": owner},
+            query={"cursor": cursor, "limit": limit, "owner": owner, "kind": kind},
         )
 
-    def release_reserved_name(self, id: str) -> None:
-        """Release a reserved vault name
+    def reserve_name(self, body: api.NewReservedName) -> None:
+        """Reserve a site name
 
-        After a name is released, any owner can create a vault with that name and serve files at the old vault's URLs.
+        The name must not belong to an existing site. An earlier reservation is replaced. Requires an API key that is not
+        restricted to specific vaults or owners.
+
+        Requires an API key with the scope `files:write`.
+        """
+        self._call("POST", "/reserved-names", body=body)
+
+    def release_reserved_name(
+        self,
+        id: str,
+        *,
+        kind: Literal["", "vault", "site"] | None = None,
+    ) -> None:
+        """Release a reserved vault or site name
+
+        After a name is released, any owner can create a vault or site with that name and serve files at the old URLs.
         Requires an API key that is not restricted to specific vaults or owners.
 
         Requires an API key with the scope `files:write`.
 
-        - `id`: Reserved vault name.
+        - `id`: Reserved name.
+        - `kind`: `vault` or `site`. By default, the vault name is released if it is reserved, and otherwise the site name.
         """
-        self._call("DELETE", f"/reserved-names/{quote_segment(id)}")
+        self._call("DELETE", f"/reserved-names/{quote_segment(id)}", query={"kind": kind})
 
     def sign_in(self) -> api.Me:
         """Sign in
@@ -1704,6 +1762,18 @@ class Operations(BaseClient):
         - `id`: Upload ID: the last path segment of the upload's URL.
         """
         result: api.Upload = self._call("GET", f"/uploads/{quote_segment(id)}")
+        return result
+
+    def get_usage_summary(self, *, owner: str | None = None) -> api.UsageSummary:
+        """Get a summary of spending, limits and expiries
+
+        Covers the vaults that the API key owns. For each vault's usage in any month, use `GET /analytics/usage`.
+
+        Requires an API key with the scope `analytics:read`.
+
+        - `owner`: Only cover this owner (tenant).
+        """
+        result: api.UsageSummary = self._call("GET", "/usage", query={"owner": owner})
         return result
 
     def list_vaults(

@@ -175,6 +175,24 @@ class Block(TypedDict):
     reason: NotRequired[str | None]
 
 
+class Blocked(TypedDict):
+    """The result of blocking content."""
+
+    change: Change
+    otherOwners: NotRequired[list[str]]
+    """Up to 100 owners whose files have the same bytes and are therefore blocked too, except the owner of the blocked URL.
+    Omitted if empty.
+    """
+
+
+class Budget(TypedDict):
+    """A limit on storage purchases in any 24 hours, in FROST (10⁻⁹ WAL)."""
+
+    maxFrostPerDay: int
+    remainingFrost: int
+    """Purchases in progress count at their highest possible price."""
+
+
 Cell = TypedDict(
     "Cell",
     {
@@ -349,6 +367,13 @@ class ChangedFile(File):
     change: NotRequired[Change | None]
 
 
+class ChangedLimits(TypedDict):
+    """Changed limits, and the change that applies them on the edges."""
+
+    change: Change
+    limits: TenantLimits
+
+
 class Vault(TypedDict):
     """A vault: a container for files, like a bucket, with an owner and shared settings."""
 
@@ -490,6 +515,8 @@ class DeletedFiles(TypedDict):
     """The result of deleting multiple files."""
 
     purge: NotRequired[Change | None]
+    remaining: NotRequired[list[RemainingContent]]
+    """Up to 1,000 deleted versions that stay readable on Walrus. Omitted if empty, or without the `files:read` scope."""
     results: list[FileResult]
     running: NotRequired[bool]
     """True if the deletion continues in the background. While `running` is true, the purge's status report (its
@@ -662,6 +689,10 @@ class Explanation(TypedDict):
     id: str
     nodes: list[NodeHolding]
     pinned: bool
+    resolvedByHost: NotRequired[bool]
+    """Whether the request had the URL of a site or of the S3 API. An ID or a vault name in its path was then ignored. Omitted if false."""
+    restriction: NotRequired[str]
+    """The error code that the URL returns because of a suspension or a traffic cap. Omitted if there is none."""
 
 
 class FieldProblem(TypedDict):
@@ -1355,6 +1386,23 @@ class NewKey(TypedDict):
     """
 
 
+class NewLimits(TypedDict):
+    """New limits for a site, a vault or an owner. Set exactly one of the three. An omitted limit is unchanged."""
+
+    maxFrostPerDay: NotRequired[int | None]
+    """An owner's storage budget for any 24 hours in FROST, or 0 to remove it. Requires an unrestricted API key."""
+    owner: NotRequired[str]
+    """The name of an owner (tenant)."""
+    site: NotRequired[str]
+    """The name of a site, or one of its URLs."""
+    trafficCapBytes: NotRequired[int | None]
+    """The monthly traffic cap, or 0 to remove it. An unrestricted API key sets the operator's cap. Any other key sets the
+    tenant's cap, which cannot exceed the operator's.
+    """
+    vault: NotRequired[str]
+    """The name or ID of a vault, or a named, signed or S3 URL in it."""
+
+
 class NewLink(TypedDict):
     """Settings for a new signed URL: the files that it gives access to, and when it expires."""
 
@@ -1410,6 +1458,14 @@ class NewPreload(TypedDict):
     """Walrus IDs of the content to preload, up to 10,000."""
     regions: NotRequired[list[str]]
     """Regions to preload the blobs in. Default: all regions."""
+
+
+class NewReservedName(TypedDict):
+    """A site name to reserve."""
+
+    name: str
+    owner: NotRequired[str]
+    """The owner that may use the name. By default, nobody may."""
 
 
 class NewSecret(TypedDict):
@@ -1518,6 +1574,21 @@ class NewWebhook(TypedDict):
     """
     vaults: NotRequired[list[str]]
     """IDs or names of the vaults to receive events for. Default: all vaults."""
+
+
+class NextExpiry(TypedDict):
+    """The files of one vault that expire first."""
+
+    endEpoch: int
+    """The Walrus epoch at whose start the files expire."""
+    estimatedRenewalFrost: int
+    """The estimated cost of renewing the files at list prices, in FROST."""
+    expiresAt: NotRequired[str | None]
+    """The estimated time of that."""
+    files: int
+    renews: bool
+    """Whether the vault renews its files automatically."""
+    vault: str
 
 
 class Node(TypedDict):
@@ -1895,6 +1966,19 @@ class RegionTraffic(TypedDict):
     requests: int
 
 
+class RemainingContent(TypedDict):
+    """The content of a deleted file version, which Walrus keeps until its storage expires."""
+
+    blobId: str
+    """The ID with which anyone can read the content from Walrus."""
+    expiresAt: NotRequired[str | None]
+    """Estimated expiry. Other files with the same content or in the same batch can extend it."""
+    file: str
+    """The deleted file, as "vault/name"."""
+    url: NotRequired[str | None]
+    """The content's URL on one edge. Null if the content was blocked."""
+
+
 class Removal(TypedDict):
     """The result of removing a site, a deploy or a custom domain."""
 
@@ -1902,13 +1986,27 @@ class Removal(TypedDict):
 
 
 class ReservedName(TypedDict):
-    """The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name."""
+    """The name of a renamed or deleted vault or site, or a name that an operator reserved. Only its owner can use it."""
 
+    kind: str
+    """`vault` or `site`."""
     name: str
     owner: str
+    """Empty if nobody may use the name."""
     reservedAt: NotRequired[str | None]
     vaultId: str
-    """ID of the vault that last had the name."""
+    """ID of the vault that last had the name. Empty for a site name."""
+
+
+class Resumption(TypedDict):
+    """The site, vault or owner to resume. Set exactly one of the three."""
+
+    owner: NotRequired[str]
+    """The name of an owner (tenant)."""
+    site: NotRequired[str]
+    """The name of a site, or one of its URLs."""
+    vault: NotRequired[str]
+    """The name or ID of a vault, or a named, signed or S3 URL in it."""
 
 
 class RetriedUploads(TypedDict):
@@ -2114,6 +2212,43 @@ class Status(TypedDict):
     version: str
 
 
+class Suspension(TypedDict):
+    """The site, vault or owner to suspend. Set exactly one of the three."""
+
+    owner: NotRequired[str]
+    """The name of an owner (tenant)."""
+    reason: NotRequired[str]
+    """The reason, which the owner can read."""
+    site: NotRequired[str]
+    """The name of a site, or one of its URLs."""
+    vault: NotRequired[str]
+    """The name or ID of a vault, or a named, signed or S3 URL in it."""
+
+
+class TenantLimits(TypedDict):
+    """The limits of one site, vault or owner, and their use."""
+
+    budget: NotRequired[Budget | None]
+    kind: str
+    """`site`, `vault` or `owner`."""
+    name: str
+    operatorCapBytes: int
+    """The monthly traffic cap that an operator set. 0 if there is none."""
+    owner: str
+    reason: NotRequired[str | None]
+    """The reason for the suspension."""
+    restriction: NotRequired[str | None]
+    """The error code that viewers get because of this subject or its owner, such as `SUSPENDED`."""
+    suspendedAt: NotRequired[str | None]
+    """Null unless this subject itself is suspended."""
+    tenantCapBytes: int
+    """The monthly traffic cap that the tenant set. 0 if there is none. The lower cap applies."""
+    trafficBytes: int
+    """The traffic of the current month (UTC)."""
+    vaults: int
+    """The number of vaults that the subject covers, including those of sites."""
+
+
 class Top(TypedDict):
     """One entry in a traffic ranking."""
 
@@ -2191,6 +2326,24 @@ class Usage(TypedDict):
     uploadBytes: int
     uploads: int
     vault: str
+
+
+class UsageSummary(TypedDict):
+    """The spending and traffic of the current month, the limits, and the next expiries."""
+
+    budget: NotRequired[Budget | None]
+    costFrost: int
+    """The month's storage cost, in FROST (10⁻⁹ WAL)."""
+    estimatedCostFrost: int
+    """The part of `costFrost` that is an estimate, because a publisher did not report the cost."""
+    expiries: list[NextExpiry]
+    """The 20 vaults whose files expire first, in that order."""
+    limits: list[TenantLimits]
+    """Up to 10,000 subjects that are suspended, or have a cap or a budget."""
+    month: str
+    """The current month (UTC)."""
+    storedBytes: int
+    trafficBytes: int
 
 
 class VaultPatch(TypedDict):

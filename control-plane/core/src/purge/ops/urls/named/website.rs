@@ -4,15 +4,16 @@ use std::time::Duration;
 
 use http::StatusCode;
 use tokio::time::Instant;
-use wcdn_proto::{ContentId, link::SignedUrlScope, pb::edge::v1::Ask};
+use wcdn_proto::{RemovalTarget, link::SignedUrlScope, pb::edge::v1::Ask};
 use wcdn_site::{HEADERS, PathResolution, REDIRECTS, Rules, Step};
 use wcdn_store::vaults::model::VaultId;
 
 use super::{ResolveError, UrlParts, UrlResolver, percent_decode_utf8, split_query};
-use crate::{fleet::tracker::State, refusal::Refusal};
-
-/// Maximum number of redirects within the site that are followed.
-pub(super) const MAX_REDIRECTS: usize = 5;
+use crate::{
+    fleet::tracker::State,
+    purge::ops::urls::address::{MAX_REDIRECTS, REDIRECTS_ELSEWHERE, TOO_MANY_REDIRECTS},
+    refusal::Refusal,
+};
 
 /// Number of edges that are queried for a rule file, one after the other.
 const MAX_EDGE_ATTEMPTS: usize = 3;
@@ -28,7 +29,7 @@ impl UrlResolver<'_> {
         vault: &VaultId,
         url: &UrlParts,
         covers: Option<SignedUrlScope>,
-    ) -> Result<Option<ContentId>, ResolveError> {
+    ) -> Result<Option<RemovalTarget>, ResolveError> {
         let rules = match self.rules.take() {
             Some((cached_vault, rules)) if cached_vault == *vault => rules,
             _ => self.fetch_redirect_rules(vault).await?,
@@ -44,7 +45,7 @@ impl UrlResolver<'_> {
         rules: &Rules,
         url: &UrlParts,
         covers: Option<SignedUrlScope>,
-    ) -> Result<Option<ContentId>, ResolveError> {
+    ) -> Result<Option<RemovalTarget>, ResolveError> {
         let (mut path, mut query) = (url.name.clone(), url.query.clone());
         // A signed folder URL serves nothing outside its folder.
         let depth = if let Some(SignedUrlScope::Folder(depth)) = covers { depth } else { 0 };
@@ -73,12 +74,11 @@ impl UrlResolver<'_> {
                 }
             };
             let to = to.split('#').next().and_then(|to| to.strip_prefix('/'));
-            let (next, next_query) =
-                split_query(to.ok_or("redirects to another site; use the URL of the content")?);
+            let (next, next_query) = split_query(to.ok_or(REDIRECTS_ELSEWHERE)?);
             (path, query) =
                 (percent_decode_utf8(next).ok_or("redirects to an invalid path")?, next_query);
         }
-        Err("redirects too many times; use the URL of the file".into())
+        Err(TOO_MANY_REDIRECTS.into())
     }
 
     /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
@@ -88,14 +88,15 @@ impl UrlResolver<'_> {
         let Some((content, true)) = file.map_err(Refusal::from)? else {
             return Ok(Rules::default());
         };
-        let mut nodes = self.nodes.tracker.lock().nodes(Instant::now());
+        let mut nodes = self.context.nodes.tracker.lock().nodes(Instant::now());
         nodes.retain(|node| node.has_session && node.state != State::Lost);
         // A retry then reaches other edges, in case these are too old to respond.
         rand::seq::SliceRandom::shuffle(&mut nodes[..], &mut rand::rng());
         for node in nodes.iter().take(MAX_EDGE_ATTEMPTS) {
             let request =
-                Ask { content: content.to_vec().into(), read_rules: true, ..Ask::default() };
-            let response = self.nodes.sessions.request(&node.who.node, request, READ_TIMEOUT).await;
+                Ask { content: content.id().to_vec().into(), read_rules: true, ..Ask::default() };
+            let response =
+                self.context.nodes.sessions.request(&node.who.node, request, READ_TIMEOUT).await;
             if let Some(redirects) = response.ok().and_then(|response| response.rules) {
                 return Ok(Rules::parse(&redirects, b""));
             }

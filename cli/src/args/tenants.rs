@@ -1,0 +1,70 @@
+//! Arguments of the commands that suspend and limit sites, vaults and owners, and of `wcdn usage`.
+
+use clap::{ArgGroup, Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
+use wcdn_proto::{ByteSize, billing};
+
+use super::{WaitArgs, help::examples};
+
+pub(super) const CHANGE_HELP: &str = "\
+JSON output:
+  {limits: LIMITS, change}; with --wait, the same as for `wcdn receipt`
+  `wcdn usage --help` lists the fields of LIMITS.";
+
+pub(super) const USAGE_HELP: &str = "\
+JSON output:
+  {month, costFrost, estimatedCostFrost, trafficBytes, storedBytes, budget: {maxFrostPerDay, remainingFrost}, limits: [LIMITS], \
+  expiries: [{vault, endEpoch, expiresAt, files, renews, estimatedRenewalFrost}]}
+  LIMITS: {kind, name, owner, suspendedAt, reason, operatorCapBytes, tenantCapBytes, trafficBytes, budget, restriction, vaults}";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum OwnersCommand {
+    /// Make all sites and vaults of an owner return 451, including those that it creates later; for operators
+    #[command(after_long_help = examples(&["wcdn owners suspend shop --reason 'unpaid invoice' --wait"]) + CHANGE_HELP)]
+    Suspend(SuspendArgs),
+    /// Lift an owner's suspension; for operators
+    #[command(after_long_help = examples(&["wcdn owners resume shop"]) + CHANGE_HELP)]
+    Resume(SubjectArgs),
+    /// Set an owner's monthly traffic cap or daily storage budget
+    #[command(after_long_help = examples(&["wcdn owners limit shop --traffic 2TiB --budget 5"]) + CHANGE_HELP)]
+    Limit {
+        #[command(flatten)]
+        cap: CapArgs,
+        /// WAL that the owner may spend on storage in any 24 hours, or 0 for no budget; for operators
+        #[arg(long, value_name = "WAL", value_parser = parse_budget, group = "limits")]
+        budget: Option<u64>,
+    },
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct SubjectArgs {
+    /// Name, or any URL that the site, vault or owner serves
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) name: String,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct SuspendArgs {
+    #[command(flatten)]
+    pub(crate) subject: SubjectArgs,
+    /// Reason for the suspension, which the owner can read
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    pub(crate) reason: String,
+}
+
+#[derive(Debug, ClapArgs)]
+#[command(group(ArgGroup::new("limits").required(true).multiple(true)))]
+pub(crate) struct CapArgs {
+    #[command(flatten)]
+    pub(crate) subject: SubjectArgs,
+    /// Traffic per calendar month (UTC) after which viewers get 429, such as 500GiB, or 0 for no cap
+    ///
+    /// The operator and the tenant each have their own cap, and the lower one applies.
+    #[arg(long, value_name = "SIZE", group = "limits")]
+    pub(crate) traffic: Option<ByteSize>,
+}
+
+fn parse_budget(text: &str) -> Result<u64, &'static str> {
+    billing::parse_wal(text).ok_or("expected an amount of WAL, such as 5 or 0.5")
+}

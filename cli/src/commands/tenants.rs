@@ -1,0 +1,125 @@
+//! The `suspend`, `resume` and `limit` subcommands of `wcdn sites`, `wcdn vaults` and `wcdn owners`.
+
+use wcdn_json::tenants::ChangedLimits;
+use wcdn_proto::{
+    ByteSize,
+    pb::admin::v1::{
+        Change, LimitSubject, Limits, ResumeRequest, SetLimitsRequest, SuspendRequest,
+    },
+};
+
+use super::{propagation, usage};
+use crate::{
+    args::{
+        WaitArgs,
+        tenants::{CapArgs, OwnersCommand, SubjectArgs, SuspendArgs},
+    },
+    client::{Admin, Client},
+    failure::Failure,
+    outcome::CommandOutcome,
+    output::{Output, complain},
+    text,
+};
+
+const LABEL: &str = "the limits";
+
+/// The kind of subject that a command names.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Kind {
+    Site,
+    Vault,
+    Owner,
+}
+
+impl Kind {
+    fn subject(self, name: String) -> Option<LimitSubject> {
+        let none = LimitSubject::default();
+        Some(match self {
+            Self::Site => LimitSubject { site: name, ..none },
+            Self::Vault => LimitSubject { vault: name, ..none },
+            Self::Owner => LimitSubject { owner: name, ..none },
+        })
+    }
+}
+
+pub(super) async fn run_owners(
+    client: &mut Client,
+    output: &Output,
+    command: OwnersCommand,
+) -> Result<CommandOutcome, Failure> {
+    match command {
+        OwnersCommand::Suspend(args) => suspend(client, output, Kind::Owner, args).await,
+        OwnersCommand::Resume(args) => resume(client, output, Kind::Owner, args).await,
+        OwnersCommand::Limit { cap, budget } => {
+            limit(client, output, Kind::Owner, cap, budget).await
+        }
+    }
+}
+
+pub(super) async fn suspend(
+    client: &mut Client,
+    output: &Output,
+    kind: Kind,
+    SuspendArgs { subject, reason }: SuspendArgs,
+) -> Result<CommandOutcome, Failure> {
+    let request = SuspendRequest { subject: kind.subject(subject.name), reason };
+    let rpc = async |admin: &mut Admin, request| admin.tenants.suspend(request).await;
+    let response = client.call(LABEL, request, rpc).await?;
+    if !output.is_quiet() {
+        complain("note: blob URLs keep working, unless content.only is \"names\"");
+    }
+    report(client, output, response.limits, response.change, &subject.wait).await
+}
+
+pub(super) async fn resume(
+    client: &mut Client,
+    output: &Output,
+    kind: Kind,
+    subject: SubjectArgs,
+) -> Result<CommandOutcome, Failure> {
+    let request = ResumeRequest { subject: kind.subject(subject.name) };
+    let rpc = async |admin: &mut Admin, request| admin.tenants.resume(request).await;
+    let response = client.call(LABEL, request, rpc).await?;
+    report(client, output, response.limits, response.change, &subject.wait).await
+}
+
+pub(super) async fn limit(
+    client: &mut Client,
+    output: &Output,
+    kind: Kind,
+    CapArgs { subject, traffic }: CapArgs,
+    max_frost_per_day: Option<u64>,
+) -> Result<CommandOutcome, Failure> {
+    let request = SetLimitsRequest {
+        subject: kind.subject(subject.name),
+        traffic_cap_bytes: traffic.map(ByteSize::bytes),
+        max_frost_per_day,
+    };
+    let rpc = async |admin: &mut Admin, request| admin.tenants.set_limits(request).await;
+    let response = client.call(LABEL, request, rpc).await?;
+    report(client, output, response.limits, response.change, &subject.wait).await
+}
+
+async fn report(
+    client: &mut Client,
+    output: &Output,
+    limits: Option<Limits>,
+    change: Option<Change>,
+    wait: &WaitArgs,
+) -> Result<CommandOutcome, Failure> {
+    let (limits, change) = client.present(LABEL, limits.zip(change), "no change")?;
+    if limits.kind == "owner" && limits.vaults == 0 {
+        complain(&format!(
+            "warning: the owner {:?} has no vaults or sites; check the name",
+            limits.name
+        ));
+    }
+    let show = |_: Option<&Change>| match () {
+        () if output.is_json() => {
+            output.document(&ChangedLimits { limits: limits.into(), change: change.clone().into() })
+        }
+        () if output.is_quiet() => output.line(&text::plain(&change.id)),
+        () => output.table(&usage::limits_table(&[limits])),
+    };
+    propagation::report_change(client, output, Some(change.clone()), wait, show).await
+}

@@ -1,0 +1,109 @@
+//! `wcdn usage`: spending, limits and the next expiries.
+
+use wcdn_json::tenants::UsageSummary;
+use wcdn_proto::pb::admin::v1::{Budget, GetUsageSummaryRequest, Limits, NextExpiry};
+
+use crate::{
+    client::{Admin, Client},
+    failure::Failure,
+    outcome::CommandOutcome,
+    output::Output,
+    table::Table,
+    text::{self, NOTHING},
+};
+
+pub(super) async fn show(
+    client: &mut Client,
+    output: &Output,
+    owner: String,
+) -> Result<CommandOutcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.tenants.get_usage_summary(request).await;
+    let usage = client.call("the usage summary", GetUsageSummaryRequest { owner }, rpc).await?;
+    if output.is_json() {
+        output.document(&UsageSummary::from(usage))?;
+        return Ok(CommandOutcome::Done);
+    }
+    let totals = [
+        ("month", text::plain(&usage.month)),
+        ("spent", text::cost(usage.cost_frost, usage.estimated_cost_frost)),
+        ("traffic", text::bytes(usage.traffic_bytes)),
+        ("stored", text::bytes(usage.stored_bytes)),
+    ];
+    let budget = usage
+        .budget
+        .map(|it| ("budget", format!("{} left for the deployment, per 24 hours", remaining(it))));
+    for (label, value) in totals.into_iter().chain(budget) {
+        output.line(&format!("{label:<8} {value}"))?;
+    }
+    if !usage.limits.is_empty() {
+        output.line("")?;
+        output.table(&limits_table(&usage.limits))?;
+    }
+    if !usage.expiries.is_empty() {
+        output.line("")?;
+        output.table(&expiry_table(&usage.expiries))?;
+    }
+    Ok(CommandOutcome::Done)
+}
+
+pub(super) fn limits_table(all: &[Limits]) -> Table<7> {
+    let mut table = Table::new([
+        "NAME",
+        "KIND",
+        "OWNER",
+        "TRAFFIC",
+        "MONTHLY CAP",
+        "DAILY BUDGET LEFT",
+        "STATE",
+    ]);
+    for it in all {
+        let caps = [(it.operator_cap_bytes, "operator"), (it.tenant_cap_bytes, "tenant")];
+        let cap = caps.into_iter().filter(|(bytes, _)| *bytes > 0).min();
+        let cap =
+            cap.map_or(NOTHING.to_owned(), |(bytes, by)| format!("{} ({by})", text::bytes(bytes)));
+        let state = match it.restriction.as_str() {
+            "" => "serving".to_owned(),
+            "SUSPENDED" if it.suspended_at_ms == 0 => "its owner is suspended".to_owned(),
+            "SUSPENDED" if it.reason.is_empty() => "suspended".to_owned(),
+            "SUSPENDED" => format!("suspended: {}", it.reason),
+            "OWNER_TRAFFIC_CAP" if it.kind != "owner" => "its owner's cap is reached".to_owned(),
+            _ => "cap reached".to_owned(),
+        };
+        table.row([
+            (&it.name).into(),
+            (&it.kind).into(),
+            (&it.owner).into(),
+            text::bytes(it.traffic_bytes).into(),
+            cap.into(),
+            it.budget.map_or(NOTHING.to_owned(), remaining).into(),
+            state.into(),
+        ]);
+    }
+    table
+}
+
+fn expiry_table(expiries: &[NextExpiry]) -> Table<5> {
+    let mut table = Table::new([
+        "VAULT",
+        "NEXT EXPIRY (ESTIMATED)",
+        "FILES",
+        "RENEWS",
+        "RENEWAL COST (ESTIMATED)",
+    ]);
+    for it in expiries {
+        let date =
+            text::date(it.expires_at_ms).unwrap_or_else(|| format!("epoch {}", it.end_epoch));
+        table.row([
+            (&it.vault).into(),
+            date.into(),
+            it.files.to_string().into(),
+            if it.renews { "yes" } else { "no" }.into(),
+            text::wal(it.estimated_renewal_frost).into(),
+        ]);
+    }
+    table
+}
+
+fn remaining(budget: Budget) -> String {
+    format!("{} of {}", text::wal(budget.remaining_frost), text::wal(budget.max_frost_per_day))
+}

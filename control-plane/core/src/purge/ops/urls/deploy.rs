@@ -1,0 +1,69 @@
+//! Resolution of URLs on the host of a site, a preview or a custom domain.
+
+use std::collections::HashMap;
+
+use url::Url;
+use wcdn_proto::{ContentId, pb::edge::v1::SiteRoute};
+use wcdn_site::{
+    Rules,
+    deploy::{self, Selection},
+};
+use wcdn_store::{Store, StoreError, sites::manifests::Manifest, vaults::model::Vault};
+
+use super::address::{self, MAX_REDIRECTS, TOO_MANY_REDIRECTS};
+
+/// The files and rules that one host serves.
+pub(super) struct DeployFiles {
+    rules: Rules,
+    files: HashMap<String, ContentId>,
+    /// The assets of recent deploys.
+    fallback: HashMap<String, ContentId>,
+}
+
+impl DeployFiles {
+    pub(super) async fn load(
+        store: &Store,
+        vault: &Vault,
+        route: &SiteRoute,
+    ) -> Result<Self, StoreError> {
+        let load = |id| store.in_turn(vault.owner_key(), store.in_time(store.manifest(id)));
+        let manifest = load(&route.manifest).await?.unwrap_or_default();
+        let fallback = load(&route.fallback_manifest).await?.unwrap_or_default();
+        let rules = Rules::parse(&manifest.redirects, b"");
+        Ok(Self { rules, files: by_path(manifest), fallback: by_path(fallback) })
+    }
+
+    /// Returns the content that a viewer gets after rewrites and redirects, or what is wrong with the URL. An error page does not
+    /// count: a takedown of a missing page must not block the site's `404.html`.
+    pub(super) fn find_content(&self, mut url: Url) -> Result<ContentId, &'static str> {
+        let find = |name: &str| self.files.get(name).copied();
+        for _ in 0..=MAX_REDIRECTS {
+            let (path, query) = (address::decoded_path(&url)?, url.query());
+            if let Some(asset) = self.fallback.get(&path)
+                && deploy::is_missing_asset(&self.rules, &path, query, find)
+            {
+                return Ok(*asset);
+            }
+            match deploy::select(&self.rules, &path, query, find) {
+                Selection::File { file, status, name, .. }
+                    if status.is_success() || name.as_ref() == Some(&path) =>
+                {
+                    return Ok(file);
+                }
+                Selection::File { .. } => {
+                    return Err("serves the site's error page, and no file of its own");
+                }
+                Selection::NotFound => return Err("matches no file of this site"),
+                Selection::Redirect { to, .. } => url = address::follow(&url, &to)?,
+            }
+        }
+        Err(TOO_MANY_REDIRECTS)
+    }
+}
+
+fn by_path(manifest: Manifest) -> HashMap<String, ContentId> {
+    let files = manifest.files.into_iter();
+    files
+        .filter_map(|it| Some((it.path, ContentId::try_from(&it.file?.content[..]).ok()?)))
+        .collect()
+}

@@ -1,0 +1,182 @@
+//! Resolution of named and signed URLs.
+
+mod website;
+
+use std::net::Ipv4Addr;
+
+use wcdn_proto::{
+    RemovalTarget, Scope, VaultUrl,
+    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope},
+    pb::admin::v1::VersionState,
+};
+use wcdn_store::{
+    s3::model::ObjectKey,
+    vaults::model::{Vault, VaultAccessPolicy, VaultId},
+};
+
+use super::{
+    NOT_FOUND_MESSAGE, ResolveError, Resolved, UrlResolver,
+    address::{percent_decode_utf8, split_query},
+};
+use crate::{auth::Operation, refusal::Refusal, vaults::ops};
+
+const INVALID_URL: &str = "is not a valid named or signed URL";
+
+/// The decoded parts of a URL, as an edge reads them.
+struct UrlParts {
+    link: Option<String>,
+    vault: String,
+    name: String,
+    query: Option<String>,
+}
+
+impl UrlResolver<'_> {
+    /// Returns the vault that a URL names.
+    pub(super) async fn vault_of_named(&mut self, url: &VaultUrl) -> Result<Vault, ResolveError> {
+        self.find_vault(&UrlParts::parse(url).ok_or(INVALID_URL)?.vault).await
+    }
+
+    /// Returns the content of the file, or of the files of a signed folder URL. `with_pending` adds an overwrite that only S3
+    /// serves so far.
+    pub(super) async fn resolve_named(
+        &mut self,
+        url: &VaultUrl,
+        with_pending: bool,
+    ) -> Result<Resolved, ResolveError> {
+        let parts = UrlParts::parse(url).ok_or(INVALID_URL)?;
+        let vault = self.find_vault(&parts.vault).await?;
+        let covers = match &parts.link {
+            Some(link) => Some(self.verify_signature(&vault, link, &parts.name).await?),
+            None => None,
+        };
+        if covers.is_none() {
+            self.check_may_see_ids(&vault)?;
+        }
+        let found = match vault.settings.is_site {
+            true => self.resolve_site_content(&vault.id, &parts, covers).await?,
+            false => {
+                self.find_file_content(&vault.id, &parts.name, parts.requested_file_version())
+                    .await?
+            }
+        };
+        let is_folder = parts.name.is_empty() || parts.name.ends_with('/');
+        let mut contents: Vec<_> = match (found, covers) {
+            (None, Some(SignedUrlScope::Folder(_))) if is_folder => {
+                self.list_folder_content(&vault.id, &parts.name).await
+            }
+            (None, _) if is_folder && !vault.settings.is_site => {
+                Err("is a folder; use the URL of a file, or purge by vault and prefix".into())
+            }
+            (found, _) => Ok(found.into_iter().collect()),
+        }?;
+        if with_pending
+            && parts.requested_file_version().is_none()
+            && let Ok(key) = ObjectKey::parse(&parts.name)
+        {
+            let store = &self.records.store;
+            let current =
+                store.in_time(store.find_object(&vault.id, &key)).await?.and_then(|it| it.content);
+            let pending = current.filter(|it| it.version.stored.state != VersionState::Certified);
+            contents.extend(pending.and_then(|it| it.version.removal_target()));
+            contents.dedup();
+        }
+        Ok(Resolved { contents, vault: Some(vault), is_by_host: false })
+    }
+
+    /// Checks the scope for a vault that is not public. An ID gives access to the bytes, and only a purge does not return it.
+    pub(super) fn check_may_see_ids(&self, vault: &Vault) -> Result<(), Refusal> {
+        let returns_ids = self.operation().is_some_and(|operation| operation != Operation::Purge);
+        match returns_ids && vault.settings.access != VaultAccessPolicy::Public {
+            true => self.caller.needs(Scope::FilesRead),
+            false => Ok(()),
+        }
+    }
+
+    pub(super) async fn find_vault(&mut self, name: &str) -> Result<Vault, ResolveError> {
+        if let Some(vault) = self.vaults.get(name) {
+            return Ok(vault.clone());
+        }
+        match ops::find(self.records, self.caller, name).await {
+            Ok(vault) => Ok(self.vaults.entry(name.to_owned()).or_insert(vault).clone()),
+            Err(Refusal::NoVault { .. }) => Err(NOT_FOUND_MESSAGE.into()),
+            Err(refusal) => Err(refusal.into()),
+        }
+    }
+
+    /// Checks that the URL was signed for this vault and path, and not for an earlier vault of the same name. An expired or revoked
+    /// URL passes: the API key authorizes the request.
+    async fn verify_signature(
+        &self,
+        vault: &Vault,
+        link: &str,
+        name: &str,
+    ) -> Result<SignedUrlScope, ResolveError> {
+        let store = &self.records.store;
+        let pepper = store.in_time(store.pepper()).await.map_err(Refusal::from)?.of_edges();
+        let secret = |key| Some(LinkSecret::new(pepper.as_bytes(), vault.id.as_str(), key));
+        let any_use =
+            SignedUrlRequest { now_s: 0, client: Ipv4Addr::UNSPECIFIED.into(), is_head: true };
+        let fields = link.rsplit_once('~').and_then(|(fields, _)| fields.parse::<Link>().ok());
+        match (SignedLink::new(link).and_then(|link| link.check(name, any_use, secret)), fields) {
+            (Ok(_) | Err(LinkRefused::Ended | LinkRefused::Network), Some(link)) => Ok(link.covers),
+            _ => Err("was not signed for this vault and path; copy the whole URL, or use /cdn/n/VAULT/NAME".into()),
+        }
+    }
+
+    async fn find_file_content(
+        &self,
+        vault: &VaultId,
+        name: &str,
+        version: Option<u32>,
+    ) -> Result<Option<RemovalTarget>, Refusal> {
+        let store = &self.records.store;
+        Ok(store
+            .in_time(store.content_for_name(vault, name, version))
+            .await?
+            .map(|(content, _)| content))
+    }
+
+    /// Returns the content of every file that a signed folder URL gives access to.
+    async fn list_folder_content(
+        &mut self,
+        vault: &VaultId,
+        prefix: &str,
+    ) -> Result<Vec<RemovalTarget>, ResolveError> {
+        let store = &self.records.store;
+        let names = store.in_time(store.names_with_prefix(vault, prefix, self.budget + 2)).await;
+        let (names, mut contents) = (names.map_err(Refusal::from)?, Vec::new());
+        self.consume_file_budget(names.len().saturating_sub(1))?;
+        for name in names {
+            contents.extend(self.find_file_content(vault, &name, None).await?);
+        }
+        Ok(contents)
+    }
+}
+
+impl UrlParts {
+    fn parse(url: &VaultUrl) -> Option<Self> {
+        let (path, query) = split_query(url.expose());
+        let (link, rest) = match path.strip_prefix("/cdn/l/") {
+            Some(rest) => rest.split_once('/').map(|(link, rest)| (Some(link), rest))?,
+            None => (None, path.strip_prefix("/cdn/n/")?),
+        };
+        let (vault, name) = rest.split_once('/').unwrap_or((rest, ""));
+        let link = match link {
+            Some(link) => Some(percent_decode_utf8(link)?),
+            None => None,
+        };
+        Some(Self {
+            link,
+            vault: percent_decode_utf8(vault)?,
+            name: percent_decode_utf8(name)?,
+            query,
+        })
+    }
+
+    /// Returns the version that the query selects. Edges ignore it in a signed URL.
+    fn requested_file_version(&self) -> Option<u32> {
+        let pairs = self.query.as_deref().filter(|_| self.link.is_none())?.split('&');
+        let numbers = pairs.filter_map(|pair| pair.strip_prefix("version="));
+        numbers.filter(|text| !text.starts_with('+')).find_map(|text| text.parse().ok())
+    }
+}

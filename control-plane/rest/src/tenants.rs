@@ -1,0 +1,79 @@
+//! REST handlers for suspensions, traffic caps, budgets and the usage summary.
+
+use axum::{Json, body::Body, response::Response};
+use serde::Deserialize;
+use utoipa::IntoParams;
+use wcdn_core::auth::Operation;
+use wcdn_json::tenants::{ChangedLimits, NewLimits, Resumption, Suspension, UsageSummary};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::server::{accepted::accepted_with, error::Problem, read, request::ApiCall};
+
+/// Query parameters for the usage summary.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct SummaryQuery {
+    /// Only cover this owner (tenant).
+    #[serde(default)]
+    #[param(required = false)]
+    owner: String,
+}
+
+/// Suspend a site, a vault or an owner
+///
+/// Its named, signed, site and S3 URLs return 451 until an operator resumes it. Nothing is deleted. Requires an API key
+/// that is not restricted to specific vaults or owners.
+#[utoipa::path(post, path = "/limits/suspend", tag = "tenants", operation_id = "suspend",
+    request_body = Suspension,
+    responses((status = 202, body = ChangedLimits, headers(("location" = String)))))]
+pub(crate) async fn suspend(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::Suspend).await?;
+    let body: Suspension = read::json(&call.head, body, read::BODY).await?;
+    let response = call.services.run(&caller, admin::SuspendRequest::from(body)).await?;
+    Ok(changed(response.limits, response.change))
+}
+
+/// Resume a site, a vault or an owner
+///
+/// Lifts only this subject's own suspension. Requires an API key that is not restricted to specific vaults or owners.
+#[utoipa::path(post, path = "/limits/resume", tag = "tenants", operation_id = "resume",
+    request_body = Resumption,
+    responses((status = 202, body = ChangedLimits, headers(("location" = String)))))]
+pub(crate) async fn resume(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::Resume).await?;
+    let body: Resumption = read::json(&call.head, body, read::BODY).await?;
+    let response = call.services.run(&caller, admin::ResumeRequest::from(body)).await?;
+    Ok(changed(response.limits, response.change))
+}
+
+/// Set a traffic cap or a storage budget
+///
+/// Once the month's traffic reaches a cap, viewers get 429. Uploads and deploys keep working. Uploads and renewals that
+/// exceed a budget wait.
+#[utoipa::path(post, path = "/limits", tag = "tenants", operation_id = "setLimits",
+    request_body = NewLimits,
+    responses((status = 202, body = ChangedLimits, headers(("location" = String)))))]
+pub(crate) async fn set_limits(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::SetLimits).await?;
+    let body: NewLimits = read::json(&call.head, body, read::BODY).await?;
+    let response = call.services.run(&caller, admin::SetLimitsRequest::from(body)).await?;
+    Ok(changed(response.limits, response.change))
+}
+
+/// Get a summary of spending, limits and expiries
+///
+/// Covers the vaults that the API key owns. For each vault's usage in any month, use `GET /analytics/usage`.
+#[utoipa::path(get, path = "/usage", tag = "tenants", operation_id = "getUsageSummary",
+    params(SummaryQuery), responses((status = 200, body = UsageSummary)))]
+pub(crate) async fn summary(call: ApiCall) -> Result<Json<UsageSummary>, Problem> {
+    let (caller, SummaryQuery { owner }) = call.admit_asking(Operation::GetUsageSummary).await?;
+    Ok(Json(call.services.run(&caller, admin::GetUsageSummaryRequest { owner }).await?.into()))
+}
+
+fn changed(limits: Option<admin::Limits>, change: Option<admin::Change>) -> Response {
+    accepted_with(change, |change| ChangedLimits {
+        limits: limits.unwrap_or_default().into(),
+        change,
+    })
+}

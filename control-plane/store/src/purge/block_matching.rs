@@ -1,0 +1,100 @@
+//! The CIDs of blocked blobs that were never uploaded here, and the queue of blobs whose CID is still unknown.
+
+use wcdn_ipfs::Cid;
+use wcdn_proto::{BlobId, ContentId, RemovalTarget};
+
+use crate::{
+    Store, StoreError, Tx, jobs::FencingToken, log::read::content, number, publishing::aliases, sql,
+};
+
+/// The author of a change that extends a block to identical bytes. Such a change never restores a removed block.
+pub const MATCHER_NAME: &str = "block matching";
+
+/// A blocked blob whose bytes have not been matched yet.
+#[derive(Debug, Clone)]
+pub struct UnmatchedBlock {
+    pub blob: BlobId,
+    pub reason: String,
+    pub blocked_at_ms: u64,
+}
+
+impl Store {
+    /// Lists the blocks that are due. New ones come first, so that a takedown does not wait for an imported denylist.
+    pub async fn unmatched_blocks(
+        &self,
+        now_ms: u64,
+        limit: u32,
+    ) -> Result<Vec<UnmatchedBlock>, StoreError> {
+        let rows: Vec<(Vec<u8>, String, i64)> = sqlx::query_as(
+            "SELECT content, reason, blocked_at_ms FROM blocks WHERE match_at_ms >= 0 AND cid = '' \
+             AND LENGTH(content) = 32 AND match_at_ms <= $1 ORDER BY blocked_at_ms DESC LIMIT $2",
+        )
+        .bind(sql(now_ms))
+        .bind(i64::from(limit))
+        .fetch_all(&self.readers)
+        .await?;
+        let blocks = rows.into_iter().map(|(id, reason, at_ms)| {
+            Ok(UnmatchedBlock { blob: content(&id)?.blob(), reason, blocked_at_ms: number(at_ms) })
+        });
+        blocks.collect()
+    }
+
+    /// Returns whether the CID of a blob is known, from an upload or from an earlier match.
+    pub async fn has_known_cid(&self, blob: BlobId) -> Result<bool, StoreError> {
+        Ok(known_cid(&mut self.read_at_once().await?, blob).await?.is_some())
+    }
+
+    /// Returns whether an upload has the blob's CID, and that CID is not blocked.
+    pub async fn has_unblocked_upload(&self, blob: BlobId) -> Result<bool, StoreError> {
+        let mut tx = self.read_at_once().await?;
+        let Some(cid) = known_cid(&mut tx, blob).await? else { return Ok(false) };
+        let upload = sqlx::query("SELECT cid FROM blobs WHERE cid <> '' AND cid = $1 LIMIT 1");
+        let upload = upload.bind(cid.to_string()).fetch_optional(&mut *tx).await?;
+        Ok(upload.is_some() && !is_blocked(&mut tx, RemovalTarget::Ipfs(cid).id()).await?)
+    }
+
+    /// Returns whether a blocked blob has the bytes with this CID.
+    pub async fn matches_blocked_blob(&self, cid: &Cid) -> Result<bool, StoreError> {
+        let select =
+            sqlx::query("SELECT cid FROM blocks WHERE matching_cid <> '' AND matching_cid = $1");
+        Ok(select.bind(cid.to_string()).fetch_optional(&self.readers).await?.is_some())
+    }
+
+    /// Records the CID of a blocked blob, which makes it an alias of the blob ID.
+    pub async fn set_matching_cid(&self, blob: BlobId, cid: &Cid) -> Result<(), StoreError> {
+        let update = || {
+            sqlx::query("UPDATE blocks SET matching_cid = $1 WHERE content = $2")
+                .bind(cid.to_string())
+                .bind(blob.as_bytes().to_vec())
+        };
+        self.execute(None, update).await.map(drop)
+    }
+
+    /// Sets the time of the next attempt, or ends the attempts. A block that was removed and added again is not affected.
+    pub async fn schedule_block_match(
+        &self,
+        block: &UnmatchedBlock,
+        at_ms: Option<u64>,
+        fence: FencingToken,
+    ) -> Result<(), StoreError> {
+        let update = || {
+            sqlx::query(
+                "UPDATE blocks SET match_at_ms = $1 WHERE content = $2 AND blocked_at_ms = $3",
+            )
+            .bind(at_ms.map_or(-1, sql))
+            .bind(block.blob.as_bytes().to_vec())
+            .bind(sql(block.blocked_at_ms))
+        };
+        self.execute(fence, update).await.map(drop)
+    }
+}
+
+pub(crate) async fn is_blocked(tx: &mut Tx, id: ContentId) -> Result<bool, StoreError> {
+    let select = sqlx::query("SELECT cid FROM blocks WHERE content = $1").bind(id.to_vec());
+    Ok(select.fetch_optional(&mut **tx).await?.is_some())
+}
+
+async fn known_cid(tx: &mut Tx, blob: BlobId) -> Result<Option<Cid>, StoreError> {
+    let groups = aliases::all_content_aliases(tx, &[&ContentId::Blob(blob).into()]).await?;
+    Ok(groups.iter().flatten().find_map(|alias| alias.cid().cloned()))
+}

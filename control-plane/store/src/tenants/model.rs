@@ -1,0 +1,119 @@
+//! The limits of one vault or owner.
+
+use wcdn_proto::pb::edge::v1::Restriction;
+
+/// The percentage of a cap at which its owner is warned.
+pub const CAP_WARNING_PERCENT: u64 = 80;
+
+/// The vault or the owner that limits apply to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Subject {
+    /// A vault by its ID. It may have been deleted.
+    Vault(String),
+    Owner(String),
+}
+
+/// A change that a caller requests.
+#[derive(Debug, Clone)]
+pub enum LimitChange {
+    Suspend {
+        reason: String,
+    },
+    Resume,
+    /// `None` keeps a value, and 0 removes it.
+    ByOperator {
+        cap: Option<u64>,
+        max_frost_per_day: Option<u64>,
+    },
+    TenantCap(u64),
+}
+
+/// A tenant asked for a cap above the operator's, which is this many bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AboveOperatorCap(pub u64);
+
+/// A row of `tenant_limits`. The migration describes the fields.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Limits {
+    pub(super) vault: String,
+    pub(super) owner: String,
+    pub(super) site: String,
+    pub(super) suspended_at_ms: u64,
+    pub(super) reason: String,
+    pub(super) operator_cap: u64,
+    pub(super) tenant_cap: u64,
+    pub(super) cap_percent: u64,
+    pub(super) inherited_month_ms: u64,
+    pub(super) inherited_bytes: u64,
+    pub(super) max_frost_per_day: u64,
+}
+
+impl Limits {
+    pub(super) fn subject(&self) -> Subject {
+        match self.vault.is_empty() {
+            true => Subject::Owner(self.owner.clone()),
+            false => Subject::Vault(self.vault.clone()),
+        }
+    }
+
+    pub(super) fn kind(&self) -> &'static str {
+        match (self.vault.is_empty(), self.site.is_empty()) {
+            (true, _) => "owner",
+            (false, true) => "vault",
+            (false, false) => "site",
+        }
+    }
+
+    /// Returns the cap that applies; 0 if there is none.
+    pub(super) fn cap(&self) -> u64 {
+        lower_cap(self.operator_cap, self.tenant_cap)
+    }
+
+    /// Returns the value of `cap_percent` for a month's traffic.
+    pub(super) fn threshold(&self, bytes: u64) -> u64 {
+        let percent = (u128::from(bytes) * 100).checked_div(self.cap().into()).unwrap_or(0);
+        [100, CAP_WARNING_PERCENT].into_iter().find(|it| percent >= u128::from(*it)).unwrap_or(0)
+    }
+
+    pub(super) fn restriction(&self) -> Restriction {
+        match (self.vault.is_empty(), self.site.is_empty()) {
+            _ if self.suspended_at_ms > 0 => Restriction::Suspended,
+            _ if self.cap_percent < 100 => Restriction::Unspecified,
+            (true, _) => Restriction::OwnerTrafficCap,
+            (false, true) => Restriction::VaultTrafficCap,
+            (false, false) => Restriction::SiteTrafficCap,
+        }
+    }
+
+    pub(super) fn apply(
+        &mut self,
+        change: &LimitChange,
+        now_ms: u64,
+    ) -> Result<(), AboveOperatorCap> {
+        match *change {
+            LimitChange::Suspend { ref reason } => {
+                if self.suspended_at_ms == 0 {
+                    self.suspended_at_ms = now_ms;
+                }
+                if !reason.is_empty() {
+                    self.reason.clone_from(reason);
+                }
+            }
+            LimitChange::Resume => (self.suspended_at_ms, self.reason) = (0, String::new()),
+            LimitChange::ByOperator { cap, max_frost_per_day } => {
+                self.operator_cap = cap.unwrap_or(self.operator_cap);
+                self.max_frost_per_day = max_frost_per_day.unwrap_or(self.max_frost_per_day);
+            }
+            LimitChange::TenantCap(cap) if (1..cap).contains(&self.operator_cap) => {
+                return Err(AboveOperatorCap(self.operator_cap));
+            }
+            LimitChange::TenantCap(cap) => self.tenant_cap = cap,
+        }
+        Ok(())
+    }
+}
+
+/// Returns the lower of two caps, where 0 means none.
+pub(super) fn lower_cap(a: u64, b: u64) -> u64 {
+    if a == 0 || b == 0 { a.max(b) } else { a.min(b) }
+}
