@@ -1,7 +1,7 @@
 /** A pasted ID, CID, URL or name that was recognized, with the page that shows it. */
 
 export interface RecognisedInput {
-  kind: "blob" | "quilt patch" | "CID" | "file" | "change" | "request" | "name";
+  kind: "blob" | "quilt patch" | "CID" | "file" | "change" | "request" | "name" | "URL";
   /** The identifier to look up on that page. */
   id: string;
   to: "/explorer" | "/files" | "/purges" | "/audit";
@@ -28,6 +28,16 @@ export function recogniseInput(pasted: string): RecognisedInput | undefined {
     return { kind: "request", id: text, to: "/audit", search: { requestId: text } };
   }
   return recogniseUrl(text);
+}
+
+/** Returns whether text is a URL. An abuse report may omit the scheme or defang it, as in `hxxps://example[.]com/`. */
+export function isUrl(text: string): boolean {
+  return /^(h(tt|xx)ps?\[?:|[\w-]+(\[?\.\]?[\w-]+)+(:\d+)?\/)/i.test(text.trim());
+}
+
+/** Like `recogniseInput`, but leaves a URL to the Explorer, because its host may belong to a site. */
+export function recogniseKeepingUrl(text: string): RecognisedInput | undefined {
+  return isUrl(text) ? toExplorerDestination("URL", text.trim()) : recogniseInput(text);
 }
 
 function toExplorerDestination(kind: RecognisedInput["kind"], id: string): RecognisedInput {

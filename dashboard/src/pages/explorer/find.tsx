@@ -2,7 +2,7 @@
 
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
-import { recogniseInput } from "@/shell/recognise";
+import { recogniseKeepingUrl } from "@/shell/recognise";
 import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { SearchField } from "@/ui/field";
@@ -11,7 +11,7 @@ import { words } from "./words";
 export function LookupForm({ text }: { text: string }) {
   const navigate = useNavigate();
   const [input, setInput] = useState(text);
-  const found = recogniseInput(input);
+  const found = recogniseKeepingUrl(input);
   const find = (event: FormEvent) => {
     event.preventDefault();
     const id = input.trim();

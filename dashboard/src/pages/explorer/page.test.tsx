@@ -37,6 +37,19 @@ describe("the explorer", () => {
     ).toBeTruthy();
   });
 
+  it("shows what a site serves at a URL, and not the ID in its path", async () => {
+    const url = `https://shop.example/cdn/other${BLOB.slice(5)}`;
+    const requested = new Set<string>();
+    await visitPage(`/explorer?id=${encodeURIComponent(url)}`, {
+      explain: ({ id }) => {
+        requested.add(id);
+        return { id: BLOB, blocked: false, pinned: false, nodes: [], resolvedByHost: true };
+      },
+    });
+    expect(await screen.findByText("Blob ID")).toBeTruthy();
+    expect([...requested]).toEqual([url, BLOB]);
+  });
+
   it("labels a fully verified copy as verified, not as full memory", async () => {
     await visitPage(`/explorer?id=${BLOB}`);
     expect(await screen.findAllByText("in memory, verified")).not.toHaveLength(0);

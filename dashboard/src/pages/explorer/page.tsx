@@ -2,6 +2,7 @@
 
 import { getRouteApi, Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
+import { isUrl } from "@/shell/recognise";
 import { words as shellWords } from "@/shell/words";
 import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
@@ -11,6 +12,7 @@ import { FileLookupView } from "./file";
 import { LookupForm } from "./find";
 import { MatchingFiles } from "./matches";
 import { type LookupTarget, parseLookupTarget } from "./target";
+import { UrlLookupView } from "./url";
 import { words } from "./words";
 
 const route = getRouteApi("/explorer");
@@ -22,7 +24,15 @@ export function ExplorerPage() {
     <div className="contents [&>header]:-order-1">
       <LookupForm key={`find ${text}`} text={text} />
       {/* Remount per search, so that the previous blob is not shown while this one loads. */}
-      <LookupResult key={text} target={parseLookupTarget(text)} />
+      {isUrl(text) ? (
+        <UrlLookupView
+          key={text}
+          url={text.trim()}
+          render={(target) => <LookupResult target={target} />}
+        />
+      ) : (
+        <LookupResult key={text} target={parseLookupTarget(text)} />
+      )}
     </div>
   );
 }

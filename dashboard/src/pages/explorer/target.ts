@@ -24,6 +24,8 @@ export function parseLookupTarget(pasted: string): LookupTarget {
       return { kind: "patch", id };
     case "CID":
       return { kind: "cid", id };
+    case "URL":
+      return { kind: "words", text };
     case "name":
       return { kind: "file", id };
     default:

@@ -14,6 +14,7 @@ export const words = selectTranslation({
     open: "Open URL",
     blobNoun: "this blob",
     fileNoun: "this file",
+    urlNoun: "this URL",
     filesNoun: "files",
     details: "Details",
     id: "Blob ID",

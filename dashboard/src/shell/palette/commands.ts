@@ -15,7 +15,7 @@ import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
 import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
-import { recogniseInput } from "../recognise";
+import { recogniseInput, recogniseKeepingUrl } from "../recognise";
 import { NAV_SECTIONS } from "../sections";
 import { visibleSections } from "../sidebar";
 import { toggleTheme } from "../theme";
@@ -40,7 +40,7 @@ const MAX_RESULTS_PER_GROUP = 5;
 
 export function useCommands(text: string): CommandGroup[] {
   const navigate = useNavigate();
-  const found = recogniseInput(text);
+  const found = useCanCall("explain") ? recogniseKeepingUrl(text) : recogniseInput(text);
   const isName = text.length > 1 && !found;
   const query = { q: text, limit: MAX_RESULTS_PER_GROUP };
   const files = useApiQuery("listFiles", query, { enabled: useCanCall("listFiles") && isName });
