@@ -131,6 +131,8 @@ mod smuggling_elsewhere;
 mod standin;
 #[path = "fleet/storage_nodes.rs"]
 mod storage_nodes;
+#[path = "fleet/tenants.rs"]
+mod tenants;
 #[path = "fleet/tusky.rs"]
 mod tusky;
 #[path = "fleet/upload_wait.rs"]

@@ -15,7 +15,7 @@ use crate::uploads::{Uploader, fault, fleet};
 pub(crate) struct User {
     pub(crate) home: TempDir,
     endpoint: String,
-    key: String,
+    pub(crate) key: String,
 }
 
 impl User {

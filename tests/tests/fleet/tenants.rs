@@ -1,0 +1,33 @@
+//! Takedowns, suspensions, limits and fair shares on a network with several tenants.
+
+/// Runs each test on SQLite and on PostgreSQL.
+macro_rules! on_both_databases {
+    ($($test:ident),+ $(,)?) => {$(
+        mod $test {
+            use crate::tenants::network::Database;
+
+            #[tokio::test]
+            async fn sqlite() {
+                Box::pin(super::$test(Database::Sqlite)).await;
+            }
+
+            #[tokio::test]
+            async fn postgres() {
+                Box::pin(super::$test(Database::Postgres)).await;
+            }
+        }
+    )+};
+}
+
+#[path = "tenants/account.rs"]
+mod account;
+#[path = "tenants/limits.rs"]
+mod limits;
+#[path = "tenants/matrix.rs"]
+mod matrix;
+#[path = "tenants/network.rs"]
+mod network;
+#[path = "tenants/shares.rs"]
+mod shares;
+#[path = "tenants/takedowns.rs"]
+mod takedowns;

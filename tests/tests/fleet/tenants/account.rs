@@ -1,0 +1,118 @@
+//! One API key's clients: the CLI, REST and S3.
+
+use aws_lc_rs::{digest, hmac};
+use bytes::Bytes;
+use http::Method;
+use serde_json::Value;
+use wcdn_tests::{Fleet, client::Reply, operator::Operator, sites::Deployer, uploader::Uploader};
+
+use crate::cli_transfers::User;
+
+pub(super) struct Account {
+    pub(super) cli: User,
+    pub(super) rest: Uploader,
+    pub(super) sites: Deployer,
+    s3_host: String,
+}
+
+impl Account {
+    pub(super) fn new(fleet: &Fleet, key: &str) -> Self {
+        let (control_plane, mut cli) = (fleet.cluster.control_plane().unwrap(), User::of(fleet));
+        key.clone_into(&mut cli.key);
+        Self {
+            cli,
+            rest: Uploader { key: key.to_owned(), ..Uploader::of(fleet) },
+            sites: Deployer { operator: Operator::new(control_plane.grpc, key) },
+            s3_host: control_plane.s3_addr().unwrap().to_string(),
+        }
+    }
+
+    /// Runs a command that must succeed, and returns everything that it printed.
+    pub(super) async fn run(&self, line: &str) -> String {
+        let (stdout, stderr) = self.cli.succeed(line).await;
+        stdout + &stderr
+    }
+
+    pub(super) async fn run_json(&self, line: &str) -> Value {
+        serde_json::from_str(&self.cli.succeed(&format!("{line} --json")).await.0).unwrap()
+    }
+
+    pub(super) async fn assert_fails(&self, line: &str, message: &str) {
+        let output = self.cli.run(line).await;
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && stderr.contains(message), "{line}: {output:?}");
+    }
+
+    pub(super) async fn send(&self, method: Method, path: &str, body: Value) -> Reply {
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        self.rest.ask(method, path, "application/json", body).await
+    }
+
+    pub(super) async fn post(&self, path: &str, body: Value) -> Value {
+        success(self.send(Method::POST, path, body).await).json()
+    }
+
+    pub(super) async fn get(&self, path: &str) -> Value {
+        success(self.send(Method::GET, path, Value::Null).await).json()
+    }
+
+    /// Uploads a file, and returns it once edges serve it.
+    pub(super) async fn store(&self, vault: &str, name: &str, content: &str) -> Value {
+        let id = self.rest.upload_to(vault, name, &Bytes::from(content.to_owned())).await;
+        self.rest.sees(&id, "certified", 1).await
+    }
+
+    /// Creates a site with these files, and returns the deploy's ID.
+    pub(super) async fn host(&self, site: &str, files: &[(&str, &str)]) -> String {
+        self.sites.create_site(site).await;
+        self.sites.deploy(site, files).await.id
+    }
+
+    pub(super) async fn s3(&self, method: Method, target: &str, body: impl Into<Bytes>) -> Reply {
+        let url = self.presign(&method, target).await;
+        let (request, body): (_, Bytes) = (self.rest.client.request(method, &url), body.into());
+        request.header("content-length", &body.len().to_string()).body(body).send().await
+    }
+
+    /// Returns a presigned S3 URL. The target's path and query must be in canonical form.
+    pub(super) async fn presign(&self, method: &Method, target: &str) -> String {
+        let id = text(&self.get("/me").await["key"]["id"]);
+        let credentials = self.get(&format!("/keys/{id}/s3-credentials")).await;
+        let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+        let (host, now) = (&self.s3_host, jiff::Timestamp::now());
+        let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
+        let scope = now.strftime("%Y%m%d/auto/s3/aws4_request").to_string();
+        let (path, rest) = target.split_at(target.find('?').unwrap_or(target.len()));
+        let query = format!(
+            "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={id}/{scope}&X-Amz-Date={time}\
+             &X-Amz-Expires=3600&X-Amz-SignedHeaders=host{rest}"
+        );
+        let query = query.replace('/', "%2F").replace('?', "&");
+        let canonical = format!("{method}\n{path}\n{query}\nhost:{host}\n\nhost\nUNSIGNED-PAYLOAD");
+        let digest = hex(digest::digest(&digest::SHA256, canonical.as_bytes()).as_ref());
+        let message = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}");
+        let mut signature = format!("AWS4{}", text(&credentials["secretAccessKey"])).into_bytes();
+        for part in scope.split('/').chain([message.as_str()]) {
+            let key = hmac::Key::new(hmac::HMAC_SHA256, &signature);
+            signature = hmac::sign(&key, part.as_bytes()).as_ref().to_vec();
+        }
+        format!("http://{host}{path}?{query}&X-Amz-Signature={}", hex(&signature))
+    }
+}
+
+#[track_caller]
+pub(super) fn success(reply: Reply) -> Reply {
+    assert!(reply.status.is_success(), "{reply:?}");
+    reply
+}
+
+#[track_caller]
+pub(super) fn text(value: &Value) -> String {
+    value.as_str().unwrap().to_owned()
+}
+
+/// Returns the text of an element in an S3 response, which is empty if there is none.
+pub(super) fn xml_text<'a>(reply: &'a Reply, element: &str) -> &'a str {
+    let found = str::from_utf8(&reply.body).unwrap().split_once(&format!("<{element}>"));
+    found.and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default()
+}

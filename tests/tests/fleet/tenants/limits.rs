@@ -1,0 +1,175 @@
+//! Suspensions, traffic caps and storage budgets.
+
+use std::time::Duration;
+
+use http::Method;
+use serde_json::json;
+use tokio::time::Instant;
+use wcdn_tests::{bytes, eventually, timed::assert_within};
+
+use super::{
+    account::{success, text},
+    network::{Database, Network},
+};
+
+const SITE: &str = "http://shop.localhost/";
+
+on_both_databases!(
+    only_an_operator_lifts_a_suspension,
+    timed_a_site_stops_at_its_cap_and_returns_when_it_is_raised,
+    an_owners_budget_holds_back_only_its_own_uploads,
+);
+
+async fn only_an_operator_lifts_a_suspension(database: Database) {
+    let network = Network::start(database, |_| {}).await;
+    let (ann, operator) = (network.tenant("ann").await, &network.operator);
+    ann.host("shop", &[("index.html", "1"), ("_redirects", "/go https://example.com/")]).await;
+    ann.store("ann", "a", "a").await;
+    let file = "http://cdn.test/cdn/n/ann/a";
+
+    operator.run(&format!("sites suspend {SITE}go --reason phishing --wait")).await;
+    assert_eq!(network.assert_status(&format!("{SITE}go"), 451).await.code(), "SUSPENDED");
+    network.assert_status(file, 200).await;
+    assert_eq!(ann.get("/usage").await["limits"][0]["reason"], "phishing");
+    ann.assert_fails("sites resume shop", "KEY_LIMITED_TO_VAULTS").await;
+    ann.run("sites limit shop --traffic 1TiB --wait").await;
+    operator.run("owners resume ann --wait").await;
+    ann.sites.deploy("shop", &[("index.html", "2")]).await;
+    network.assert_status(SITE, 451).await;
+    ann.sites.delete_site("shop").await;
+    ann.host("shop", &[("index.html", "3")]).await;
+    network.assert_status(SITE, 451).await;
+    network.add_domain("shop", "shop.test").await;
+    ann.host("moved", &[("index.html", "3")]).await;
+    network.add_domain("moved", "shop.test").await;
+    eventually("the suspension follows the domain", async || {
+        network.visit("http://moved.localhost/").await.status == 451
+    })
+    .await;
+    operator.run("sites resume shop --wait").await;
+    assert_eq!(network.visit(SITE).await.body, "3");
+
+    operator.run(&format!("vaults suspend {file} --wait")).await;
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"name": "renamed"})).await);
+    ann.rest.has_vault(json!({"name": "ann"})).await;
+    ann.store("ann", "a", "b").await;
+    network.assert_status(file, 451).await;
+    network.assert_status("http://cdn.test/cdn/n/renamed/a", 451).await;
+
+    ann.rest.has_vault(json!({"name": "other"})).await;
+    assert_eq!(
+        ann.send(Method::PATCH, "/files/ann%2Fa", json!({"vault": "other"})).await.status,
+        403
+    );
+
+    operator.run(&format!("owners suspend {SITE} --wait")).await;
+    ann.host("later", &[("index.html", "4")]).await;
+    network.assert_status("http://later.localhost/", 451).await;
+    let audit = operator.get("/audit?action=tenant.suspend").await;
+    assert_eq!(audit["items"].as_array().unwrap().len(), 3);
+}
+
+async fn timed_a_site_stops_at_its_cap_and_returns_when_it_is_raised(database: Database) {
+    let network = Network::start(database, |_| {}).await;
+    let (ann, bob, operator) =
+        (network.tenant("ann").await, network.tenant("bob").await, &network.operator);
+    ann.host("shop", &[("index.html", &"a".repeat(1_000))]).await;
+    operator.run("sites limit shop --traffic 1000B").await;
+    ann.assert_fails("sites limit shop --traffic 1001B", "only an operator can raise").await;
+    ann.run("sites limit shop --traffic 0").await;
+    bob.assert_fails("sites limit shop --traffic 1B", "SITE_UNKNOWN").await;
+    bob.assert_fails("vaults limit ann --traffic 1B", "VAULT_UNKNOWN").await;
+    bob.assert_fails("owners limit ann --traffic 1B", "KEY_LIMITED_TO_VAULTS").await;
+    assert_eq!(bob.get("/usage?owner=ann").await["limits"], json!([]));
+
+    network.assert_status(SITE, 200).await;
+    let reached = Instant::now();
+    // HEAD requests add no traffic.
+    let head = || network.fleet.client.request(Method::HEAD, &network.fleet.edge(0, "/"));
+    eventually("the site is capped", async || {
+        head().header("host", "shop.localhost").send().await.status == 429
+    })
+    .await;
+    assert_within(reached.elapsed(), Duration::from_secs(30));
+    ann.sites.delete_site("shop").await;
+    ann.host("shop", &[("index.html", "new")]).await;
+    let reply = network.assert_status(SITE, 429).await;
+    assert_eq!((&*reply.code(), reply.header("retry-after")), ("SITE_TRAFFIC_CAP", "60"));
+
+    let raised = Instant::now();
+    operator.run("sites limit shop --traffic 1MiB --wait").await;
+    assert_eq!(network.visit(SITE).await.body, "new");
+    assert_within(raised.elapsed(), Duration::from_secs(5));
+
+    for (cap, status) in [("1200B", 200), ("900B", 429), ("0", 200)] {
+        ann.run(&format!("sites limit shop --traffic {cap} --wait")).await;
+        network.assert_status(SITE, status).await;
+    }
+    for (action, count) in [("cap_warning", 1), ("cap_reached", 2)] {
+        let audit = operator.get(&format!("/audit?action=tenant.{action}")).await;
+        assert_eq!(audit["items"].as_array().unwrap().len(), count, "{audit}");
+    }
+}
+
+async fn an_owners_budget_holds_back_only_its_own_uploads(database: Database) {
+    let network = Network::start(database, |topology| {
+        topology.control.storing.max_frost_per_day = 100_000_000_000;
+    })
+    .await;
+    let (ann, bob, operator) =
+        (network.tenant("ann").await, network.tenant("bob").await, &network.operator);
+    operator.assert_fails("owners limit ann --budget 101", "exceeds the deployment's budget").await;
+    operator.run("owners limit ann --budget 0.000000001").await;
+    ann.assert_fails("owners limit ann --budget 5", "only an operator").await;
+
+    let waiting = ann.rest.upload_to("ann", "a", &bytes(1, 100)).await;
+    ann.rest.is_told(&waiting, "owner's daily storage budget").await;
+    // Identical bytes must not wait for the other owner's budget either.
+    bob.rest.sees(&bob.rest.upload_to("bob", "a", &bytes(1, 100)).await, "certified", 0).await;
+    let waiting = ann.rest.upload_to("ann", "b", &bytes(2, 100)).await;
+    ann.rest.is_told(&waiting, "owner's daily storage budget").await;
+    operator.run("owners limit ann --budget 5").await;
+    let cost = ann.rest.sees(&waiting, "certified", 0).await["costFrost"].as_u64().unwrap();
+
+    eventually("the purchase is in the summary", async || {
+        let usage = ann.get("/usage").await;
+        usage["costFrost"] == cost
+            && usage["limits"][0]["budget"]["remainingFrost"] == 5_000_000_000 - cost
+    })
+    .await;
+    let usage = ann.run_json("usage").await;
+    assert!(cost > 0 && usage["budget"].is_null(), "{usage}");
+    let [expiry] = &usage["expiries"].as_array().unwrap()[..] else { panic!("{usage}") };
+    assert!(
+        expiry["vault"] == "ann" && expiry["estimatedRenewalFrost"].as_u64() > Some(0),
+        "{usage}"
+    );
+}
+
+#[tokio::test]
+async fn shared_bytes_are_renewed_by_the_owner_that_has_a_budget_left() {
+    let network =
+        Network::start(Database::Sqlite, |it| it.epoch_duration = Duration::from_millis(500)).await;
+    let enter = async |epoch| {
+        network.fleet.cluster.standin().unwrap().chain.change(|state| state.epoch = epoch);
+        let committee = async || network.fleet.operator().status().await.committee;
+        eventually("the epoch is known", async || {
+            committee().await.is_some_and(|it| it.epoch == epoch)
+        })
+        .await;
+    };
+    // The simulated publisher is always in epoch 34.
+    enter(33).await;
+    let (operator, mut vaults) = (&network.operator, Vec::new());
+    for owner in ["ann", "bob"] {
+        let vault = json!({"name": owner, "owner": owner, "epochs": 1, "renew": true});
+        vaults.push((text(&operator.post("/vaults", vault).await["id"]), owner));
+        assert_eq!(operator.store(owner, "a", "shared").await["endEpoch"], 35);
+    }
+    // With equal terms, the vault with the higher ID is asked to pay first.
+    vaults.sort();
+    operator.run(&format!("owners limit {} --budget 0.000000001", vaults[1].1)).await;
+    enter(34).await;
+    let file = format!("/files/{}%2Fa", vaults[0].1);
+    eventually("the file is renewed", async || operator.get(&file).await["endEpoch"] == 36).await;
+}

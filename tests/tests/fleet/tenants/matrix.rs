@@ -1,0 +1,265 @@
+//! Every way to fetch content, checked against every rule that applies to content.
+//!
+//! A new way to fetch content needs a [`Row`]. A cell that does not apply needs a reason in [`exemption`].
+
+use futures_util::future::join_all;
+use http::Method;
+use serde_json::{Value, json};
+use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
+use wcdn_proto::ObjectId;
+use wcdn_tests::{eventually, walrus_sites};
+
+use self::{Column::*, Row::*};
+use super::{
+    account::{Account, success, text, xml_text},
+    network::{Database, Network},
+};
+use crate::links::link;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Row {
+    Blob,
+    Patch,
+    Name,
+    SignedUrl,
+    WebsiteVault,
+    Site,
+    Preview,
+    CustomDomain,
+    WalrusSite,
+    S3,
+    Ipfs,
+}
+
+const ROWS: [Row; 11] =
+    [Blob, Patch, Name, SignedUrl, WebsiteVault, Site, Preview, CustomDomain, WalrusSite, S3, Ipfs];
+
+#[derive(Debug, Clone, Copy)]
+enum Column {
+    Block,
+    Purge,
+    Explain,
+    Suspension,
+    Cap,
+    Billing,
+    Restart,
+}
+
+/// Returns why a rule does not apply to a row.
+fn exemption(row: Row, column: Column) -> Option<&'static str> {
+    match (row, column) {
+        (Blob | Patch, Suspension | Cap) => Some("an ID names no vault; content.only disables it"),
+        (WalrusSite | Ipfs, Suspension | Cap | Billing) => Some("it belongs to no tenant"),
+        _ => None,
+    }
+}
+
+/// A row's content. Each row has its own owner.
+struct Case {
+    row: Row,
+    owner: String,
+    url: String,
+    content: String,
+    id: String,
+}
+
+impl Case {
+    async fn create(network: &Network, row: Row) -> Self {
+        let owner = format!("row-{row:?}").to_lowercase();
+        let (tenant, content) = (network.tenant(&owner).await, format!("the content of {owner}"));
+        let (site, files) = (format!("{owner}-site"), [("index.html", content.as_str())]);
+        let settings = json!({"batch": row == Patch, "site": row == WebsiteVault});
+        success(tenant.send(Method::PATCH, &format!("/vaults/{owner}"), settings).await);
+        // A blob URL is billed to the first uploader. No other URL may be.
+        if ![Blob, Patch, Ipfs].contains(&row) {
+            network.operator.store("bystander", &owner, &content).await;
+        }
+        let store = async || text(&tenant.store(&owner, "index.html", &content).await["blobId"]);
+        let deploy = async || {
+            let deploy = tenant.host(&site, &files).await;
+            (text(&tenant.get("/files").await["items"][0]["blobId"]), deploy)
+        };
+        let cdn = "http://cdn.test";
+        let (id, url) = match row {
+            Blob | Patch => {
+                let id = store().await;
+                (id.clone(), format!("{cdn}/cdn/{id}"))
+            }
+            Name => (store().await, format!("{cdn}/cdn/n/{owner}/index.html")),
+            WebsiteVault => (store().await, format!("{cdn}/cdn/n/{owner}/")),
+            SignedUrl => {
+                let file = json!({"vault": owner, "path": "index.html"});
+                (store().await, format!("{cdn}{}", link(&tenant.rest, file).await))
+            }
+            S3 => {
+                (store().await, tenant.presign(&Method::GET, &format!("/{owner}/index.html")).await)
+            }
+            Site => (deploy().await.0, format!("http://{site}.localhost/")),
+            Preview => {
+                let (id, deploy) = deploy().await;
+                tenant.sites.deploy(&site, &[("index.html", "a later deploy")]).await;
+                (id, format!("http://{deploy}--{site}.localhost/"))
+            }
+            CustomDomain => {
+                let id = deploy().await.0;
+                network.add_domain(&site, "www.customer.test").await;
+                (id, "http://www.customer.test/".to_owned())
+            }
+            WalrusSite => {
+                let (chain, object) = (
+                    &network.fleet.cluster.standin().unwrap().sites,
+                    ObjectId::from_bytes([7; 32]),
+                );
+                let page = SiteFile::new("/index.html", content.clone());
+                let definition = SiteDefinition::new("site").with_file(page);
+                chain.publish(object, &definition).await.unwrap();
+                (
+                    chain.content_id(object, "/index.html").unwrap(),
+                    format!("http://{}/", walrus_sites::host(object)),
+                )
+            }
+            Ipfs => {
+                let cid = network.fleet.ipfs().add_file(content.as_bytes());
+                (cid.to_string(), format!("{cdn}/ipfs/{cid}"))
+            }
+        };
+        eventually(&format!("{row:?} is served"), async || {
+            network.visit(&url).await.body == content
+        })
+        .await;
+        Self { row, owner, url, content, id }
+    }
+
+    fn has(&self, column: Column) -> bool {
+        exemption(self.row, column).is_none()
+    }
+
+    /// Asserts the status that a rule causes, or that an exempt row is still served.
+    async fn assert_status(&self, network: &Network, column: Column, status: u16) {
+        // S3 reports a block as AccessDenied.
+        let status = if matches!((self.row, column), (S3, Block)) { 403 } else { status };
+        network.assert_status(&self.url, if self.has(column) { status } else { 200 }).await;
+    }
+
+    async fn explain(&self, network: &Network) -> Value {
+        network.operator.run_json(&format!("explain {}", self.url)).await
+    }
+}
+
+async fn start(database: Database) -> (Network, Vec<Case>) {
+    let network = Network::start(database, |topology| {
+        walrus_sites::configure(topology);
+        topology.ipfs = true;
+    })
+    .await;
+    network.tenant("bystander").await;
+    let cases = join_all(ROWS.map(|row| Box::pin(Case::create(&network, row)))).await;
+    (network, cases)
+}
+
+/// Restarts the edge without a control plane, and then the control plane. A rule must hold after each.
+async fn assert_survives_restart(
+    network: &mut Network,
+    cases: &mut [Case],
+    column: Column,
+    status: u16,
+) {
+    let s3_host = |it: &Network| it.fleet.cluster.control_plane().unwrap().s3_addr().unwrap();
+    let old_host = s3_host(network);
+    network.fleet.stop_control_plane().await;
+    network.fleet.restart_edge(0, |_| {}).await;
+    // The control plane serves S3.
+    for case in cases.iter().filter(|it| it.has(Restart) && it.has(column) && it.row != S3) {
+        let reply = network.visit(&case.url).await;
+        // Edges keep the routes of sites, but only those names that they have looked up recently.
+        let is_unknown =
+            matches!(case.row, Name | SignedUrl | WebsiteVault | Preview) && reply.status == 503;
+        assert!(reply.status == status || is_unknown, "{:?}: {reply:?}", case.row);
+    }
+    network.fleet.start_control_plane().await;
+    network.operator = Account::new(&network.fleet, &network.operator.rest.key);
+    for case in cases {
+        if case.row == S3 && s3_host(network) != old_host {
+            case.url = network
+                .operator
+                .presign(&Method::GET, &format!("/{}/index.html", case.owner))
+                .await;
+        }
+        case.assert_status(network, column, status).await;
+    }
+}
+
+#[tokio::test]
+async fn explain_purge_and_block_act_on_what_a_url_serves() {
+    let (mut network, mut cases) = start(Database::Sqlite).await;
+    for case in &cases {
+        let (Case { row, url, .. }, operator) = (case, &network.operator);
+        if case.has(Explain) {
+            assert_eq!(case.explain(&network).await["id"], case.id, "{row:?}");
+        }
+        if case.has(Purge) {
+            let tier = async || case.explain(&network).await["nodes"][0]["holding"]["tier"].take();
+            eventually(&format!("{row:?} is cached"), async || !tier().await.is_null()).await;
+            operator.run(&format!("purge {url} --wait")).await;
+            assert_eq!(tier().await, Value::Null, "{row:?}");
+        }
+        assert_eq!(network.visit(url).await.body, case.content);
+        operator.run(&format!("block {url} --wait")).await;
+        case.assert_status(&network, Block, 451).await;
+    }
+    assert_survives_restart(&mut network, &mut cases, Block, 451).await;
+
+    let list: Vec<&str> = cases.iter().map(|case| case.url.as_str()).collect();
+    network.operator.cli.write("urls.txt", format!("\u{feff}{}\r\n", list.join("\r\n")));
+    network.operator.run("unblock --from-file urls.txt --wait").await;
+    for case in &cases {
+        assert_eq!(network.visit(&case.url).await.body, case.content);
+    }
+}
+
+on_both_databases!(billing_caps_and_suspensions_follow_the_url);
+
+async fn billing_caps_and_suspensions_follow_the_url(database: Database) {
+    let (mut network, mut cases) = start(database).await;
+    let traffic = async |owner: &str| {
+        network.operator.get(&format!("/usage?owner={owner}")).await["trafficBytes"]
+            .as_u64()
+            .unwrap()
+    };
+    // The edge reports in order, so this request is recorded after those of all rows.
+    network.tenant("last").await.store("last", "a", "last").await;
+    network.assert_status("http://cdn.test/cdn/n/last/a", 200).await;
+    eventually("the edge has reported", async || traffic("last").await > 0).await;
+    for case in &cases {
+        let expected = if case.has(Billing) { case.content.len() as u64 } else { 0 };
+        eventually(&format!("{:?} is billed", case.row), async || {
+            traffic(&case.owner).await >= expected
+        })
+        .await;
+        assert_eq!(traffic(&case.owner).await, expected, "{:?}", case.row);
+    }
+    assert_eq!(traffic("bystander").await, 0);
+
+    for case in &cases {
+        network.operator.run(&format!("owners limit {} --traffic 1B --wait", case.owner)).await;
+        let reply = network.visit(&case.url).await;
+        match case.row {
+            S3 => assert_eq!(xml_text(&reply, "Code"), "OwnerTrafficCap"),
+            _ if case.has(Cap) => assert_eq!(reply.code(), "OWNER_TRAFFIC_CAP"),
+            _ => assert_eq!(reply.body, case.content),
+        }
+    }
+    assert_survives_restart(&mut network, &mut cases, Cap, 429).await;
+
+    for case in &cases {
+        network.operator.run(&format!("owners suspend {} --wait", case.owner)).await;
+        case.assert_status(&network, Suspension, 451).await;
+        network.operator.run(&format!("owners limit {} --traffic 0 --wait", case.owner)).await;
+    }
+    assert_survives_restart(&mut network, &mut cases, Suspension, 451).await;
+
+    for case in &cases {
+        network.operator.run(&format!("owners resume {} --wait", case.owner)).await;
+        assert_eq!(network.visit(&case.url).await.body, case.content);
+    }
+}

@@ -1,0 +1,92 @@
+//! A network of one edge, with an operator and a DNS server.
+
+use http::Uri;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use wcdn_dev::Topology;
+use wcdn_postgres::Postgres;
+use wcdn_tests::{Fleet, client::Reply, dns::NameServer, sites, uploader};
+
+use super::account::{Account, text};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Database {
+    Sqlite,
+    Postgres,
+}
+
+pub(super) struct Network {
+    pub(super) fleet: Fleet,
+    pub(super) operator: Account,
+    pub(super) dns: NameServer,
+    _postgres: Option<Postgres>,
+    _data: TempDir,
+}
+
+impl Network {
+    pub(super) async fn start(database: Database, change: impl FnOnce(&mut Topology)) -> Self {
+        let (dns, data, mut postgres) =
+            (NameServer::start().await, tempfile::tempdir().unwrap(), None);
+        if database == Database::Postgres {
+            let server = postgres.insert(Postgres::temporary().await.unwrap());
+            server.listen(&[("fsync", "off")]).await.unwrap();
+        }
+        let url =
+            postgres.as_ref().map(|it| format!("postgres://wcdn@127.0.0.1:{}/postgres", it.port()));
+        let fleet = Box::pin(Fleet::single(|topology| {
+            uploader::quick_retries(topology);
+            sites::configure(topology);
+            topology.data = Some(data.path().to_owned());
+            topology.control.store.url = url.map(|url| url.parse().unwrap());
+            topology.control.sites.dns_servers = vec![dns.address()];
+            topology.control.uploads.match_blocked_blobs = true;
+            change(topology);
+        }))
+        .await;
+        let operator = Account::new(&fleet, &fleet.cluster.control_plane().unwrap().key);
+        Self { fleet, operator, dns, _postgres: postgres, _data: data }
+    }
+
+    /// Creates an owner with a key and a vault that have its name.
+    pub(super) async fn tenant(&self, name: &str) -> Account {
+        let tenant = self.key(json!({"name": name, "scopes": ["*"], "owners": [name]})).await;
+        tenant.rest.has_vault(json!({"name": name})).await;
+        tenant
+    }
+
+    pub(super) async fn key(&self, settings: Value) -> Account {
+        Account::new(&self.fleet, &text(&self.operator.post("/keys", settings).await["key"]))
+    }
+
+    /// Adds a custom domain to a site, and verifies it.
+    pub(super) async fn add_domain(&self, site: &str, host: &str) {
+        let path = format!("/sites/{site}/domains");
+        let claim = self.operator.post(&path, json!({"host": host})).await;
+        self.dns.name(host, &["127.0.0.1"]);
+        self.dns.txt(&format!("_wcdn.{host}"), &[&text(&claim["records"][0]["expected"])]);
+        self.operator.post(&format!("{path}/{host}/check"), Value::Null).await;
+    }
+
+    /// Requests a URL as a viewer. Every URL without a port goes to the edge.
+    pub(super) async fn visit(&self, url: &str) -> Reply {
+        let uri: Uri = url.parse().unwrap();
+        match uri.port() {
+            Some(_) => self.fleet.client.get(url).await,
+            None => {
+                sites::get(
+                    &self.fleet,
+                    0,
+                    uri.host().unwrap(),
+                    uri.path_and_query().unwrap().as_str(),
+                )
+                .await
+            }
+        }
+    }
+
+    pub(super) async fn assert_status(&self, url: &str, status: u16) -> Reply {
+        let reply = self.visit(url).await;
+        assert_eq!(reply.status, status, "{url}: {reply:?}");
+        reply
+    }
+}
