@@ -26,6 +26,7 @@ pub struct NameServer {
 struct State {
     is_silent: bool,
     is_failing: bool,
+    ignored_suffixes: Vec<String>,
     /// Overrides [`TTL`].
     ttl: Option<u32>,
     names: HashMap<String, Vec<IpAddr>>,
@@ -120,6 +121,11 @@ impl NameServer {
         self.state().is_silent = is_silent;
     }
 
+    /// Stops responding to queries for names that end with `suffix`.
+    pub fn ignore_suffix(&self, suffix: &str) {
+        self.state().ignored_suffixes.push(suffix.to_owned());
+    }
+
     /// Questions so far, answered or not.
     pub fn questions(&self) -> usize {
         self.questions.load(SeqCst)
@@ -143,6 +149,9 @@ impl State {
             return None;
         }
         let (name, end) = name(question)?;
+        if self.ignored_suffixes.iter().any(|suffix| name.ends_with(suffix)) {
+            return None;
+        }
         let kind = question.get(end..end + TYPE_AND_CLASS)?;
         let kind = u16::from_be_bytes([kind[0], kind[1]]);
         let (known, ttl) = (self.names.get(&name), self.ttl.unwrap_or(TTL));

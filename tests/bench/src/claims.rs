@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod cold;
 pub(crate) mod disk;
 pub(crate) mod events;
+pub(crate) mod fairness;
 pub(crate) mod files;
 pub(crate) mod first_byte;
 pub(crate) mod flood;

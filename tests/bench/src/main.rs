@@ -154,6 +154,8 @@ enum Scenario {
     Traffic,
     /// The S3 API, compared with Garage: small PUTs, a multipart upload and listing.
     S3,
+    /// One tenant's latency while another saturates each shared resource, and the cost of listing large deploys.
+    Fairness,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
     Scale,
 }
@@ -203,6 +205,7 @@ impl Scenario {
             Self::Audit => claims::audit::measure,
             Self::Events => claims::events::measure,
             Self::Uploads => claims::uploads::measure,
+            Self::Fairness => claims::fairness::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,
             Self::S3 => claims::s3::measure,
