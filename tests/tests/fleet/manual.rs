@@ -173,6 +173,8 @@ pages! {
     walrus_sites: "docs/guides/walrus-sites.md",
     private_files: "docs/guides/private-files.md",
     caching: "docs/guides/caching.md",
+    takedowns: "docs/guides/takedowns.md",
+    budgets: "docs/guides/budgets.md",
     api: "docs/guides/api.md",
     alerts: "docs/guides/alerts.md",
     webhooks: "docs/guides/webhooks.md",

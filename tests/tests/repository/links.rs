@@ -93,6 +93,8 @@ fn a_search_for_a_standard_term_finds_the_page_that_answers_it() {
         ("guides/websites.md", "static site, custom domain, compress"),
         ("guides/private-files.md", "signed url, presigned, revoke, encrypt, video"),
         ("guides/caching.md", "invalidate, take down, block"),
+        ("guides/takedowns.md", "takedown, abuse, suspend, denylist"),
+        ("guides/budgets.md", "spending limit, bandwidth, overshoot"),
         ("guides/analytics.md", "bandwidth, billing"),
         ("production/mainnet.md", "production, high availability, cost, checklist"),
         ("production/tls.md", "custom domain, cname, self-signed, load balancer"),
