@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 37] = [
+const SENT_AS: [(&str, &str); 39] = [
     ("blob_id", "blobId"),
     ("filter", "query"),
     ("list", "body"),
@@ -142,6 +142,8 @@ const SENT_AS: [(&str, &str); 37] = [
     ("content_id", "blobId"),
     ("certificate_pem", "certificatePem"),
     ("key_pem", "keyPem"),
+    ("max_frost_per_day", "maxFrostPerDay"),
+    ("traffic_cap_bytes", "trafficCapBytes"),
 ];
 
 /// Messages within others, whose fields stand for themselves in JSON.
