@@ -70,7 +70,7 @@ pub(super) struct Connection {
 impl Connection {
     /// Takes responses for cut that still send what is withheld by now, as far as is known: how many
     /// were not cut before, if there are any at all.
-    fn cut_withheld(&self) -> Option<u64> {
+    pub(super) fn cut_withheld(&self) -> Option<u64> {
         match &self.streams {
             Some(streams) => streams.cut_withheld(&self.log),
             None => {

@@ -238,7 +238,14 @@ impl<S: AsyncRead + AsyncWrite + Plain + Unpin> Conversation<'_, S> {
         // Where it is in no file, to ask once more would count as another viewer.
         let has_file = self.stream.is_plain()
             && piece.as_ref().is_some_and(|piece| piece.file(cache).is_some());
+        let mut has_waited = false;
         poll_fn(|cx| {
+            // A fast viewer could otherwise read the rest before the connection handles the block's signal.
+            if std::mem::replace(&mut has_waited, true) && self.connection.cut_withheld().is_some()
+            {
+                self.edge.log.metrics.cut.inc();
+                return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
+            }
             loop {
                 let body = piece.as_ref().map_or(&[][..], Piece::chunk);
                 if head.is_empty() && body.is_empty() {
