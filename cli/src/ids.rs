@@ -30,7 +30,7 @@ pub(crate) enum InvalidIds {
 #[derive(Debug)]
 pub(crate) struct Told(Vec<String>, u64);
 
-/// In a list of more URLs, an ID in the path is sent alone, so that the request fits into one message.
+/// In a purge of more URLs, an ID in the path is sent alone, so that the request fits into one message.
 const MAX_WHOLE_URLS: usize = 50_000;
 
 /// More than anybody reads.
@@ -38,15 +38,13 @@ const MAX_LISTED: usize = 100;
 
 /// All IDs, CIDs and named or signed URLs of the arguments and the file, each once; at least one, at most `most`.
 pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
-    let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
-    leave_out(list.not_served.count(), "content that edges do not serve");
+    let (list, urls) = read_list(args)?;
     checked(&args.ids, named, (&list, &urls), most)
 }
 
 /// The same, of a command that keeps no reasons but its own.
 pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
-    let (list, urls) = args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
-    leave_out(list.not_served.count(), "content that edges do not serve");
+    let (list, urls) = read_list(args)?;
     let reasons = list.denied().map(|(_, reason)| reason);
     if reasons.chain(urls.iter().map(|it| &*it.reason)).any(|reason| !reason.is_empty()) {
         complain(
@@ -58,9 +56,7 @@ pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, I
 
 /// The same of blobs alone, which are to be fetched. What a list names of IPFS is left out.
 pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
-    let (mut list, mut urls) =
-        args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
-    leave_out(list.not_served.count(), "content that edges do not serve");
+    let (mut list, mut urls) = read_list(args)?;
     let is_ipfs = |it: &mut ListedUrl| named_blobs(it.url.expose()) == Err(InvalidLine::Ipfs);
     leave_out(
         (list.cids.len() + urls.extract_if(.., is_ipfs).count()) as u64,
@@ -68,6 +64,20 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
     );
     list.cids.clear();
     checked(&args.ids, named_blobs, (&list, &urls), most)
+}
+
+/// Reads the list file, and reports the lines that it skips.
+fn read_list(args: &IdArgs) -> Result<(Denylist, Vec<ListedUrl>), InvalidIds> {
+    let (mut list, mut urls) =
+        args.from_file.as_deref().map(list::read).transpose()?.unwrap_or_default();
+    let skipped = Vec::from_iter(urls.extract_if(.., |it| list.not_served.add_url(&it.url)));
+    leave_out(list.not_served.count(), "content that edges do not serve");
+    if let Some(ListedUrl { line, .. }) = skipped.first() {
+        complain(&format!(
+            "line {line} looks like an IPFS gateway URL; if it is a site's page, pass it as an argument or use `wcdn blocks import`"
+        ));
+    }
+    Ok((list, urls))
 }
 
 /// Counts IDs and URLs. A URL that contains an ID counts as that ID.
@@ -154,8 +164,14 @@ fn checked(
         }
     }
     ids.extend(list.denied().map(|(content, _)| content.to_string()));
+    let drops_hosts = urls.len().min(most) > MAX_WHOLE_URLS;
+    if drops_hosts {
+        complain(&format!(
+            "warning: the list has more than {MAX_WHOLE_URLS} URLs, so the IDs in their paths are purged regardless of their hosts"
+        ));
+    }
     ids.extend(urls.iter().map(|listed| match RemovalTarget::named(listed.url.expose()) {
-        Ok(id) if urls.len() > MAX_WHOLE_URLS => id.to_string(),
+        Ok(id) if drops_hosts => id.to_string(),
         _ => listed.url.expose().to_owned(),
     }));
     let damaged = list.damaged_lines.iter();

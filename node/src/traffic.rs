@@ -48,6 +48,8 @@ pub(crate) struct TrafficCounters {
     names: ContentCounters<NamedFileCounterKey>,
     /// Requests that no tenant pays for. They are not in `contents` either.
     unbilled: ShardedCounts<ContentId>,
+    /// Redirects and 404 responses, by vault ID.
+    generated: ShardedCounts<String>,
     keys: ShardedCounts<KeyId>,
     samples: RequestSampler,
     viewers: UniqueViewerCounter,
@@ -89,6 +91,7 @@ impl TrafficCounters {
             contents: ContentCounters::default(),
             names: ContentCounters::default(),
             unbilled: ShardedCounts::default(),
+            generated: ShardedCounts::default(),
             keys: ShardedCounts::default(),
             samples: RequestSampler::new(country_header),
             viewers: UniqueViewerCounter::new(cluster_key),
@@ -134,6 +137,11 @@ impl TrafficCounters {
         self.unbilled.add(content, count);
     }
 
+    /// Records a request to a vault that sent none of its content.
+    pub(crate) fn record_generated(&self, vault: &str) {
+        self.generated.add(&vault.to_owned(), TrafficCount { requests: 1, bytes: 0 });
+    }
+
     /// Moves everything counted since the last call into `traffic`, which already holds the totals from the metrics.
     pub(crate) fn drain_into(&self, traffic: &mut Traffic) {
         let entry = |content: ContentId, vault, TrafficCount { requests, bytes }| ContentTraffic {
@@ -151,6 +159,9 @@ impl TrafficCounters {
         }
         let unbilled = self.unbilled.take_counts();
         traffic.contents.extend(unbilled.map(|(id, count)| entry(id, NO_VAULT.to_owned(), count)));
+        traffic.contents.extend(self.generated.take_counts().map(|(vault, count)| {
+            ContentTraffic { vault, requests: count.requests, ..ContentTraffic::default() }
+        }));
         traffic.has_vaults = !traffic.names.is_empty();
         let keys = self.keys.take_counts().map(|(key, TrafficCount { requests, bytes })| {
             KeyTraffic { id: key.to_string(), requests, bytes }

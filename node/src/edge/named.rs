@@ -254,12 +254,27 @@ impl<'a> NamedUrlRequest<'a> {
             }
         };
         let authorized = AuthorizedRequest { named_request: self, vault, audience };
-        if is_hosted {
+        let step = if is_hosted {
             hosted::route_hosted_request(authorized)
         } else if authorized.vault.is_site() {
             site::route_site_request(authorized)
         } else {
             authorized.route_file_request()
+        };
+        match &step {
+            Ok(ResolutionStep::Redirect { .. }) => self.bill_generated_response(),
+            Err(error) if error.status() == StatusCode::NOT_FOUND => self.bill_generated_response(),
+            _ => {}
+        }
+        step
+    }
+
+    /// Counts an authorized request that serves no file for the vault in its URL.
+    fn bill_generated_response(&self) {
+        if let Some(counters) = self.edge.metrics.traffic_counters()
+            && let NameResolution::Found(vault) = self.view.find_vault(&self.path.vault)
+        {
+            counters.record_generated(vault.id());
         }
     }
 

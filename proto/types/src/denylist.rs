@@ -37,7 +37,8 @@ use self::{
     line::{Item, Line},
 };
 use crate::{
-    ContentId, MAX_BLOCKS, RemovalTarget, VaultUrl, content_ref::UnsupportedRef,
+    ContentId, MAX_BLOCKS, RemovalTarget, VaultUrl,
+    content_ref::{self, ContentRef, UnsupportedRef},
     written::Utf8Transcoder,
 };
 
@@ -398,6 +399,15 @@ impl NotServed {
             UnsupportedRef::Ipns => &mut self.ipns,
             UnsupportedRef::Hashed => &mut self.hashed,
         } += 1;
+    }
+
+    /// Counts a URL if its path names content that no edge serves, and returns whether it does.
+    pub fn add_url(&mut self, url: &VaultUrl) -> bool {
+        let Ok(ContentRef::Unsupported(kind)) = content_ref::parse_ref(url.expose()) else {
+            return false;
+        };
+        self.add(kind);
+        true
     }
 
     /// All of them.

@@ -45,7 +45,8 @@ impl VaultUrl {
             _ => (String::new(), text.as_str()),
         };
         let (host, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-        let host = host.replace(written::is_invisible, "");
+        let host =
+            host.replace(written::is_invisible, "").replace("(.)", ".").replace("[dot]", ".");
         let is_http = match scheme.as_str() {
             "" => host.trim_matches('.').contains('.') && !host.starts_with('!'),
             scheme => matches!(scheme, "http://" | "https://") && !host.is_empty(),

@@ -1,4 +1,4 @@
-"""rclone, restic and DuckDB."""
+"""rclone, s5cmd, restic and DuckDB."""
 
 import json
 
@@ -39,6 +39,17 @@ def test_rclone_syncs_checks_and_purges(alice, s3, tmp_path):
     rclone("purge", "wcdn:rclone")
     with fails(404):
         s3.head_bucket(Bucket="rclone")
+
+
+def test_s5cmd_copies_with_its_default_256_workers(alice, tmp_path):
+    bucket, source, copy = alice.new_bucket(), tmp_path / "source", tmp_path / "copy"
+    source.mkdir()
+    for number in range(600):
+        (source / f"{number}.txt").write_text(f"file {number}")
+    s5cmd = ["s5cmd", "--endpoint-url", alice.endpoint]
+    run(*s5cmd, "cp", f"{source}/", f"s3://{bucket}/", env=alice.env())
+    run(*s5cmd, "cp", f"s3://{bucket}/*", f"{copy}/", env=alice.env())
+    assert read_tree(copy) == read_tree(source)
 
 
 def test_restic_backs_up_checks_and_restores(network, alice, tmp_path):

@@ -55,6 +55,8 @@ struct Done {
     /// The number of URLs that did not resolve, and the first of them.
     unresolved: u64,
     unresolved_lines: Vec<DamagedLine>,
+    /// Gateway URLs that the control plane skipped.
+    not_served: NotServed,
 }
 
 /// What a list withholds, and why.
@@ -138,6 +140,9 @@ impl Import {
             sent += ids;
             progress.changed(&format!("{sent} of {} sent", text::count(of as u64, "ID")));
             done.unresolved += answer.damaged;
+            let skipped = answer.not_served.unwrap_or_default();
+            done.not_served.ipfs += skipped.ipfs;
+            done.not_served.ipns += skipped.ipns;
             for line in answer.damaged_lines {
                 complain(&text::plain(&format!("skipped: {} ({})", line.text, line.problem)));
                 done.unresolved_lines.push(line);
@@ -147,6 +152,11 @@ impl Import {
             done.already += answer.already;
         }
         Ok(done)
+    }
+
+    fn not_served(&self, done: &Done) -> NotServed {
+        let NotServed { ipfs, ipns, hashed } = self.list.not_served;
+        NotServed { ipfs: ipfs + done.not_served.ipfs, ipns: ipns + done.not_served.ipns, hashed }
     }
 
     /// Sends a piece, and once more if it may have been lost.
@@ -190,7 +200,7 @@ impl Import {
     fn summary(&self, done: &Done) -> String {
         let verb = if self.dry_run { "would be blocked" } else { "newly blocked" };
         let mut said = format!("{} {verb}, {} already blocked", done.blocked, done.already);
-        let NotServed { ipfs, ipns, hashed } = self.list.not_served;
+        let NotServed { ipfs, ipns, hashed } = self.not_served(done);
         let others: Vec<String> =
             [(ipfs, "inside IPFS folders"), (ipns, "IPNS"), (hashed, "hashed")]
                 .iter()
@@ -215,12 +225,13 @@ impl Import {
             text: &line.text,
             problem: line.problem.clone(),
         });
-        let Denylist { lines, allowed, not_served, damaged, damaged_lines, .. } = &self.list;
-        let NotServed { ipfs, ipns, hashed } = *not_served;
+        let Denylist { lines, allowed, damaged, damaged_lines, .. } = &self.list;
+        let NotServed { ipfs, ipns, hashed } = self.not_served(done);
         Document {
             lines: *lines,
-            ids: count_distinct(&ids)
-                .saturating_sub(usize::try_from(done.unresolved).unwrap_or(usize::MAX)),
+            ids: count_distinct(&ids).saturating_sub(
+                usize::try_from(done.unresolved + done.not_served.count()).unwrap_or(usize::MAX),
+            ),
             blocked: done.blocked,
             already: done.already,
             allowed: *allowed,

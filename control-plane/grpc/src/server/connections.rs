@@ -52,10 +52,15 @@ pub(crate) struct ConnectionInfo {
     pub(crate) peer: IpAddr,
     /// Whether it has shown a certificate, which the handshake has checked.
     pub(crate) has_certificate: bool,
+    /// Whether the connection is above its client's limit. Its calls are rejected.
+    pub(crate) is_excess: bool,
 }
 
 /// How long a connection may take to begin: once it is encrypted, if it is.
 const BEGIN: Duration = Duration::from_secs(10);
+
+/// How long a connection above its client's limit stays open to receive errors.
+const EXCESS_LIFETIME: Duration = Duration::from_secs(2);
 
 /// How long a TLS handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(10);
@@ -72,13 +77,8 @@ pub(crate) fn plain(incoming: Incoming) -> impl Stream<Item = io::Result<Admitte
     let arrived = accept(incoming).map(move |arriving| {
         let cut = cut.clone();
         async move {
-            let (stream, peer, permits) = arriving.await?;
-            Ok(Admitted::new(
-                stream,
-                ConnectionInfo { peer, has_certificate: false },
-                permits,
-                &cut,
-            ))
+            let (stream, info, permits) = arriving.await?;
+            Ok(Admitted::new(stream, info, permits, &cut))
         }
     });
     arrived.buffer_unordered(most)
@@ -95,7 +95,7 @@ pub(crate) fn encrypted(
     let encrypted = accept(incoming).map(move |arriving| {
         let (acceptor, cut) = (acceptor.clone(), cut.clone());
         async move {
-            let (stream, peer, permits) = arriving.await?;
+            let (stream, info, permits) = arriving.await?;
             let handshake = timeout(HANDSHAKE, acceptor.accept(stream)).await;
             let stream = handshake.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
             let stream = stream.inspect_err(
@@ -103,7 +103,7 @@ pub(crate) fn encrypted(
             )?;
             let shown = stream.get_ref().1.peer_certificates();
             let has_certificate = shown.is_some_and(|chain| !chain.is_empty());
-            Ok(Admitted::new(stream, ConnectionInfo { peer, has_certificate }, permits, &cut))
+            Ok(Admitted::new(stream, ConnectionInfo { has_certificate, ..info }, permits, &cut))
         }
     });
     encrypted.buffer_unordered(most)
@@ -113,7 +113,7 @@ pub(crate) fn encrypted(
 type Permits = (OwnedSemaphorePermit, ConnectionPermit);
 
 /// A connection, from where it comes, and its permits, once it has said so.
-type Arriving = BoxFuture<'static, io::Result<(TcpStream, IpAddr, Permits)>>;
+type Arriving = BoxFuture<'static, io::Result<(TcpStream, ConnectionInfo, Permits)>>;
 
 /// Accepts whenever there is room; meanwhile others wait in the system's queue.
 fn accept(incoming: Incoming) -> impl Stream<Item = Arriving> {
@@ -140,18 +140,19 @@ async fn arrive(
     mut stream: TcpStream,
     clients: Arc<ConnectionLimits>,
     permit: OwnedSemaphorePermit,
-) -> io::Result<(TcpStream, IpAddr, Permits)> {
+) -> io::Result<(TcpStream, ConnectionInfo, Permits)> {
     stream.set_nodelay(true)?;
-    let entered = clients.admit(&mut stream).await;
-    let (peer, own) = entered
+    let entered = clients.admit_with_excess(&mut stream).await;
+    let (peer, own, excess) = entered
         .inspect_err(|error| tracing::debug!(%error, "connection rejected on the gRPC port"))?;
-    Ok((stream, peer, (permit, own)))
+    let info = ConnectionInfo { peer, has_certificate: false, is_excess: excess.is_some() };
+    Ok((stream, info, (permit, own)))
 }
 
 impl<S> Admitted<S> {
     fn new(stream: S, info: ConnectionInfo, permits: Permits, cut: &CancellationToken) -> Self {
         let cut = Box::pin(cut.clone().cancelled_owned());
-        let silent = Some(Box::pin(sleep(BEGIN)));
+        let silent = Some(Box::pin(sleep(if info.is_excess { EXCESS_LIFETIME } else { BEGIN })));
         Self { stream, info, cut, silent, heard: 0, _permits: permits }
     }
 }
@@ -179,7 +180,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Admitted<S> {
         let before = buffer.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, buffer);
         self.heard = self.heard.saturating_add(buffer.filled().len() - before);
-        if self.heard >= PREFACE {
+        if self.heard >= PREFACE && !self.info.is_excess {
             self.silent = None;
         }
         read
@@ -277,10 +278,17 @@ mod tests {
         let _one = TcpStream::connect(address).await.unwrap();
         let first = incoming.next().await.unwrap().unwrap();
         let mut other = TcpStream::connect(address).await.unwrap();
-        assert!(incoming.next().await.unwrap().is_err());
+        let mut excess = incoming.next().await.unwrap().unwrap();
+        assert!(excess.connect_info().is_excess);
+        other.write_all(&[0; PREFACE]).await.unwrap();
+        assert_eq!(
+            excess.read_to_end(&mut Vec::new()).await.unwrap_err().kind(),
+            io::ErrorKind::TimedOut
+        );
+        drop(excess);
         assert_eq!(other.read(&mut [0]).await.unwrap(), 0, "it is closed");
         drop(first);
         let _again = TcpStream::connect(address).await.unwrap();
-        assert!(incoming.next().await.unwrap().is_ok());
+        assert!(!incoming.next().await.unwrap().unwrap().connect_info().is_excess);
     }
 }

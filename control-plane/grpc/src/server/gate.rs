@@ -19,7 +19,9 @@ use wcdn_proto::pb::edge::v1::{
     route_service_server::RouteServiceServer,
 };
 
-use super::{admit, handlers::GrpcHandlers, response::refusal_to_status};
+use super::{
+    admit, connections::ConnectionInfo, handlers::GrpcHandlers, response::refusal_to_status,
+};
 use crate::operator;
 
 /// Authenticates every call, and routes it to the operator services or to `S`.
@@ -83,6 +85,9 @@ where
 
 /// Notes who calls, for those who answer. Health and reflection are for everybody, as often as an address may.
 async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
+    if head.extensions.get().is_some_and(|it: &ConnectionInfo| it.is_excess) {
+        return Err(Refusal::TooManyConnections);
+    }
     let service = head.uri.path().split('/').nth(1).unwrap_or_default();
     if operator::has_service(service) {
         let caller = admit::recognise_operator(services, head).await?;

@@ -24,7 +24,11 @@ impl OperatorApi {
 
     /// Handles one call that arrived on a connection from `peer`.
     pub async fn call(self, peer: IpAddr, mut request: Request<Body>) -> Response<Body> {
-        request.extensions_mut().insert(ConnectionInfo { peer, has_certificate: false });
+        request.extensions_mut().insert(ConnectionInfo {
+            peer,
+            has_certificate: false,
+            is_excess: false,
+        });
         // On the gRPC port, tonic's server enforces the client's deadline.
         let deadline = deadline(&MetadataMap::from_headers(request.headers().clone()));
         let call = self.0.oneshot(request);

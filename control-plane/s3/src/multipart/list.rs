@@ -20,7 +20,7 @@ pub(crate) async fn list_parts(request: S3Request) -> S3Result<Response> {
     let after = request.query.number("part-number-marker")?.unwrap_or(0);
     let (vault, upload) = find_open(&request).await?;
     let (parts, is_truncated) =
-        multipart::list_parts(&request.services.s3, &upload, after, limit).await?;
+        multipart::list_parts(&request.services.s3, &vault, &upload, after, limit).await?;
     let mut document = XmlWriter::new("ListPartsResult");
     document.element("Bucket", &request.bucket).element("Key", &upload.key);
     write_upload(&mut document, &vault, &upload)

@@ -219,10 +219,11 @@ fn words(said: &str) -> &str {
 pub(super) fn item(name: &str, said: &str, keeps_hosts: bool) -> Result<Item, InvalidLine> {
     let name = written::trim_pasted_text(name);
     let whole = VaultUrl::with_host(name).filter(|_| keeps_hosts);
-    // Public denylists have many gateway URLs that no edge serves.
-    let whole =
-        whole.filter(|_| !matches!(content_ref::parse_ref(name), Ok(ContentRef::Unsupported(_))));
     if let Some(url) = whole.or_else(|| VaultUrl::parse(name)) {
+        // Public denylists have many gateway URLs, which are skipped unless their host is a site's.
+        if matches!(content_ref::parse_ref(name), Ok(ContentRef::Unsupported(_))) {
+            return Ok(Item::DenyUrl(url, reason(said, None).unwrap_or_default()));
+        }
         let by_path = RemovalTarget::named(name).ok();
         let is_page = by_path.is_none() && VaultUrl::parse(name).is_none();
         if is_page && RemovalTarget::within(said).next().is_some() {

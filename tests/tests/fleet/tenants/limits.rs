@@ -173,3 +173,17 @@ async fn shared_bytes_are_renewed_by_the_owner_that_has_a_budget_left() {
     let file = format!("/files/{}%2Fa", vaults[0].1);
     eventually("the file is renewed", async || operator.get(&file).await["endEpoch"] == 36).await;
 }
+
+#[tokio::test]
+async fn redirects_and_missing_pages_count_as_requests_to_their_site() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    ann.host("shop", &[("index.html", "home"), ("_redirects", "/old / 301")]).await;
+    network.assert_status("http://shop.localhost/old", 301).await;
+    network.assert_status("http://shop.localhost/missing", 404).await;
+    eventually("both requests are billed", async || {
+        let usage = ann.get("/analytics/usage").await;
+        usage["usages"].as_array().unwrap().iter().any(|vault| vault["requests"] == 2)
+    })
+    .await;
+}

@@ -33,6 +33,7 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
         ("shell.html", "5"),
         ("caf\u{e9}, 1.txt", "6"),
         ("index.html", "7"),
+        ("ipns/a.example", "8"),
         ("404.html", "missing"),
         ("_redirects", rules),
     ];
@@ -46,6 +47,7 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
         ("HTTPS://user@SHOP.localhost.:8443/a/../docs#top", "docs/"),
         ("hxxps://shop[.]localhost/shell", "app/b"),
         ("shop.localhost/docs/", "docs/"),
+        ("shop[dot]localhost/docs/", "docs/"),
         ("shop.localhost/", ""),
     ];
     let urls = paths.map(|path| (format!("{site}/{path}"), path));
@@ -76,8 +78,13 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
     operator.cli.write("wrong.txt", format!("# report\n{id}\n{site}/missing\n"));
     operator.assert_fails("blocks import wrong.txt", "line 3").await;
     operator.cli.write("report.csv", format!("URL,Reason\r\n{site}/{by_id},phishing\r\n"));
+    operator
+        .cli
+        .write("ipns.txt", format!("{site}/ipns/a.example\nhttps://gateway.test/ipns/a.example\n"));
+    assert_eq!(operator.run_json("blocks import ipns.txt").await["notServed"]["ipns"], 1);
     operator.run("blocks import report.csv").await;
     network.fleet.operator().barrier().await;
+    network.assert_status(&format!("{site}/ipns/a.example"), 451).await;
     network.assert_status(&format!("{site}/{by_id}"), 451).await;
     network.assert_status(&format!("http://cdn.test/{by_id}"), 200).await;
 }

@@ -99,6 +99,7 @@ async fn add_urls(
         let contents = match outcomes.remove(&n) {
             Some(Ok(resolved)) => Ok(resolved.contents),
             Some(Err(problem)) => Err(format!("the URL {problem}")),
+            None if list.not_served.add_url(&url) => continue,
             None => {
                 RemovalTarget::named(url.expose()).map(|id| vec![id]).map_err(|it| it.to_string())
             }

@@ -116,13 +116,14 @@ pub async fn copy_part(
 /// The database failed.
 pub async fn list_parts(
     s3: &S3Api,
+    vault: &Vault,
     upload: &MultipartUpload,
     after: u32,
     limit: u32,
 ) -> S3Result<(Vec<Part>, bool)> {
     let store = &s3.records.store;
-    let mut parts =
-        store.in_time(store.list_parts(&upload.id, after, limit.saturating_add(1))).await?;
+    let parts = store.in_time(store.list_parts(&upload.id, after, limit.saturating_add(1)));
+    let mut parts = store.in_turn(vault.owner_key(), parts).await?;
     let is_truncated = limit > 0 && parts.len() > limit as usize;
     parts.truncate(limit as usize);
     Ok((parts, is_truncated))
