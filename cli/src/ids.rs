@@ -93,8 +93,9 @@ fn without_fragment(url: &str) -> String {
 
 /// Returns the URL of a page that has no scheme, or has unencoded spaces.
 fn page_url(text: &str, problem: &InvalidLine) -> Option<String> {
-    let is_page =
-        *problem == InvalidLine::Unknown || text.contains("://") && !text.contains("/cdn/");
+    let is_page = *problem == InvalidLine::Unknown
+        || !text.contains(char::is_whitespace)
+        || text.contains("://") && !text.contains("/cdn/");
     VaultUrl::with_host(text).filter(|_| is_page).map(|url| url.expose().to_owned())
 }
 

@@ -58,12 +58,21 @@ pub(crate) enum ServedFrom {
     Edge,
     Ipfs,
     Disk,
+    ControlPlane,
 }
 
 impl ServedFrom {
     /// All values, in discriminant order.
-    pub(crate) const ALL: [Self; 7] =
-        [Self::Memory, Self::Redis, Self::Peer, Self::Walrus, Self::Edge, Self::Ipfs, Self::Disk];
+    pub(crate) const ALL: [Self; 8] = [
+        Self::Memory,
+        Self::Redis,
+        Self::Peer,
+        Self::Walrus,
+        Self::Edge,
+        Self::Ipfs,
+        Self::Disk,
+        Self::ControlPlane,
+    ];
 
     /// Converts the source of a cache fill. Fills start after a memory miss, so a local source is the disk.
     pub(crate) fn of_fill(source: Source) -> Self {
@@ -74,6 +83,7 @@ impl ServedFrom {
     pub(crate) const fn source(self) -> Source {
         match self {
             Self::Disk => Source::Memory,
+            Self::ControlPlane => Source::Peer,
             other => Source::ALL[other as usize],
         }
     }
@@ -82,6 +92,7 @@ impl ServedFrom {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Disk => "disk",
+            Self::ControlPlane => "control-plane",
             other => other.source().as_str(),
         }
     }

@@ -29,6 +29,7 @@ mod old_names;
 pub mod open_sessions;
 pub mod origin_report;
 pub mod origins;
+pub(crate) mod pending;
 pub mod report;
 pub mod session;
 pub mod sessions;

@@ -83,6 +83,7 @@ use crate::{
     names::NameCache,
     object::Objects,
     peer::view::View,
+    pending::PendingFiles,
     quilt::Quilts,
     storage_nodes::Membership,
 };
@@ -98,6 +99,8 @@ pub struct Edge {
     pub(crate) membership: Arc<Membership>,
     pub(crate) quilts: Quilts,
     pub(crate) objects: Objects,
+    /// Uploads that are not on Walrus yet.
+    pub(crate) pending: Arc<PendingFiles>,
     /// Content of IPFS.
     pub(crate) ipfs: IpfsClient,
     /// What names in vaults lead to.

@@ -30,6 +30,7 @@
 //! - `ipfs`: content of IPFS from gateways, proved block by block
 //! - [`peer`]: reading through the node of the region that owns a blob
 //! - [`cache`]: memory under a byte budget, the region's Redis, and fills that many readers share
+//! - `pending`: reads of uploads that are not on Walrus yet
 //! - `compression`: Brotli and gzip variants of cached entries, computed on background threads
 //! - [`quilt`], [`object`]: names that lead to a blob
 //! - [`pins`], [`preload`]: what is pinned is kept ready, and what is to be asked for soon is fetched
@@ -69,6 +70,7 @@ pub mod origin;
 pub mod overload;
 pub mod peer;
 mod peer_server;
+mod pending;
 pub mod pins;
 pub mod preload;
 pub mod quilt;

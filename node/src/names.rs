@@ -1,6 +1,7 @@
 //! Cache of file names in vaults: what each name resolves to, and who may read it.
 //!
 //! - `files`: the latest known target of each name
+//! - `version`: the file version that a name resolves to
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
@@ -34,6 +35,7 @@ mod routes;
 #[cfg(test)]
 mod tests;
 mod vault;
+mod version;
 mod view;
 
 use std::{
@@ -61,11 +63,12 @@ use self::{
     routes::RouteTable,
 };
 pub(crate) use self::{
-    files::{FileVersion, NameEntry},
+    files::NameEntry,
     lookups::{LookupUnavailable, attempt_timeout},
     response::LookupResponse,
     routes::RouteWork,
     vault::VaultSettings,
+    version::{FileVersion, StoredHeaders, Upload},
     view::{NameCacheView, NameResolution},
 };
 use crate::{config, event_log::Log};
@@ -77,6 +80,8 @@ pub struct NameCache {
     /// Whether a control plane is configured.
     is_control_plane_configured: bool,
     files: FileNameCache,
+    /// Stored headers by their digest, which is all that events carry.
+    headers: RecentlyUsedCache<Vec<u8>, Arc<StoredHeaders>>,
     /// Vaults by ID or name.
     vaults: RecentlyUsedCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
@@ -128,6 +133,9 @@ struct ReadPermission {
 /// Vaults and read permissions get one part in this many of `names.memory`.
 const VAULT_MEMORY_DIVISOR: u64 = 16;
 
+/// Number of distinct sets of stored headers that events can refer to without a lookup.
+const MAX_HEADER_SETS: usize = 256;
+
 /// Generous estimate of the bytes for one vault and one permission.
 const BYTES_PER_VAULT: u64 = 1 << 10;
 
@@ -148,6 +156,7 @@ impl NameCache {
             log,
             is_control_plane_configured,
             files: FileNameCache::new(memory - memory / VAULT_MEMORY_DIVISOR),
+            headers: RecentlyUsedCache::new(MAX_HEADER_SETS),
             vaults: RecentlyUsedCache::new(vaults),
             read_permissions: RecentlyUsedCache::new(vaults),
             problems: RecentlyUsedCache::new(MAX_PROBLEMS),
@@ -180,6 +189,18 @@ impl NameCache {
             let leads_to = match leads_to {
                 None => None,
                 Some(NameTarget::File(file)) => Some(Arc::new(FileVersion::from(file))),
+                Some(NameTarget::Detailed(file, details)) => {
+                    let mut file = FileVersion::with_details(file.as_ref(), details);
+                    if let Some(file) = file.as_mut().filter(|_| !details.headers_digest.is_empty())
+                    {
+                        file.headers = self.headers.find(&details.headers_digest[..]);
+                        if file.headers.is_none() {
+                            self.files.invalidate(key, at);
+                            continue;
+                        }
+                    }
+                    file.map(Arc::new)
+                }
                 Some(NameTarget::ChangedVault | NameTarget::Route(_)) => {
                     self.files.invalidate(key, at);
                     changed.insert(*key);
@@ -260,13 +281,26 @@ impl NameCache {
 
     /// Returns whether no known event supersedes a lookup result.
     fn is_response_current(&self, response: &LookupResponse) -> bool {
+        self.is_response_current_except(response, |_| false)
+    }
+
+    /// Like [`Self::is_response_current`], but ignores the file names that match `is_exempt`.
+    fn is_response_current_except(
+        &self,
+        response: &LookupResponse,
+        is_exempt: impl Fn(&NameKey) -> bool,
+    ) -> bool {
         let LookupResponse { request, at, vault, .. } = response;
         let key = request.key_id.parse::<KeyId>().ok();
         let keys_of_vault =
             vault.iter().flat_map(|vault| vault_invalidation_keys(&request.vault, vault));
         let key_of_problem = response.problem.map(|_| NameKey::of_vault(&request.vault));
-        let mut keys =
-            response.entries().map(|(key, _)| key).chain(keys_of_vault).chain(key_of_problem);
+        let mut keys = response
+            .entries()
+            .map(|(key, _)| key)
+            .filter(|key| !is_exempt(key))
+            .chain(keys_of_vault)
+            .chain(key_of_problem);
         *at >= self.fresh_from()
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
             && keys.all(|key| self.files.is_unchanged_since(&key, *at))
@@ -310,6 +344,15 @@ impl NameCache {
         }
     }
 
+    /// Caches a name that did not come from an event, and its headers.
+    fn insert_file(&self, key: NameKey, entry: NameEntry) {
+        if let Some(headers) = entry.leads_to.as_ref().and_then(|file| file.headers.as_ref()) {
+            self.headers
+                .insert_if(headers.digest.clone(), Arc::clone(headers), |cached| cached.is_none());
+        }
+        self.files.insert_if_current(key, entry);
+    }
+
     /// Removes a vault or a route that did not exist at `at`.
     fn remove_vault(&self, name: &str, at: Position) {
         self.routes.remove(name, at);
@@ -330,7 +373,7 @@ impl NameCache {
         let version = NameKey::of_version(&request.file, request.version);
         for (key, entry) in response.entries() {
             if entry.leads_to.is_some() || key != version {
-                self.files.insert_if_current(key, entry);
+                self.insert_file(key, entry);
             }
         }
         let Some(vault) = vault else {

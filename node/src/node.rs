@@ -41,6 +41,7 @@ use crate::{
     object::Objects,
     origin::{self, Pool},
     peer::view::View,
+    pending::PendingFiles,
     pins,
     quilt::{self, Quilts},
     secrets::Secrets,
@@ -305,6 +306,11 @@ fn assemble(
     };
     Ok(Edge {
         quilts: Quilts::new(quilts),
+        pending: Arc::new(PendingFiles::new(
+            Arc::clone(&cache),
+            fills.clone(),
+            peering.peers.clone(),
+        )),
         objects: Objects::new(fills.clone()),
         ipfs: IpfsClient::new(config, &http, Arc::clone(log), &metrics.ipfs),
         names: follow::names(config, log, metrics),

@@ -130,7 +130,11 @@ impl Deployer {
 
     /// Publishes a ready deploy.
     pub async fn publish(&self, deploy: &Deploy) -> Deploy {
-        let request = PublishDeployRequest { site: deploy.site.clone(), deploy: deploy.id.clone() };
+        let request = PublishDeployRequest {
+            site: deploy.site.clone(),
+            deploy: deploy.id.clone(),
+            instant: false,
+        };
         let response = self.client().publish_deploy(request).await;
         let response = response.expect("the deploy is published").into_inner();
         self.confirm(response.change).await;

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
-use wcdn_proto::Span;
+use wcdn_proto::{Span, stored_headers::STORED_HEADERS};
 
-use super::{WaitArgs, help::examples};
+use super::{WaitArgs, help::examples, tenants::parse_budget};
 
 #[derive(Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -220,9 +220,18 @@ pub(crate) struct UploadArgs {
     /// dist/ folder.
     #[arg(long)]
     pub(crate) delete: bool,
-    /// List the uploads, exclusions and deletions, without changing anything
+    /// List the uploads, exclusions and deletions, and estimate the cost, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,
+    /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
+    #[arg(long, value_name = "WAL", value_parser = parse_budget)]
+    pub(crate) max_cost: Option<u64>,
+    /// Response header for every uploaded file, such as "Cache-Control: max-age=3600"; can be repeated
+    ///
+    /// The supported headers are Cache-Control, Content-Disposition, Content-Encoding, Content-Language, Content-Type and
+    /// Expires. Edges send them for named and signed URLs.
+    #[arg(long = "header", value_name = "HEADER", value_parser = parse_header)]
+    pub(crate) headers: Vec<(String, String)>,
     /// Upload sensitive files, such as .env, without a confirmation prompt
     #[arg(long, short)]
     pub(crate) yes: bool,
@@ -241,4 +250,15 @@ pub(crate) struct UploadArgs {
     /// Maximum time to wait for the files to be stored and served
     #[arg(long, value_name = "DURATION", default_value_t = Span::secs(300))]
     pub(crate) timeout: Span,
+}
+
+fn parse_header(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once(':').ok_or("expected \"Name: value\"")?;
+    let name = name.trim().to_ascii_lowercase();
+    match name == "content-type" || STORED_HEADERS.contains(&name.as_str()) {
+        true => Ok((name, value.trim().to_owned())),
+        false => {
+            Err(format!("the supported headers are content-type, {}", STORED_HEADERS.join(", ")))
+        }
+    }
 }

@@ -15,7 +15,7 @@ pub(crate) use self::{
 use super::{
     WaitArgs,
     help::examples,
-    tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
+    tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs, parse_budget},
 };
 
 const DEPLOY_HELP: &str = "\
@@ -127,6 +127,15 @@ pub(crate) struct DeployArgs {
     /// Serve the deploy only at its own URL, without changing the live site
     #[arg(long)]
     pub(crate) preview: bool,
+    /// Go live as soon as the files are uploaded, and store them on Walrus in the background
+    #[arg(long)]
+    pub(crate) instant: bool,
+    /// Check the folder and estimate the cost, without changing anything
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
+    #[arg(long, value_name = "WAL", value_parser = parse_budget)]
+    pub(crate) max_cost: Option<u64>,
     /// Description of the deploy, such as a commit message
     #[arg(long, short, value_name = "TEXT", default_value = "", hide_default_value = true)]
     pub(crate) message: String,

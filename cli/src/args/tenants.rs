@@ -65,6 +65,6 @@ pub(crate) struct CapArgs {
     pub(crate) traffic: Option<ByteSize>,
 }
 
-fn parse_budget(text: &str) -> Result<u64, &'static str> {
+pub(super) fn parse_budget(text: &str) -> Result<u64, &'static str> {
     billing::parse_wal(text).ok_or("expected an amount of WAL, such as 5 or 0.5")
 }

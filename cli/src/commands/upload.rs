@@ -2,6 +2,7 @@
 
 mod cost;
 mod dry_run;
+pub(super) mod estimate;
 mod exclude;
 mod inspect;
 mod pool;
@@ -108,6 +109,9 @@ impl PreparedUpload {
         let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
         // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
         let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
+        if self.args.max_cost.is_some() {
+            estimate::check(&self.estimate(client, keys.is_some()).await?, self.args.max_cost)?;
+        }
         if self.print_warnings(keys.is_some(), vault.as_ref()) && !self.args.yes {
             confirm(
                 "These files will be public, and cannot be removed from Walrus.",
@@ -158,7 +162,13 @@ impl PreparedUpload {
             true => prune::find_stale_files(client, &self.args.vault, &self.selection).await?,
             false => Vec::new(),
         };
-        dry_run::print(output, self, &stale)?;
+        let estimate = match self.estimate(client, is_encrypted).await {
+            // A dry run also works with a key that cannot upload, and with an older control plane.
+            Err(_) if self.args.max_cost.is_none() => Default::default(),
+            estimate => estimate?,
+        };
+        dry_run::print(output, self, &stale, estimate)?;
+        estimate::check(&estimate, self.args.max_cost)?;
         Ok(CommandOutcome::Done)
     }
 
@@ -240,6 +250,9 @@ impl PreparedUpload {
         let is_site = results.terms.is_some_and(|terms| terms.site);
         if is_site && !results.failed.is_empty() {
             return Ok(false);
+        }
+        if results.terms.is_some_and(|terms| terms.serves_pending) {
+            return Ok(true);
         }
         let wait = UploadWaiter {
             tokens: pool.settings.needs_tokens.then_some(&results.tokens),

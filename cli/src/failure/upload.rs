@@ -46,11 +46,17 @@ pub(crate) enum UploadError {
     DuplicateName { name: String, one: PathBuf, other: PathBuf },
     #[error("{} changed during the upload; upload it again", path.display())]
     Changed { path: PathBuf },
+    #[error("the estimated cost is {estimate}, but --max-cost is {limit}; nothing was uploaded")]
+    TooExpensive { estimate: String, limit: String },
+    #[error(
+        "cannot check --max-cost, because the cost of standard input or of a Tusky vault is unknown; nothing was uploaded"
+    )]
+    UnknownCost,
 }
 
 impl UploadError {
     /// Returns whether this is a usage error: an invalid argument or input.
     pub(crate) fn is_usage_error(&self) -> bool {
-        !matches!(self, Self::Changed { .. })
+        !matches!(self, Self::Changed { .. } | Self::TooExpensive { .. })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use wcdn_daemon::config::Problems;
 use wcdn_proto::{ByteSize, OriginName, Span};
 
@@ -24,6 +24,8 @@ pub struct Storing {
     /// Time after which retries stop and the upload fails.
     pub give_up_after: Span,
     /// How long a small file waits for others to share a quilt with, in vaults that enable batching.
+    /// The default is [`Self::AUTO_DELAY`].
+    #[serde(serialize_with = "write_delay", deserialize_with = "read_delay")]
     pub quilt_delay: Span,
     /// Maximum total size of the files in a quilt. A larger file is stored as its own blob.
     pub quilt_bytes: ByteSize,
@@ -51,6 +53,28 @@ pub struct PublisherToken {
     pub lifetime: Span,
 }
 
+fn write_delay<S: Serializer>(delay: &Span, serializer: S) -> Result<S::Ok, S::Error> {
+    if *delay == Storing::AUTO_DELAY {
+        "auto".serialize(serializer)
+    } else {
+        delay.serialize(serializer)
+    }
+}
+
+fn read_delay<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Span, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected \"auto\" or a duration such as \"30s\"")]
+    enum Written {
+        Text(String),
+        Number(Span),
+    }
+    match Written::deserialize(deserializer)? {
+        Written::Text(text) if text == "auto" => Ok(Storing::AUTO_DELAY),
+        Written::Text(text) => text.parse().map_err(D::Error::custom),
+        Written::Number(delay) => Ok(delay),
+    }
+}
+
 fn minute() -> Span {
     Span::secs(60)
 }
@@ -69,7 +93,7 @@ impl Default for Storing {
             timeout: Span::secs(60),
             retry_after: Span::secs(5),
             give_up_after: Span::secs(86_400),
-            quilt_delay: Span::secs(5),
+            quilt_delay: Self::AUTO_DELAY,
             quilt_bytes: ByteSize::mib(16),
             max_frost_per_day: 0,
             preload: true,
@@ -80,6 +104,9 @@ impl Default for Storing {
 }
 
 impl Storing {
+    /// The `quilt_delay` that is written as `"auto"`: a delay that grows while files keep arriving.
+    pub const AUTO_DELAY: Span = Span::millis(u64::MAX);
+
     pub(crate) fn check(&self, problems: &mut Problems) {
         if !(1..=MAX_EPOCHS).contains(&self.epochs) {
             let problem = format!("is {}; it must be between 1 and {MAX_EPOCHS}", self.epochs);

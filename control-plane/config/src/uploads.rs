@@ -23,6 +23,8 @@ pub struct Uploads {
     pub max_at_once: usize,
     /// Whether blocked blobs are read, to block uploads that have the same bytes but no blob ID.
     pub match_blocked_blobs: bool,
+    /// Whether edges serve uploads from the spool until Walrus has them.
+    pub serve_pending: bool,
     /// How long an interrupted upload can be resumed.
     pub expire_after: Span,
     /// Allowed media types, detected from the content: `image/png`, `image/*`. An empty list allows all.
@@ -80,6 +82,7 @@ impl Default for Uploads {
             spool_dir: None,
             max_at_once: 512,
             match_blocked_blobs: true,
+            serve_pending: true,
             expire_after: Span::secs(86_400),
             allow: Vec::new(),
             deny: Vec::new(),

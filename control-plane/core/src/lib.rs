@@ -34,6 +34,7 @@
 //! - `files`, `members`, `signed_urls`, `tenants`, `vaults`: features that consist of operations only
 //! - `ops`: helpers for operations
 //! - `s3`: credentials, buckets, objects and multipart uploads
+//! - `pending`: reads of pending files by edges
 //! - `services`: the state that handlers share, and the function that runs each operation
 
 #![allow(
@@ -62,6 +63,7 @@ pub mod members;
 pub mod metrics;
 pub mod ops;
 pub mod origins;
+pub mod pending;
 pub mod publishing;
 pub mod purge;
 pub mod records;

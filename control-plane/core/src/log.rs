@@ -7,6 +7,7 @@
 //! Other control planes may write to the same store. What they committed is read as it is heard of, and
 //! before own changes that come after it, so that memory and everybody who is told see one order.
 
+mod announcer;
 mod bulk;
 mod follow;
 mod names;
@@ -42,6 +43,7 @@ use wcdn_store::{
     },
 };
 
+pub use self::announcer::NameAnnouncer;
 use self::{pacer::BulkWorkPacer, writer::Writer};
 use crate::metrics::Metrics;
 
@@ -76,6 +78,8 @@ pub struct Log {
     most: Most,
     pacer: Arc<BulkWorkPacer>,
     queue: Arc<bulk::BulkJobQueue>,
+    /// Signals between uploads and the publisher of names.
+    pub names: Arc<NameAnnouncer>,
 }
 
 /// Why the log did not do what it was asked for.
@@ -144,6 +148,7 @@ impl Log {
             most: limits.most,
             pacer: Arc::default(),
             queue: Arc::default(),
+            names: Arc::default(),
         };
         let pacer = Arc::clone(&log.pacer);
         let on_commit: OnCommit = Box::new(move |commit| {

@@ -5,8 +5,11 @@
 
 mod classify;
 mod columns;
+mod deadline;
+mod empty;
 mod end_epoch;
 mod endpoints;
+mod estimate;
 mod expiry;
 mod fetching;
 mod metrics;
@@ -37,6 +40,7 @@ use tokio::{
 use wcdn_config as config;
 use wcdn_config::Config;
 use wcdn_daemon::fair::Capacity;
+use wcdn_proto::BlobId;
 use wcdn_store::{
     Store,
     jobs::FencingToken,
@@ -81,12 +85,10 @@ const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
-pub struct Publishing {
-    wake: WorkerNotifiers,
-}
+pub struct Publishing(Arc<PublishingContext>);
 
 /// Wakes the idle workers, with one notifier per [`BackendKind`].
-type WorkerNotifiers = Arc<[Notify; 2]>;
+type WorkerNotifiers = [Notify; 2];
 
 /// The dependencies of the publishing job.
 #[derive(Debug)]
@@ -107,6 +109,7 @@ struct PublishingContext {
     config: config::Storing,
     encoding: Encoding,
     batching: BatchingLimits,
+    empty_blob: BlobId,
     records: Records,
     spool: Spool,
     hasher: ContentHasher,
@@ -149,9 +152,10 @@ impl Publishing {
         metrics.register(registry);
         let encoding = config.walrus.encoding();
         let storing = config.storing.clone();
-        let batching = batching_limits(&storing, encoding);
+        let batching = batching_limits(&storing, encoding, config.uploads.serve_pending);
         let shared = Arc::new(PublishingContext {
             config: storing,
+            empty_blob: wcdn_walrus::empty_blob_id(encoding),
             encoding,
             batching,
             records,
@@ -164,18 +168,36 @@ impl Publishing {
             tusky,
             price: Mutex::default(),
             metrics,
-            wake: Arc::clone(&wake),
+            wake,
         });
+        let handle = Self(Arc::clone(&shared));
         jobs.run_as_singleton("storing", move |fence| {
             let leader = PublishingLeader::new(Arc::clone(&shared), fence);
             async move { leader.run().await }
         });
-        Self { wake }
+        handle
     }
 
     /// Notifies the workers that there may be something to store.
     pub fn wake(&self) {
-        self.wake.iter().for_each(Notify::notify_one);
+        self.0.wake.iter().for_each(Notify::notify_one);
+    }
+
+    /// Returns the size in bytes of the largest file that is batched.
+    pub fn max_batched_bytes(&self) -> u64 {
+        self.0.batching.max_bytes
+    }
+}
+
+impl PublishingContext {
+    /// Returns the batching limits for the connected edges. An older edge needs every file on Walrus, and soon.
+    fn current_batching(&self) -> BatchingLimits {
+        let are_current = self.nodes.sessions.all_serve_pending_files();
+        BatchingLimits {
+            grows_delay: self.batching.grows_delay && are_current,
+            skips_empty: are_current,
+            ..self.batching
+        }
     }
 }
 
@@ -186,11 +208,19 @@ fn job_slots(config: &config::Storing) -> Capacity {
 
 /// Returns limits under which files always fit into a quilt on this network. Each file takes whole columns, and so does
 /// the index.
-fn batching_limits(config: &config::Storing, encoding: Encoding) -> BatchingLimits {
+fn batching_limits(
+    config: &config::Storing,
+    encoding: Encoding,
+    serves_pending: bool,
+) -> BatchingLimits {
+    let is_auto = config.quilt_delay == config::Storing::AUTO_DELAY;
     let column = u64::from(encoding.rows()) * MAX_SYMBOL_BYTES;
     let delay_ms = u64::try_from(config.quilt_delay.duration().as_millis());
     BatchingLimits {
-        delay_ms: delay_ms.unwrap_or(u64::MAX),
+        delay_ms: if is_auto { deadline::BASE_DELAY_MS } else { delay_ms.unwrap_or(u64::MAX) },
+        grows_delay: is_auto && serves_pending,
+        hints: Default::default(),
+        skips_empty: false,
         max_bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
         max_files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
         default_epochs: config.epochs,

@@ -24,7 +24,8 @@ use crate::{
     metrics::Metrics,
     ops::streams::StreamFactory,
     origins::Monitor,
-    publishing::TuskyEndpoints,
+    pending::PendingReads,
+    publishing::{Publishing, TuskyEndpoints},
     purge::{block_matching::BlockMatcher, ops::urls::UrlContext},
     records::Records,
     s3::api::S3Api,
@@ -62,6 +63,8 @@ pub struct Services {
     /// Renders files for API responses.
     pub file_view: Arc<FileView>,
     pub intake: UploadPipeline,
+    pub publishing: Publishing,
+    pub pending_reads: PendingReads,
     pub s3: S3Api,
     pub sites: SiteHosting,
     pub domains: DomainManager,

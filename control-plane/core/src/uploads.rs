@@ -29,6 +29,7 @@ use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use wcdn_config::Uploads;
 use wcdn_daemon::fair::{Capacity, FairPermit, FairSemaphore, OwnerKey};
+use wcdn_site::media_type::content_coding;
 use wcdn_store::{
     Store,
     audit::author::Author,
@@ -38,7 +39,7 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-pub(crate) use self::staging::{MAX_SMALL_BYTES, small_file_cid};
+pub(crate) use self::{admission::MAX_SMALL_BYTES, staging::small_file_cid};
 pub use self::{
     checksum::Checksum,
     identity::ContentHasher,
@@ -55,7 +56,7 @@ use self::{
     spool_writer::{SpoolWriter, next_chunk},
     writers::ActiveWriters,
 };
-use crate::{jobs::Jobs, lifecycle::Lifecycle, refusal::Refusal};
+use crate::{jobs::Jobs, lifecycle::Lifecycle, log::NameAnnouncer, refusal::Refusal};
 
 /// Handle to the upload pipeline. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -73,6 +74,9 @@ pub struct UploadPipelineDeps {
     /// How long a client may go without sending data.
     pub stall_timeout: Duration,
     pub on_ingested: OnIngested,
+    pub names: Arc<NameAnnouncer>,
+    /// Size in bytes of the largest file that is batched.
+    pub max_batched_bytes: u64,
 }
 
 struct UploadPipelineInner {
@@ -80,6 +84,8 @@ struct UploadPipelineInner {
     spool: Spool,
     lifecycle: Lifecycle,
     stall_timeout: Duration,
+    names: Arc<NameAnnouncer>,
+    max_batched_bytes: u64,
     on_ingested: OnIngested,
     config: Uploads,
     upload_slots: FairSemaphore,
@@ -108,6 +114,12 @@ pub struct UploadSpec {
     pub max_file: u64,
     /// Media type declared by the uploader.
     pub media_type: String,
+    /// Whether the declared type is a deliberate choice even if it is generic, as in S3.
+    pub is_type_final: bool,
+    /// Response headers by lowercase name.
+    pub headers: BTreeMap<String, String>,
+    /// How many more files the client is going to send, if it said so.
+    pub remaining_files: Option<u32>,
     /// Size in bytes, if known.
     pub size: Option<u64>,
     pub author: Author,
@@ -136,13 +148,23 @@ impl From<SpoolError> for Refusal {
 impl UploadPipeline {
     /// Starts the pipeline, and the cleanup of abandoned uploads.
     pub fn start(config: &Uploads, deps: UploadPipelineDeps, jobs: &Jobs) -> Self {
-        let UploadPipelineDeps { store, spool, lifecycle, hasher, stall_timeout, on_ingested } =
-            deps;
+        let UploadPipelineDeps {
+            store,
+            spool,
+            lifecycle,
+            hasher,
+            stall_timeout,
+            on_ingested,
+            names,
+            max_batched_bytes,
+        } = deps;
         let intake = Self(Arc::new(UploadPipelineInner {
             store,
             spool,
             lifecycle,
             stall_timeout,
+            names,
+            max_batched_bytes,
             on_ingested,
             config: config.clone(),
             upload_slots: FairSemaphore::new(Capacity::of_total(config.max_at_once)),
@@ -211,17 +233,13 @@ impl UploadPipeline {
         &self,
         spec: &UploadSpec,
         share: Option<&mut SpoolReservation>,
-        mut bytes: UploadStream<'_>,
+        bytes: UploadStream<'_>,
     ) -> Result<File, Refusal> {
-        let _permit = self.acquire_upload_permit(&spec.vault.settings.owner)?;
-        let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashState::Possible);
-        let result =
-            match self.spool_stream(spec, &name, share, &mut bytes, &mut early_hashing).await {
-                Ok(length) => {
-                    self.admit_spooled_file(spec, &name, length, early_hashing.take(), None).await
-                }
-                Err(refusal) => Err(refusal),
-            };
+        let name = Spool::new_entry_name();
+        let result = match Box::pin(self.stage_stream(spec, &name, share, bytes)).await {
+            Ok(version) => self.add_version(spec, &version, None).await,
+            Err(refusal) => Err(refusal),
+        };
         match &result {
             // After a database failure the version may still have been committed. Orphaned data is swept later.
             Ok(_) | Err(Refusal::StoreFailed) => {}
@@ -334,7 +352,17 @@ impl UploadPipeline {
         match spec.vault.settings.is_encrypted {
             // The name and the declared type describe the plaintext, not these bytes.
             true => self.0.media.choose_type(prefix, "", ""),
-            false => self.0.media.choose_type(prefix, &spec.media_type, spec.name.as_str()),
+            false => {
+                let name = spec.name.as_str();
+                let detected = self.0.media.choose_type(prefix, &spec.media_type, name)?;
+                let is_encoded = spec
+                    .headers
+                    .get("content-encoding")
+                    .is_some_and(|it| content_coding(it).is_some());
+                Ok(detected
+                    .without_promotion(&spec.media_type, (!spec.is_type_final).then_some(name))
+                    .encoded(is_encoded))
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! `wcdn.edge.v1`: each call, and where it is done.
 
 mod hosting;
+mod pending;
 mod session;
 mod snapshot;
 

@@ -16,13 +16,15 @@ use tonic::{codec::CompressionEncoding::Gzip, transport::Server};
 use tonic_health::server::HealthReporter;
 use tower::layer::layer_fn;
 use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
-use wcdn_proto::Liveness;
-use wcdn_proto::pb::{
-    DESCRIPTORS,
-    admin::v1::admin_service_server::AdminServiceServer,
-    edge::v1::{
-        edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
-        route_service_server::RouteServiceServer,
+use wcdn_proto::{
+    Liveness,
+    pb::{
+        DESCRIPTORS,
+        admin::v1::admin_service_server::AdminServiceServer,
+        edge::v1::{
+            edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
+            pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
+        },
     },
 };
 
@@ -66,6 +68,7 @@ pub async fn serve(
     let most = usize::try_from(limits.max_message.bytes()).unwrap_or(usize::MAX);
     let edge = EdgeServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let hosting = HostingServiceServer::new(GrpcHandlers(Arc::clone(&services)));
+    let pending = PendingServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let routes = RouteServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let v1 = reflection().build_v1().expect("the descriptors are those of this build");
@@ -82,6 +85,7 @@ pub async fn serve(
     let router = server
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
         .add_service(hosting.max_decoding_message_size(MAX_EDGE))
+        .add_service(pending.max_decoding_message_size(MAX_EDGE))
         .add_service(routes.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip))
         .add_service(v1.accept_compressed(Gzip))

@@ -1,13 +1,16 @@
-//! Retries of failed uploads.
+//! Publishing operations: retrying failed uploads, and estimating costs.
 
-use axum::Json;
+use axum::{Json, body::Body};
 use serde::Serialize;
 use utoipa::ToSchema;
 use wcdn_core::{auth::Operation, files};
-use wcdn_json::files::File;
+use wcdn_json::{
+    estimates::{CostEstimate, PlannedUpload},
+    files::File,
+};
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::server::{error::Problem, id::Id, request::ApiCall};
+use crate::server::{error::Problem, id::Id, read, request::ApiCall};
 
 /// The result of retrying the failed uploads of a vault.
 #[derive(Debug, Serialize, ToSchema)]
@@ -43,4 +46,16 @@ pub(crate) async fn vault(call: ApiCall, vault: Id) -> Result<Json<RetriedUpload
     let request = admin::RetryUploadsRequest { file: String::new(), vault: vault.read()? };
     let queued = call.services.run(&caller, request).await?.queued;
     Ok(Json(RetriedUploads { queued }))
+}
+
+/// Estimate the cost of an upload or a deploy
+///
+/// Nothing is stored or bought. The estimate assumes full batches and covers one storage period, without gas.
+#[utoipa::path(post, path = "/estimates", tag = "files", operation_id = "estimateCost",
+    request_body = PlannedUpload,
+    responses((status = 200, body = CostEstimate)))]
+pub(crate) async fn estimate(call: ApiCall, body: Body) -> Result<Json<CostEstimate>, Problem> {
+    let caller = call.admit(Operation::EstimateCost).await?;
+    let upload: PlannedUpload = read::manifest(&call.head, body).await?;
+    Ok(Json(call.services.run(&caller, upload.into_request()?).await?.into()))
 }

@@ -161,6 +161,7 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(files, restore))
         .routes(route!(publishing, file))
         .routes(route!(publishing, vault))
+        .routes(route!(publishing, estimate))
         .routes(route!(files, trash_many))
         .routes(route!(files, restore_many))
         .routes(route!(files, delete_many))

@@ -20,7 +20,7 @@ use wcdn_core::{
     uploads::{ops, ops::AcceptedFiles},
 };
 use wcdn_json::{files::File, time};
-use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
+use wcdn_proto::{Scope, Span, pb::admin::v1 as admin, stored_headers::STORED_HEADERS};
 
 use self::{
     multipart::{FormPart, MultipartReader},
@@ -28,10 +28,10 @@ use self::{
 };
 use crate::server::{error::Problem, id::Id, request::ApiCall, wait::capped_wait};
 
-/// A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
-/// field.
+/// A multipart form with the files to upload. Send all other fields before the first `file` field.
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it is read as it comes; this describes it")]
+#[schema(rename_all = "camelCase")]
 struct FileForm {
     /// ID or name of the destination vault.
     #[schema(example = "photos")]
@@ -42,6 +42,13 @@ struct FileForm {
     /// Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting.
     #[schema(required = false, example = 5)]
     epochs: u32,
+    /// Response header for the files' named and signed URLs, as `Name: value`. Repeat the field for each of `Cache-Control`,
+    /// `Content-Disposition`, `Content-Encoding`, `Content-Language` and `Expires`.
+    #[schema(required = false, example = "Cache-Control: public, max-age=3600")]
+    header: String,
+    /// Number of files that the client sends after the first one in this request. Batches stay open until they have arrived.
+    #[schema(required = false, example = 0)]
+    remaining_files: u32,
     /// One or more files, each with a filename. Use "/" in the filename to separate folders.
     #[schema(format = Binary, example = "cat.jpg")]
     file: String,
@@ -79,7 +86,7 @@ pub(crate) struct Upload {
 /// Upload files
 ///
 /// Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
-/// control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+/// control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
 /// request are still stored.
 #[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadWait),
     request_body(content = FileForm, content_type = "multipart/form-data"),
@@ -115,8 +122,9 @@ async fn receive_form(
                 return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
             }
             let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
-            let fields = admin::UploadHead { name, media_type, ..fields.clone() };
-            let head = ops::read_head(records, caller, fields).await?;
+            let head = admin::UploadHead { name, media_type, ..fields.clone() };
+            let head = ops::read_head(records, caller, head).await?;
+            fields.remaining_files = fields.remaining_files.and_then(|count| count.checked_sub(1));
             let bytes = pin!(form.stream_part());
             let file = ops::ingest(records, intake, &head, bytes).await?;
             files.push(view, caller, &file);
@@ -145,8 +153,24 @@ async fn receive_form(
                 let invalid = |_| Refusal::invalid("epochs", "must be a whole number");
                 fields.epochs = text.trim().parse().map_err(invalid)?;
             }
+            "header" => {
+                let invalid = |problem| Refusal::invalid("header", problem);
+                let (header, value) = text
+                    .split_once(':')
+                    .ok_or_else(|| invalid("must have the form Name: value"))?;
+                if fields.headers.len() > STORED_HEADERS.len()
+                    || fields.headers.insert(header.to_owned(), value.to_owned()).is_some()
+                {
+                    return Err(invalid("was sent too often; send each header once"));
+                }
+            }
+            "remainingFiles" => {
+                let invalid = |_| Refusal::invalid("remainingFiles", "must be a whole number");
+                fields.remaining_files = Some(text.trim().parse().map_err(invalid)?);
+            }
             _ => {
-                let problem = "is an unknown field; use vault, tag, epochs or file";
+                let problem =
+                    "is an unknown field; use vault, tag, epochs, header, remainingFiles or file";
                 return Err(Refusal::invalid(name, problem));
             }
         }

@@ -10,7 +10,7 @@ mod tests;
 use std::net::IpAddr;
 
 use axum::body::Body;
-use http::{HeaderMap, HeaderName, HeaderValue, request::Parts};
+use http::{HeaderMap, HeaderName, HeaderValue, header::AUTHORIZATION, request::Parts};
 use wcdn_core::{
     auth::{Caller, Operation, s3::Signature},
     refusal::Refusal,
@@ -53,6 +53,13 @@ pub(crate) async fn authenticate(
     body::check_length(parts, operation)?;
     let bytes = body::with_stall_timeout(body, services.intake.stall_timeout());
     Ok((caller, body::payload(parts, query, bytes, signer, seed)?))
+}
+
+/// Returns whether a request has no signature of any version.
+pub(crate) fn is_unsigned(headers: &HeaderMap, query: &Query) -> bool {
+    !headers.contains_key(AUTHORIZATION)
+        && !query.has("AWSAccessKeyId")
+        && !request::PARAMETERS.iter().any(|name| query.has(name))
 }
 
 /// Copies the `x-amz-*` parameters of a presigned URL to its headers, so that handlers find metadata, ACLs and checksums in one
@@ -110,7 +117,8 @@ pub(crate) async fn admit(
     match access.admit_signed(records, headers, address, operation, signature, per_minute).await {
         Ok(caller) => Ok((caller, signer.ok_or_else(wrong_signature)?)),
         Err(Refusal::KeyMissing) => Err(S3Code::AccessDenied.error(
-            "anonymous requests are not allowed; sign the request with credentials from `wcdn keys s3`",
+            "anonymous requests can only read objects in a public bucket; sign the request with \
+             credentials from `wcdn keys s3`",
         )),
         Err(Refusal::KeyUnknown) if key_exists => Err(wrong_signature()),
         Err(Refusal::KeyUnknown) => Err(S3Code::InvalidAccessKeyId

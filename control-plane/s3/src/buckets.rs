@@ -5,12 +5,16 @@ use http::{
     HeaderMap, StatusCode,
     header::{AUTHORIZATION, LOCATION},
 };
-use wcdn_core::s3::{
-    buckets,
-    error::{S3Code, S3Result},
+use wcdn_core::{
+    auth::Caller,
+    s3::{
+        buckets,
+        error::{S3Code, S3Result},
+    },
 };
 
 use crate::{
+    acl::{self, Acl},
     headers,
     listing::{decode_token, encode_token},
     request::S3Request,
@@ -43,7 +47,7 @@ pub(crate) async fn list(request: S3Request) -> S3Result<Response> {
     let is_truncated = page.len() > limit;
     page.truncate(limit);
     let mut document = XmlWriter::new("ListAllMyBucketsResult");
-    document.owner("Owner", caller.key.settings.owners.first().unwrap_or(&caller.key.name));
+    document.owner("Owner", owner_of(&caller));
     document.open("Buckets");
     for bucket in &page {
         document.open("Bucket").element("Name", &bucket.name);
@@ -57,13 +61,20 @@ pub(crate) async fn list(request: S3Request) -> S3Result<Response> {
 /// Handles CreateBucket. Any `LocationConstraint` is accepted and ignored.
 pub(crate) async fn create(request: S3Request) -> S3Result<Response> {
     let S3Request { services, parts, bucket, caller, payload, .. } = request;
-    headers::check_acl(&parts.headers, None)?;
+    let requested = Acl::from_headers(&parts.headers, owner_of(&caller))?;
+    let is_public = requested.unwrap_or(Acl::Private).is_public()?;
     check_configuration(&xml::read_bytes(payload, MAX_DOCUMENT).await?)?;
-    match buckets::create(&services.s3, &caller, &bucket).await {
+    match buckets::create(&services.s3, &caller, &bucket, is_public).await {
         // On AWS, creation is idempotent in the default region only, and programs written for it rely on that.
         Err(error)
             if error.code == S3Code::BucketAlreadyOwnedByYou
-                && is_default_region(&parts.headers) => {}
+                && is_default_region(&parts.headers) =>
+        {
+            // Clients repeat this request before uploads, so it must not publish an existing bucket.
+            if is_public && !acl::is_public(&buckets::find(&services.s3, &caller, &bucket).await?) {
+                return Err(error);
+            }
+        }
         result => result?,
     }
     let mut response = response::empty(StatusCode::OK);
@@ -96,6 +107,11 @@ pub(crate) async fn get_location(request: S3Request) -> S3Result<Response> {
 pub(crate) async fn get_versioning(request: S3Request) -> S3Result<Response> {
     request.vault().await?;
     Ok(response::xml(XmlWriter::new("VersioningConfiguration")))
+}
+
+/// Returns the owner of the buckets that the caller creates.
+fn owner_of(caller: &Caller) -> &str {
+    caller.key.settings.owners.first().unwrap_or(&caller.key.name)
 }
 
 /// Rejects a `CreateBucketConfiguration` that requests tags or another type of bucket.

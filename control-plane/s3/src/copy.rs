@@ -14,14 +14,17 @@ use wcdn_core::{
     },
 };
 use wcdn_store::{
+    now_ms,
     s3::model::{Object, ObjectChecksum},
     vaults::model::Vault,
 };
 
 use crate::{
-    conditions, headers,
+    acl, conditions, headers,
+    lifecycle::ActiveRules,
     request::{Query, S3Request, check_owner, check_version, percent_decode},
     response,
+    tagging::TagSet,
     xml::XmlWriter,
 };
 
@@ -34,24 +37,30 @@ const DIRECTIVE: &str = "x-amz-metadata-directive";
 pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, key, caller, .. } = request;
-    headers::check_acl(&parts.headers, Some(&vault))?;
-    let replace = match headers::text(&parts.headers, DIRECTIVE).as_deref() {
-        None | Some("COPY") => None,
-        Some("REPLACE") => Some(headers::attributes(&parts.headers)?),
-        Some(other) => return Err(headers::invalid(DIRECTIVE, other, "COPY or REPLACE")),
-    };
+    acl::check_upload(&services.s3, &vault, &parts.headers).await?;
+    let replaces_metadata = is_replace(&parts.headers, DIRECTIVE)?;
     let algorithm = headers::checksum_algorithm(&parts.headers)?;
     let (source_vault, source) = find_source(&services.s3, &caller, &parts.headers).await?;
-    if replace.is_none() && source_vault.id == vault.id && source.key == key {
+    if !replaces_metadata && source_vault.id == vault.id && source.key == key {
         let message = format!("a copy of an object onto itself needs {DIRECTIVE}: REPLACE");
         return Err(S3Code::InvalidRequest.error(message));
     }
+    let mut attributes = match replaces_metadata {
+        true => headers::attributes(&parts.headers)?,
+        false => source.details.attributes.clone(),
+    };
+    let tags = match is_replace(&parts.headers, "x-amz-tagging-directive")? {
+        true => TagSet::from_headers(&parts.headers)?,
+        false => TagSet::from_file_tags(&source.details.attributes.tags),
+    };
+    attributes.tags = tags.to_file_tags();
+    let (rules, written_key) = (ActiveRules::load(&services.s3, &vault).await?, key.clone());
     let conditions = conditions::for_write(&parts.headers);
     let (shared, request_id) = (Arc::clone(&services), caller.request_id.clone());
     let copy = async move {
         let source = (&source_vault, &source);
         let object = objects::copy(
-            &shared.s3, &caller, source, &vault, &key, replace, algorithm, conditions,
+            &shared.s3, &caller, source, &vault, &key, attributes, algorithm, conditions,
         )
         .await?;
         let checksum = object.details.checksum.as_ref();
@@ -63,7 +72,9 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
             .optional("ChecksumType", checksum.map(ObjectChecksum::checksum_type));
         Ok(document)
     };
-    response::keep_alive(&services.lifecycle, request_id, copy).await
+    let mut response = response::keep_alive(&services.lifecycle, request_id, copy).await?;
+    rules.set_header(&mut response, &written_key, now_ms());
+    Ok(response)
 }
 
 /// Returns the object that `x-amz-copy-source` names, if the caller may read it and it meets the `x-amz-copy-source-if-*` conditions.
@@ -80,6 +91,15 @@ pub(crate) async fn find_source(
         return Err(conditions::failed("x-amz-copy-source-if-none-match or -if-modified-since"));
     }
     Ok((vault, object))
+}
+
+/// Parses a directive header.
+fn is_replace(headers: &HeaderMap, name: &str) -> S3Result<bool> {
+    match headers::text(headers, name).as_deref() {
+        None | Some("" | "COPY") => Ok(false),
+        Some("REPLACE") => Ok(true),
+        Some(other) => Err(headers::invalid(name, other, "COPY or REPLACE")),
+    }
 }
 
 /// Returns the bucket and the key in `[/]bucket/key[?versionId=null]`.

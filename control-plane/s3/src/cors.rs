@@ -1,6 +1,5 @@
 //! Cross-origin requests: preflights, and the CORS headers of actual responses.
 
-pub(crate) mod limiter;
 pub(crate) mod rules;
 
 use axum::response::Response;
@@ -21,11 +20,14 @@ use wcdn_core::s3::{
 };
 use wcdn_store::s3::model::CorsRule;
 
-use self::limiter::LookupLimiter;
 use crate::{
     headers::text,
+    limiter::LookupLimiter,
     response::{self, set_header},
 };
+
+/// Maximum number of lookups of CORS rules that wait for their turn.
+pub(crate) const MAX_QUEUED: usize = 256;
 
 /// Maximum number of headers that a preflight may request. It bounds the work of matching them against the rules.
 const MAX_REQUESTED_HEADERS: usize = 100;
@@ -87,6 +89,10 @@ impl CrossOrigin {
         bucket: &str,
         response: &mut Response,
     ) {
+        // A redirect to an edge already allows every origin.
+        if response.headers().contains_key(ACCESS_CONTROL_ALLOW_ORIGIN) {
+            return;
+        }
         let lookup = buckets::cors_rules(s3, bucket);
         // A request that succeeded was within its key's rate limit, so a flood of anonymous requests must not affect it.
         let is_error = response.status().as_u16() >= 400;

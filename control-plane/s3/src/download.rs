@@ -24,8 +24,10 @@ use wcdn_store::{
 use crate::{
     conditions,
     headers::{self, METADATA_PREFIX, STORED_HEADERS},
+    lifecycle::ActiveRules,
     request::{Query, S3Request, check_version},
     response::{self, set_header},
+    tagging::TagSet,
 };
 
 /// The stored headers that a 304 response repeats.
@@ -102,6 +104,8 @@ async fn respond(
         set_checksum(&mut response, object, &selection);
     }
     describe(&mut response, object, query);
+    let rules = ActiveRules::load(s3, vault).await?;
+    rules.set_header(&mut response, &object.key, object.modified_at_ms);
     if parts.method == Method::GET {
         let bytes = objects::serve(s3, vault, object, range).await?;
         *response.body_mut() = Body::from_stream(bytes);
@@ -197,6 +201,10 @@ fn describe(response: &mut Response, object: &Object, query: &Query) {
     }
     if missing > 0 {
         response.headers_mut().insert("x-amz-missing-meta", missing.into());
+    }
+    let tags = TagSet::from_file_tags(&object.details.attributes.tags).count();
+    if tags > 0 {
+        response.headers_mut().insert("x-amz-tagging-count", tags.into());
     }
     if query.has("versionId") {
         set_header(response, "x-amz-version-id", "null");

@@ -31,13 +31,16 @@ use self::{
     reader::{Fields, Form, SIGNATURE_FIELDS},
 };
 use crate::{
+    acl,
     auth::{
         self, AMZ_PREFIX, body,
         sigv4::{self, ALGORITHM, Claim, PATH_ESCAPES, QUERY_ESCAPES, Signer},
     },
     headers::{self, STORED_HEADERS},
+    lifecycle::ActiveRules,
     request::check_owner,
     response,
+    tagging::TagSet,
     xml::XmlWriter,
 };
 
@@ -61,6 +64,9 @@ pub(crate) async fn post_object(
     let encoded_policy = fields.get("policy");
     let policy = encoded_policy.map(|encoded| Policy::parse(encoded)).transpose()?;
     if let Some(policy) = &policy {
+        if !fields.contains_key("x-amz-signature") && !fields.contains_key("signature") {
+            return Err(missing("x-amz-signature"));
+        }
         policy.check(&fields, now_ms())?;
     }
     let claim = claim(&fields)?;
@@ -77,8 +83,12 @@ pub(crate) async fn post_object(
     headers::reject_unsupported(&object_headers)?;
     let vault = buckets::find(&services.s3, &caller, &bucket).await?;
     check_owner(&object_headers, "x-amz-expected-bucket-owner", &vault)?;
-    headers::check_acl(&object_headers, Some(&vault))?;
-    let attributes = headers::attributes(&object_headers)?;
+    acl::check_upload(&services.s3, &vault, &object_headers).await?;
+    let mut attributes = headers::attributes(&object_headers)?;
+    if let Some(document) = fields.get("tagging").filter(|document| !document.is_empty()) {
+        attributes.tags = TagSet::from_document(document.as_bytes())?.to_file_tags();
+    }
+    let rules = ActiveRules::load(&services.s3, &vault).await?;
     let expected = body::expected_digests(&object_headers, "x-amz-checksum-algorithm")?;
     let (conditions, payload) = (WriteConditions::default(), Payload::new(file, None, expected));
     let object =
@@ -88,6 +98,7 @@ pub(crate) async fn post_object(
     let mut response =
         success(&fields, &endpoint.unwrap_or_default(), &bucket, key, &object.details);
     response::set_storage(&mut response, &object);
+    rules.set_header(&mut response, &object.key, object.modified_at_ms);
     Ok(response)
 }
 
@@ -117,7 +128,6 @@ fn as_headers(fields: &Fields) -> S3Result<HeaderMap> {
     for (name, value) in fields {
         let name = match name.as_str() {
             "acl" => "x-amz-acl",
-            "tagging" => "x-amz-tagging",
             name @ "content-md5" => name,
             name if name.starts_with(AMZ_PREFIX) || STORED_HEADERS.contains(&name) => name,
             _ => continue,

@@ -1,13 +1,12 @@
-//! Request headers that describe an object to write: attributes, ACLs and unsupported features.
+//! Request headers that describe an object to write: attributes and unsupported features.
 
 use std::borrow::Cow;
 
 use http::{HeaderMap, HeaderValue, header::AsHeaderName};
 use wcdn_core::s3::error::{S3Code, S3Error, S3Result};
-use wcdn_store::{
-    s3::model::{ChecksumAlgorithm, ObjectAttributes},
-    vaults::model::{Vault, VaultAccessPolicy},
-};
+use wcdn_store::s3::model::{ChecksumAlgorithm, ObjectAttributes};
+
+use crate::tagging::TagSet;
 
 /// The header that selects a checksum algorithm.
 pub(crate) const CHECKSUM_ALGORITHM: &str = "x-amz-checksum-algorithm";
@@ -32,13 +31,11 @@ const MAX_METADATA: usize = 2 << 10;
 const MAX_STORED_HEADERS: usize = 8 << 10;
 
 /// Header prefixes that request an unsupported feature: the prefix, the values that request nothing, and the feature.
-const UNSUPPORTED: [(&str, &[&str], &str); 11] = [
+const UNSUPPORTED: [(&str, &[&str], &str); 9] = [
     ("x-amz-server-side-encryption", &[], ENCRYPTION),
     ("x-amz-copy-source-server-side-encryption", &[], ENCRYPTION),
     ("x-amz-object-lock-", &["OFF"], "object lock is not supported"),
     ("x-amz-bucket-object-lock-", &["false"], "object lock is not supported"),
-    ("x-amz-tagging", &["COPY", "REPLACE"], "object tags are not supported; use metadata"),
-    ("x-amz-grant-", &[], "grants are not supported; use API keys"),
     ("x-amz-object-ownership", &["BucketOwnerEnforced"], "the bucket's owner owns every object"),
     ("x-amz-website-redirect-location", &[], "website redirects are not supported"),
     ("x-amz-storage-class", &["STANDARD"], "the only storage class is STANDARD"),
@@ -56,7 +53,8 @@ pub(crate) fn text(headers: &HeaderMap, name: impl AsHeaderName) -> Option<Cow<'
 
 /// Returns the attributes to store with an object.
 pub(crate) fn attributes(headers: &HeaderMap) -> S3Result<ObjectAttributes> {
-    let mut attributes = ObjectAttributes::default();
+    let tags = TagSet::from_headers(headers)?.to_file_tags();
+    let mut attributes = ObjectAttributes { tags, ..ObjectAttributes::default() };
     for name in headers.keys().map(http::HeaderName::as_str) {
         let value = || text(headers, name).unwrap_or_default().into_owned();
         if let Some(name) = name.strip_prefix(METADATA_PREFIX) {
@@ -81,23 +79,6 @@ pub(crate) fn attributes(headers: &HeaderMap) -> S3Result<ObjectAttributes> {
         }
     }
     Ok(attributes)
-}
-
-/// Accepts a canned ACL only if it grants no more than the vault does. `vault` is `None` for a new bucket, which is private.
-pub(crate) fn check_acl(headers: &HeaderMap, vault: Option<&Vault>) -> S3Result<()> {
-    let is_public = vault.is_some_and(|vault| vault.settings.access == VaultAccessPolicy::Public);
-    match text(headers, "x-amz-acl").as_deref() {
-        None | Some("" | "private" | "bucket-owner-read" | "bucket-owner-full-control") => Ok(()),
-        Some("public-read") if is_public => Ok(()),
-        Some(
-            acl @ ("public-read" | "public-read-write" | "authenticated-read" | "aws-exec-read"
-            | "log-delivery-write"),
-        ) => Err(S3Code::NotImplemented.error(format!(
-            "the ACL {acl} is not supported here: the vault's access policy applies to all of its objects; \
-             use private, or run `wcdn vaults update VAULT --access public` and then use public-read"
-        ))),
-        Some(acl) => Err(invalid("x-amz-acl", acl, "a canned ACL, such as private")),
-    }
 }
 
 /// Returns `NotImplemented` if a header requests a feature that would otherwise be ignored.
@@ -178,17 +159,12 @@ mod tests {
             ("x-amz-server-side-encryption-customer-key", "k", false),
             ("x-amz-object-lock-mode", "COMPLIANCE", false),
             ("x-amz-bucket-object-lock-enabled", "False", true),
-            ("x-amz-tagging", "a=b", false),
-            ("x-amz-tagging", "", true),
-            ("x-amz-tagging-directive", "REPLACE", true),
             ("x-amz-storage-class", "GLACIER", false),
             ("x-amz-storage-class", "STANDARD", true),
             ("x-amz-write-offset-bytes", "0", false),
-            ("x-amz-acl", "public-read", false),
-            ("x-amz-acl", "private", true),
         ] {
             let headers = header_map(&[(name, value)]);
-            let error = reject_unsupported(&headers).and(check_acl(&headers, None)).err();
+            let error = reject_unsupported(&headers).err();
             let expected = (!is_accepted).then_some(S3Code::NotImplemented);
             assert_eq!(error.map(|error| error.code), expected, "{name}: {value}");
         }

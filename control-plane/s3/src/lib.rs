@@ -5,6 +5,9 @@
 
 #![allow(missing_docs, reason = "`pub` here means visible within this workspace")]
 
+mod acl;
+mod anonymous;
+mod attributes;
 mod auth;
 mod buckets;
 mod conditions;
@@ -14,13 +17,17 @@ mod delete;
 mod download;
 mod form;
 mod headers;
+mod lifecycle;
+mod limiter;
 mod listing;
 mod multipart;
 mod objects;
+mod policy;
 mod request;
 mod response;
 mod route;
 mod router;
+mod tagging;
 mod target;
 pub mod xml;
 

@@ -12,6 +12,7 @@ use wcdn_core::s3::{
     multipart::{self, CompleteRequest, ListedPart, MAX_PARTS},
 };
 use wcdn_store::{
+    now_ms,
     s3::{
         model::{ChecksumAlgorithm, ObjectChecksum},
         multipart::{ChecksumMode, MultipartUpload, UploadSettings},
@@ -21,8 +22,9 @@ use wcdn_store::{
 
 pub(crate) use self::list::{list_parts, list_uploads};
 use crate::{
-    conditions, copy,
+    acl, conditions, copy,
     headers::{self, CHECKSUM_ALGORITHM},
+    lifecycle::ActiveRules,
     request::{Query, S3Request},
     response,
     xml::{self, Element, XmlWriter},
@@ -36,7 +38,7 @@ const OBJECT_SIZE: &str = "x-amz-mp-object-size";
 pub(crate) async fn create(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let S3Request { services, parts, bucket, key, caller, .. } = request;
-    headers::check_acl(&parts.headers, Some(&vault))?;
+    acl::check_upload(&services.s3, &vault, &parts.headers).await?;
     let checksum = parse_checksum_mode(&parts.headers)?;
     let settings = UploadSettings { attributes: headers::attributes(&parts.headers)?, checksum };
     let id = multipart::create(&services.s3, &caller, &vault, &key, settings).await?;
@@ -98,6 +100,7 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
     let document = xml::read(payload, "CompleteMultipartUpload").await?;
     let completion = parse_complete_request(&parts.headers, &document)?;
     drop(document);
+    let (rules, written_key) = (ActiveRules::load(&services.s3, &vault).await?, key.clone());
     let location =
         location(&parts, services.s3.config.public_url.as_ref().map(ToString::to_string));
     let (shared, request_id) = (Arc::clone(&services), caller.request_id.clone());
@@ -116,7 +119,9 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
             .optional("ChecksumType", checksum.map(ObjectChecksum::checksum_type));
         Ok(document)
     };
-    response::keep_alive(&services.lifecycle, request_id, complete).await
+    let mut response = response::keep_alive(&services.lifecycle, request_id, complete).await?;
+    rules.set_header(&mut response, &written_key, now_ms());
+    Ok(response)
 }
 
 /// Handles AbortMultipartUpload.

@@ -9,11 +9,12 @@ use wcdn_core::{
     s3::{
         buckets,
         error::{S3Code, S3Result},
+        objects,
         payload::Payload,
     },
     services::Services,
 };
-use wcdn_store::vaults::model::Vault;
+use wcdn_store::{s3::model::Object, vaults::model::Vault};
 
 use crate::xml::KeyEncoding;
 
@@ -37,6 +38,14 @@ impl S3Request {
         let vault = buckets::find(&self.services.s3, &self.caller, &self.bucket).await?;
         check_owner(&self.parts.headers, "x-amz-expected-bucket-owner", &vault)?;
         Ok(vault)
+    }
+
+    /// Returns the existing object that the request addresses, with its vault.
+    pub(crate) async fn object(&self) -> S3Result<(Vault, Object)> {
+        let vault = self.vault().await?;
+        check_version(self.query.get("versionId"))?;
+        let object = objects::head(&self.services.s3, &vault, &self.key).await?;
+        Ok((vault, object))
     }
 }
 

@@ -9,10 +9,11 @@ use wcdn_core::{
 };
 
 use crate::{
-    buckets,
+    acl, attributes, buckets,
     copy::{self, COPY_SOURCE},
-    cors, delete, download, listing, multipart, objects,
+    cors, delete, download, lifecycle, listing, multipart, objects, policy,
     request::{Query, S3Request},
+    tagging,
     target::Target,
 };
 
@@ -61,8 +62,12 @@ const ROUTES: &[Route] = routes! {
     CopyObject: PUT Copy [] [], UploadFile, copy::copy_object;
     DeleteObject: DELETE Object [] ["versionId"], TrashFiles, delete::delete_object;
     DeleteObjects: POST Bucket ["delete"] [], TrashFiles, delete::delete_objects;
-    GetObjectAcl: GET Object ["acl"] ["versionId"], GetFile, objects::get_acl;
-    GetObjectTagging: GET Object ["tagging"] ["versionId"], GetFile, objects::get_tagging;
+    GetObjectAttributes: GET Object ["attributes"] ["versionId"], GetFile, attributes::get;
+    GetObjectAcl: GET Object ["acl"] ["versionId"], GetFile, acl::get_object;
+    PutObjectAcl: PUT Object ["acl"] ["versionId"], UpdateFile, acl::put_object;
+    GetObjectTagging: GET Object ["tagging"] ["versionId"], GetFile, tagging::get;
+    PutObjectTagging: PUT Object ["tagging"] ["versionId"], UpdateFile, tagging::put;
+    DeleteObjectTagging: DELETE Object ["tagging"] ["versionId"], UpdateFile, tagging::delete;
     ListObjectsV2: GET Bucket ["list-type"] LIST, ListFiles, listing::list_v2;
     ListObjects: GET Bucket [] LIST, ListFiles, listing::list_v1;
     ListObjectVersions: GET Bucket ["versions"] LIST, ListFiles, listing::list_versions;
@@ -82,6 +87,18 @@ const ROUTES: &[Route] = routes! {
     GetBucketCors: GET Bucket ["cors"] [], GetVault, cors::rules::get;
     PutBucketCors: PUT Bucket ["cors"] [], UpdateVault, cors::rules::put;
     DeleteBucketCors: DELETE Bucket ["cors"] [], UpdateVault, cors::rules::delete;
+    GetBucketAcl: GET Bucket ["acl"] [], GetVault, acl::get_bucket;
+    PutBucketAcl: PUT Bucket ["acl"] [], UpdateVault, acl::put_bucket;
+    GetBucketPolicy: GET Bucket ["policy"] [], GetVault, policy::get;
+    PutBucketPolicy: PUT Bucket ["policy"] [], UpdateVault, policy::put;
+    DeleteBucketPolicy: DELETE Bucket ["policy"] [], UpdateVault, policy::delete;
+    GetBucketPolicyStatus: GET Bucket ["policyStatus"] [], GetVault, policy::get_status;
+    GetPublicAccessBlock: GET Bucket ["publicAccessBlock"] [], GetVault, policy::get_block;
+    PutPublicAccessBlock: PUT Bucket ["publicAccessBlock"] [], UpdateVault, policy::put_block;
+    DeletePublicAccessBlock: DELETE Bucket ["publicAccessBlock"] [], UpdateVault, policy::delete_block;
+    GetBucketLifecycleConfiguration: GET Bucket ["lifecycle"] ["withUpdatedAt"], GetVault, lifecycle::get;
+    PutBucketLifecycleConfiguration: PUT Bucket ["lifecycle"] [], UpdateVault, lifecycle::put;
+    DeleteBucketLifecycle: DELETE Bucket ["lifecycle"] [], UpdateVault, lifecycle::delete;
 };
 
 const READ: [&str; 8] = [
@@ -146,7 +163,7 @@ impl Route {
         })
     }
 
-    /// Returns whether the handler holds the whole request body in memory.
+    /// Returns whether the handler can hold a large request body in memory.
     pub(crate) fn buffers_body(&self) -> bool {
         self.method == "POST" || (self.method, self.resource) == ("PUT", Resource::Bucket)
     }
@@ -198,16 +215,16 @@ mod tests {
     #[test]
     fn an_unknown_subresource_never_selects_another_operation() {
         for method in ["GET", "HEAD", "PUT", "POST", "DELETE"] {
-            for uri in ["/?usage", "/b?policy", "/b?cors&acl", "/b/k?retention", "/b/k?future=1"] {
+            for uri in ["/?usage", "/b?website", "/b?cors&acl", "/b/k?retention", "/b/k?future=1"] {
                 assert_eq!(select(&format!("{method} {uri}")), "NotImplemented", "{method} {uri}");
             }
         }
         for request in [
-            "PUT /b/k?acl",
+            "DELETE /b/k?acl",
             "PUT /b/k?partNumber=1",
             "PUT /b/k?uploadId=u",
             "PUT /b?versioning",
-            "DELETE /b/k?tagging",
+            "DELETE /b?tagging",
             "DELETE /b/k?uploads",
             "DELETE /b?uploadId=u",
         ] {

@@ -26,9 +26,11 @@ use wcdn_core::{
 };
 
 use crate::{
+    anonymous::{self, Redirector},
     auth,
-    cors::{self, CrossOrigin, limiter::LookupLimiter},
+    cors::{self, CrossOrigin},
     form, headers,
+    limiter::LookupLimiter,
     request::{Query, S3Request},
     response,
     route::{Route, routing_parameters},
@@ -45,6 +47,7 @@ struct Server {
     /// Bytes of XML bodies that may be in memory together.
     document_budget: Semaphore,
     cors_lookups: LookupLimiter,
+    redirector: Redirector,
 }
 
 /// Request details for the steps that run after its handler.
@@ -61,7 +64,8 @@ pub fn router(services: Arc<Services>) -> Router {
     let server = Server {
         public_host: services.s3.config.public_host(),
         document_budget: Semaphore::new(budget.clamp(MAX_DOCUMENT, Semaphore::MAX_PERMITS)),
-        cors_lookups: LookupLimiter::new(),
+        cors_lookups: LookupLimiter::new(cors::MAX_QUEUED),
+        redirector: Redirector::new(&services),
         services,
     };
     Router::new().fallback(handle).with_state(Arc::new(server))
@@ -132,6 +136,15 @@ impl Server {
             parts.headers.insert("x-request-id", id);
             headers::reject_unsupported(&parts.headers)?;
             return form::post_object(services, parts, body, address, target.bucket).await;
+        }
+        if anonymous::is_read(&parts, &target, &query) {
+            exchange.operation =
+                if parts.method == Method::GET { "GetObject" } else { "HeadObject" };
+            let redirect =
+                self.redirector.redirect(&services, &target, address, &exchange.request_id);
+            if let Some(response) = Box::pin(redirect).await? {
+                return Ok(response);
+            }
         }
         auth::promote_query_headers(&mut parts.headers, &query)?;
         let route = Route::select(&parts, &target, &query)?;

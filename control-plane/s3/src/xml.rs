@@ -6,5 +6,5 @@ mod tests;
 mod writer;
 
 pub use reader::{Element, MAX_DOCUMENT, parse};
-pub(crate) use reader::{malformed, read, read_bytes};
+pub(crate) use reader::{MAX_SETTINGS, malformed, read, read_bytes};
 pub(crate) use writer::{DECLARATION, KeyEncoding, XmlWriter};

@@ -148,6 +148,7 @@ async fn start_components(
     };
     let Limits { max_blocks, max_pins, max_keys, max_sessions, .. } = config.limits;
     let max_counts = Most { blocks: max_blocks, pins: max_pins, keys: max_keys };
+    store.set_serves_pending(config.uploads.serve_pending).await?;
     let log = Log::start(
         store.clone(),
         Arc::clone(&secrets.signing),
@@ -202,7 +203,7 @@ async fn start_components(
     let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
     let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
-    let matches_blocks = config.uploads.match_blocked_blobs && addresses.s3.is_some();
+    let matches_blocks = config.uploads.match_blocked_blobs;
     let block_matcher =
         BlockMatcher::start(&jobs, &records, &health, config.walrus.encoding(), matches_blocks);
     let deps = publishing::PublishingDeps {
@@ -216,10 +217,13 @@ async fn start_components(
         tusky: tusky.clone(),
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
-    let storing = Publishing::start(&config, deps, sub_registry, &jobs);
+    let publishing = Publishing::start(&config, deps, sub_registry, &jobs);
+    let storing = publishing.clone();
     let deps = uploads::UploadPipelineDeps {
         store: records.store.clone(),
-        spool,
+        spool: spool.clone(),
+        names: Arc::clone(&records.log.names),
+        max_batched_bytes: publishing.max_batched_bytes(),
         lifecycle: lifecycle.clone(),
         hasher,
         stall_timeout: config.limits.stall_timeout.duration(),
@@ -283,11 +287,13 @@ async fn start_components(
         address: addresses.s3,
         uses_tls: secrets.tls.is_some(),
     };
+    wcdn_core::s3::expiry::start(s3.clone(), &jobs);
     let urls = UrlContext {
         records: records.clone(),
         nodes: Arc::clone(&nodes),
         domains: domains.clone(),
         walrus_sites: walrus_sites.clone(),
+        spool,
         s3: S3Addresses::new(&config.s3, addresses.s3.map(|address| address.port())),
     };
     let services = Services {
@@ -309,6 +315,8 @@ async fn start_components(
         file_view: view,
         intake,
         urls,
+        publishing,
+        pending_reads: Default::default(),
         block_matcher,
         importer,
         s3,

@@ -10,6 +10,8 @@ pub mod model;
 pub mod names;
 pub(crate) mod quota;
 pub mod selected;
+pub(crate) mod served;
+mod stored_content;
 pub(crate) mod tags;
 
 use std::collections::BTreeMap;
@@ -249,7 +251,11 @@ impl Store {
 }
 
 /// Increments a file's revision and updates its modification time.
-async fn bump_revision(tx: &mut Tx, file: &FileId, now_ms: u64) -> Result<(), StoreError> {
+pub(crate) async fn bump_revision(
+    tx: &mut Tx,
+    file: &FileId,
+    now_ms: u64,
+) -> Result<(), StoreError> {
     sqlx::query("UPDATE files SET revision = revision + 1, changed_at_ms = $1 WHERE id = $2")
         .bind(sql(now_ms))
         .bind(file.as_str())

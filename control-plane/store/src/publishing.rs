@@ -5,6 +5,7 @@
 
 pub mod aliases;
 pub mod attempts;
+pub mod batch_hints;
 pub mod blob_key;
 pub mod budget;
 pub(crate) mod certify;
@@ -70,7 +71,7 @@ pub(crate) async fn enqueue_received_blob(
     let has_content_id = batches == 0 && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     let spool: String = sqlx::query_scalar(
-        "UPDATE blobs SET length = $2, digest = $3, cid = $12, retained = '', \
+        "UPDATE blobs SET length = $2, digest = $3, cid = $12, chunk_hashes = $13, retained = '', \
            epochs = CASE WHEN ABS(epochs) < $6 THEN $6 ELSE ABS(epochs) END \
              * CASE WHEN epochs > 0 AND $6 > 0 THEN 1 ELSE -1 END, \
            spool = CASE WHEN spool = '' THEN $5 ELSE spool END, \
@@ -98,6 +99,7 @@ pub(crate) async fn enqueue_received_blob(
     .bind(state_code(VersionState::Failed))
     .bind(&new.media_type)
     .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())
+    .bind(&blob.chunk_hashes[..])
     .fetch_one(&mut **tx)
     .await?;
     Ok(spool == blob.spool)

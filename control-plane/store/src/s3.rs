@@ -1,17 +1,21 @@
 //! Vaults and files as S3 buckets and objects.
 
+pub mod access;
 mod buckets;
 mod conditions;
 mod copy;
 mod delete;
-mod details;
+pub(crate) mod details;
+mod expire;
 mod find;
+pub mod lifecycle;
 mod list;
 pub(crate) mod markers;
 pub mod model;
 pub mod multipart;
 mod prune;
 pub(crate) mod put;
+mod tagging;
 #[cfg(test)]
 mod tests;
 mod versions;

@@ -129,8 +129,11 @@ pub(crate) async fn add_file(store: &Store, vault: &VaultId, name: &str, byte: u
             cid: None,
             spool: format!("spool-{name}-{byte}"),
             epochs: 0,
+            chunk_hashes: Vec::new(),
         },
         author: author("test"),
+        headers: Default::default(),
+        remaining_files: None,
     };
     store.add_version(&new).await.unwrap().unwrap().file.id
 }

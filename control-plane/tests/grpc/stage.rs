@@ -222,6 +222,7 @@ pub(crate) fn register(name: &str, applied: Option<Position>) -> Register {
         preloads: true,
         keys: false,
         cordons: false,
+        pending_files: true,
     }
 }
 

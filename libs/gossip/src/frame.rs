@@ -304,7 +304,9 @@ fn split_names(names: Vec<Name>) -> Vec<Vec<Name>> {
     let (mut groups, mut free) = (Vec::<Vec<Name>>::new(), 0);
     for name in names {
         let bytes = match name.leads_to {
-            Some(NameTarget::Route(_)) => name.to_wire().encoded_len().max(BYTES_PER_NAME),
+            Some(NameTarget::Route(_) | NameTarget::Detailed(..)) => {
+                name.to_wire().encoded_len().max(BYTES_PER_NAME)
+            }
             _ => BYTES_PER_NAME,
         };
         match groups.last_mut() {

@@ -14,6 +14,7 @@ pub mod audit;
 mod disk_cache;
 pub mod doctor;
 pub mod domains;
+pub mod estimates;
 pub mod files;
 pub mod fleet;
 pub mod imports;

@@ -224,11 +224,7 @@ impl NewDeploy {
     /// If a digest is not 64 hexadecimal digits.
     pub fn into_request(self, site: String) -> Result<admin::CreateDeployRequest, InvalidField> {
         let convert = |(index, file): (usize, DeployFile)| {
-            let digest = HEXLOWER_PERMISSIVE.decode(file.digest.as_bytes()).ok();
-            let digest = digest.filter(|digest| digest.len() == DIGEST_BYTES).ok_or_else(|| {
-                let problem = "must be a BLAKE3 hash of 64 hexadecimal digits";
-                InvalidField::new(format!("files[{index}].digest"), problem)
-            })?;
+            let digest = parse_file_digest(index, &file.digest)?;
             Ok(admin::DeployFile { path: file.path, digest: digest.into(), size: file.size })
         };
         Ok(admin::CreateDeployRequest {
@@ -240,6 +236,15 @@ impl NewDeploy {
             preview: self.preview,
         })
     }
+}
+
+/// Parses the digest of the file at `index` in a request.
+pub(crate) fn parse_file_digest(index: usize, text: &str) -> Result<Vec<u8>, InvalidField> {
+    let digest = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok();
+    digest.filter(|digest| digest.len() == DIGEST_BYTES).ok_or_else(|| {
+        let problem = "must be a BLAKE3 hash of 64 hexadecimal digits";
+        InvalidField::new(format!("files[{index}].digest"), problem)
+    })
 }
 
 impl From<admin::CreateDeployResponse> for CreatedDeploy {

@@ -58,6 +58,7 @@ pub use storage_node::{BlobStatus, StorageNode, StorageNodeError, shard_of};
 pub use wcdn_encoding::Proving;
 pub use wcdn_encoding::{
     BlobTooLarge, ColumnMismatch, Encoding, Engine, Hashing, InvalidMetadata, InvalidShards, Place,
-    Rope, RowMismatch, RowVerification, SliverHashes, Turn, blob_id, recovery, symbols,
+    Rope, RowMismatch, RowVerification, SliverHashes, Turn, blob_id, empty_blob_id, recovery,
+    symbols,
 };
 pub use wcdn_types::{BlobId, ObjectId, QuiltPatchId};

@@ -12,6 +12,7 @@ mod coalesce;
 mod completion;
 mod cross_check;
 mod demand;
+mod empty;
 pub mod error;
 pub(crate) mod failover;
 mod from_disk;

@@ -23,7 +23,7 @@ use crate::{
 type HostingClient = HostingServiceClient<Transport>;
 
 /// Time to wait for a session if none is open. A node that has just started has one by then.
-const SESSION_TIMEOUT: Duration = Duration::from_millis(500);
+pub(super) const SESSION_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Timeout for a response, and for each page of a manifest.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -16,7 +16,7 @@ use crate::{
     content::etag::etag,
     edge::{Edge, fetch_rule_file},
     entry::{Key, Part, Record},
-    quilt,
+    pending, quilt,
     self_test::SelfTest,
 };
 
@@ -96,6 +96,14 @@ impl Inspector {
         if let Lookup::Hit(entry) = self.cache.lookup(&key) {
             let holding = Holding { pinned: self.cache.pinned().get(&key).is_some(), ..holding };
             return of_record(holding, "memory", entry.record());
+        }
+        if let Lookup::Hit(entry) = self.cache.lookup(&pending::key(blob, Some(0))) {
+            let Record { length, total, .. } = *entry.record();
+            return Holding {
+                length: total,
+                partial: length < total,
+                ..of_record(holding, "memory", entry.record())
+            };
         }
         if let Some(holding) = self.on_disk(content, &holding).await {
             return holding;

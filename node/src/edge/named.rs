@@ -6,7 +6,9 @@
 //! - `site`: vaults that are websites
 //! - `hosted`: sites on their own host names
 //! - `walrus`: Walrus Sites
+//! - `pending`: files that are not on Walrus yet
 //! - `prefetch`: fetches a site's assets together with its page
+//! - `stored_headers`: headers that were uploaded with a file
 //! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `headers`: headers that a named response adds to the content's own
 //!
@@ -20,8 +22,10 @@ mod hit;
 mod hosted;
 mod overrides;
 mod path;
+mod pending;
 mod prefetch;
 mod site;
+mod stored_headers;
 mod walrus;
 
 use std::{ops::ControlFlow, sync::Arc};
@@ -32,15 +36,20 @@ use http::{
     uri::PathAndQuery,
 };
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_types::pb::edge::v1::FindNamesRequest;
+use wcdn_types::{ContentId, pb::edge::v1::FindNamesRequest};
 
 pub(super) use self::{
     access::AccessDenied,
     headers::{NamedHeaders, ResolvedFile},
+    pending::stream_chunks,
 };
 use self::{
-    access::ResponseAudience, headers::HeaderOverrides, hit::respond_from_memory,
-    path::NamedUrlPath, site::RuleFileIds, walrus::ResolvedWalrusFile,
+    access::ResponseAudience,
+    headers::HeaderOverrides,
+    hit::{respond_from_memory, respond_with},
+    path::NamedUrlPath,
+    site::{RuleFileIds, RuleFiles},
+    walrus::ResolvedWalrusFile,
 };
 pub(crate) use self::{
     site::{SiteRulesCache, fetch_rule_file},
@@ -52,7 +61,7 @@ use super::{
     body::Body,
     error::ServeError,
     lookup,
-    respond::{Found, Reply, respond},
+    respond::{Found, Reply},
     serve::Asked,
 };
 use crate::{
@@ -65,7 +74,7 @@ enum ResolutionStep {
     /// Query a control plane first.
     Lookup(FindNamesRequest),
     /// Load the website's rules first.
-    LoadRules(RuleFileIds),
+    LoadRules(RuleFiles, OwnerKey),
     /// Load the manifest with this ID first.
     LoadManifest(String, OwnerKey),
     /// Serve a file.
@@ -98,16 +107,17 @@ struct AuthorizedRequest<'a> {
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
 const MAX_RESOLUTION_STEPS: usize = 16;
 
+/// Number of fetches after which a request gets the version that it fetched last, although an upload has replaced it since. A name
+/// that is overwritten all the time could otherwise never be served.
+const MAX_FETCHES_OF_REPLACED_FILE: usize = 2;
+
 /// Responds from cached state, or returns `None` if the request needs I/O.
 pub(super) fn try_respond_from_cache(
     edge: &Edge,
     request: &Asked,
 ) -> Option<Result<Reply, ServeError>> {
     match NamedUrlRequest::new(edge, request).and_then(|named_request| named_request.next_step()) {
-        Ok(ResolutionStep::Serve(resolved)) => {
-            let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
-            Some(respond_from_memory(edge, request, resolved)?.map(|reply| reply.by_name_of(file)))
-        }
+        Ok(ResolutionStep::Serve(resolved)) => respond_from_memory(edge, request, resolved).ok(),
         Ok(ResolutionStep::ServeWalrusFile(resolved)) => {
             resolved.respond_from_memory(edge, request).ok()
         }
@@ -116,7 +126,7 @@ pub(super) fn try_respond_from_cache(
         }
         Ok(
             ResolutionStep::Lookup(_)
-            | ResolutionStep::LoadRules(_)
+            | ResolutionStep::LoadRules(..)
             | ResolutionStep::LoadManifest(..),
         ) => None,
         Err(error) => Some(Err(error)),
@@ -125,8 +135,9 @@ pub(super) fn try_respond_from_cache(
 
 /// Responds after performing any lookups and fetches that the request needs.
 pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
-    let (mut named_request, mut fetched) = (NamedUrlRequest::new(edge, request)?, None::<Found>);
-    let mut checked = None;
+    let (mut named_request, mut fetched) =
+        (NamedUrlRequest::new(edge, request)?, None::<(Found, ResolvedFile)>);
+    let (mut checked, mut fetches) = (None, 0);
     let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
     for _ in 0..MAX_RESOLUTION_STEPS {
         let step = named_request.next_step()?;
@@ -143,14 +154,19 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                     // An event or another lookup may have supplied the entry in the meantime.
                     Err(error) => match named_request.next_step()? {
                         ResolutionStep::Lookup(query) if query == names_query => return Err(error),
+                        ResolutionStep::Redirect { to, status, cache_control } => {
+                            return Ok(redirect_response(to, status, cache_control).into());
+                        }
                         _ => {}
                     },
                 }
             }
-            ResolutionStep::LoadRules(files) => {
-                let rules = site::load_rules(edge, request, files).await;
-                named_request.rules =
-                    Some((files, rules.map_err(ServeError::without_origin_details)?));
+            ResolutionStep::LoadRules(files, owner) => {
+                let rules = Box::pin(site::load_rules(edge, request, &files, owner)).await;
+                named_request.rules = Some((
+                    site::content_ids(&files),
+                    rules.map_err(ServeError::without_origin_details)?,
+                ));
             }
             ResolutionStep::LoadManifest(id, owner) => {
                 let loaded = edge
@@ -185,19 +201,31 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                 }
             },
             ResolutionStep::Serve(resolved) => match fetched.take() {
-                Some(found) if found.content == resolved.file.content => {
-                    let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
-                    let reply = respond(edge, request, found.led_by(edge, resolved));
-                    return reply.map(|reply| reply.by_name_of(file));
+                Some((found, _)) if found.content == resolved.file.content => {
+                    return respond_with(edge, request, found, resolved);
+                }
+                Some((found, earlier))
+                    if fetches >= MAX_FETCHES_OF_REPLACED_FILE
+                        && resolved.file.pending.is_some()
+                        && resolved.file.supersedes(&earlier.file) =>
+                {
+                    return respond_with(
+                        edge,
+                        request,
+                        found,
+                        ResolvedFile { audience: resolved.audience, ..earlier },
+                    );
                 }
                 _ => {
-                    let found = lookup::content(edge, request, resolved.file.content).await;
-                    fetched = Some(match resolved.audience {
-                        ResponseAudience::Public => found?,
-                        ResponseAudience::PrivateUntil(_) => {
-                            found.map_err(ServeError::without_origin_details)?
-                        }
-                    });
+                    let resolved = match respond_from_memory(edge, request, resolved) {
+                        Ok(reply) => return reply,
+                        Err(resolved) => resolved,
+                    };
+                    fetched = named_request.fetch(&resolved).await?.map(|found| (found, resolved));
+                    fetches += 1;
+                    if fetched.is_none() && fetches > MAX_FETCHES_OF_REPLACED_FILE {
+                        return Err(ServeError::pending_unavailable());
+                    }
                 }
             },
         }
@@ -278,6 +306,25 @@ impl<'a> NamedUrlRequest<'a> {
         }
     }
 
+    /// Fetches a file's body. Returns `None` if the version is gone, and the request must be routed again.
+    async fn fetch(&self, resolved: &ResolvedFile) -> Result<Option<Found>, ServeError> {
+        let Self { edge, request, .. } = *self;
+        if resolved.file.pending.is_none() {
+            let found = lookup::content(edge, request, resolved.file.content).await.map(Some);
+            return match resolved.audience {
+                ResponseAudience::Public => found,
+                ResponseAudience::PrivateUntil(_) => {
+                    found.map_err(ServeError::without_origin_details)
+                }
+            };
+        }
+        let found = Box::pin(pending::fetch(edge, request, resolved)).await?;
+        if found.is_none() {
+            resolved.file.mark_gone();
+        }
+        Ok(found)
+    }
+
     fn query_string(&self) -> Option<&'a str> {
         path_and_query(self.request).query()
     }
@@ -329,7 +376,7 @@ impl AuthorizedRequest<'_> {
             return Err(ServeError::nameless());
         }
         match self.named_request.view.find_file(&self.vault, name) {
-            NameResolution::Found(file) => self.serve(file, StatusCode::OK, None),
+            NameResolution::Found(file) => self.serve(file, StatusCode::OK, None, false),
             NameResolution::NotFound => Err(ServeError::nameless()),
             NameResolution::Unknown => Ok(self.lookup_paths(vec![name.to_owned()])),
         }
@@ -352,6 +399,7 @@ impl AuthorizedRequest<'_> {
         file: Arc<FileVersion>,
         status: StatusCode,
         overrides: Option<Box<HeaderOverrides>>,
+        is_fallback: bool,
     ) -> Result<ResolutionStep, ServeError> {
         let Self { named_request, vault, audience } = self;
         // On a site's host name, the query belongs to the site's own pages.
@@ -374,6 +422,10 @@ impl AuthorizedRequest<'_> {
         let log = &named_request.edge.log;
         named_request.edge.own_content.may_follow(log, &file.content.blob())?;
         may_ask(log, &file.content)?;
+        if let Some(alias) = file.alias() {
+            may_ask(log, &ContentId::Blob(alias))?;
+        }
+        let overrides = stored_headers::merge(overrides, &file, is_fallback);
         let overrides = overrides::with_content_disposition(
             overrides,
             named_request.path.name(),
@@ -381,14 +433,12 @@ impl AuthorizedRequest<'_> {
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
-        Ok(ResolutionStep::Serve(ResolvedFile {
-            vault,
-            file,
-            status,
-            audience,
-            is_signed_url,
-            overrides,
-        }))
+        let mut resolved =
+            ResolvedFile { vault, file, status, audience, is_signed_url, overrides, etag_id: None };
+        if named_request.request.has_conditions {
+            resolved.accept_pending_etag(&named_request.edge.names, &named_request.request.headers);
+        }
+        Ok(ResolutionStep::Serve(resolved))
     }
 
     /// Redirects to another path in the vault, or to another site. A path in the vault keeps the URL prefix, including

@@ -16,7 +16,7 @@ use super::{
     encoding,
     error::{Code, ServeError},
     multipart,
-    named::{NamedHeaders, ResolvedFile},
+    named::{NamedHeaders, ResolvedFile, stream_chunks},
     range::{self, Resolved},
     read_ahead::ReadAhead,
     response::{About, CacheResult, Facts},
@@ -38,6 +38,7 @@ use crate::{
     entry::Entry,
     event_log::guard::BlocklistGuard,
     names::{FileVersion, VaultSettings},
+    pending::PendingReader,
     quilt::{LargeFile, StoredFile},
 };
 
@@ -70,9 +71,16 @@ impl Reply {
         Ok(Self { guard: Some(guard), ..response.into() })
     }
 
-    /// The same for whom the name of this file led to it.
-    pub(super) fn by_name_of(self, file: (Arc<VaultSettings>, Arc<FileVersion>)) -> Self {
-        Self { file: Some(file), ..self }
+    /// Counts the response for the file that the URL names, and applies blocks of the file's other ID.
+    pub(super) fn by_name_of(
+        mut self,
+        edge: &Edge,
+        file: (Arc<VaultSettings>, Arc<FileVersion>),
+    ) -> Result<Self, ServeError> {
+        if let Some((guard, alias)) = self.guard.zip(file.1.alias()) {
+            self.guard = Some(guard.with_alias(&edge.log, alias)?);
+        }
+        Ok(Self { file: Some(file), ..self })
     }
 }
 
@@ -122,6 +130,8 @@ pub(super) enum Held {
     File(Box<LargeFile>),
     /// A quilt file on disk, and the account to charge if a read fails.
     StoredFile(Box<StoredFile>, Account),
+    /// In the chunks of an upload.
+    Pending(Box<PendingReader>),
     /// In a stream of exactly the requested range. The mutex only makes it `Sync`.
     Range(Mutex<PayloadSource>),
     /// A part of other content, which is `total` bytes long. The part starts at `offset`.
@@ -323,6 +333,7 @@ pub(super) fn payload(edge: &Edge, held: Held, total: u64, range: Range<u64>) ->
         }
         Held::File(file) => file.stream_range(range),
         Held::StoredFile(file, account) => file.stream_range(range, account, edge.patience),
+        Held::Pending(reader) => stream_chunks(reader, range),
         Held::Range(content) => content.into_inner(),
         Held::Part { content, offset, total } => {
             payload(edge, *content, total, offset + range.start..offset + range.end)

@@ -69,8 +69,8 @@ pub struct Facts {
     pub result: CacheResult,
     /// Where the bytes came from.
     pub source: Source,
-    /// Whether the bytes came from the disk tier.
-    pub(super) is_from_disk: bool,
+    /// The exact source, if `source` cannot express it.
+    pub(super) exact_source: Option<ServedFrom>,
     /// Whether the name in the URL leads to these bytes for ever.
     pub name_is_immutable: bool,
     /// What is said in the place of what the bytes say, if they were asked for by a name in a vault.
@@ -173,13 +173,14 @@ impl Facts {
     /// What is said of bytes that an id names.
     pub(super) fn of_id(about: About, result: CacheResult, source: impl Into<ServedFrom>) -> Self {
         let source = source.into();
-        let (source, is_from_disk) = (source.source(), source == ServedFrom::Disk);
-        Self { about, result, source, is_from_disk, name_is_immutable: true, terms: None }
+        let (source, exact_source) =
+            (source.source(), Some(source).filter(|it| *it != it.source().into()));
+        Self { about, result, source, exact_source, name_is_immutable: true, terms: None }
     }
 
     /// Returns the source that the response shows.
     pub(super) fn served_from(&self) -> ServedFrom {
-        if self.is_from_disk { ServedFrom::Disk } else { self.source.into() }
+        self.exact_source.unwrap_or(self.source.into())
     }
 
     /// The validator that a viewer sees, quoted; `None` for bytes that have none.

@@ -112,7 +112,7 @@ impl ResponseHeaders {
                 about: About::Entry(entry),
                 result: CacheResult::Hit(level),
                 source: Source::Memory,
-                is_from_disk: false,
+                exact_source: None,
                 name_is_immutable: true,
                 terms,
             } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => (

@@ -3,13 +3,13 @@
 use std::{collections::HashMap, sync::Arc};
 
 use wcdn_site::Rules;
-use wcdn_types::{ContentId, NamedFile, pb::edge::v1::GetManifestResponse};
+use wcdn_types::{NamedFile, pb::edge::v1::GetManifestResponse};
 
 use super::{WalrusManifest, asset_quilts::AssetQuilts};
 use crate::names::FileVersion;
 
-/// Estimated bytes per file in addition to its path: the map entry, the version, its strings and its traffic counters.
-const FILE_OVERHEAD_BYTES: usize = 420;
+/// Estimated bytes per file in addition to its path and its version.
+const FILE_OVERHEAD_BYTES: usize = 32;
 
 /// Estimated bytes for a manifest without files, including its cache entry.
 const MANIFEST_OVERHEAD_BYTES: usize = 512;
@@ -32,13 +32,11 @@ impl Manifest {
         let rules = Rules::parse(&wire.redirects, &wire.headers);
         let mut files = HashMap::with_capacity_and_hasher(wire.files.len(), Default::default());
         for entry in &wire.files {
-            let file = entry.file.as_ref()?;
-            let file = Arc::new(FileVersion::from(&NamedFile {
-                content: ContentId::try_from(&file.content[..]).ok()?,
-                file: file.file.as_str().into(),
-                version: file.version,
-                media_type: file.media_type.as_str().into(),
-            }));
+            let file = NamedFile::from_wire(entry.file.as_ref()?).ok()?;
+            let file = Arc::new(match &entry.details {
+                Some(details) => FileVersion::with_details(Some(&file), details)?,
+                None => FileVersion::from(&file),
+            });
             if let Some(folder) = entry.path.strip_suffix("index.html")
                 && (folder.is_empty() || folder.ends_with('/'))
             {
@@ -46,7 +44,8 @@ impl Manifest {
             }
             files.insert(entry.path.as_str().into(), file);
         }
-        let file_bytes: usize = files.keys().map(|path| path.len() + FILE_OVERHEAD_BYTES).sum();
+        let file_bytes: usize =
+            files.iter().map(|(path, file)| path.len() + file.size() + FILE_OVERHEAD_BYTES).sum();
         let walrus_site = match &wire.walrus_site {
             Some(site) => Some(WalrusManifest::parse(site)?),
             None => None,

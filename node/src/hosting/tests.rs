@@ -31,6 +31,7 @@ fn wire_manifest(paths: &[&str], redirects: &str) -> GetManifestResponse {
             file: path.to_string(),
             ..NamedFile::default()
         }),
+        details: None,
     };
     GetManifestResponse {
         redirects: redirects.to_owned().into(),

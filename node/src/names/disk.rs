@@ -22,7 +22,7 @@ use std::{
 
 use prost::Message;
 use wcdn_types::{
-    Change, Name, NameTarget, Position,
+    Change, Name, Position,
     pb::{edge::v1::NamedVault, event::v1 as event},
 };
 
@@ -132,11 +132,11 @@ impl NameCache {
             if !name.is_empty() {
                 let vault = VaultSettings::new(NamedVault::decode(message).ok()?)?;
                 self.insert_vault(name, vault.into(), at, source);
-            } else if let Name { key, leads_to: Some(NameTarget::File(file)) } =
+            } else if let Name { key, leads_to: Some(target) } =
                 Name::from_wire(&event::Name::decode(message).ok()?).ok()?
             {
-                let leads_to = Some(Arc::new(FileVersion::from(&file)));
-                self.files.insert_if_current(key, NameEntry { at, leads_to });
+                let leads_to = FileVersion::from_target(&target).map(Arc::new);
+                self.insert_file(key, NameEntry { at, leads_to });
             }
         }
         Some(())

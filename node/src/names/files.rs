@@ -9,27 +9,9 @@ use std::sync::Arc;
 
 use moka::sync::Cache;
 use parking_lot::Mutex;
-use wcdn_types::{ContentId, Name, NameKey, NameTarget, NamedFile, Position};
+use wcdn_types::{NameKey, Position};
 
-use crate::{
-    content::media_type::MediaType,
-    traffic::{EntryTrafficCounters, NamedFileCounterKey},
-};
-
-/// The file version that a name resolves to.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct FileVersion {
-    /// The content's ID on Walrus.
-    pub(crate) content: ContentId,
-    /// The file's ID, used to look up its versions.
-    pub(crate) id: Box<str>,
-    /// The version number.
-    pub(crate) version: u32,
-    /// The declared media type; `None` if it is detected from the bytes.
-    pub(crate) media: Option<MediaType>,
-    /// Traffic counters for requests by this name.
-    pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
-}
+use super::FileVersion;
 
 /// The target of a name at a log position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,52 +41,12 @@ const NEGATIVE_CACHE_MEMORY_DIVISOR: u64 = 16;
 /// The cache's own overhead per entry in bytes, estimated from its record sizes.
 const ENTRY_OVERHEAD_BYTES: usize = 300;
 
-/// Overhead of a reference-counted allocation in bytes.
-const ARC_OVERHEAD: usize = 32;
-
-/// Bytes of a file's traffic counters, including its IDs.
-const TRAFFIC_COUNTERS_BYTES: usize = 176;
-
-impl FileVersion {
-    /// Converts the file to its protobuf form.
-    pub(super) fn to_wire(&self, key: NameKey) -> wcdn_types::pb::event::v1::Name {
-        let file = NamedFile {
-            content: self.content,
-            file: self.id.clone(),
-            version: self.version,
-            media_type: self.media.as_ref().map_or("", MediaType::as_str).into(),
-        };
-        Name { key, leads_to: Some(NameTarget::File(file)) }.to_wire()
-    }
-
-    fn weight(&self) -> u32 {
-        let media = self.media.as_ref().map_or(0, |media| ARC_OVERHEAD + media.as_bytes().len());
-        let bytes = ENTRY_OVERHEAD_BYTES
-            + ARC_OVERHEAD
-            + size_of::<Self>()
-            + self.id.len()
-            + media
-            + TRAFFIC_COUNTERS_BYTES;
-        u32::try_from(bytes).unwrap_or(u32::MAX)
-    }
-}
-
-impl From<&NamedFile> for FileVersion {
-    fn from(file: &NamedFile) -> Self {
-        Self {
-            content: file.content,
-            id: file.file.clone(),
-            version: file.version,
-            media: MediaType::declared(&file.media_type),
-            tally: EntryTrafficCounters::default(),
-        }
-    }
-}
-
 impl FileNameCache {
     /// Creates an empty cache limited to `memory` bytes.
     pub(super) fn new(memory: u64) -> Self {
-        let weight = |_: &NameKey, (_, file): &(Position, Arc<FileVersion>)| file.weight();
+        let weight = |_: &NameKey, (_, file): &(Position, Arc<FileVersion>)| {
+            u32::try_from(ENTRY_OVERHEAD_BYTES + file.size()).unwrap_or(u32::MAX)
+        };
         let negative_weight = u32::try_from(ENTRY_OVERHEAD_BYTES).unwrap_or(u32::MAX);
         Self {
             positive: Cache::builder()
@@ -181,6 +123,15 @@ impl FileNameCache {
     fn replace_entry(&self, key: NameKey, entry: NameEntry) {
         match entry.leads_to {
             Some(file) => {
+                // A lookup can return a revision whose event has yet to follow that of an earlier revision.
+                let file = match self.positive.get(&key) {
+                    Some((at, cached))
+                        if at.epoch == entry.at.epoch && cached.supersedes(&file) =>
+                    {
+                        cached
+                    }
+                    _ => file,
+                };
                 self.positive.insert(key, (entry.at, file));
                 self.negative.invalidate(&key);
             }

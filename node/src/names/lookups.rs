@@ -232,9 +232,16 @@ impl NameCache {
     {
         loop {
             let response = LookupResponse::new(request.clone(), find(request.clone()).await?)?;
-            if self.is_response_current(&response) {
+            // A name that is overwritten all the time overtakes every lookup, but its events keep it cached.
+            let is_cached = |key: &_| self.files.find(key).is_some_and(|it| it.at > response.at);
+            if self.is_response_current_except(&response, is_cached) {
                 return Some(response);
             }
+            // Those events may refer to the headers in this response.
+            response
+                .entries()
+                .filter(|(_, entry)| entry.leads_to.is_some())
+                .for_each(|(key, entry)| self.insert_file(key, entry));
             sleep(RETRY_DELAY).await;
         }
     }

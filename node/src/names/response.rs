@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use wcdn_types::{
-    Name, NameKey, NameTarget, Position,
+    Name, NameKey, Position,
     pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads, WalrusSiteProblem},
     walrus_site::subdomain_of_lookup_name,
 };
@@ -37,10 +37,7 @@ impl LookupResponse {
         };
         let name = |name: &_| {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
-            let file = leads_to.and_then(|leads_to| match leads_to {
-                NameTarget::File(file) => Some(Arc::new(FileVersion::from(&file))),
-                NameTarget::ChangedVault | NameTarget::Route(_) => None,
-            });
+            let file = leads_to.as_ref().and_then(FileVersion::from_target).map(Arc::new);
             Some((key, file))
         };
         let names = response.names.iter().map(name).collect::<Option<_>>()?;

@@ -105,6 +105,9 @@ impl<'n> NameCacheView<'n> {
         let cached = self.names.files.find(key).filter(|entry| self.names.is_fresh(entry.at));
         match cached.or_else(|| self.current_responses().find_map(|response| response.entry(key))) {
             None => NameResolution::Unknown,
+            Some(NameEntry { leads_to: Some(file), .. }) if file.is_gone() => {
+                NameResolution::Unknown
+            }
             Some(NameEntry { leads_to, .. }) => {
                 leads_to.map_or(NameResolution::NotFound, NameResolution::Found)
             }

@@ -31,6 +31,7 @@ use crate::{
         inspect::Inspector,
         join_status::JoinStatus,
         origins::PoolSelection,
+        pending,
         report::Sources,
         session::Context,
         traffic::{self, TrafficMeters, TrafficRecorder},
@@ -149,6 +150,9 @@ pub(super) fn start(
     let open_sessions = OpenSessions::default();
     tell_names(Arc::clone(&edge.names), open_sessions.clone(), peers.clone(), tasks, shutdown);
     hosting::start(edge, open_sessions.clone(), peers, tasks, shutdown);
+    let sessions = open_sessions.clone();
+    edge.pending
+        .connect(Box::new(move |request| Box::pin(pending::read(sessions.clone(), request))));
     tell_copies(edge.ipfs.clone(), open_sessions.clone(), tasks, shutdown);
     let catchup = ControlCatchup::new(open_sessions.clone(), Arc::clone(&sink), Arc::clone(&log));
     let catchup = Arc::new(catchup);
@@ -353,6 +357,7 @@ fn register(config: &Config, address: SocketAddr, incarnation: u64) -> Register 
         preloads: true,
         keys: true,
         cordons: true,
+        pending_files: true,
     }
 }
 

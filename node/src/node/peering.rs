@@ -133,7 +133,11 @@ impl Peering {
         };
         let server = Server::new(config, &edge.cache, &edge.fills, &metrics, tls, voucher);
         let (names, hosting) = (Arc::clone(&edge.names), Arc::clone(&edge.hosting));
-        let server = Arc::new(server.with_metadata(SharedMetadata { names, hosting }));
+        let server = Arc::new(server.with_metadata(SharedMetadata {
+            names,
+            hosting,
+            pending: Arc::clone(&edge.pending),
+        }));
         let tasks = (connections.clone(), edge.viewers.streams.clone());
         accepting.spawn(serve(server, listener, tasks, refuse.clone(), edge.cut.clone()));
     }

@@ -1,11 +1,12 @@
-//! Requests to peers for names, routes and manifests, while no control plane responds.
+//! Requests to peers for pending files, and for names, routes and manifests while no control plane responds.
 //!
 //! A request is a GET whose path ends with the control plane's request message in base64url. The response is 200 with the
-//! response message, or 404. Older edges return 400.
+//! response message or the chunk, or 404. Older edges return 400.
 
 use std::{future::ready, sync::Arc, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use bytes::Bytes;
 use futures_util::{
     StreamExt as _,
     stream::{self, BoxStream},
@@ -15,16 +16,20 @@ use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout};
 use wcdn_types::pb::edge::v1::{
     FindNamesRequest, FindNamesResponse, GetManifestRequest, GetManifestResponse,
+    ReadPendingRequest,
 };
 
 use super::{Peers, client::Peer};
+use crate::entry::Key;
 
 const NAMES_PREFIX: &str = "/v1/names/";
 const MANIFESTS_PREFIX: &str = "/v1/manifests/";
+const PENDING_PREFIX: &str = "/v1/pending/";
 
 /// Maximum number of peers for one query.
 const MAX_PEERS: usize = 8;
 
+const MAX_CHUNK_BYTES: usize = 1 << 20;
 const MAX_NAMES_BYTES: usize = 64 << 10;
 const MAX_MANIFEST_BYTES: usize = 256 << 20;
 
@@ -36,6 +41,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) enum MetadataQuery {
     Names(FindNamesRequest),
     Manifest(GetManifestRequest),
+    Pending(ReadPendingRequest),
 }
 
 impl MetadataQuery {
@@ -45,8 +51,14 @@ impl MetadataQuery {
             M::decode(&URL_SAFE_NO_PAD.decode(path.strip_prefix(prefix)?).ok()?[..]).ok()
         }
         let names = decode(path, NAMES_PREFIX).map(Self::Names);
-        names.or_else(|| decode(path, MANIFESTS_PREFIX).map(Self::Manifest))
+        names
+            .or_else(|| decode(path, MANIFESTS_PREFIX).map(Self::Manifest))
+            .or_else(|| decode(path, PENDING_PREFIX).map(Self::Pending))
     }
+}
+
+fn encode_path(prefix: &str, request: &impl Message) -> String {
+    format!("{prefix}{}", URL_SAFE_NO_PAD.encode(request.encode_to_vec()))
 }
 
 impl Peers {
@@ -66,6 +78,18 @@ impl Peers {
         self.query(MANIFESTS_PREFIX, request, MAX_MANIFEST_BYTES, 1).next().await
     }
 
+    /// Requests a chunk of a pending file from the peer that owns `key`.
+    pub(crate) async fn read_pending(
+        &self,
+        key: &Key,
+        request: &ReadPendingRequest,
+    ) -> Option<Bytes> {
+        let owner = self.route(key).into_iter().next()?;
+        let response =
+            Arc::clone(&owner).get(encode_path(PENDING_PREFIX, request), MAX_CHUNK_BYTES);
+        timeout(RESPONSE_TIMEOUT, response).await.inspect_err(|_| owner.suspected()).ok()?
+    }
+
     fn query<M: Message + Default + 'static>(
         &self,
         prefix: &str,
@@ -73,7 +97,7 @@ impl Peers {
         max_bytes: usize,
         concurrency: usize,
     ) -> BoxStream<'static, M> {
-        let path = format!("{prefix}{}", URL_SAFE_NO_PAD.encode(request.encode_to_vec()));
+        let path = encode_path(prefix, request);
         let mut peers: Vec<Arc<Peer>> = self.shared.known.load().values().cloned().collect();
         peers.shuffle(&mut rand::rng());
         peers.sort_by_cached_key(|peer| !peer.is_well(Instant::now()));

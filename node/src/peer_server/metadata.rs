@@ -1,4 +1,4 @@
-//! Responses to peers' requests for names, routes and manifests. They use only local state.
+//! Responses to peers' requests for names, routes, manifests and pending files. They never query another peer.
 
 use std::sync::Arc;
 
@@ -6,27 +6,31 @@ use http::{Response, StatusCode};
 use prost::Message as _;
 
 use super::body::Body;
-use crate::{hosting::Hosting, names::NameCache, peer::metadata::MetadataQuery};
+use crate::{
+    hosting::Hosting, names::NameCache, peer::metadata::MetadataQuery, pending::PendingFiles,
+};
 
 /// The state that is shared with peers.
 #[derive(Debug)]
 pub(crate) struct SharedMetadata {
     pub(crate) names: Arc<NameCache>,
     pub(crate) hosting: Arc<Hosting>,
+    pub(crate) pending: Arc<PendingFiles>,
 }
 
 impl SharedMetadata {
     pub(super) async fn respond(&self, query: MetadataQuery) -> Response<Body> {
         let found = match query {
             MetadataQuery::Names(request) => {
-                self.names.respond_to_peer(&request).map(|it| it.encode_to_vec())
+                self.names.respond_to_peer(&request).map(|it| it.encode_to_vec().into())
             }
             MetadataQuery::Manifest(request) => {
-                self.hosting.stored_manifest(&request.manifest).await
+                self.hosting.stored_manifest(&request.manifest).await.map(Into::into)
             }
+            MetadataQuery::Pending(request) => self.pending.read_for_peer(request).await,
         };
         let status = if found.is_some() { StatusCode::OK } else { StatusCode::NOT_FOUND };
-        let mut response = Response::new(Body::from_bytes(found.unwrap_or_default().into()));
+        let mut response = Response::new(Body::from_bytes(found.unwrap_or_default()));
         *response.status_mut() = status;
         response
     }

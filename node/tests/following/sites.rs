@@ -109,7 +109,8 @@ impl Scene {
                 media_type: "text/html".into(),
                 ..NamedFile::default()
             };
-            let files = vec![ManifestFile { path: path.to_string(), file: Some(file) }];
+            let files =
+                vec![ManifestFile { path: path.to_string(), file: Some(file), details: None }];
             GetManifestResponse { files, ..GetManifestResponse::default() }
         };
         let mut pages: Vec<_> = paths.iter().map(page).collect();

@@ -35,6 +35,8 @@ pub enum NameTarget {
     ChangedVault,
     /// A changed host name of a site. Older edges read it as [`Self::ChangedVault`].
     Route(ChangedRoute),
+    /// The last certified version of a file, if any, with more information. Older edges read only that version.
+    Detailed(Option<NamedFile>, Box<event::FileDetails>),
 }
 
 /// A change to the route of a site's host name.
@@ -144,26 +146,53 @@ pub fn composed(path: &str) -> Cow<'_, str> {
     normalize_nfc(path)
 }
 
+impl NamedFile {
+    /// Converts the version to its protobuf form.
+    pub fn to_wire(&self) -> event::NamedFile {
+        event::NamedFile {
+            content: self.content.to_vec().into(),
+            file: self.file.to_string(),
+            version: self.version,
+            media_type: match self.media_type.len() {
+                0..=MAX_MEDIA_TYPE_BYTES => self.media_type.to_string(),
+                _ => String::new(),
+            },
+        }
+    }
+
+    /// Parses the protobuf form.
+    ///
+    /// # Errors
+    /// [`InvalidEvents`] if the content ID is invalid.
+    pub fn from_wire(wire: &event::NamedFile) -> Result<Self, InvalidEvents> {
+        Ok(Self {
+            content: ContentId::try_from(&wire.content[..])?,
+            file: wire.file.as_str().into(),
+            version: wire.version,
+            media_type: wire.media_type.as_str().into(),
+        })
+    }
+}
+
 impl Name {
     /// Converts the name to its protobuf form.
     pub fn to_wire(&self) -> event::Name {
-        let leads_to = self.leads_to.as_ref().map(|leads_to| match leads_to {
-            NameTarget::File(file) => Wire::File(event::NamedFile {
-                content: file.content.to_vec().into(),
-                file: file.file.to_string(),
-                version: file.version,
-                media_type: match file.media_type.len() {
-                    0..=MAX_MEDIA_TYPE_BYTES => file.media_type.to_string(),
-                    _ => String::new(),
-                },
-            }),
-            NameTarget::ChangedVault => Wire::Vault(event::ChangedVault::default()),
-            NameTarget::Route(ChangedRoute { name, encoded }) => Wire::Vault(event::ChangedVault {
-                route_name: name.clone(),
-                route: encoded.clone().into(),
-            }),
-        });
-        event::Name { key: self.key.0.to_vec().into(), leads_to }
+        let (leads_to, details) = match &self.leads_to {
+            None => (None, None),
+            Some(NameTarget::File(file)) => (Some(Wire::File(file.to_wire())), None),
+            Some(NameTarget::Detailed(file, details)) => {
+                (file.as_ref().map(|file| Wire::File(file.to_wire())), Some((**details).clone()))
+            }
+            Some(NameTarget::ChangedVault) => {
+                (Some(Wire::Vault(event::ChangedVault::default())), None)
+            }
+            Some(NameTarget::Route(ChangedRoute { name, encoded })) => {
+                let vault =
+                    event::ChangedVault { route_name: name.clone(), route: encoded.clone().into() };
+                (Some(Wire::Vault(vault)), None)
+            }
+        };
+        event::Name { key: self.key.0.to_vec().into(), leads_to, details }
     }
 
     /// Parses the protobuf form.
@@ -180,12 +209,14 @@ impl Name {
                 name: vault.route_name.clone(),
                 encoded: vault.route.to_vec(),
             })),
-            Some(Wire::File(file)) => Some(NameTarget::File(NamedFile {
-                content: ContentId::try_from(&file.content[..])?,
-                file: file.file.as_str().into(),
-                version: file.version,
-                media_type: file.media_type.as_str().into(),
-            })),
+            Some(Wire::File(file)) => Some(NameTarget::File(NamedFile::from_wire(file)?)),
+        };
+        let leads_to = match (leads_to, wire.details.clone()) {
+            (None, Some(details)) => Some(NameTarget::Detailed(None, details.into())),
+            (Some(NameTarget::File(file)), Some(details)) => {
+                Some(NameTarget::Detailed(Some(file), details.into()))
+            }
+            (target, _) => target,
         };
         Ok(Self { key: NameKey::try_from(&wire.key[..])?, leads_to })
     }

@@ -25,6 +25,9 @@ def reads():
         "head_object": key,
         "get_object_acl": key,
         "get_object_tagging": key,
+        "get_object_attributes": key | {"ObjectAttributes": ["ETag"]},
+        "get_bucket_acl": {},
+        "get_bucket_policy_status": {},
     }
 
 
@@ -35,6 +38,16 @@ def writes(upload, source):
     return {
         "put_bucket_cors": {"CORSConfiguration": CORS},
         "delete_bucket_cors": {},
+        "put_bucket_acl": {"ACL": "public-read"},
+        "put_bucket_policy": {"Policy": "{}"},
+        "delete_bucket_policy": {},
+        "put_public_access_block": {"PublicAccessBlockConfiguration": {}},
+        "delete_public_access_block": {},
+        "put_bucket_lifecycle_configuration": {"LifecycleConfiguration": {"Rules": []}},
+        "delete_bucket_lifecycle": {},
+        "put_object_acl": key | {"ACL": "private"},
+        "put_object_tagging": key | {"Tagging": {"TagSet": []}},
+        "delete_object_tagging": key,
         "put_object": key | {"Body": b"overwritten"},
         "copy_object": {"Key": "copy", "CopySource": source},
         "create_multipart_upload": key,
@@ -87,6 +100,8 @@ def test_a_tenant_reaches_nothing_of_another_tenant(network, s3, bucket, upload)
     assert [item["Name"] for item in bob.s3.list_buckets()["Buckets"]] == [own]
 
     operations = reads() | writes(upload, f"{own}/mine")
+    for setting in ["bucket_policy", "public_access_block", "bucket_lifecycle_configuration"]:
+        operations[f"get_{setting}"] = {}
     operations["list_multipart_uploads"] = {}
     operations["list_parts"] = operations["abort_multipart_upload"]
     for name in [bucket, alias]:

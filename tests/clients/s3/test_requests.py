@@ -6,7 +6,7 @@ import zlib
 
 import pytest
 from raw import SIGNED_CHUNKS, UNSIGNED_CHUNKS, Request, sha256
-from support import NFC, NFD, Upload, assert_one_writer_wins, eventually, fails, listing, read
+from support import NFC, NFD, Upload, assert_one_writer_wins, eventually, fails, form, listing, read
 
 
 def b64(data):
@@ -38,6 +38,10 @@ def test_wrong_signatures_are_rejected(network, alice, s3, bucket, path):
     ]:
         assert put.send(headers=headers) == expected, headers
     assert network.fetch(alice.endpoint + path, "PUT", b"anonymous")[0] == 403
+
+    post = s3.generate_presigned_post(bucket, "new")
+    del post["fields"]["x-amz-signature"]
+    assert network.fetch(post["url"], "POST", *form(post["fields"] | {"key": "a"}, b""))[0] == 400
 
     # An unsigned header must not turn a presigned upload into a copy.
     target = {"Bucket": bucket, "Key": "new"}
@@ -126,13 +130,13 @@ def test_keys_and_bucket_names_that_cannot_be_stored_are_rejected(alice, s3, buc
 
 
 def test_unsupported_operations_return_501(alice, bucket, path):
-    of_buckets = ["policy", "lifecycle", "tagging", "website", "encryption", "replication"]
+    of_buckets = ["tagging", "website", "encryption", "replication"]
     requests = [(m, f"/{bucket}?{name}", {}) for m in ["PUT", "DELETE"] for name in of_buckets]
     requests += [("PUT", f"/{bucket}?{name}", {}) for name in ["versioning", "object-lock"]]
-    requests += [("PUT", f"{path}?{name}", {}) for name in ["tagging", "retention", "legal-hold"]]
+    requests += [("PUT", f"{path}?{name}", {}) for name in ["retention", "legal-hold"]]
     requests += [
-        ("GET", f"/{bucket}?policy", {}),
-        ("DELETE", f"{path}?tagging", {}),
+        ("GET", f"/{bucket}?website", {}),
+        ("DELETE", f"{path}?acl", {}),
         ("POST", f"{path}?restore", {}),
         ("PUT", path, {"x-amz-server-side-encryption": "AES256"}),
         ("PUT", path, {"x-amz-server-side-encryption-customer-algorithm": "AES256"}),

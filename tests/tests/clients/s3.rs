@@ -59,4 +59,6 @@ files! {
     objects_are_durable_batched_and_served_by_edges: "test_storage.py",
     control_planes_share_postgres_and_a_spool_directory: "test_replicas.py",
     bad_and_unsupported_requests_change_nothing: "test_requests.py",
+    public_buckets_lifecycle_rules_and_tags_work: "test_origin.py",
+    edges_serve_uploads_before_certification: "test_pending.py",
 }

@@ -1,5 +1,6 @@
 //! `wcdn deploy`: sends the manifest, uploads the missing content, waits until it is stored, and publishes it.
 
+mod dry_run;
 mod manifest;
 
 use std::{
@@ -90,6 +91,12 @@ impl PreparedDeploy {
         client: &mut Client,
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
+        if self.args.dry_run || self.args.max_cost.is_some() {
+            Box::pin(self.check_cost(client, output)).await?;
+        }
+        if self.args.dry_run {
+            return Ok(CommandOutcome::Done);
+        }
         // Only new content is inspected, which keeps a redeploy fast. For a new site, that is every file.
         let (site, is_inspected) = match fetch_site(client, &self.args.site).await {
             Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => {
@@ -114,9 +121,21 @@ impl PreparedDeploy {
             .map(|((file, _), missing)| LocalFile { name: missing.upload_name, ..file.clone() });
         let uploads: Vec<LocalFile> = uploads.collect();
 
+        let mut instant = None;
         // The handler is installed only now, so that Ctrl-C still ends the confirmation prompt.
         let store = Box::pin(async {
             self.upload(client, &site, &uploads).await?;
+            if self.args.instant {
+                match publish(client, &deploy, true).await {
+                    Err(failure) if failure.is_refused_for("DEPLOY_NOT_READY") => complain(
+                        "edges cannot serve these files before they are stored, so --instant waits for Walrus",
+                    ),
+                    result => {
+                        instant = Some(result?);
+                        return Ok(CommandOutcome::Done);
+                    }
+                }
+            }
             let limit = self.args.wait.timeout.duration();
             match timeout(limit, self.wait_until_ready(client, &mut deploy)).await {
                 Ok(ready) => ready.map(|()| CommandOutcome::Done),
@@ -124,6 +143,8 @@ impl PreparedDeploy {
             }
         });
         let stored = tokio::select! {
+            // An interrupted publish call reports its own outcome.
+            biased;
             stored = store => stored,
             _signal = tokio::signal::ctrl_c() => Ok(CommandOutcome::Interrupted),
         };
@@ -144,7 +165,11 @@ impl PreparedDeploy {
             return Ok(outcome);
         }
 
-        let Some(response) = publish(client, &deploy).await? else {
+        let response = match instant {
+            Some(response) => response,
+            None => publish(client, &deploy, false).await?,
+        };
+        let Some(response) = response else {
             return Ok(CommandOutcome::Interrupted);
         };
         let deploy = client.present(DEPLOY_LABEL, response.deploy, "no deploy")?;
@@ -292,8 +317,10 @@ impl PreparedDeploy {
 async fn publish(
     client: &mut Client,
     deploy: &Deploy,
+    instant: bool,
 ) -> Result<Option<PublishDeployResponse>, Failure> {
-    let request = PublishDeployRequest { site: deploy.site.clone(), deploy: deploy.id.clone() };
+    let request =
+        PublishDeployRequest { site: deploy.site.clone(), deploy: deploy.id.clone(), instant };
     let rpc = async |admin: &mut Admin, request| admin.sites.publish_deploy(request).await;
     let started = Instant::now();
     let call = async {

@@ -120,7 +120,16 @@ impl Published {
         if let Some(UploadSummary { uploaded, unchanged, uploaded_bytes, .. }) = upload {
             let size = bytes(*uploaded_bytes);
             fields.push(("files", format!("{uploaded} uploaded ({size}), {unchanged} unchanged")));
-            fields.push(("cost", wal(deploy.cost_frost)));
+            fields.push((
+                "cost",
+                match deploy.storing_files {
+                    0 => wal(deploy.cost_frost),
+                    files => format!(
+                        "not known yet; storing {} on Walrus in the background",
+                        text::count(files.into(), "file")
+                    ),
+                },
+            ));
         }
         let expiry = date(deploy.expires_at_ms)
             .map_or_else(|| "not known yet".to_owned(), |date| format!("about {date}"));

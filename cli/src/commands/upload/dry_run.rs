@@ -3,9 +3,10 @@
 use std::{borrow::Cow, io};
 
 use serde::Serialize;
-use wcdn_proto::normalize_nfc;
+use wcdn_json::estimates::CostEstimate;
+use wcdn_proto::{normalize_nfc, pb::admin::v1::EstimateCostResponse};
 
-use super::{PreparedUpload, prune::RemoteOnlyFile};
+use super::{PreparedUpload, estimate, prune::RemoteOnlyFile};
 use crate::{
     output::{Output, complain},
     table::Table,
@@ -19,6 +20,8 @@ struct DryRunJson<'a> {
     files: Vec<PlannedFileJson<'a>>,
     excluded: Vec<Cow<'a, str>>,
     deleted: &'a [RemoteOnlyFile],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    estimate: Option<CostEstimate>,
 }
 
 #[derive(Debug, Serialize)]
@@ -33,6 +36,7 @@ pub(super) fn print(
     output: &Output,
     upload: &PreparedUpload,
     deleted: &[RemoteOnlyFile],
+    cost: EstimateCostResponse,
 ) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
     let files = files.map(|local_file| PlannedFileJson {
@@ -41,7 +45,13 @@ pub(super) fn print(
         size: local_file.stamp.map(|stamp| stamp.size),
     });
     let excluded = upload.selection.excluded.iter().map(|path| path.to_string_lossy()).collect();
-    let document = DryRunJson { dry_run: true, files: files.collect(), excluded, deleted };
+    let document = DryRunJson {
+        dry_run: true,
+        files: files.collect(),
+        excluded,
+        deleted,
+        estimate: cost.cost_frost.map(|_| cost.into()),
+    };
     if output.is_json() {
         output.document(&document)?;
     } else {
@@ -66,6 +76,7 @@ pub(super) fn print(
             document.excluded.len(),
             deleted.len()
         ));
+        complain(&estimate::describe(&cost));
     }
     Ok(())
 }

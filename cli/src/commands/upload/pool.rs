@@ -6,7 +6,10 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::{
+    sync::watch,
+    time::{MissedTickBehavior, interval},
+};
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
@@ -42,6 +45,8 @@ struct UploadQueue<'a> {
     fatal: RefCell<Option<Failure>>,
     /// Bytes that each job has sent of its current file.
     sent_bytes: Vec<Cell<u64>>,
+    /// The number of files that have no result yet.
+    unfinished: watch::Sender<usize>,
 }
 
 impl UploadPool<'_> {
@@ -62,6 +67,7 @@ impl UploadPool<'_> {
             remaining: RefCell::new(files.iter()),
             results: RefCell::new(results),
             fatal: RefCell::default(),
+            unfinished: watch::Sender::new(files.len()),
             sent_bytes: vec![Cell::new(0); files.len().min(self.settings.args.jobs.into())],
         };
         tokio::select! {
@@ -75,14 +81,38 @@ impl UploadPool<'_> {
     /// Runs one job, which takes the next file until none is left.
     async fn run_worker(&self, client: &Client, shared: &UploadQueue<'_>, sent_bytes: &Cell<u64>) {
         let mut job = match client.another().await {
-            Ok(client) => UploadWorker { client, settings: self.settings, sent_bytes },
+            Ok(client) => {
+                UploadWorker { client, settings: self.settings, sent_bytes, remaining_files: None }
+            }
             Err(failure) => return shared.abort(failure),
         };
         while let Some(local_file) = shared.next() {
+            job.remaining_files = self.count_remaining(shared, local_file).await;
             let result = job.upload_with_retries(local_file).await;
             sent_bytes.set(0);
             shared.record_result(local_file, result);
+            shared.unfinished.send_modify(|count| *count -= 1);
         }
+    }
+
+    /// Counts the files that may arrive after this one. A small last file waits for the others, so that it can close their batch.
+    async fn count_remaining(&self, shared: &UploadQueue<'_>, file: &LocalFile) -> Option<u32> {
+        if self.total.0 == 1 || shared.results.borrow().terms.is_some_and(|terms| !terms.batch) {
+            return None;
+        }
+        if shared.remaining.borrow().len() == 0 && file.should_skip_resume() {
+            drop(shared.unfinished.subscribe().wait_for(|count| *count == 1).await);
+        }
+        let results = shared.results.borrow();
+        // If edges do not serve pending files, the pages wait until these files are stored.
+        let is_split =
+            results.terms.is_some_and(|terms| terms.batch_bytes > 0 && !terms.serves_pending);
+        let unfinished = if is_split {
+            *shared.unfinished.borrow()
+        } else {
+            self.total.0 - results.files.len() - results.failed.len()
+        };
+        u32::try_from(unfinished - 1).ok()
     }
 
     /// Reports progress until it is cancelled.

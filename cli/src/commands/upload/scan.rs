@@ -316,7 +316,11 @@ impl LocalFile {
         for bytes in content {
             part(bytes);
         }
-        for text in [&args.vault, &self.name].into_iter().chain(&args.tags) {
+        for text in [&args.vault, &self.name]
+            .into_iter()
+            .chain(&args.tags)
+            .chain(args.headers.iter().flat_map(|(name, value)| [name, value]))
+        {
             part(text.as_bytes());
         }
         part(&args.epochs.to_le_bytes());

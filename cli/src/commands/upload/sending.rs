@@ -1,6 +1,6 @@
 //! Uploads one file in chunks, and resumes after an interruption.
 
-use std::{cell::Cell, future::pending, io::Read, pin::pin, time::Duration};
+use std::{cell::Cell, collections::HashMap, future::pending, io::Read, pin::pin, time::Duration};
 
 use futures_util::stream;
 use tokio::{
@@ -45,6 +45,8 @@ pub(super) struct UploadWorker<'a> {
     pub(super) settings: UploadSettings<'a>,
     /// Bytes sent of the current file, for the progress line.
     pub(super) sent_bytes: &'a Cell<u64>,
+    /// The number of files that may arrive after the current one.
+    pub(super) remaining_files: Option<u32>,
 }
 
 /// An upload that the control plane has acknowledged.
@@ -127,7 +129,11 @@ impl UploadWorker<'_> {
         if offset > *max_offset {
             (*max_offset, *failing_since) = (offset, None);
         }
+        let mut headers: HashMap<_, _> = self.settings.args.headers.iter().cloned().collect();
         let head = UploadHead {
+            media_type: headers.remove("content-type").unwrap_or_default(),
+            headers,
+            remaining_files: self.remaining_files,
             vault: self.settings.args.vault.clone(),
             name: source.local_file.name.clone(),
             size: source.size(),

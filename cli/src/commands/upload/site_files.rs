@@ -77,6 +77,8 @@ fn default_args() -> UploadArgs {
         exclude: Vec::new(),
         delete: false,
         dry_run: false,
+        max_cost: None,
+        headers: Vec::new(),
         yes: false,
         tags: Vec::new(),
         epochs: 0,

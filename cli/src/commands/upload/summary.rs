@@ -94,7 +94,11 @@ fn describe_url(results: &UploadResults, first: &File) -> String {
         return format!("signed URL: {url_or_hint}");
     }
     let is_pending = results.files.iter().any(waiting::is_in_progress);
-    let pending_note = if is_pending { " (live once stored)" } else { "" };
+    let pending_note = if is_pending && !results.terms.is_some_and(|terms| terms.serves_pending) {
+        " (live once stored)"
+    } else {
+        ""
+    };
     let named_url = url_by_name(first);
     if named_url.is_empty() {
         return format!(

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use tonic::{Code, Request, Response, Status, Streaming};
 use wcdn_proto::pb::admin::v1::{
-    DeleteFilesRequest, DeleteFilesResponse, File, FileResult, GetFileRequest, GetFileResponse,
-    GetUploadRequest, GetUploadResponse, ListFilesRequest, ListFilesResponse, ListVersionsRequest,
-    ListVersionsResponse, PurgeRequest, PurgeResponse, RestoreFilesRequest, RestoreFilesResponse,
-    RetryUploadsRequest, RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse,
-    UpdateFileRequest, UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead,
-    UseVersionRequest, UseVersionResponse, Version, VersionState, WatchFileRequest,
-    WatchFileResponse, file_service_server::FileService,
+    DeleteFilesRequest, DeleteFilesResponse, EstimateCostRequest, EstimateCostResponse, File,
+    FileResult, GetFileRequest, GetFileResponse, GetUploadRequest, GetUploadResponse,
+    ListFilesRequest, ListFilesResponse, ListVersionsRequest, ListVersionsResponse, PurgeRequest,
+    PurgeResponse, RestoreFilesRequest, RestoreFilesResponse, RetryUploadsRequest,
+    RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse, UpdateFileRequest,
+    UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead, UseVersionRequest,
+    UseVersionResponse, Version, VersionState, WatchFileRequest, WatchFileResponse,
+    file_service_server::FileService,
 };
 
 use super::{
@@ -246,6 +247,13 @@ impl FileService for Service {
         self.note(&asked)?;
         let results = self.each(&asked.get_ref().files, |file| file.trashed_at_ms = 0);
         Ok(Response::new(RestoreFilesResponse { results, change: None }))
+    }
+
+    async fn estimate_cost(
+        &self,
+        _: Request<EstimateCostRequest>,
+    ) -> Result<Response<EstimateCostResponse>, Status> {
+        Err(Status::unimplemented("tested against the real control plane"))
     }
 
     async fn retry_uploads(

@@ -9,7 +9,10 @@ mod view;
 use std::sync::Arc;
 
 use tokio::time::{Instant, timeout};
-use wcdn_proto::pb::{admin::v1 as admin, edge::v1::Restriction};
+use wcdn_proto::{
+    Scope,
+    pb::{admin::v1 as admin, edge::v1::Restriction},
+};
 use wcdn_store::{
     StoreError,
     files::{
@@ -17,6 +20,7 @@ use wcdn_store::{
         model::{File, FileId, FileName},
     },
     members::model::Role,
+    publishing::batch_hints::BatchHint,
     vaults::model::VaultId,
 };
 
@@ -103,7 +107,7 @@ pub async fn update(
         Some(vault) => Some(resolve_move_destination(records, caller, &before, vault).await?),
         None => None,
     };
-    let tags = request.tags.map(|all| parse::replaced_tags(all.tags, before.tags.len()));
+    let tags = request.tags.map(|all| parse::replaced_tags(all.tags, &before.tags));
     let fields = before.metadata.len();
     let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
     let change =
@@ -243,6 +247,10 @@ pub async fn watch_file_status(
 ) -> Result<ResponseReceiver<admin::WatchFileResponse>, Refusal> {
     let permit = streams.acquire_permit(caller)?;
     let file = find(records, caller, &request.file).await?;
+    // Smaller batches cost more, so a key that can only read must not close them.
+    if file.current.stored.content.is_none() && caller.needs(Scope::FilesUpload).is_ok() {
+        records.store.hint_batch(&file.vault, BatchHint::Wait, file.changed_at_ms).await;
+    }
     let (records, view, watcher) = (records.clone(), Arc::clone(view), caller.clone());
     Ok(streams.spawn_operator_stream(permit, caller, |sender| async move {
         stream_updates(&records, &view, &watcher, &sender, &file.id).await

@@ -39,6 +39,7 @@ pub struct Sessions {
 struct Handle {
     number: u64,
     incarnation: u64,
+    serves_pending_files: bool,
     questions: mpsc::Sender<Question>,
     /// Another handle takes its place: the session ends.
     _present: DropGuard,
@@ -92,7 +93,11 @@ impl Sessions {
     ///
     /// # Errors
     /// If a later start of it has one, or there are too many.
-    pub fn enter(&self, who: &NodeRegistration) -> Result<SessionGuard, Refusal> {
+    pub fn enter(
+        &self,
+        who: &NodeRegistration,
+        serves_pending_files: bool,
+    ) -> Result<SessionGuard, Refusal> {
         let place = Arc::clone(&self.room).try_acquire_owned();
         let place = place.map_err(|_| Refusal::Full { what: "sessions" })?;
         let mut open = self.open.lock();
@@ -103,7 +108,13 @@ impl Sessions {
         let (sender, questions) = mpsc::channel(WAITING);
         let superseded = CancellationToken::new();
         let _present = superseded.clone().drop_guard();
-        let handle = Handle { number, incarnation: who.incarnation, questions: sender, _present };
+        let handle = Handle {
+            number,
+            incarnation: who.incarnation,
+            questions: sender,
+            serves_pending_files,
+            _present,
+        };
         open.insert(who.node.clone(), handle);
         Ok(SessionGuard {
             number,
@@ -113,6 +124,11 @@ impl Sessions {
             open: Arc::clone(&self.open),
             _place: place,
         })
+    }
+
+    /// Returns false while an edge is connected that predates pending files.
+    pub fn all_serve_pending_files(&self) -> bool {
+        self.open.lock().values().all(|handle| handle.serves_pending_files)
     }
 
     /// Asks a node what it holds of an id.

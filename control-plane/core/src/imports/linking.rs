@@ -138,8 +138,11 @@ impl ImporterInner {
                 cid: None,
                 spool: String::new(),
                 epochs: spec.epochs,
+                chunk_hashes: Vec::new(),
             },
             author: spec.author.clone(),
+            headers: Default::default(),
+            remaining_files: None,
         };
         Ok(self.store.add_version_from_link(&version, &link, spec.fence).await??.file)
     }

@@ -87,6 +87,9 @@ impl ImportWorker {
             size: None,
             author: import.author.clone(),
             fence: Some(self.fence),
+            headers: Default::default(),
+            is_type_final: false,
+            remaining_files: None,
         };
         let Some(content) = file.content else {
             return self.download_and_ingest(account, import, file, spec).await;

@@ -177,6 +177,9 @@ async fn found(
         size: None,
         author: caller.author(),
         fence: None,
+        headers: Default::default(),
+        is_type_final: false,
+        remaining_files: None,
     };
     let linkable = importing.resolve_content(&head.vault, content).await?;
     // An imported file is stored again when its vault renews, so a tenant's file size limit applies.

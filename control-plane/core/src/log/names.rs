@@ -1,7 +1,7 @@
 //! Background publishing of name changes that edges have not received yet.
 //!
 //! A caller that waits for a receipt publishes its name changes immediately. Other callers do not wait, or stop before
-//! they publish. The next control plane to poll publishes what they left.
+//! they publish. An upload wakes the publisher, and the next control plane to poll publishes the rest.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ impl Log {
         let (mut ticks, mut is_failing) = (interval(POLL_INTERVAL), false);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticks.tick().await;
+            tokio::select! { _ = ticks.tick() => {}, () = self.names.wait_for_uploads() => {} }
             let result = self.publish_pending_names(&store).await;
             // Log only the first of consecutive failures.
             if let Err(error) = &result
@@ -51,20 +51,27 @@ impl Log {
         Ok(())
     }
 
-    async fn publish_name_batch(&self) -> Result<(), LogError> {
+    /// Publishes one batch, and returns the number of its names.
+    async fn publish_name_batch(&self) -> Result<u64, LogError> {
         let by = Author::internal("control-plane");
         let request = Request { action: Action::MoveNames, by, token: None };
-        self.paced(self.append(request)).await.map(drop)
+        self.paced(self.append(request)).await.map(|change| change.ids)
     }
 
     async fn publish_pending_names(&self, store: &Store) -> Result<(), LogError> {
         loop {
+            let announced = self.names.announced();
             let pending = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
+            let mut is_drained = true;
             if pending > 0 {
-                self.publish_name_batch().await?;
+                is_drained = self.publish_name_batch().await? < u64::from(NAME_BATCH_SIZE)
+                    || !store.in_time(store.has_caller_names()).await?;
+            }
+            if is_drained {
+                self.names.mark_published(announced);
             }
             // After a full batch, continue without waiting for the next poll.
-            if pending < u64::from(NAME_BATCH_SIZE) {
+            if is_drained && pending < u64::from(NAME_BATCH_SIZE) {
                 return Ok(());
             }
         }

@@ -1,8 +1,15 @@
-//! Retries of failed uploads.
+//! Publishing operations: retrying failed uploads, and estimating costs.
 
-use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
+use std::collections::HashMap;
 
-use crate::{auth::Caller, files, records::Records, refusal::Refusal, vaults};
+use wcdn_proto::{
+    Scope,
+    pb::admin::v1::{self as admin, VersionState},
+};
+use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES};
+
+use super::{Publishing, plan::covers_requested_epochs};
+use crate::{auth::Caller, files, ops::parse, records::Records, refusal::Refusal, vaults};
 
 /// Queues the retained uploads of a file or a vault again.
 ///
@@ -32,4 +39,57 @@ pub async fn requeue_retained_uploads(
         }
         _ => Ok(admin::RetryUploadsResponse { queued }),
     }
+}
+
+/// Estimates the cost of the files that a vault does not have yet.
+pub async fn estimate_cost(
+    records: &Records,
+    publishing: &Publishing,
+    caller: &Caller,
+    request: admin::EstimateCostRequest,
+) -> Result<admin::EstimateCostResponse, Refusal> {
+    let admin::EstimateCostRequest { vault, files, epochs } = request;
+    if files.len() > MAX_DEPLOY_FILES {
+        return Err(Refusal::invalid(
+            "files",
+            format!("has {} entries; the maximum is {MAX_DEPLOY_FILES}", files.len()),
+        ));
+    }
+    let vault = match vault.as_str() {
+        "" => None,
+        name => Some(vaults::ops::find(records, caller, name).await?),
+    };
+    let settings = vault.as_ref().map(|vault| &vault.settings);
+    let terms = [parse::epochs(epochs)?, settings.map_or(0, |it| it.epochs)];
+    let epochs = terms.into_iter().find(|epochs| *epochs > 0).unwrap_or(publishing.0.config.epochs);
+    let (store, is_deploy, mut stored) =
+        (&records.store, files.iter().all(|file| file.name.is_empty()), HashMap::new());
+    // A key that cannot read files must not learn which content the vault has.
+    if let Some(vault) = &vault
+        && caller.needs(Scope::FilesRead).is_ok()
+        && files.iter().any(|file| !file.digest.is_empty())
+    {
+        let names: Vec<_> =
+            files.iter().filter_map(|file| FileName::parse(&file.name).ok()).collect();
+        let read = store.in_time(store.stored_digests(&vault.id, (!is_deploy).then_some(&names)));
+        stored = store.in_turn(vault.owner_key(), read).await?;
+    }
+    // An upload extends storage that ends too soon, but a deploy does not send such files.
+    let now = publishing.0.committees.epoch();
+    stored.retain(|_, end| {
+        is_deploy
+            || end
+                .is_none_or(|end| now.is_some_and(|now| covers_requested_epochs(end, now, epochs)))
+    });
+    let is_new = |file: &&admin::PlannedFile| {
+        file.digest.is_empty() || stored.insert(file.digest.to_vec(), None).is_none()
+    };
+    let sizes: Vec<u64> = files.iter().filter(is_new).map(|file| file.size).collect();
+    let (blobs, cost) = publishing.estimate(&sizes, settings.is_none_or(|it| it.batches), epochs);
+    Ok(admin::EstimateCostResponse {
+        cost_frost: settings.is_none_or(|it| it.backend.is_empty()).then_some(cost),
+        blobs,
+        files: sizes.len() as u64,
+        bytes: sizes.into_iter().fold(0, u64::saturating_add),
+    })
 }

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::BlobId;
-use wcdn_store::publishing::{blob_key::BlobKey, pending::PendingBlob};
+use wcdn_store::publishing::{batch_hints::BatchHints, blob_key::BlobKey, pending::PendingBlob};
 use wcdn_walrus::Encoding;
+
+use super::deadline::deadline_ms;
 
 /// A unit of work for a publishing worker.
 #[derive(Debug, PartialEq, Eq)]
@@ -17,6 +19,8 @@ pub(super) enum PublishJob {
     PlannedQuilt(BlobId),
     /// Send a blob to Tusky, or check whether Tusky has stored it.
     Tusky(PendingBlob),
+    /// Certify an empty file without buying storage.
+    Empty(PendingBlob),
 }
 
 /// The limits for batching files into quilts.
@@ -24,6 +28,11 @@ pub(super) enum PublishJob {
 pub(super) struct BatchingLimits {
     /// The time that a file waits for others to join it.
     pub(super) delay_ms: u64,
+    /// Whether that time grows while files keep arriving.
+    pub(super) grows_delay: bool,
+    pub(super) hints: BatchHints,
+    /// Whether every edge serves the empty blob without an origin.
+    pub(super) skips_empty: bool,
     /// Maximum total size of a quilt's files, and therefore also of a single one.
     pub(super) max_bytes: u64,
     pub(super) max_files: usize,
@@ -61,6 +70,7 @@ impl PublishJob {
                 let target = blob.quilt.unwrap_or(blob.id.blob()).into();
                 [blob.id].into_iter().chain(Some(target).filter(|it| *it != blob.id)).collect()
             }
+            Self::Empty(blob) => vec![blob.id],
             Self::NewQuilt(blobs) => blobs.iter().map(|blob| blob.id).collect(),
             Self::PlannedQuilt(quilt) => vec![(*quilt).into()],
         }
@@ -104,6 +114,10 @@ impl BatchingLimits {
                 }
                 continue;
             }
+            if self.skips_empty && blob.length == 0 {
+                jobs.push((received_at_ms, PublishJob::Empty(blob)));
+                continue;
+            }
             if !is_quilted {
                 jobs.push((received_at_ms, PublishJob::Single(blob)));
                 continue;
@@ -116,7 +130,13 @@ impl BatchingLimits {
                 continue;
             }
             // A placeholder may be too large for any quilt with others, and then gets its own.
-            if !group.files.is_empty() && !self.fits_in_quilt(group, &blob) {
+            if !group.files.is_empty()
+                && !self.fits_in_quilt(
+                    group.files.len() + 1,
+                    group.bytes + blob.length,
+                    group.max_file_size.max(blob.length),
+                )
+            {
                 jobs.push(std::mem::take(group).into_job());
                 group.is_remainder = true;
             }
@@ -136,7 +156,7 @@ impl BatchingLimits {
 
     /// Returns the time at which a blob stops waiting for others to join its quilt.
     pub(super) fn deadline_ms(&self, blob: &PendingBlob) -> u64 {
-        blob.received_at_ms.saturating_add(self.delay_ms)
+        deadline_ms(blob.received_at_ms, self.delay_ms, self.hints)
     }
 
     /// Returns whether a blob needs a new quilt, and no worker is building one for it.
@@ -147,16 +167,11 @@ impl BatchingLimits {
             && !in_flight.contains(&blob.id)
     }
 
-    /// Returns whether one more file fits into the group.
-    fn fits_in_quilt(&self, group: &QuiltBatch, blob: &PendingBlob) -> bool {
-        let (files, bytes) = (group.files.len() + 1, group.bytes + blob.length);
-        let is_small = bytes <= self.max_bytes && files <= self.max_files;
-        is_small
-            && !self.is_cheaper_as_two_quilts(
-                files as u64,
-                bytes,
-                group.max_file_size.max(blob.length),
-            )
+    /// Returns whether this many files, with this total size and largest size, form one quilt.
+    pub(super) fn fits_in_quilt(&self, files: usize, bytes: u64, max_file_size: u64) -> bool {
+        bytes <= self.max_bytes
+            && files <= self.max_files
+            && !self.is_cheaper_as_two_quilts(files as u64, bytes, max_file_size)
     }
 
     /// Estimates whether one quilt of these files costs more than two would. All columns have the same length, and each
@@ -196,6 +211,9 @@ pub(super) mod tests {
 
     pub(in crate::publishing) const BATCHING: BatchingLimits = BatchingLimits {
         delay_ms: 5_000,
+        grows_delay: false,
+        hints: BatchHints { more_ms: 0, last_ms: 0, wait_ms: 0 },
+        skips_empty: false,
         max_bytes: 1_000,
         max_files: 10,
         default_epochs: 26,

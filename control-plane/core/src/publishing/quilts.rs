@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
 use wcdn_store::{
@@ -23,7 +23,6 @@ use super::{
     publish::{PublishFailure, RetrySchedule},
     request::{PublishContent, PublishRequest},
 };
-use crate::uploads::spool::SpoolError;
 
 /// A locally built quilt, with the IDs that it will have on Walrus.
 struct BuiltQuilt {
@@ -137,7 +136,7 @@ impl PublishingLeader {
     async fn assemble_quilt(&self, files: &[PendingBlob]) -> Option<(Vec<QuiltPart>, BuiltQuilt)> {
         let mut parts = Vec::with_capacity(files.len());
         for file in files {
-            match self.read_spooled_file(file).await {
+            match self.shared.spool.read_range(&file.spool, 0..file.length).await {
                 Ok(content) => parts.push(to_quilt_part(file, content)),
                 Err(error) => {
                     // A deleted file's spool entry is removed with it.
@@ -181,20 +180,6 @@ impl PublishingLeader {
                 None
             }
         }
-    }
-
-    async fn read_spooled_file(&self, file: &PendingBlob) -> Result<Bytes, SpoolError> {
-        let length = usize::try_from(file.length).unwrap_or(usize::MAX);
-        let mut bytes = BytesMut::with_capacity(length);
-        while bytes.len() < length {
-            let (offset, remaining) = (bytes.len() as u64, length - bytes.len());
-            let piece = self.shared.spool.read(&file.spool, offset, remaining).await?;
-            if piece.is_empty() {
-                return Err(SpoolError::File(std::io::ErrorKind::UnexpectedEof.into()));
-            }
-            bytes.extend_from_slice(&piece);
-        }
-        Ok(bytes.freeze())
     }
 }
 

@@ -65,6 +65,9 @@ impl PublishingLeader {
         next_epoch: u32,
     ) {
         let DueRenewal { blob, .. } = &renewal;
+        if !has_end && *blob == self.shared.empty_blob {
+            return;
+        }
         // A concurrent upload of the same content stores it for at least as long.
         let Some(_claim) = self.try_claim_blobs(vec![*blob]) else { return };
         if !has_end && !self.is_linked_blob_renewal_due(blob, next_epoch).await {

@@ -23,6 +23,7 @@ use wcdn_store::{
 
 use super::{
     PublishingLeader,
+    deadline::growing_delay_ms,
     plan::{BatchingLimits, PublishJob},
     worker::BlobClaim,
 };
@@ -210,7 +211,7 @@ impl PublishingLeader {
             // The next turn reads a page without these uploads.
             return Turn::Jobs(Vec::new());
         }
-        plan_turn(self.shared.batching, vault, due, has_more, &in_flight, now_ms())
+        plan_turn(self.shared.current_batching(), vault, due, has_more, &in_flight, now_ms())
     }
 }
 
@@ -225,18 +226,22 @@ fn plan_turn(
 ) -> Turn {
     if vault.batch_delay_s > 0 {
         limits.delay_ms = vault.batch_delay_s.saturating_mul(1_000);
+    } else if limits.grows_delay {
+        let waiting = due.iter().filter(|blob| limits.is_waiting(blob, in_flight));
+        let oldest_ms = waiting.map(|blob| blob.received_at_ms).min().unwrap_or(now_ms);
+        limits.delay_ms = growing_delay_ms(vault.last_due_at_ms.saturating_sub(oldest_ms));
     }
+    let immediately = BatchingLimits { delay_ms: 0, ..limits };
+    limits.hints = vault.hints;
     let all_wait = due.iter().all(|blob| limits.is_waiting(blob, in_flight));
     let deadline_ms = due.iter().map(|blob| limits.deadline_ms(blob)).min().unwrap_or(u64::MAX);
-    let plan = |delay_ms, due| {
-        BatchingLimits { delay_ms, ..limits }.plan(due, has_more, in_flight, now_ms)
-    };
+    let plan = |limits: BatchingLimits, due| limits.plan(due, has_more, in_flight, now_ms);
     let mut jobs = if has_more {
         // Partial quilts of several storage terms can take up the whole page, and must then go before their deadline.
-        let ready = plan(limits.delay_ms, due.clone());
-        if ready.is_empty() && all_wait { plan(0, due) } else { ready }
+        let ready = plan(limits, due.clone());
+        if ready.is_empty() && all_wait { plan(immediately, due) } else { ready }
     } else {
-        plan(limits.delay_ms, due)
+        plan(limits, due)
     };
     if jobs.is_empty() && all_wait {
         // An upload that was moved here or committed late does not change `vault`, so read again with exponential backoff.
@@ -261,6 +266,7 @@ mod tests {
             last_due_at_ms: 0,
             batch_delay_s,
             may_use_tusky: false,
+            hints: Default::default(),
         }
     }
 

@@ -60,6 +60,7 @@ impl PublishingLeader {
                 PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
                 PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
                 PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,
+                PublishJob::Empty(blob) => Box::pin(self.certify_empty_file(blob)).await,
                 PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
             }
         }

@@ -1,7 +1,7 @@
 //! Extends a block by blob ID to batched uploads of the same bytes.
 //!
 //! Such uploads have a CID but no blob ID, which is slow to compute. This job therefore reads each small blocked blob
-//! once, into memory only, and records its CID. S3 reads and certification check uploads against these CIDs.
+//! once, into memory only, and records its CID. Names, S3 reads and certification check uploads against these CIDs.
 
 use std::{error::Error, time::Duration};
 

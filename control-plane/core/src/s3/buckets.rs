@@ -65,17 +65,18 @@ pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
     Ok(buckets)
 }
 
-/// Creates a private vault that batches small files and renews its storage.
-pub async fn create(s3: &S3Api, caller: &Caller, name: &str) -> S3Result<()> {
+/// Creates a vault that batches small files and renews its storage.
+pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) -> S3Result<()> {
     // Clients create a bucket to make sure that it exists, also by its alias and with keys that cannot create vaults.
     check_not_taken(s3, caller, name).await?;
     if let Err(rule) = check_name(name) {
         let message = format!("the bucket name {:?} is invalid: it {rule}", excerpt(name));
         return Err(S3Code::InvalidBucketName.error(message));
     }
+    let access = if is_public { VaultAccess::Public } else { VaultAccess::Private };
     let request = admin::CreateVaultRequest {
         name: name.to_owned(),
-        access: VaultAccess::Private.into(),
+        access: access.into(),
         batch: true,
         renew: true,
         ..admin::CreateVaultRequest::default()
@@ -130,7 +131,7 @@ pub async fn set_cors_rules(
     if exists { Ok(()) } else { Err(not_found(&vault.name)) }
 }
 
-async fn lookup(s3: &S3Api, bucket: &str) -> S3Result<Option<Vault>> {
+pub(super) async fn lookup(s3: &S3Api, bucket: &str) -> S3Result<Option<Vault>> {
     // PostgreSQL rejects NUL in text.
     if bucket.contains('\0') {
         return Ok(None);
@@ -151,7 +152,7 @@ async fn check_not_taken(s3: &S3Api, caller: &Caller, name: &str) -> S3Result<()
     })
 }
 
-fn not_found(bucket: &str) -> S3Error {
+pub(super) fn not_found(bucket: &str) -> S3Error {
     S3Code::NoSuchBucket.error(format!("the bucket {:?} does not exist", excerpt(bucket)))
 }
 

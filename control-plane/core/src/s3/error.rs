@@ -27,14 +27,16 @@ macro_rules! codes {
 }
 
 codes! {
+    TEMPORARY_REDIRECT: TemporaryRedirect;
     BAD_REQUEST: AuthorizationHeaderMalformed, AuthorizationQueryParametersError, BadDigest, BadRequest, EntityTooLarge,
         EntityTooSmall, IncompleteBody, InvalidArgument, InvalidBucketName, InvalidDigest, InvalidPart, InvalidPartOrder,
-        InvalidPolicyDocument, InvalidRequest, InvalidURI, KeyTooLongError, MalformedPOSTRequest,
-        MalformedTrailerError, MalformedXML, MaxMessageLengthExceeded, MaxPostPreDataLengthExceededError,
-        MetadataTooLarge, RequestTimeout, XAmzContentSHA256Mismatch;
+        InvalidPolicyDocument, InvalidRequest, InvalidTag, InvalidURI, KeyTooLongError, MalformedACLError, MalformedPolicy,
+        MalformedPOSTRequest, MalformedTrailerError, MalformedXML, MaxMessageLengthExceeded, MaxPostPreDataLengthExceededError,
+        MetadataTooLarge, MissingSecurityHeader, RequestTimeout, UnexpectedContent, XAmzContentSHA256Mismatch;
     FORBIDDEN: AccessDenied, AccessForbidden, InvalidAccessKeyId, InvalidObjectState, QuotaExceeded, RequestTimeTooSkewed,
         SignatureDoesNotMatch;
-    NOT_FOUND: NoSuchBucket, NoSuchCORSConfiguration, NoSuchKey, NoSuchUpload;
+    NOT_FOUND: NoSuchBucket, NoSuchBucketPolicy, NoSuchCORSConfiguration, NoSuchKey, NoSuchLifecycleConfiguration,
+        NoSuchPublicAccessBlockConfiguration, NoSuchUpload;
     METHOD_NOT_ALLOWED: MethodNotAllowed;
     CONFLICT: BucketAlreadyExists, BucketAlreadyOwnedByYou, BucketNotEmpty, ConditionalRequestConflict, OperationAborted;
     LENGTH_REQUIRED: MissingContentLength;

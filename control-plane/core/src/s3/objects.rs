@@ -14,7 +14,9 @@ use futures_util::{
 };
 use wcdn_proto::pb::edge::v1::Restriction;
 use wcdn_store::{
-    s3::model::{ListQuery, Object, ObjectKey, ObjectPage, ObjectRefused, WriteConditions},
+    s3::model::{
+        ListQuery, Object, ObjectKey, ObjectPage, ObjectRefused, ObjectWrite, WriteConditions,
+    },
     vaults::model::Vault,
 };
 
@@ -97,6 +99,31 @@ pub async fn list(s3: &S3Api, vault: &Vault, query: &ListQuery) -> S3Result<Obje
         .await?)
 }
 
+/// Replaces an object's tags with these `key=value` file tags.
+pub async fn set_tags(
+    s3: &S3Api,
+    caller: &Caller,
+    vault: &Vault,
+    object: Object,
+    tags: Vec<String>,
+) -> S3Result<()> {
+    let (store, author, key) = (&s3.records.store, caller.author(), ObjectKey::parse(&object.key)?);
+    if !key.is_folder() {
+        let exists = store.set_object_tags(&vault.id, &key, &tags, &author).await?;
+        return if exists { Ok(()) } else { Err(not_found()) };
+    }
+    // A folder marker has no file, so it is written again.
+    let conditions = WriteConditions {
+        if_match: vec![object.details.etag.clone()],
+        if_modified_at_ms: Some(object.modified_at_ms),
+        ..WriteConditions::default()
+    };
+    let mut write = ObjectWrite { key, details: object.details, conditions };
+    write.details.attributes.tags = tags;
+    store.put_folder_marker(&vault.id, &write, &object.marker_body, &author).await??;
+    Ok(())
+}
+
 /// Deletes objects, and returns one result for each. Deleting a missing object succeeds.
 ///
 /// Edges learn of the deletion from the log's background task, so that no request waits for a second commit.
@@ -115,6 +142,7 @@ pub async fn delete(
     }
     let (store, author) = (&s3.records.store, caller.author());
     let deleted = store.delete_objects(&vault.id, &keys, &author).await?;
+    s3.records.log.names.wake();
     release_spool_entries(s3, &deleted.released_spool).await;
     let mut results = vec![Ok(()); objects.len()];
     for (position, result) in positions.into_iter().zip(deleted.results) {
@@ -124,7 +152,7 @@ pub async fn delete(
 }
 
 /// Removes the spool entries of versions that were dropped before they were published.
-async fn release_spool_entries(s3: &S3Api, names: &[String]) {
+pub(super) async fn release_spool_entries(s3: &S3Api, names: &[String]) {
     for name in names {
         s3.intake.remove_spooled(name).await;
     }

@@ -93,6 +93,7 @@ handlers! {
     TrashFiles              => files::ops::trash(records).await;
     RestoreFiles            => files::ops::restore(records).await;
     RetryUploads            => publishing::ops::requeue_retained_uploads(records).await;
+    EstimateCost            => publishing::ops::estimate_cost(records, publishing).await;
     DeleteFiles             => files::ops::delete(records, file_view).await;
     WatchFile               => files::ops::watch_file_status(records, file_view, streams).await as stream;
 

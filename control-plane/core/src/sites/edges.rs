@@ -106,7 +106,7 @@ pub async fn get_manifest(
         // The inverted key is a second queue, so that edges do not wait behind the owner's own requests.
         let owner = OwnerKey(!store.in_time(store.for_edges().manifest_owner(&id)).await?.0);
         let found = store.in_turn(owner, store.in_time(store.manifest(&id))).await?;
-        let Manifest { redirects, headers, files } = found.ok_or_else(unknown)?;
+        let Manifest { redirects, headers, files, .. } = found.ok_or_else(unknown)?;
         let rules = edge::GetManifestResponse {
             redirects: redirects.into(),
             headers: headers.into(),

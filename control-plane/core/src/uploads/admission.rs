@@ -1,11 +1,15 @@
 //! Checks on a completely received file, and its addition to a vault.
 
+use std::time::Duration;
+
 use bytes::BytesMut;
+use tokio::time::sleep;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::{
     StoreError,
     files::{
         AddedVersion,
+        media_type::for_name,
         model::{File, NewVersion, ReceivedBlob},
     },
     uploads::UploadLease,
@@ -19,8 +23,14 @@ use super::{
 };
 use crate::refusal::Refusal;
 
+/// Largest file that gets a placeholder instead of a blob ID.
+pub(crate) const MAX_SMALL_BYTES: u64 = 16 << 20;
+
 /// Bytes read at once to check the encoding of a text file.
 const ENCODING_SCAN_CHUNK_SIZE: usize = 1 << 20;
+
+/// How long the bytes of an overwritten pending version stay readable.
+const OVERWRITE_GRACE: Duration = Duration::from_secs(3);
 
 impl UploadPipeline {
     /// Checks the spooled file `name` and adds it to its vault. The spooled data is kept only if it is still needed. A
@@ -38,15 +48,52 @@ impl UploadPipeline {
         lease: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
         let version = self.inspect_spooled_file(spec, name, length, hash_task).await?;
+        self.add_version(spec, &version, lease).await
+    }
+
+    /// Commits a checked version, and has it announced and published.
+    pub(super) async fn add_version(
+        &self,
+        spec: &UploadSpec,
+        version: &NewVersion,
+        lease: Option<&UploadLease>,
+    ) -> Result<File, Refusal> {
+        let is_page = self.wait_for_assets_if_page(version).await;
         let store = &self.0.store;
         let added = match (lease, spec.fence) {
-            (Some(lease), _) => store.add_version_from_upload(&version, lease).await?,
-            (None, Some(fence)) => store.add_version_fenced(&version, fence).await?,
-            (None, None) => store.add_version(&version).await?,
+            (Some(lease), _) => store.add_version_from_upload(version, lease).await?,
+            (None, Some(fence)) => store.add_version_fenced(version, fence).await?,
+            (None, None) => store.add_version(version).await?,
         };
-        let AddedVersion { file, needs_spool: is_kept } = added?;
+        let AddedVersion { file, needs_spool: is_kept, name_change } = added?;
         self.publish_or_remove(&version.vault, &version.blob, is_kept).await?;
+        self.0.names.announce(name_change, is_page).await;
         Ok(file)
+    }
+
+    /// Keeps a page from going live before the files that were uploaded before it. Returns whether the version is a page.
+    pub(crate) async fn wait_for_assets_if_page(&self, version: &NewVersion) -> bool {
+        let is_page = for_name(&version.media_type, version.name.as_str()).starts_with("text/html");
+        if is_page {
+            self.0.names.wait_for_assets().await;
+        }
+        is_page
+    }
+
+    /// Removes the spool entries of overwritten versions, once edges have had time to read them.
+    pub(crate) fn remove_overwritten(&self, names: Vec<String>) {
+        if names.is_empty() {
+            return;
+        }
+        let pipeline = self.clone();
+        self.0.lifecycle.tasks.spawn(async move {
+            if pipeline.0.config.serve_pending {
+                pipeline.0.lifecycle.shutdown.run_until_cancelled(sleep(OVERWRITE_GRACE)).await;
+            }
+            for name in names {
+                pipeline.remove_spooled(&name).await;
+            }
+        });
     }
 
     /// Wakes the publishing job if a version that was just added needs its spool entry. Otherwise the entry is a duplicate, and is
@@ -66,6 +113,16 @@ impl UploadPipeline {
     }
 
     /// Checks and hashes the spooled file `name`, and returns the version to add.
+    pub(crate) async fn inspect_entry(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        length: u64,
+    ) -> Result<NewVersion, Refusal> {
+        self.inspect_spooled_file(spec, name, length, None).await
+    }
+
+    /// Like [`Self::inspect_entry`], continuing from the progress of `hash_task`.
     pub(super) async fn inspect_spooled_file(
         &self,
         spec: &UploadSpec,
@@ -77,11 +134,23 @@ impl UploadPipeline {
 
         let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
         let identity = Box::pin(async {
+            if !self.needs_blob_id(spec, length) {
+                drop(hash_task);
+                return ContentHashes::of_batched_entry(&self.0.spool, name, length).await;
+            }
             let _turn = self.0.hashing_slots.acquire(spec.vault.owner_key()).await;
             self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task).await
         });
         let ((), hashes) = tokio::try_join!(self.scan_for_viruses(name), identity)?;
         Ok(spec.to_version(name, length, media_type, hashes))
+    }
+
+    /// Returns whether a file may be stored as a blob of its own. Its ID takes about 150 ms of CPU time, however small it is.
+    pub(super) fn needs_blob_id(&self, spec: &UploadSpec, length: u64) -> bool {
+        let settings = &spec.vault.settings;
+        length > self.0.max_batched_bytes.min(MAX_SMALL_BYTES)
+            || !settings.batches
+            || !settings.backend.is_empty()
     }
 
     pub(super) async fn scan_for_viruses(&self, name: &str) -> Result<(), Refusal> {
@@ -157,19 +226,22 @@ impl UploadSpec {
         name: &str,
         length: u64,
         media_type: String,
-        ContentHashes { id, digest, cid }: ContentHashes,
+        ContentHashes { id, digest, cid, chunk_hashes }: ContentHashes,
     ) -> NewVersion {
         NewVersion {
             vault: self.vault.id.clone(),
             name: self.name.clone(),
             tags: self.tags.clone(),
             metadata: self.metadata.clone(),
+            headers: self.headers.clone(),
+            remaining_files: self.remaining_files,
             media_type,
             blob: ReceivedBlob {
                 id,
                 length,
                 digest,
                 cid: Some(cid),
+                chunk_hashes,
                 spool: name.to_owned(),
                 epochs: self.epochs,
             },

@@ -11,14 +11,14 @@ mod progress;
 mod scratch;
 mod sequential;
 
-use std::{io, sync::Arc, thread::available_parallelism};
+use std::{sync::Arc, thread::available_parallelism};
 
 use futures_util::future::try_join_all;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use wcdn_config::Uploads;
 use wcdn_ipfs::Cid;
-use wcdn_proto::BlobId;
-use wcdn_store::publishing::blob_key::placeholder_id;
+use wcdn_proto::{BlobId, chunks::CHUNK_BYTES};
+
 use wcdn_walrus::{BlobTooLarge, Encoding, Hashing, SliverHashes, Turn};
 
 pub(super) use self::hash_task::{HashTask, UploadProgress};
@@ -47,6 +47,8 @@ pub(crate) struct ContentHashes {
     pub(crate) digest: [u8; 32],
     /// The CID that `ipfs add --cid-version=1` would give.
     pub(crate) cid: Cid,
+    /// See [`wcdn_proto::chunks`].
+    pub(crate) chunk_hashes: Vec<u8>,
 }
 
 impl ContentHashes {
@@ -54,8 +56,30 @@ impl ContentHashes {
     pub(super) fn with_placeholder_id(bytes: &[u8]) -> Self {
         let mut sequential = SequentialHasher::default();
         sequential.update(bytes);
-        let id = placeholder_id(&sequential.digest());
-        sequential.finish(id)
+        sequential.finish_with_placeholder()
+    }
+
+    /// Like [`Self::with_placeholder_id`], for a spool entry.
+    pub(super) async fn of_batched_entry(
+        spool: &Spool,
+        name: &str,
+        length: u64,
+    ) -> Result<Self, Refusal> {
+        let mut sequential = Box::<SequentialHasher>::default();
+        while sequential.offset() < length {
+            let chunk = spool
+                .read_range(
+                    name,
+                    sequential.offset()..length.min(sequential.offset() + CHUNK_BYTES),
+                )
+                .await?;
+            sequential = run_blocking(move || {
+                sequential.update(&chunk);
+                Ok(sequential)
+            })
+            .await?;
+        }
+        Ok(sequential.finish_with_placeholder())
     }
 }
 
@@ -139,16 +163,7 @@ impl ContentHasher {
             thread = self.acquire_thread(length) => thread,
             Ok(spare) = Arc::clone(&self.spare_thread).acquire_owned() => spare,
         };
-        let (mut chunks, mut offset) = (Vec::new(), 0);
-        while offset < length {
-            let remaining = usize::try_from(length - offset).unwrap_or(usize::MAX);
-            let chunk = spool.read(name, offset, remaining).await?;
-            if chunk.is_empty() {
-                return Err(SpoolError::from(io::Error::from(io::ErrorKind::UnexpectedEof)).into());
-            }
-            offset += chunk.len() as u64;
-            chunks.push(chunk);
-        }
+        let chunks = [spool.read_range(name, 0..length).await?];
         let encoding = self.encoding;
         let task = run_blocking(move || {
             let mut sequential = SequentialHasher::default();

@@ -24,6 +24,8 @@ pub(super) struct DetectedType {
     media: MediaType,
     /// The type that the first bytes indicate. `None` if `media` must not follow a rename.
     sniffed: Option<MediaType>,
+    /// Whether the bytes are compressed, and so cannot confirm a charset.
+    is_encoded: bool,
 }
 
 const BINARY_MEDIA_TYPE: &str = "application/octet-stream";
@@ -72,7 +74,7 @@ impl MediaRules {
         }
         self.check_type_for_name(if declared.is_some() { checked } else { detected }, name)?;
         if let Some(media) = declared.clone().filter(|media| self.permits(media.as_str())) {
-            return Ok(DetectedType { media, sniffed: None });
+            return Ok(DetectedType { media, sniffed: None, is_encoded: false });
         }
         let parse = |text: &str| {
             MediaType::declared(text).unwrap_or(MediaType::OCTET_STREAM).without_charset()
@@ -83,7 +85,7 @@ impl MediaRules {
             media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { detected }));
         // A rename must not turn a file into a kind of text that the rules exclude.
         let sniffed = (!is_text || self.permits(TEXT_PLAIN)).then(|| parse(detected));
-        Ok(DetectedType { media, sniffed })
+        Ok(DetectedType { media, sniffed, is_encoded: false })
     }
 
     fn denies(&self, media: &str) -> bool {
@@ -126,6 +128,24 @@ impl MediaRules {
 }
 
 impl DetectedType {
+    /// Keeps a generic `declared` type from becoming a page or an SVG image, unless the extension of `name` says so. Many form libraries
+    /// declare that type for every file.
+    pub(super) fn without_promotion(self, declared: &str, name: Option<&str>) -> Self {
+        let is_markup = |essence: &str| essence == "text/html" || essence.ends_with("xml");
+        let by_name = name.and_then(|name| of_extension(name, true));
+        match MediaType::declared(declared).is_some_and(|it| it.is_generic()) {
+            true if is_markup(self.media.essence()) && !by_name.is_some_and(is_markup) => {
+                Self { media: MediaType::OCTET_STREAM, sniffed: None, ..self }
+            }
+            true if name.is_none() => Self { sniffed: None, ..self },
+            _ => self,
+        }
+    }
+
+    pub(super) fn encoded(self, is_encoded: bool) -> Self {
+        Self { is_encoded, ..self }
+    }
+
     /// Whether [`Self::media_type_to_store`] depends on the encoding of the whole file.
     pub(super) fn needs_text_encoding(&self) -> bool {
         let is_text = |media: &MediaType| is_kind_of_text(media.essence());
@@ -139,7 +159,14 @@ impl DetectedType {
         encoding: TextEncoding,
         name: &str,
     ) -> String {
-        let media = self.media.with_charset_for(prefix, encoding);
+        let media = if self.is_encoded {
+            self.media.clone()
+        } else {
+            self.media.with_charset_for(prefix, encoding)
+        };
+        if self.sniffed.is_none() && !name.is_empty() {
+            return media_type::to_final_type(media.as_str());
+        }
         // A type that comes from the extension is not stored if possible, so that it follows a rename.
         let from_bytes = self.sniffed.iter().flat_map(|sniffed| {
             let plain = media.as_str().replacen(media.essence(), "text/plain", 1);

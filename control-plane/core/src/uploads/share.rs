@@ -147,5 +147,5 @@ impl UploadPipeline {
 /// Returns whether an upload fits into its owner's share beside the owner's other uploads. While those are negligible, one
 /// upload may exceed the share, because a file of an allowed size could otherwise never be stored.
 fn fits(others: u64, upload: u64, spool: u64) -> bool {
-    others.saturating_add(upload) <= spool / 2 || (upload > spool / 2 && others <= spool / 16)
+    others.saturating_add(upload) <= spool / 2 || others <= spool / 16
 }

@@ -8,6 +8,7 @@ mod folder;
 mod identity;
 mod lost;
 mod open;
+mod range;
 mod rows;
 mod shared;
 

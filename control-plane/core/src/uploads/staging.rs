@@ -1,9 +1,6 @@
-//! Spooling and checking of S3 objects, whose versions the caller adds itself.
-//!
-//! A small object that will be stored in a quilt is checked and hashed in memory, and gets a placeholder ID, because a
-//! blob ID takes about 200 ms of CPU time however small the file is.
+//! Spooling and checking of a file that arrives in one request. A small file that will be batched is checked and hashed in memory.
 
-use std::{io, pin::pin};
+use std::pin::pin;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt as _, stream};
@@ -12,18 +9,14 @@ use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::files::model::NewVersion;
 
 use super::{
-    UploadPipeline, UploadSpec, UploadStream,
-    early_hashing::EarlyHashState,
-    identity::ContentHashes,
-    media::SNIFF_LEN,
-    share::SpoolReservation,
-    spool::{SpoolError, run_blocking},
+    UploadPipeline, UploadSpec, UploadStream, early_hashing::EarlyHashState,
+    identity::ContentHashes, media::SNIFF_LEN, share::SpoolReservation, spool::run_blocking,
     spool_writer::next_chunk,
 };
 use crate::refusal::Refusal;
 
-/// Largest object that gets a placeholder ID.
-pub(crate) const MAX_SMALL_BYTES: u64 = 1 << 20;
+/// Largest file that is checked in memory.
+const MAX_IN_MEMORY_BYTES: u64 = 1 << 20;
 
 /// Largest object that is hashed without a blocking thread.
 const MAX_INLINE_HASH_BYTES: usize = 64 << 10;
@@ -42,51 +35,30 @@ impl UploadPipeline {
         &self,
         spec: &UploadSpec,
         name: &str,
-        share: &mut SpoolReservation,
+        share: Option<&mut SpoolReservation>,
         mut bytes: UploadStream<'_>,
     ) -> Result<NewVersion, Refusal> {
         let _permit = self.acquire_upload_permit(&spec.vault.settings.owner)?;
         let mut buffer = BytesMut::new();
-        while is_small(spec, spec.size.unwrap_or(0).max(buffer.len() as u64)) {
+        let is_small = |length| length <= MAX_IN_MEMORY_BYTES && !self.needs_blob_id(spec, length);
+        while is_small(spec.size.unwrap_or(0).max(buffer.len() as u64)) {
             match next_chunk(&mut bytes, self.0.stall_timeout).await? {
                 Some(chunk) => buffer.extend_from_slice(&chunk),
                 None => {
-                    self.grow_reservation(share, buffer.len() as u64, None).await?;
+                    if let Some(share) = share {
+                        self.grow_reservation(share, buffer.len() as u64, None).await?;
+                    }
                     return self.stage_small_file(spec, name, buffer.freeze()).await;
                 }
             }
         }
         let mut bytes: UploadStream<'_> = pin!(stream::iter([Ok(buffer.freeze())]).chain(bytes));
-        let mut early_hashing = EarlyHashState::Possible;
-        let length =
-            self.spool_stream(spec, name, Some(share), &mut bytes, &mut early_hashing).await?;
+        let mut early_hashing = match spec.size.is_none_or(|size| self.needs_blob_id(spec, size)) {
+            true => EarlyHashState::Possible,
+            false => EarlyHashState::Impossible,
+        };
+        let length = self.spool_stream(spec, name, share, &mut bytes, &mut early_hashing).await?;
         self.inspect_spooled_file(spec, name, length, early_hashing.take()).await
-    }
-
-    /// Checks the complete spool entry `name`, and returns the version to add.
-    ///
-    /// # Errors
-    /// The reason for the rejection. The caller must then remove the entry.
-    pub(crate) async fn stage_entry(
-        &self,
-        spec: &UploadSpec,
-        name: &str,
-        length: u64,
-    ) -> Result<NewVersion, Refusal> {
-        if !is_small(spec, length) {
-            return self.inspect_spooled_file(spec, name, length, None).await;
-        }
-        let mut buffer = BytesMut::new();
-        while (buffer.len() as u64) < length {
-            let chunk = self.0.spool.read(name, buffer.len() as u64, usize::MAX).await?;
-            if chunk.is_empty() {
-                return Err(SpoolError::from(io::Error::from(io::ErrorKind::UnexpectedEof)).into());
-            }
-            buffer.extend_from_slice(&chunk);
-        }
-        let version = self.inspect_small_file(spec, name, buffer.freeze()).await?;
-        self.scan_for_viruses(name).await?;
-        Ok(version)
     }
 
     async fn stage_small_file(
@@ -134,10 +106,4 @@ impl UploadPipeline {
 /// Returns the CID that a small object with these bytes gets.
 pub(crate) fn small_file_cid(bytes: &[u8]) -> Cid {
     ContentHashes::with_placeholder_id(bytes).cid
-}
-
-/// Returns whether a file of this length gets a placeholder ID.
-fn is_small(spec: &UploadSpec, length: u64) -> bool {
-    let settings = &spec.vault.settings;
-    length <= MAX_SMALL_BYTES && settings.batches && settings.backend.is_empty()
 }

@@ -175,11 +175,31 @@ pub async fn update(
         max_age_s: request.max_age_s.map(parse_max_age).transpose()?,
         is_site: request.site,
         compresses: request.compress,
+        public_access: None,
     };
+    if change.access == Some(VaultAccessPolicy::Public) {
+        let current = records.store.in_time(records.store.public_access(&before.id)).await?;
+        if current.is_blocked() && !current.is_public() {
+            let problem = "cannot be public, because the vault has an S3 public access block; \
+                           remove it with `aws s3api delete-public-access-block`";
+            return Err(Refusal::invalid("access", problem));
+        }
+    }
+    apply_change(records, caller, &before, request.revision, change).await
+}
+
+/// Commits a validated change to a vault that the caller may update, and notifies edges.
+pub(crate) async fn apply_change(
+    records: &Records,
+    caller: &Caller,
+    before: &Vault,
+    revision: u64,
+    change: VaultChange,
+) -> Result<admin::UpdateVaultResponse, Refusal> {
     let author = caller.author();
-    let update = records.store.update_vault(&before.id, request.revision, change, &author);
+    let update = records.store.update_vault(&before.id, revision, change, &author);
     let vault = records.store.in_time(update).await??;
-    let change = match vault.needs_edge_update(&before) {
+    let change = match vault.needs_edge_update(before) {
         true => try_notify_edges(records, caller).await,
         false => None,
     };

@@ -93,10 +93,10 @@ pub(crate) async fn open(
         return Err(Refusal::invalid("kind", "must be register in the first message"));
     };
     let (proof, preloads, tells_keys) = (register.proof.clone(), register.preloads, register.keys);
-    let heeds = register.cordons;
+    let (heeds, pending_files) = (register.cordons, register.pending_files);
     let (who, applied) = parse::register(register)?;
     services.nodes.rollback.verify_position(&services.records, applied, proof).await?;
-    let entered = services.nodes.sessions.enter(&who)?;
+    let entered = services.nodes.sessions.enter(&who, pending_files)?;
     tracing::info!(node = %who.node, region = %who.region, epoch = applied.epoch, seq = applied.seq, "edge registered");
     let detail = json!({"region": who.region.to_string(), "version": who.version});
     let draft = AuditDraft::system(AuditAction::NODE_REGISTERED, who.node.to_string(), detail);

@@ -16,7 +16,7 @@ use wcdn_core::{
 };
 use wcdn_proto::pb::edge::v1::{
     edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
-    route_service_server::RouteServiceServer,
+    pending_service_server::PendingServiceServer, route_service_server::RouteServiceServer,
 };
 
 use super::{
@@ -93,6 +93,7 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
         let caller = admit::recognise_operator(services, head).await?;
         head.extensions.insert(caller);
     } else if service == EdgeServiceServer::<GrpcHandlers>::NAME
+        || service == PendingServiceServer::<GrpcHandlers>::NAME
         || service == RouteServiceServer::<GrpcHandlers>::NAME
         || service == HostingServiceServer::<GrpcHandlers>::NAME
     {

@@ -14,7 +14,6 @@ use http::{
 use http_body_util::BodyExt as _;
 use serde::{Deserialize, de::DeserializeOwned};
 use wcdn_core::{ops::parse::entries, refusal::Refusal};
-use wcdn_json::sites::NewDeploy;
 use wcdn_proto::written;
 
 use self::serde_text::{
@@ -96,14 +95,14 @@ pub(crate) async fn json<T: DeserializeOwned>(
     parsed(&json_bytes(head, body, most).await?)
 }
 
-/// Reads the manifest of a deploy.
+/// Reads the manifest of a deploy, or the files of an estimate.
 ///
 /// The general limit on list entries counts each field of each file, so it would reject a valid manifest. The body
-/// limit is enough here, because every file has three required fields and takes about as much memory as its JSON.
+/// limit is enough here, because every file has required fields and takes at most six times the memory of its JSON.
 ///
 /// # Errors
 /// [`Problem`] names the field.
-pub(crate) async fn manifest(head: &Parts, body: Body) -> Result<NewDeploy, Problem> {
+pub(crate) async fn manifest<T: DeserializeOwned>(head: &Parts, body: Body) -> Result<T, Problem> {
     parse_checked(&json_bytes(head, body, LARGE_BODY).await?, |_| Ok(()))
 }
 

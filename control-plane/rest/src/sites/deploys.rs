@@ -6,6 +6,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
+use serde::Deserialize;
+use utoipa::IntoParams;
 use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
@@ -75,21 +77,35 @@ pub(crate) async fn get(
     Ok(Json(response.deploy.unwrap_or_default().into()))
 }
 
+/// Options for publishing a deploy.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct PublishOptions {
+    /// Publish as soon as the files are uploaded, without waiting for Walrus. The request still fails with
+    /// `DEPLOY_NOT_READY` if edges do not serve pending files.
+    #[serde(default)]
+    #[param(required = false)]
+    instant: bool,
+}
+
 /// Publish a deploy
 ///
 /// Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
 /// has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
 /// serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 #[utoipa::path(post, path = "/sites/{site}/deploys/{deploy}/publish", tag = "sites", operation_id = "publishDeploy",
-    params(("site" = String, Path, description = "Site name."), ("deploy" = String, Path, description = "Deploy ID.")),
+    params(PublishOptions,
+        ("site" = String, Path, description = "Site name."), ("deploy" = String, Path, description = "Deploy ID.")),
     responses((status = 200, body = ChangedDeploy)))]
 pub(crate) async fn publish(
     call: ApiCall,
     path: PathParams<(String, String)>,
 ) -> Result<Json<ChangedDeploy>, Problem> {
-    let caller = call.admit(Operation::PublishDeploy).await?;
+    let (caller, PublishOptions { instant }) = call.admit_asking(Operation::PublishDeploy).await?;
     let (site, deploy) = path.read()?;
-    let response = call.services.run(&caller, admin::PublishDeployRequest { site, deploy }).await?;
+    let response =
+        call.services.run(&caller, admin::PublishDeployRequest { site, deploy, instant }).await?;
     Ok(Json(ChangedDeploy::new(response.deploy, response.change)))
 }
 

@@ -25,6 +25,10 @@ const FOLDER_KEYS: [&str; 1] = ["relativePath"];
 const MEDIA_TYPE_KEYS: [&str; 3] = ["filetype", "contentType", "type"];
 const TAG_KEYS: [&str; 2] = ["tags", "tag"];
 const EPOCHS_KEYS: [&str; 1] = ["epochs"];
+const REMAINING_FILES_KEYS: [&str; 1] = ["wcdn-remaining-files"];
+
+/// Prefix of the names that set a response header.
+const HEADER_PREFIX: &str = "wcdn-header-";
 
 /// Parses the header.
 ///
@@ -41,14 +45,16 @@ pub(super) fn parse_upload_metadata(header: &str) -> Result<admin::UploadHead, R
         found.into_iter().find(is_present)
     };
     let (name, folder) = (first(&FILE_NAME_KEYS).unwrap_or_default(), first(&FOLDER_KEYS));
-    let epochs = match first(&EPOCHS_KEYS) {
-        None => 0,
-        Some(text) => {
-            let invalid =
-                || Refusal::invalid("epochs", format!("is {text:?}; expected a whole number"));
-            text.trim().parse().map_err(|_| invalid())?
-        }
+    let mut number = |names: [&'static str; 1]| {
+        let parse = |text: String| {
+            text.trim().parse().map_err(|_| {
+                Refusal::invalid(names[0], format!("is {text:?}; expected a whole number"))
+            })
+        };
+        first(&names).map(parse).transpose()
     };
+    let (epochs, remaining_files) =
+        (number(EPOCHS_KEYS)?.unwrap_or(0), number(REMAINING_FILES_KEYS)?);
     Ok(admin::UploadHead {
         vault: first(&VAULT_KEYS).unwrap_or_default(),
         name: prepend_folders(folder.as_deref(), name),
@@ -60,6 +66,11 @@ pub(super) fn parse_upload_metadata(header: &str) -> Result<admin::UploadHead, R
             .map(str::to_owned)
             .collect(),
         epochs,
+        remaining_files,
+        headers: fields
+            .extract_if(.., |name, _| name.starts_with(HEADER_PREFIX))
+            .map(|(name, value)| (name.replacen(HEADER_PREFIX, "", 1), value))
+            .collect(),
         metadata: fields.into_iter().collect(),
         ..admin::UploadHead::default()
     })

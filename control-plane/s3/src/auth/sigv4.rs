@@ -94,6 +94,7 @@ pub(crate) fn sha256_hex(bytes: &[u8]) -> String {
 pub(crate) fn version_2_unsupported() -> S3Error {
     S3Code::InvalidRequest.error(
         "Signature Version 2 is not supported; use AWS4-HMAC-SHA256: set the region to auto, or set \
-         signature_version to s3v4 in boto3, aws-cli and django-storages, or signature_v2 to False in s3cmd",
+         signature_version to s3v4 in boto3, aws-cli and django-storages, or signature_v2 to False in s3cmd; \
+         `s3cmd signurl` is unsupported because it always uses Version 2, so use `aws s3 presign` instead",
     )
 }

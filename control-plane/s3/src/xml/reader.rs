@@ -13,7 +13,10 @@ use wcdn_core::s3::{
 /// Maximum size of a document in bytes. It fits 10,000 parts with checksums, or 1,000 keys of 1,024 bytes.
 pub const MAX_DOCUMENT: usize = 4 << 20;
 
-/// Maximum nesting. The documents of the supported operations have three levels.
+/// Maximum size of an ACL, a tag set or a bucket's rules, in bytes.
+pub(crate) const MAX_SETTINGS: usize = 64 << 10;
+
+/// Maximum nesting. The documents of the supported operations have up to six levels.
 const MAX_DEPTH: usize = 8;
 
 /// Maximum number of elements. It bounds the memory for a document of empty elements.

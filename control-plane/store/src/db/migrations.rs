@@ -53,6 +53,8 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0037_fair_shares"
     "0038_block_matching"
     "0039_tenant_limits"
+    "0040_pending_files"
+    "0041_bucket_rules"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -128,7 +128,7 @@ impl Store {
                 .bind(id.as_str())
                 .execute(&mut *tx)
                 .await?;
-            super::add::protect_current_version(&mut tx, id).await?;
+            protect_current_version(&mut tx, id).await?;
             bump_revision(&mut tx, id, now_ms()).await?;
             let after = load_existing_file(&mut tx, id).await?;
             if before.current.number != number {
@@ -273,4 +273,14 @@ fn file_snapshot_for_audit(file: &File) -> Value {
 fn audit_draft(action: AuditAction, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
     let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
+}
+
+/// Stops S3 from pruning or dropping the current version, which another API has selected.
+async fn protect_current_version(tx: &mut Tx, file: &FileId) -> Result<(), StoreError> {
+    let update = sqlx::query(with_states!(
+        "UPDATE versions SET from_s3 = {s3.none} WHERE file = $1 AND from_s3 <> {s3.none} \
+         AND number = (SELECT f.current FROM files f WHERE f.id = $1)"
+    ));
+    update.bind(file.as_str()).execute(&mut **tx).await?;
+    Ok(())
 }

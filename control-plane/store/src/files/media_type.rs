@@ -36,6 +36,11 @@ pub fn to_exact_type(media: &str, name: &str) -> String {
     if for_name(media, name) == media { media.to_owned() } else { format!("{media}{EXACT}") }
 }
 
+/// Returns the value to store so that a version is served as `media` under any name.
+pub fn to_final_type(media: &str) -> String {
+    to_exact_type(media, "page.html")
+}
+
 /// Whether the media type is never text.
 fn is_binary(media: &str) -> bool {
     let kinds = ["image/", "audio/", "video/", "font/"];

@@ -100,6 +100,10 @@ pub struct NewVersion {
     pub tags: Vec<String>,
     pub metadata: BTreeMap<String, String>,
     pub media_type: String,
+    /// Response headers by lowercase name. An S3 write has them in its details instead.
+    pub headers: BTreeMap<String, String>,
+    /// How many more files the client is going to send, if it said so.
+    pub remaining_files: Option<u32>,
     pub blob: ReceivedBlob,
     pub author: Author,
 }
@@ -113,8 +117,19 @@ pub struct ReceivedBlob {
     pub digest: [u8; 32],
     /// IPFS CID; `None` if the bytes never passed through WCDN.
     pub cid: Option<Cid>,
+    /// See [`wcdn_proto::chunks`].
+    pub chunk_hashes: Vec<u8>,
     /// Name of the spool entry.
     pub spool: String,
     /// Storage duration in epochs; 0 uses the vault's setting.
     pub epochs: u32,
+}
+
+/// The change of a name that a write has queued for edges.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NameChange {
+    None,
+    Created,
+    /// Edges may be serving an earlier state of the file.
+    Replaced,
 }

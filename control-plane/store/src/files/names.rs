@@ -10,15 +10,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::AnyConnection;
-use wcdn_proto::{ContentId, Name, NameKey, NameTarget, NamedFile, normalize_nfc};
+use wcdn_proto::{Name, NameKey, NameTarget, normalize_nfc};
 
 use super::{
-    media_type,
     model::{FileId, FileName},
+    served::{ServedRow, is_served_from_spool, served_columns},
 };
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
-    db::{row::from_row, statement::Statement, states::with_states},
+    db::{statement::Statement, states::with_states},
     number,
     sites::{invalidate, routes},
     vaults::model::VaultId,
@@ -43,56 +43,20 @@ const MAX_FILE_NAMES_PER_CHANGE: u32 = 20_000;
 /// A file's vault ID and name, as stored.
 type VaultAndName = (String, Vec<u8>);
 
-from_row! {
-    struct Row {
-        vault: String,
-        name: Vec<u8>,
-        file: String,
-        number: i64,
-        media_type: String,
-        content: Vec<u8>,
-        encrypted: i64,
-    }
-}
-
-/// Selects files `f` with a version `r` and its blob `b`.
+/// Selects files `f` with their vault `v`, a version `r` and its blob `b`.
 macro_rules! select {
-    ($with:literal, $from:literal) => {
-        concat!(
-            $with,
-            "SELECT f.vault, f.name, f.id AS file, r.number, r.media_type, b.content, v.encrypted FROM ",
-            $from
-        )
+    ($($from:tt)*) => {
+        with_states!(concat!("SELECT f.name, v.encrypted, ", served_columns!(), " FROM ", $($from)*))
     };
 }
 
-impl Row {
-    fn into_file(self) -> Option<NamedFile> {
-        let media_type = match self.encrypted {
-            0 => media_type::for_name(&self.media_type, &String::from_utf8_lossy(&self.name)),
-            // The control plane cannot know what an encrypted file contains.
-            _ => self.media_type,
-        };
-        Some(NamedFile {
-            content: ContentId::try_from(&self.content[..]).ok()?,
-            file: self.file.into(),
-            version: u32::try_from(self.number).ok()?,
-            media_type: media_type.into(),
-        })
-    }
-
-    /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
-    fn into_name_target(self) -> Option<NameTarget> {
-        let file = self.file.clone();
-        let target = self.into_file().map(NameTarget::File);
-        if target.is_none() {
-            tracing::error!(
-                file,
-                "a file version in the database is corrupt, so its named URL does not resolve"
-            );
-        }
-        target
-    }
+/// Returns the target of a name from its certified version and its pending version, either of which may be missing.
+fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
+    let certified = rows.iter().find(|row| row.is_certified());
+    let served = rows.iter().find(|row| !row.is_certified()).or(certified)?;
+    let (file, details) = (certified.and_then(ServedRow::file), served.details());
+    (file.is_some() || details.pending.is_some())
+        .then(|| NameTarget::Detailed(file, details.into()))
 }
 
 /// The prefix of a row ID: the cause of the change, then the database's time, so that the newest rows of a kind are
@@ -122,16 +86,27 @@ fn random_suffix() -> String {
 
 /// Queues a file name, so that the log publishes its target after this transaction commits.
 pub(crate) async fn enqueue_file(tx: &mut Tx, vault: &str, name: &[u8]) -> Result<(), StoreError> {
-    sqlx::query(concat!(
-        "INSERT INTO moved_names (id, vault, name) VALUES (",
-        now!("1"),
-        "$1, $2, $3)"
-    ))
-    .bind(random_suffix())
-    .bind(vault)
-    .bind(name)
-    .execute(&mut **tx)
-    .await?;
+    enqueue_files(tx, vault, &[name]).await
+}
+
+/// Like [`enqueue_file`], for several names.
+pub(crate) async fn enqueue_files(
+    tx: &mut Tx,
+    vault: &str,
+    names: &[&[u8]],
+) -> Result<(), StoreError> {
+    for names in names.chunks(ROWS) {
+        let mut insert = Statement::new(tx, "WITH n (suffix, vault, name) AS (VALUES ");
+        insert.rows(names, |row, name| {
+            row.bind(random_suffix()).bind(vault).bind(*name);
+        });
+        insert.push(concat!(
+            ") INSERT INTO moved_names (id, vault, name) SELECT ",
+            now!("1"),
+            "suffix, vault, name FROM n"
+        ));
+        insert.build().execute(&mut **tx).await?;
+    }
     Ok(())
 }
 
@@ -208,7 +183,11 @@ pub(crate) async fn resolve_name_targets(
     let mut found = find_name_targets(tx, &files).await?;
     let mut names = invalidate::for_changed_files(tx, &files).await?;
     for key in files {
-        let target = found.remove(&key);
+        let mut target = found.remove(&key);
+        if let Some(NameTarget::Detailed(_, details)) = &mut target {
+            // Headers may not fit into an event.
+            details.headers.clear();
+        }
         names.push(Name { leads_to: target, ..name_event_without_target(&key.0, &key.1) });
     }
     Ok(names)
@@ -219,32 +198,34 @@ async fn find_name_targets(
     connection: &mut AnyConnection,
     keys: &[VaultAndName],
 ) -> Result<BTreeMap<VaultAndName, NameTarget>, StoreError> {
-    let mut found = BTreeMap::new();
+    let mut found: BTreeMap<VaultAndName, Vec<ServedRow>> = BTreeMap::new();
     for keys in keys.chunks(ROWS) {
-        let rows: Vec<Row> =
+        let rows: Vec<ServedRow> =
             name_targets_statement(connection, keys).build_as().fetch_all(&mut *connection).await?;
         for row in rows {
-            let key = (row.vault.clone(), row.name.clone());
-            found.extend(row.into_name_target().map(|target| (key, target)));
+            found.entry(row.key()).or_default().push(row);
         }
     }
-    Ok(found)
+    Ok(found.into_iter().filter_map(|(key, rows)| Some((key, to_target(&rows)?))).collect())
 }
 
-/// Selects each file's latest certified version, up to and including its current one.
+/// Selects two rows for each file, up to its current version: the latest certified version, and the latest that edges can serve.
 fn name_targets_statement(connection: &AnyConnection, keys: &[VaultAndName]) -> Statement {
-    let mut select = Statement::new(connection, "WITH moved (vault, name) AS (VALUES ");
-    select.rows(keys, |row, (vault, name)| {
-        row.bind(vault.clone()).bind(name.clone());
-    });
-    select.push(with_states!(select!(
-        ") ",
+    let mut select = Statement::new(connection, "WITH moved (vault, name, pending) AS (VALUES ");
+    select.rows(
+        keys.iter().flat_map(|key| [(key, 0_i64), (key, 1)]),
+        |row, ((vault, name), pending)| {
+            row.bind(vault.clone()).bind(name.clone()).bind(pending);
+        },
+    );
+    select.push(") ").push(select!(
         "moved m JOIN files f ON f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0 \
          JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id AND r.number = \
-         (SELECT s.number FROM versions s JOIN blobs c ON c.id = s.blob \
-         WHERE s.file = f.id AND s.number <= f.current AND c.state = {blob.certified} \
-         ORDER BY s.number DESC LIMIT 1) JOIN blobs b ON b.id = r.blob"
-    )));
+         (SELECT s.number FROM versions s JOIN blobs b ON b.id = s.blob \
+         WHERE s.file = f.id AND s.number <= f.current AND (b.state = {blob.certified} OR m.pending = 1 AND ",
+        is_served_from_spool!(),
+        ") ORDER BY s.number DESC LIMIT 1) JOIN blobs b ON b.id = r.blob"
+    ));
     select
 }
 
@@ -274,6 +255,12 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         Ok(found.is_some())
+    }
+
+    /// Whether any name that a caller changed has yet to be published.
+    pub async fn has_caller_names(&self) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT id FROM moved_names WHERE id >= '1' ORDER BY id LIMIT 1");
+        Ok(select.fetch_optional(&self.readers).await?.is_some())
     }
 
     /// Whether callers have moved more names than one background batch publishes.
@@ -318,19 +305,18 @@ impl Store {
         file: &FileId,
         version: u32,
     ) -> Result<Name, StoreError> {
-        let row: Option<Row> = sqlx::query_as(with_states!(select!(
-            "",
+        let row: Option<ServedRow> = sqlx::query_as(select!(
             "files f JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id \
              JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND f.vault = $2 \
              AND f.trashed_at_ms = 0 AND r.number = $3 AND b.state = {blob.certified}"
-        )))
+        ))
         .bind(file.as_str())
         .bind(vault.as_str())
         .bind(i64::from(version))
         .fetch_optional(&self.readers)
         .await?;
         let key = NameKey::of_version(file.as_str(), version);
-        Ok(Name { key, leads_to: row.and_then(Row::into_name_target) })
+        Ok(Name { key, leads_to: to_target(row.as_slice()) })
     }
 }
 

@@ -6,12 +6,19 @@ pub(crate) mod sharing;
 pub mod tests;
 
 use sqlx::AnyConnection;
+use wcdn_proto::RemovalTarget;
 
 use self::sharing::OwnedBlobUploadTimes;
-use super::{list::prefix_upper_bound, log_change::Selector, parse_blob_id};
+use super::{
+    list::prefix_upper_bound,
+    log_change::Selector,
+    parse_blob_id,
+    served::{is_served_from_spool, pending_id},
+};
 use crate::{
     ROWS, Store, StoreError,
-    db::statement::Statement,
+    db::{statement::Statement, states::with_states},
+    publishing::blob_key::BlobKey,
     purge::bulk::model::FileScanCursor,
     vaults::{escape_like, model::VaultScope, normalize_nfc, restrict_to_scope},
 };
@@ -21,6 +28,12 @@ const FILES_PER_PAGE: u16 = 240;
 
 /// A tag with more subjects than this is found by scanning vaults instead of the tag index.
 const MAX_TAG_MATCHES_FOR_INDEX_SCAN: i64 = 50_000;
+
+/// Selects the blobs `b` of versions `r` that edges serve from the spool.
+const SELECT_PENDING: &str = with_states!(concat!(
+    "SELECT b.id, b.digest, b.cid, b.received_at_ms FROM versions r JOIN blobs b ON b.id = r.blob WHERE ",
+    is_served_from_spool!()
+));
 
 /// A file's ID and name, and 1 if the selector matches it.
 type FileMatchRow = (String, Vec<u8>, i64);
@@ -61,8 +74,32 @@ impl Store {
             for (id, since) in select.fetch_all(&mut *connection).await? {
                 claims.insert(parse_blob_id(&id)?, since);
             }
+            let mut select = Statement::new(connection, SELECT_PENDING);
+            select.push(" AND r.file IN ").list(ids.iter().cloned());
+            claims.extend(pending_claims(connection, select).await?);
         }
         Ok(claims)
+    }
+
+    /// Returns the claim on a pending upload with this blob ID or CID, if a file that `selector` matches has it.
+    pub async fn pending_matching_selector(
+        &self,
+        selector: &Selector,
+        id: &RemovalTarget,
+    ) -> Result<OwnedBlobUploadTimes, StoreError> {
+        let connection = &mut *self.begin_index_scan_snapshot().await?;
+        let (mut select, (start, end)) =
+            (Statement::new(connection, SELECT_PENDING), BlobKey::key_range(&id.id().blob()));
+        match id.cid() {
+            Some(cid) => select.push(" AND b.cid <> '' AND b.cid = ").bind(cid.to_string()),
+            None => select.push(" AND b.id >= ").bind(start).push(" AND b.id < ").bind(end),
+        };
+        select.push(
+            " AND (SELECT 1 FROM files f JOIN vaults v ON v.id = f.vault WHERE f.id = r.file",
+        );
+        push_file_conditions(&mut select, selector);
+        select.push(") = 1 LIMIT 1");
+        pending_claims(connection, select).await
     }
 
     /// Counts the blobs that a purge of these files would remove.
@@ -88,6 +125,21 @@ impl Store {
         let count: i64 = count.build_scalar().fetch_one(&mut *readers).await?;
         Ok(crate::number(count))
     }
+}
+
+/// Runs a statement that starts with [`SELECT_PENDING`].
+async fn pending_claims(
+    connection: &mut AnyConnection,
+    select: Statement,
+) -> Result<OwnedBlobUploadTimes, StoreError> {
+    let rows: Vec<(Vec<u8>, Vec<u8>, String, i64)> =
+        select.build_as().fetch_all(connection).await?;
+    Ok(rows
+        .iter()
+        .filter_map(|(key, digest, cid, since)| {
+            Some((pending_id(key, digest, cid)?.id().blob(), *since))
+        })
+        .collect())
 }
 
 /// Chooses the shorter scan: the subjects of the tag, or the files of the vaults.

@@ -121,8 +121,18 @@ impl Scene {
             tags: Vec::new(),
             metadata: BTreeMap::new(),
             media_type: "text/plain".to_owned(),
-            blob: ReceivedBlob { id, length: 7, digest, cid: None, spool, epochs: 0 },
+            blob: ReceivedBlob {
+                id,
+                length: 7,
+                digest,
+                cid: None,
+                spool,
+                epochs: 0,
+                chunk_hashes: Vec::new(),
+            },
             author: Author::internal("test"),
+            headers: Default::default(),
+            remaining_files: None,
         }
     }
 

@@ -6,6 +6,7 @@ use sqlx::AnyConnection;
 use wcdn_daemon::fair::OwnerKey;
 
 use super::{
+    batch_hints::BatchHints,
     pending::{BackendKind, PendingBlob, Row, backend, select},
     trashed::is_trashed,
 };
@@ -27,6 +28,7 @@ pub struct DueVault {
     pub batch_delay_s: u64,
     /// Whether uploads of the vault may go to Tusky.
     pub may_use_tusky: bool,
+    pub hints: BatchHints,
 }
 
 /// Selects the vaults with pending uploads, with two index lookups for each. `DISTINCT` would read every pending row.
@@ -45,7 +47,10 @@ pub(super) fn select_due_vaults(connection: &AnyConnection, now_ms: u64) -> Stat
         ") AND b.vault >= p.vault ORDER BY b.vault DESC, b.next_at_ms DESC LIMIT 1), -1), \
          COALESCE((SELECT v.batch_delay_s FROM vaults v WHERE v.id = p.vault), 0), \
          COALESCE((SELECT v.backend FROM vaults v WHERE v.id = p.vault), 'unknown'), \
-         COALESCE((SELECT v.owner FROM vaults v WHERE v.id = p.vault), '') \
+         COALESCE((SELECT v.owner FROM vaults v WHERE v.id = p.vault), ''), \
+         COALESCE((SELECT v.batch_more_ms FROM vaults v WHERE v.id = p.vault), 0), \
+         COALESCE((SELECT v.batch_last_ms FROM vaults v WHERE v.id = p.vault), 0), \
+         COALESCE((SELECT v.batch_wait_ms FROM vaults v WHERE v.id = p.vault), 0) \
          FROM p WHERE p.vault IS NOT NULL",
     );
     select
@@ -79,15 +84,21 @@ impl Store {
     ) -> Result<Vec<DueVault>, StoreError> {
         let mut readers = self.begin_index_scan_snapshot().await?;
         let select = select_due_vaults(&readers, now_ms);
-        let rows: Vec<(String, i64, i64, String, String)> =
-            select.build_as().fetch_all(&mut *readers).await?;
-        let vaults = rows.into_iter().filter_map(|(id, last_due_at_ms, delay, backend, owner)| {
+        type Row = (String, i64, i64, String, String, i64, i64, i64);
+        let rows: Vec<Row> = select.build_as().fetch_all(&mut *readers).await?;
+        let vaults = rows.into_iter().filter_map(|row| {
+            let (id, last_due_at_ms, delay, backend, owner, more, last, wait) = row;
             Some(DueVault {
                 id,
                 owner: OwnerKey::new(&owner),
                 last_due_at_ms: u64::try_from(last_due_at_ms).ok()?,
                 batch_delay_s: number(delay),
                 may_use_tusky: !backend.is_empty(),
+                hints: BatchHints {
+                    more_ms: number(more),
+                    last_ms: number(last),
+                    wait_ms: number(wait),
+                },
             })
         });
         Ok(vaults.filter(|vault| kind == BackendKind::Publishers || vault.may_use_tusky).collect())

@@ -11,7 +11,7 @@ use crate::{
     Commit, Store, StoreError, Tx,
     audit::model::AuditAction,
     db::{statement::Statement, states::with_states},
-    files::model::ReceivedBlob,
+    files::{model::ReceivedBlob, names::enqueue_for_blobs},
     jobs::FencingToken,
     now_ms, sql,
     vaults::model::VaultId,
@@ -107,9 +107,12 @@ pub(crate) async fn fail_lost_blobs(
     update.list(names.iter().cloned()).push(") OR (retained <> '' AND retained IN ");
     update.list(names.iter().cloned()).push(") RETURNING id, state");
     let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut **tx).await?;
-    Ok(rows
+    let failed: Vec<_> = rows
         .into_iter()
         .filter(|(_, state)| *state != VersionState::Certified as i64)
         .map(|(id, _)| id)
-        .collect())
+        .collect();
+    // Edges may have been serving them from the spool.
+    enqueue_for_blobs(tx, &failed).await?;
+    Ok(failed)
 }

@@ -98,6 +98,7 @@ impl Scene {
             cid: Some(copies::cid(n)),
             spool: format!("place of {name}"),
             epochs,
+            chunk_hashes: Vec::new(),
         };
         let new = NewVersion {
             vault: self.vault.id.clone(),
@@ -107,6 +108,8 @@ impl Scene {
             media_type: media_type.to_owned(),
             blob,
             author: Author::internal("test"),
+            headers: Default::default(),
+            remaining_files: None,
         };
         self.store.add_version(&new).await.unwrap().unwrap().needs_spool
     }

@@ -1,4 +1,4 @@
-//! Bucket CORS rules, and the checks before a bucket is deleted.
+//! Bucket CORS rules, and the checks before a bucket is changed or deleted.
 
 use serde_json::json;
 
@@ -7,11 +7,11 @@ use super::{
     model::{CorsRule, ListQuery},
 };
 use crate::{
-    Commit, Rollback, Store, StoreError, audit,
+    Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     files::model::FileId,
     vaults,
-    vaults::model::VaultId,
+    vaults::model::{Vault, VaultId},
 };
 
 impl Store {
@@ -40,16 +40,16 @@ impl Store {
                 .bind(id.as_str())
                 .execute(&mut *tx)
                 .await?;
-            // Readers of `vault.update` entries expect the name and the settings, even if they are unchanged.
-            let settings = vaults::audit_detail(&vault.settings);
-            let detail = json!({
-                "name": vault.name, "before": settings, "after": settings, "corsRules": rules.len(),
-            });
-            let entry = vaults::audit_entry(AuditAction::VAULT_UPDATE, id, detail, author);
-            audit::append(&mut tx, &[entry]).await?;
+            audit_rules(&mut tx, &vault, "corsRules", rules.len(), author).await?;
             Ok(Commit(tx, true))
         })
         .await
+    }
+
+    /// Returns whether a vault belongs to a site.
+    pub async fn holds_deploys(&self, vault: &VaultId) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT name FROM sites WHERE vault = $1");
+        Ok(select.bind(vault.as_str()).fetch_optional(&self.readers).await?.is_some())
     }
 
     /// Returns whether a vault has a folder marker, or a file that is not in the trash.
@@ -73,4 +73,21 @@ impl Store {
         .await?;
         ids.iter().map(|id| id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)).collect()
     }
+}
+
+/// Records a bucket's new number of rules in the audit log, under `field`.
+pub(super) async fn audit_rules(
+    tx: &mut Tx,
+    vault: &Vault,
+    field: &str,
+    count: usize,
+    author: &Author,
+) -> Result<(), StoreError> {
+    // Readers of `vault.update` entries expect the name and the settings, even if they are unchanged.
+    let settings = vaults::audit_detail(&vault.settings);
+    let mut detail = json!({"name": vault.name, "before": settings, "after": settings});
+    detail[field] = json!(count);
+    let entry = vaults::audit_entry(AuditAction::VAULT_UPDATE, &vault.id, detail, author);
+    audit::append(tx, &[entry]).await?;
+    Ok(())
 }

@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 use super::{
     details::CORRUPT_OBJECT_ERROR,
     model::{CopyTarget, ObjectContent, ObjectRefused, ObjectWrite, WrittenObject},
-    put::{Put, write_objects},
+    put::{self, Put, write_one},
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx,
@@ -93,8 +93,11 @@ impl Store {
                     cid: None,
                     spool: String::new(),
                     epochs: 0,
+                    chunk_hashes: Vec::new(),
                 },
                 author: target.author.clone(),
+                headers: Default::default(),
+                remaining_files: None,
             };
             // This locks the row. A concurrent certification therefore either is visible here, or sees the copy and publishes its name.
             let same_row = is_same_vault.then_some(source_key);
@@ -102,11 +105,9 @@ impl Store {
             if !has_bytes(&mut tx, key).await? {
                 return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
             }
-            let put = Put { new, write: write.clone(), copied_blob: Some(key) };
-            let result = match write_objects(&mut tx, &vault, &[&put]).await? {
-                Ok(mut results) => results.pop().ok_or(CORRUPT_OBJECT_ERROR)?,
-                Err(refused) => Err(ObjectRefused::File(refused)),
-            };
+            let put = Put { new, write: Some(write.clone()), source: put::Source::Copy(key) };
+            let result =
+                Box::pin(write_one(&mut tx, &vault, &put)).await?.map(|(_, written)| written);
             Ok(if result.is_ok() { Commit(tx, result) } else { Rollback(result) })
         })
         .await

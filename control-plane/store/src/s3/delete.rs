@@ -48,9 +48,7 @@ impl Removal {
             file.versions.iter().filter(is_unwanted).partition(|it| it.is_in_sent_quilt);
         self.deferred.extend(deferred.iter().map(|it| (file.id.clone(), it.number)));
         self.versions.add(&file.id, &dropped);
-        if file.versions.iter().any(|version| version.state != VersionState::Received) {
-            self.served_names.push(name.to_owned());
-        }
+        self.served_names.push(name.to_owned());
         let id = file.id.to_string();
         let (action, files) = if dropped.len() == file.versions.len() {
             self.deleted.push(file.id.clone());

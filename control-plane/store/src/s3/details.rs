@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use data_encoding::HEXLOWER;
 use serde::Deserialize;
 use serde_json::json;
+use wcdn_proto::stored_headers::STORED_HEADERS;
 
 use super::model::{ObjectAttributes, ObjectChecksum, ObjectDetails, ObjectPart};
 use crate::{StoreError, number};
@@ -14,7 +15,7 @@ pub(super) const CORRUPT_OBJECT_ERROR: StoreError = StoreError::Damaged { what: 
 /// The JSON in the `s3_details` columns.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct StoredDetails {
+pub(crate) struct StoredDetails {
     /// The version's stored media type at the time of the write. It differs if another API has changed the type since.
     pub(super) media_type: String,
     attributes: ObjectAttributes,
@@ -30,15 +31,36 @@ impl StoredDetails {
     }
 
     pub(super) fn decode(json: &str) -> Result<Self, StoreError> {
-        serde_json::from_str(json).map_err(|_| CORRUPT_OBJECT_ERROR)
+        serde_json::from_str(if json.is_empty() { "{}" } else { json })
+            .map_err(|_| CORRUPT_OBJECT_ERROR)
+    }
+
+    /// Replaces the response headers in `json`, unless `headers` is empty.
+    pub(super) fn replace_headers(json: &str, headers: &BTreeMap<String, String>) -> String {
+        if headers.is_empty() {
+            return json.to_owned();
+        }
+        let mut stored = Self::decode(json).unwrap_or_default();
+        stored.attributes.headers.retain(|name, _| !STORED_HEADERS.contains(&name.as_str()));
+        stored.attributes.headers.extend(headers.clone());
+        let media_type = std::mem::take(&mut stored.media_type);
+        Self::encode(&stored.with_etag(String::new()), &media_type)
+    }
+
+    /// Returns the headers in `json` that edges send, with one `name: value` per line.
+    pub(crate) fn response_headers(json: &str) -> String {
+        let headers = Self::decode(json).unwrap_or_default().attributes.headers;
+        STORED_HEADERS
+            .iter()
+            .filter_map(|name| Some(format!("{name}: {}\n", headers.get(*name)?)))
+            .collect()
     }
 
     /// Presents a file's metadata as that of an object. The content type is left to the caller.
-    pub(super) fn from_file_metadata(metadata: BTreeMap<String, String>) -> Self {
+    pub(super) fn with_file_metadata(mut self, metadata: BTreeMap<String, String>) -> Self {
         let metadata = metadata.into_iter().map(|(name, value)| (name.to_lowercase(), value));
-        let attributes =
-            ObjectAttributes { headers: BTreeMap::new(), metadata: metadata.collect() };
-        Self { attributes, ..Self::default() }
+        self.attributes.metadata = metadata.collect();
+        self
     }
 
     pub(super) fn with_etag(self, etag: String) -> ObjectDetails {

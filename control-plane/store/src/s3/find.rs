@@ -11,16 +11,16 @@ use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement},
     files,
-    files::model::FileId,
+    files::model::{File, FileId},
     vaults::model::VaultId,
 };
 
-/// Selects files with their current version. The caller appends the condition.
+/// Selects files with their versions. The caller appends the condition.
 const SELECT_OBJECTS_SQL: &str = files::select!(
-    "'' AS tags, CASE WHEN r.etag = '' THEN f.metadata ELSE '{}' END AS metadata, r.etag, r.s3_details, \
+    "f.tags, f.metadata, r.etag, r.s3_details, \
      CASE WHEN f.spelling_of = f.name THEN f.spelling ELSE f.name END AS spelling, \
      CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS spool",
-    "AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE "
+    "JOIN blobs b ON b.id = r.blob WHERE "
 );
 
 from_row! {
@@ -34,39 +34,49 @@ from_row! {
     }
 }
 
-fn decode_object(row: &AnyRow) -> Result<Object, StoreError> {
+fn decode_object(row: &AnyRow) -> Result<(File, Object), StoreError> {
     let (file, row) = (files::Row::from_row(row)?.into_file()?, Row::from_row(row)?);
+    let stored = StoredDetails::decode(&row.s3_details)?;
     let (stored, has_content_type) = if row.etag.is_empty() {
-        (StoredDetails::from_file_metadata(file.metadata), false)
+        (stored.with_file_metadata(file.metadata.clone()), false)
     } else {
-        let stored = StoredDetails::decode(&row.s3_details)?;
         let is_same_type = stored.media_type == row.media_type;
         (stored, is_same_type)
     };
-    let version = file.current;
+    let version = file.current.clone();
     let mut details = stored.with_etag(etag_of_version(row.etag, version.blob.as_bytes()));
     if !has_content_type && !version.media_type.is_empty() {
         details.attributes.headers.insert("content-type".to_owned(), version.media_type.clone());
     }
     let spool = Some(row.spool).filter(|name| !name.is_empty());
-    Ok(Object {
+    details.attributes.tags.clone_from(&file.tags);
+    let object = Object {
         marker_body: Vec::new(),
         key: parse_key(row.spelling)?,
         size: version.size,
         modified_at_ms: last_modified_ms(row.changed_at_ms),
         details,
-        content: Some(ObjectContent { file: file.id, version, spool }),
-    })
+        content: Some(ObjectContent { file: file.id.clone(), version, spool }),
+    };
+    Ok((file, object))
 }
 
 /// Reads files as objects, in no particular order. `files` must not be empty.
 pub(super) async fn objects_of_files(
     connection: &mut AnyConnection,
     files: &[&FileId],
-) -> Result<Vec<Object>, StoreError> {
+) -> Result<Vec<(File, Object)>, StoreError> {
     let mut select = Statement::new(connection, SELECT_OBJECTS_SQL);
-    select.push("f.id IN ").list(files.iter().map(|id| id.as_str()));
+    select.push("r.number = f.current AND f.id IN ").list(files.iter().map(|id| id.as_str()));
     select.build().fetch_all(connection).await?.iter().map(decode_object).collect()
+}
+
+async fn find_one(
+    connection: &mut AnyConnection,
+    select: Statement,
+) -> Result<Option<Object>, StoreError> {
+    let row = select.build().fetch_optional(connection).await?;
+    Ok(row.as_ref().map(decode_object).transpose()?.map(|(_, object)| object))
 }
 
 impl Store {
@@ -81,8 +91,26 @@ impl Store {
             return markers::find(connection, vault, key).await;
         }
         let mut select = Statement::new(connection, SELECT_OBJECTS_SQL);
-        select.push("f.trashed_at_ms = 0 AND f.vault = ").bind(vault.as_str());
+        select
+            .push("r.number = f.current AND f.trashed_at_ms = 0 AND f.vault = ")
+            .bind(vault.as_str());
         select.push(" AND f.name = ").bind(key.name().as_str().as_bytes());
-        select.build().fetch_optional(connection).await?.as_ref().map(decode_object).transpose()
+        find_one(connection, select).await
+    }
+
+    /// Looks up the location of one version's bytes.
+    pub async fn find_version_as_object(
+        &self,
+        file: &FileId,
+        version: u32,
+    ) -> Result<Option<Object>, StoreError> {
+        let connection = &mut *self.readers.acquire().await?;
+        let mut select = Statement::new(connection, SELECT_OBJECTS_SQL);
+        select
+            .push("f.trashed_at_ms = 0 AND f.id = ")
+            .bind(file.as_str())
+            .push(" AND r.number = ")
+            .bind(i64::from(version));
+        find_one(connection, select).await
     }
 }

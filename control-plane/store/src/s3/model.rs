@@ -8,7 +8,7 @@ use crate::{
     audit::author::Author,
     files::{
         FileRefused,
-        model::{FileId, FileName, InvalidFileName, Version},
+        model::{FileId, FileName, InvalidFileName, NameChange, Version},
     },
     vaults::model::VaultId,
 };
@@ -48,7 +48,7 @@ impl ObjectKey {
     }
 }
 
-/// The headers that a client stores with an object. Each write replaces all of them.
+/// The headers and tags that a client stores with an object. Each write replaces all of them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ObjectAttributes {
@@ -56,6 +56,9 @@ pub struct ObjectAttributes {
     pub headers: BTreeMap<String, String>,
     /// User metadata, by lowercase name without `x-amz-meta-`.
     pub metadata: BTreeMap<String, String>,
+    /// File tags. Those of the form `key=value` are the object's S3 tags.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<String>,
 }
 
 /// A checksum algorithm of S3.
@@ -237,6 +240,7 @@ pub struct WrittenObject {
     pub object: Object,
     /// Whether the upload's own spool entry is still needed. It is not if the same bytes were already pending.
     pub needs_spool: bool,
+    pub name_change: NameChange,
     /// Spool entries of pruned versions, which the caller should remove.
     pub released_spool: Vec<String>,
 }

@@ -1,5 +1,8 @@
-//! Writing objects. One transaction writes many objects of a vault, with a number of statements that rarely depends on theirs.
+//! The write path of every upload API. One transaction writes many files of a vault,
+//! with a number of statements that rarely depends on theirs.
 
+mod fields;
+mod known_ids;
 mod queue;
 mod rows;
 
@@ -7,38 +10,61 @@ use std::collections::BTreeMap;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
+use self::fields::Fields;
 pub(crate) use self::queue::PutQueue;
 use super::{
     details::CORRUPT_OBJECT_ERROR,
     find,
-    model::{Object, ObjectRefused, ObjectWrite, WrittenObject},
-    versions::{DroppedVersions, LiveFile, StoredVersion, load_live_files},
+    model::{ObjectRefused, ObjectWrite, WrittenObject},
+    versions::{DroppedVersions, LiveFile, StoredVersion, load_current_versions, load_live_files},
 };
 use crate::{
     StoreError, Tx, analytics, audit,
     files::{
-        FileRefused, add,
+        FileRefused,
         add::rules,
-        model::{FileId, NewVersion},
+        model::{File, FileId, NameChange, NewVersion},
         names,
+        served::serves_pending,
     },
+    imports::model::LinkedContent,
     keys, now_ms,
     publishing::blob_key::BlobKey,
     purge::bulk,
-    sql, vaults,
+    sql,
+    uploads::UploadLease,
+    vaults,
     vaults::model::Vault,
 };
 
 /// The result of one write.
-pub(super) type WriteResult = Result<WrittenObject, ObjectRefused>;
+pub(crate) type WriteResult = Result<(File, WrittenObject), ObjectRefused>;
 
-/// A request to write one object.
-#[derive(Debug)]
-pub(super) struct Put {
-    pub(super) new: NewVersion,
-    pub(super) write: ObjectWrite,
-    /// For a copy, the vault's row that already has the bytes.
-    pub(super) copied_blob: Option<BlobKey>,
+/// A request to write one file.
+#[derive(Debug, Clone)]
+pub(crate) struct Put {
+    pub(crate) new: NewVersion,
+    /// Present if the request came through S3.
+    pub(crate) write: Option<ObjectWrite>,
+    pub(crate) source: Source,
+}
+
+/// The source of a version's bytes.
+#[derive(Debug, Clone)]
+pub(crate) enum Source {
+    Spool,
+    /// The spool entry of a resumable upload, which the write completes.
+    Resumable(UploadLease),
+    /// A row of the vault that has the bytes already.
+    Copy(BlobKey),
+    /// Content that is already on Walrus.
+    Linked(LinkedContent),
+}
+
+impl Put {
+    fn is_upload(&self) -> bool {
+        matches!(self.source, Source::Spool | Source::Resumable(_))
+    }
 }
 
 /// A write that has passed its conditions and the vault's quota.
@@ -51,20 +77,28 @@ struct AcceptedPut<'a> {
     /// The current version, if it has the same bytes and so only gets new details.
     reused: Option<&'a StoredVersion>,
     pruned: Vec<&'a StoredVersion>,
+    fields: Fields,
 }
 
 impl<'a> AcceptedPut<'a> {
-    fn new(put: &'a Put, vault: &Vault, existing: Option<&'a LiveFile>) -> Self {
-        let reused = existing.map(|file| &file.current).filter(|current| match put.copied_blob {
-            Some(key) => key == current.blob,
-            None => rules::is_same_content(current.blob, vault, &put.new),
+    fn new(
+        put: &'a Put,
+        vault: &Vault,
+        existing: Option<&'a LiveFile>,
+    ) -> Result<Self, FileRefused> {
+        let reused = existing.map(|file| &file.current).filter(|current| match put.source {
+            Source::Copy(key) => key == current.blob,
+            _ => rules::is_same_content(current.blob, vault, &put.new),
         });
         let next = existing.map_or(1, |file| file.latest + 1);
         let number = reused.map_or(next, |current| current.number);
         let file = existing.map_or_else(|| FileId::new(now_ms()), |file| file.id.clone());
-        let pruned =
-            existing.map(|file| file.superseded_versions(number, vault)).unwrap_or_default();
-        Self { put, file, number, existing, reused, pruned }
+        let pruned = existing
+            .filter(|_| put.write.is_some())
+            .map(|file| file.superseded_versions(number, vault))
+            .unwrap_or_default();
+        let fields = Fields::new(put, existing, reused.is_some())?;
+        Ok(Self { put, file, number, existing, reused, pruned, fields })
     }
 
     fn added_bytes(&self) -> u64 {
@@ -75,7 +109,9 @@ impl<'a> AcceptedPut<'a> {
     fn moves_name(&self, state: VersionState) -> bool {
         let was_latest = self.existing.is_none_or(|file| file.current.number == file.latest);
         let moves = match self.reused {
-            Some(current) => current.media_type != self.put.new.media_type,
+            Some(current) => {
+                current.media_type != self.fields.media_type || self.fields.has_new_headers
+            }
             None => rules::new_version_moves_name(state, was_latest),
         };
         // A version that was being stored may have been certified, and published to edges, since it was read.
@@ -83,16 +119,39 @@ impl<'a> AcceptedPut<'a> {
     }
 }
 
+/// Writes one file into a locked vault. If the write is rejected, the transaction must be rolled back.
+pub(crate) async fn write_one(
+    tx: &mut Tx,
+    vault: &Vault,
+    put: &Put,
+) -> Result<WriteResult, StoreError> {
+    match write_objects(tx, vault, &[put]).await? {
+        Ok(mut results) => results.pop().ok_or(CORRUPT_OBJECT_ERROR),
+        Err(refused) => Ok(Err(ObjectRefused::File(refused))),
+    }
+}
+
 /// Writes objects with distinct names into a locked vault, and returns the result of each.
 ///
-/// If an API key's quota is exceeded, the writes are rejected together and the transaction must be rolled back.
+/// If an API key's quota is exceeded or an upload's lease is lost, the writes are rejected together and the transaction must be rolled back.
 pub(super) async fn write_objects(
     tx: &mut Tx,
     vault: &Vault,
     puts: &[&Put],
 ) -> Result<Result<Vec<WriteResult>, FileRefused>, StoreError> {
-    let names: Vec<_> = puts.iter().map(|put| &put.new.name).collect();
-    let files = load_live_files(tx, &vault.id, &names).await?;
+    let names = |is_s3| {
+        Vec::from_iter(
+            puts.iter().filter(|put| put.write.is_some() == is_s3).map(|put| &put.new.name),
+        )
+    };
+    let mut files = load_live_files(tx, &vault.id, &names(true)).await?;
+    files.extend(
+        load_current_versions(tx, &vault.id, &names(false))
+            .await?
+            .into_iter()
+            .map(|file| (file.name.clone(), file)),
+    );
+    let puts = &known_ids::substitute(tx, vault, puts, &files).await?;
     let (mut accepted, mut decisions, mut vault_bytes) = (Vec::new(), Vec::new(), vault.bytes);
     for put in puts {
         let existing = files.get(put.new.name.as_str());
@@ -125,7 +184,9 @@ async fn accept<'a>(
     put: &'a Put,
     mut existing: Option<&'a LiveFile>,
 ) -> Result<Result<AcceptedPut<'a>, ObjectRefused>, StoreError> {
-    if let Err(refused) = put.write.conditions.evaluate(existing.map(LiveFile::validators)) {
+    if let Some(write) = &put.write
+        && let Err(refused) = write.conditions.evaluate(existing.map(LiveFile::validators))
+    {
         return Ok(Err(refused));
     }
     let mut doomed = None;
@@ -135,7 +196,10 @@ async fn accept<'a>(
     {
         doomed = existing.take();
     }
-    let accepted = AcceptedPut::new(put, vault, existing);
+    let accepted = match AcceptedPut::new(put, vault, existing) {
+        Ok(accepted) => accepted,
+        Err(refused) => return Ok(Err(ObjectRefused::File(refused))),
+    };
     let (added, freed) = (accepted.added_bytes(), accepted.pruned.iter().map(|it| it.size).sum());
     if let Err(refused) = rules::check_vault_quota(vault, *vault_bytes, added.saturating_sub(freed))
     {
@@ -143,7 +207,7 @@ async fn accept<'a>(
     }
     *vault_bytes = vault_bytes.saturating_add(added).saturating_sub(freed);
     if let Some(file) = doomed {
-        add::trash_file_pending_deletion(tx, &file.id, &put.new).await?;
+        rows::trash_file_pending_deletion(tx, &file.id, &put.new).await?;
     }
     Ok(Ok(accepted))
 }
@@ -153,7 +217,7 @@ async fn apply(
     tx: &mut Tx,
     vault: &Vault,
     puts: &[AcceptedPut<'_>],
-) -> Result<Result<BTreeMap<FileId, WrittenObject>, FileRefused>, StoreError> {
+) -> Result<Result<BTreeMap<FileId, (File, WrittenObject)>, FileRefused>, StoreError> {
     let blobs = rows::write_blobs(tx, vault, puts).await?;
     rows::inherit_batch_deadlines(tx, puts, &blobs).await?;
     rows::write_files(tx, puts).await?;
@@ -170,20 +234,35 @@ async fn apply(
     let files: Vec<&FileId> = puts.iter().map(|put| &put.file).collect();
     let mut objects = find::objects_of_files(tx, &files).await?;
     let (mut written, mut drafts) = (BTreeMap::new(), Vec::with_capacity(puts.len()));
+    let is_site = rows::record_batch_hints(tx, vault, puts).await?;
+    // A site's files are served through its manifests.
+    let announces_pending = !is_site && serves_pending(tx).await?;
+    let mut moved = Vec::new();
     for (put, blob) in puts.iter().zip(blobs) {
-        let is_this = |it: &Object| it.content.as_ref().is_some_and(|it| it.file == put.file);
-        let position = objects.iter().position(is_this).ok_or(CORRUPT_OBJECT_ERROR)?;
-        let object = objects.swap_remove(position);
-        let version = &object.content.as_ref().ok_or(CORRUPT_OBJECT_ERROR)?.version;
-        let new = &put.put.new;
-        if put.moves_name(version.stored.state) {
-            names::enqueue_file(tx, vault.id.as_str(), new.name.as_str().as_bytes()).await?;
+        let position = objects.iter().position(|(file, _)| file.id == put.file);
+        let (file, object) = objects.swap_remove(position.ok_or(CORRUPT_OBJECT_ERROR)?);
+        let (Put { new, source, .. }, state) = (put.put, file.current.stored.state);
+        if let Source::Resumable(lease) = source
+            && !lease.complete(tx, &file).await?
+        {
+            return Ok(Err(FileRefused::Superseded));
         }
-        drafts.push(rules::audit_draft(vault, &put.file, version.number, new, None));
-        let released_spool = std::mem::take(&mut released_spool);
-        let needs_spool = blob.needs_spool;
-        written.insert(put.file.clone(), WrittenObject { object, needs_spool, released_spool });
+        let moves = put.moves_name(state) || announces_pending && state != VersionState::Certified;
+        moved.extend(moves.then_some(new.name.as_str().as_bytes()));
+        let name_change = match put.existing {
+            _ if !moves => NameChange::None,
+            Some(_) => NameChange::Replaced,
+            None => NameChange::Created,
+        };
+        let link = if let Source::Linked(link) = source { Some(link) } else { None };
+        drafts.push(rules::audit_draft(vault, &put.file, file.current.number, new, link));
+        let (released_spool, needs_spool) = (std::mem::take(&mut released_spool), blob.needs_spool);
+        written.insert(
+            put.file.clone(),
+            (file, WrittenObject { object, needs_spool, released_spool, name_change }),
+        );
     }
+    names::enqueue_files(tx, vault.id.as_str(), &moved).await?;
     audit::append(tx, &drafts).await?;
     Ok(Ok(written))
 }
@@ -200,7 +279,7 @@ async fn record_usage(
     for put in puts.iter().filter(|put| put.reused.is_none()) {
         *bytes_by_key.entry(&put.put.new.author.name).or_default() += put.added_bytes();
         files += i64::from(put.existing.is_none());
-        if put.put.copied_blob.is_none() {
+        if put.put.is_upload() {
             uploads += 1;
             uploaded_bytes += put.added_bytes();
         }

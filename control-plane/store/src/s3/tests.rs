@@ -1,8 +1,10 @@
 //! Helpers for the tests of objects.
 
 mod copies;
+mod expiry;
 mod listings;
 mod pruning;
+mod settings;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -53,8 +55,11 @@ impl Bucket {
                 cid: None,
                 spool: format!("{key}-{byte}"),
                 epochs: 0,
+                chunk_hashes: Vec::new(),
             },
             author: author("test"),
+            headers: Default::default(),
+            remaining_files: None,
         };
         (new, write)
     }

@@ -45,6 +45,10 @@ from_row! {
         state: i64,
         received_at_ms: i64,
         in_sent_quilt: i64,
+        digest: Vec<u8>,
+        tags: String,
+        metadata: String,
+        s3_details: String,
     }
 }
 
@@ -57,6 +61,11 @@ pub(super) struct LiveFile {
     /// Whether any bulk job exists. If none does, none is going to delete this file.
     pub(super) has_bulk_jobs: bool,
     pub(super) current: StoredVersion,
+    /// The columns of the file and of its current version, as stored.
+    pub(super) tags: String,
+    pub(super) metadata: String,
+    pub(super) details: String,
+    pub(super) digest: Vec<u8>,
     /// All versions, including the current one.
     pub(super) versions: Vec<StoredVersion>,
     modified_at_ms: u64,
@@ -127,7 +136,10 @@ const SELECT_VERSIONS: &str = with_states!(concat!(
      CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
      r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, b.length, b.state, b.received_at_ms, ",
     in_sent_quilt!(),
-    " AS in_sent_quilt FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob"
+    " AS in_sent_quilt, b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
+     CASE WHEN r.number = f.current THEN f.metadata ELSE '' END AS metadata, \
+     CASE WHEN r.number = f.current THEN r.s3_details ELSE '' END AS s3_details \
+     FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob"
 ));
 
 pub(super) fn live_files_statement(
@@ -154,6 +166,20 @@ pub(super) async fn load_live_files(
         files.extend(load_files(tx, select).await?.into_iter().map(|it| (it.name.clone(), it)));
     }
     Ok(files)
+}
+
+/// Reads up to [`ROWS`] files without their earlier versions, of which there can be very many.
+pub(super) async fn load_current_versions(
+    tx: &mut Tx,
+    vault: &VaultId,
+    names: &[&FileName],
+) -> Result<Vec<LiveFile>, StoreError> {
+    if names.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut select = live_files_statement(tx, vault, names);
+    select.push(" AND r.number = f.current");
+    load_files(tx, select).await
 }
 
 /// Reads up to [`ROWS`] files.
@@ -193,6 +219,10 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
             latest: row.latest,
             has_bulk_jobs: row.bulk_jobs != 0,
             current: version.clone(),
+            tags: row.tags,
+            metadata: row.metadata,
+            details: row.s3_details,
+            digest: row.digest,
             versions: Vec::new(),
             modified_at_ms: last_modified_ms(row.changed_at_ms),
         });

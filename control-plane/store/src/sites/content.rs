@@ -8,11 +8,11 @@ use std::collections::{HashMap, HashSet};
 use data_encoding::HEXLOWER;
 use wcdn_proto::pb::admin::v1::MissingFile;
 
-use super::model::{DeployProgress, NewDeployFile, Site};
+use super::model::{Deploy, DeployProgress, NewDeployFile, Site};
 use crate::{
     Store, StoreError,
     db::{row::from_row, states::with_states},
-    files::model::FileName,
+    files::{model::FileName, served::is_served_from_spool},
     now_ms, number, sql,
 };
 
@@ -39,6 +39,8 @@ from_row! {
         warming: i64,
         failed: i64,
         problem: String,
+        unserved: i64,
+        last_unbatched_ms: i64,
         end_epoch: i64,
     }
 }
@@ -119,7 +121,12 @@ impl Store {
              COALESCE(MAX(CASE WHEN b.state IN ({blob.received}, {blob.storing}, {blob.failed}) \
              THEN b.problem END), '') AS problem, \
              COALESCE(MIN(CASE WHEN b.state = {blob.certified} AND b.end_epoch > 0 \
-             THEN b.end_epoch END), 0) AS end_epoch",
+             THEN b.end_epoch END), 0) AS end_epoch, \
+             COALESCE(MAX(CASE WHEN b.state = {blob.received} AND LENGTH(b.content) = 0 \
+                 THEN b.received_at_ms END), 0) AS last_unbatched_ms, \
+             COUNT(CASE WHEN b.state <> {blob.certified} AND NOT ",
+            is_served_from_spool!(),
+            " THEN 1 END) AS unserved",
             from_deploy_content!()
         )))
         .bind(deploy)
@@ -135,20 +142,36 @@ impl Store {
             warming: small(row.warming),
             failed: small(row.failed),
             problem: row.problem,
+            unserved: small(row.unserved),
+            last_unbatched_ms: number(row.last_unbatched_ms),
             end_epoch: small(row.end_epoch),
         })
     }
 
-    /// Returns the cost in FROST of the deploy's content that was uploaded since `since_ms`.
+    /// Records the cost of a deploy that was published before its files were stored, now that they are.
+    pub async fn settle_deploy_cost(
+        &self,
+        site: &Site,
+        deploy: &mut Deploy,
+    ) -> Result<(), StoreError> {
+        let (cost, _) = self.deploy_cost(site, &deploy.id, deploy.created_at_ms).await?;
+        let update = "UPDATE deploys SET cost_frost = $1, cost_pending = 0 WHERE id = $2";
+        self.execute(None, || sqlx::query(update).bind(sql(cost)).bind(&deploy.id)).await?;
+        (deploy.cost_frost, deploy.is_cost_pending) = (cost, false);
+        Ok(())
+    }
+
+    /// Returns the cost in FROST of the deploy's content that was uploaded since `since_ms`, and whether some of it is still pending.
     pub(super) async fn deploy_cost(
         &self,
         site: &Site,
         deploy: &str,
         since_ms: u64,
-    ) -> Result<u64, StoreError> {
+    ) -> Result<(u64, bool), StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
-        let cost: i64 = sqlx::query_scalar(concat!(
-            "SELECT CAST(COALESCE(SUM(cost_frost), 0) AS BIGINT) FROM (SELECT DISTINCT b.id, b.cost_frost",
+        let (cost, pending): (i64, i64) = sqlx::query_as(concat!(
+            "SELECT CAST(COALESCE(SUM(cost_frost), 0) AS BIGINT), COUNT(NULLIF(spool, '')) \
+             FROM (SELECT DISTINCT b.id, b.cost_frost, b.spool",
             from_deploy_content!(),
             " AND b.received_at_ms + 0 >= $3) uploaded"
         ))
@@ -158,7 +181,7 @@ impl Store {
         .fetch_one(&mut *tx)
         .await?;
         tx.rollback().await?;
-        Ok(number(cost))
+        Ok((number(cost), pending > 0))
     }
 }
 

@@ -38,6 +38,7 @@ from_row! {
         created_by: String,
         published_at_ms: i64,
         summary: String,
+        cost_pending: i64,
     }
 }
 
@@ -46,7 +47,9 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, number, base, preview, message, files, bytes, cost_frost, created_at_ms, \
-             created_by, published_at_ms, summary FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ", $rest
+             created_by, published_at_ms, summary, cost_pending \
+             FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
+            $rest
         )
     };
 }
@@ -66,6 +69,7 @@ impl From<Row> for Deploy {
             created_at_ms: number(row.created_at_ms),
             created_by: row.created_by,
             summary: row.summary,
+            is_cost_pending: row.cost_pending != 0,
         }
     }
 }

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_proto::pb::{
-    edge::v1::{ManifestFile, NamedVault, SiteRoute},
-    event::v1::NamedFile,
+use wcdn_proto::{
+    ContentId, RemovalTarget,
+    pb::{
+        edge::v1::{ManifestFile, NamedVault, SiteRoute},
+        event::v1::FileDetails,
+    },
 };
 
 use super::{
@@ -15,8 +18,8 @@ use super::{
 };
 use crate::{
     Store, StoreError, Tx,
-    db::{row::from_row, states::with_states},
-    files::media_type,
+    db::states::with_states,
+    files::served::{ServedRow, is_served_from_spool, served_columns},
 };
 
 /// Maximum number of other deploys whose assets a site serves.
@@ -28,40 +31,47 @@ pub struct Manifest {
     pub redirects: Vec<u8>,
     pub headers: Vec<u8>,
     pub files: Vec<ManifestFile>,
+    /// The blob ID or CID of each pending file, by its ID in `files`.
+    pub pending: BTreeMap<ContentId, RemovalTarget>,
 }
 
-from_row! {
-    struct Row {
-        path: Vec<u8>,
-        file: String,
-        number: i64,
-        media_type: String,
-        content: Vec<u8>,
-    }
-}
-
-/// Selects the stored files of the deploy `$1` in the vault `$2`.
+/// Selects the files of the deploy `$1` in the vault `$2` that edges can serve.
 macro_rules! select {
     ($rest:literal) => {
         with_states!(concat!(
-            "SELECT d.path, f.id AS file, r.number, r.media_type, b.content",
+            "SELECT d.path AS name, CAST(0 AS BIGINT) AS encrypted, ",
+            served_columns!(),
             from_deploy_content!(),
-            " AND COALESCE(b.state, 0) = {blob.certified}",
+            " AND (COALESCE(b.state, 0) = {blob.certified} OR ",
+            is_served_from_spool!(),
+            ")",
             $rest
         ))
     };
 }
 
-impl From<Row> for ManifestFile {
-    fn from(row: Row) -> Self {
-        let path = String::from_utf8_lossy(&row.path).into_owned();
-        let file = NamedFile {
-            content: row.content.into(),
-            file: row.file,
-            version: u32::try_from(row.number).unwrap_or(u32::MAX),
-            media_type: media_type::for_name(&row.media_type, &path),
+impl Manifest {
+    fn from_rows(rows: &[ServedRow]) -> Self {
+        let to_file = |row: &ServedRow| {
+            // Several paths can share a file, so only `_headers` sets their headers.
+            let FileDetails { pending, upload, alias, .. } = row.details();
+            let details = Some(FileDetails { pending, upload, alias, ..FileDetails::default() });
+            Some(ManifestFile {
+                path: String::from_utf8(row.key().1).ok()?,
+                file: Some(row.file()?.to_wire()),
+                details,
+            })
         };
-        Self { path, file: Some(file) }
+        let pending = rows
+            .iter()
+            .filter(|row| !row.is_certified())
+            .filter_map(ServedRow::content)
+            .map(|it| (it.id(), it));
+        Self {
+            files: rows.iter().filter_map(to_file).collect(),
+            pending: pending.collect(),
+            ..Self::default()
+        }
     }
 }
 
@@ -117,14 +127,11 @@ impl Store {
         .await?;
         let Some((vault, redirects, headers)) = found else { return Ok(None) };
         let manifest = if id.ends_with(FALLBACK_SUFFIX) {
-            Manifest {
-                files: fallback_files(&mut tx, &vault, deploy).await?,
-                ..Manifest::default()
-            }
+            Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy).await?)
         } else {
             let select = sqlx::query_as(select!("")).bind(deploy).bind(&vault);
-            let rows: Vec<Row> = select.fetch_all(&mut *tx).await?;
-            Manifest { redirects, headers, files: rows.into_iter().map(Into::into).collect() }
+            let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
+            Manifest { redirects, headers, ..Manifest::from_rows(&rows) }
         };
         tx.rollback().await?;
         Ok(Some(manifest))
@@ -136,7 +143,7 @@ async fn fallback_files(
     tx: &mut Tx,
     vault: &str,
     base: &str,
-) -> Result<Vec<ManifestFile>, StoreError> {
+) -> Result<Vec<ServedRow>, StoreError> {
     let sources: Vec<String> = sqlx::query_scalar(
         "SELECT p.id FROM sites s CROSS JOIN deploys p WHERE s.vault = $1 AND p.vault = $1 \
          AND p.id <> $2 AND (p.id = s.live OR p.fallback_until_ms > 0) \
@@ -149,7 +156,7 @@ async fn fallback_files(
     .await?;
     let mut files = BTreeMap::new();
     for source in sources {
-        let rows: Vec<Row> = sqlx::query_as(select!(
+        let rows: Vec<ServedRow> = sqlx::query_as(select!(
             " AND d.is_asset = 1 \
              AND NOT EXISTS (SELECT 1 FROM deploy_files e WHERE e.deploy = $3 AND e.path = d.path)"
         ))
@@ -159,8 +166,8 @@ async fn fallback_files(
         .fetch_all(&mut **tx)
         .await?;
         for row in rows.into_iter().take(MAX_DEPLOY_FILES - files.len()) {
-            files.entry(row.path.clone()).or_insert(row);
+            files.entry(row.key()).or_insert(row);
         }
     }
-    Ok(files.into_values().map(Into::into).collect())
+    Ok(files.into_values().collect())
 }

@@ -44,6 +44,8 @@ pub struct Deploy {
     pub bytes: u64,
     /// 0 until it is published.
     pub cost_frost: u64,
+    /// Whether `cost_frost` lacks files that were not stored when it was published.
+    pub is_cost_pending: bool,
     pub created_at_ms: u64,
     pub created_by: String,
     /// The last count of its files, as JSON.
@@ -87,6 +89,10 @@ pub struct DeployProgress {
     /// Files that were just stored, and that a region has not fetched yet.
     pub warming: u32,
     pub failed: u32,
+    /// Files that are neither on Walrus nor served from the spool.
+    pub unserved: u32,
+    /// When the last file that waits for its batch arrived, in Unix milliseconds; 0 if none waits.
+    pub last_unbatched_ms: u64,
     /// Why one of the files is delayed or has failed.
     pub problem: String,
     /// The earliest end epoch of the stored files; 0 if unknown.

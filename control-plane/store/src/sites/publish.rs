@@ -62,8 +62,8 @@ impl Store {
         retained: u32,
         author: &Author,
     ) -> SiteResult<(Site, Deploy)> {
-        let cost_frost = match deploy.is_published {
-            true => deploy.cost_frost,
+        let (cost_frost, is_cost_pending) = match deploy.is_published {
+            true => (deploy.cost_frost, deploy.is_cost_pending),
             false => self.deploy_cost(site, &deploy.id, deploy.created_at_ms).await?,
         };
         self.transaction(None, |mut tx| async {
@@ -96,13 +96,14 @@ impl Store {
             }
             sqlx::query(
                 "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, preview = $4, \
-                 remove_at_ms = 0, fallback_until_ms = 0 WHERE id = $5",
+                 remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6 WHERE id = $5",
             )
             .bind(sql(now))
             .bind(sql(cost_frost))
             .bind(&deploy.base)
             .bind(i64::from(deploy.is_preview))
             .bind(&deploy.id)
+            .bind(i64::from(is_cost_pending))
             .execute(&mut *tx)
             .await?;
             if replaces.is_some() {

@@ -48,7 +48,12 @@ pub(crate) async fn from_site(
     let detach = detach.bind(name).bind(heir.map_or("", VaultId::as_str));
     let predecessor: Option<String> = detach.fetch_all(&mut **tx).await?.pop();
     match predecessor.zip(heir) {
-        Some((predecessor, heir)) => from_vault(tx, &predecessor, heir).await,
+        Some((predecessor, heir)) => {
+            // Otherwise adding a domain again would restore limits that were lifted from the heir.
+            let update = sqlx::query("UPDATE removed_hosts SET vault = $1 WHERE vault = $2");
+            update.bind(heir.as_str()).bind(&predecessor).execute(&mut **tx).await?;
+            from_vault(tx, &predecessor, heir).await
+        }
         None => Ok(()),
     }
 }

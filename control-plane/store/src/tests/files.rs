@@ -66,8 +66,11 @@ fn new(vault: &Vault, name: &str, n: u8) -> NewVersion {
             cid: None,
             spool: format!("spool-{name}-{n}"),
             epochs: 0,
+            chunk_hashes: Vec::new(),
         },
         author: author(),
+        headers: Default::default(),
+        remaining_files: None,
     }
 }
 

@@ -105,8 +105,11 @@ pub async fn whole(store: &Store, of: &Upload) -> NewVersion {
             cid: None,
             spool: of.spool.clone(),
             epochs: 0,
+            chunk_hashes: Vec::new(),
         },
         author: Author::internal("test"),
+        headers: Default::default(),
+        remaining_files: None,
     }
 }
 

@@ -12,7 +12,9 @@ use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     files::{names, tags},
-    members, sites, sql,
+    members,
+    s3::access::PublicAccess,
+    sites, sql,
 };
 
 /// A partial update of a vault. Fields that are `None` stay unchanged.
@@ -31,6 +33,8 @@ pub struct VaultChange {
     pub max_age_s: Option<u32>,
     pub is_site: Option<bool>,
     pub compresses: Option<bool>,
+    /// The S3 settings from which `access` follows.
+    pub public_access: Option<PublicAccess>,
 }
 
 impl VaultChange {
@@ -94,6 +98,7 @@ impl Store {
                     return Ok(Rollback(Err(refused)));
                 }
             }
+            let public_access = change.public_access.take();
             let settings = change.applied_to(before.settings.clone());
             if settings.conflicts_with_tusky() {
                 return Ok(Rollback(Err(VaultRefused::UnsupportedByBackend)));
@@ -128,6 +133,16 @@ impl Store {
                 "before": audit_detail(&before.settings),
                 "after": audit_detail(&after.settings),
             });
+            if let Some(new) = public_access {
+                sqlx::query("UPDATE vaults SET public_access = $1 WHERE id = $2")
+                    .bind(json!(new).to_string())
+                    .bind(id.as_str())
+                    .execute(&mut *tx)
+                    .await?;
+                detail["publicAccess"] = json!({
+                    "acl": new.has_public_acl, "policy": new.policy.is_some(), "block": new.block,
+                });
+            }
             if is_renamed {
                 detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(before.name);
             }

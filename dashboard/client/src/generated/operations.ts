@@ -396,6 +396,16 @@ export interface Operations {
     site?: string;
   }; gives: Api.Page<Api.Domain> };
   /**
+   * Estimate the cost of an upload or a deploy
+   *
+   * Nothing is stored or bought. The estimate assumes full batches and covers one storage period, without gas.
+   *
+   * Requires an API key with the scope `files:upload`.
+   */
+  estimateCost: { takes: {
+    body: Api.PlannedUpload;
+  }; gives: Api.CostEstimate };
+  /**
    * List events
    *
    * Requires an API key with the scope `events:read`.
@@ -448,7 +458,7 @@ export interface Operations {
    * Upload files
    *
    * Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
-   * control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+   * control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
    * request are still stored.
    *
    * Requires an API key with the scope `files:upload`.
@@ -1275,6 +1285,11 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   publishDeploy: { takes: {
+    /**
+     * Publish as soon as the files are uploaded, without waiting for Walrus. The request still fails with
+     * `DEPLOY_NOT_READY` if edges do not serve pending files.
+     */
+    instant?: boolean;
     /** Site name. */
     site: string;
     /** Deploy ID. */
@@ -1798,6 +1813,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   resendDelivery: ["POST", "/deliveries/{id}/resend", ["hooks:admin"]],
   diagnose: ["POST", "/doctor", ["nodes:admin"]],
   listDomains: ["GET", "/domains", ["files:read"]],
+  estimateCost: ["POST", "/estimates", ["files:upload"]],
   listEvents: ["GET", "/events", ["events:read"]],
   listFiles: ["GET", "/files", ["files:read"]],
   uploadFiles: ["POST", "/files", ["files:upload"]],

@@ -273,6 +273,18 @@ export type CordonReason = {
   reason?: string;
 };
 
+/** The estimated cost of an upload or a deploy. */
+export type CostEstimate = {
+  /** Number of blobs to buy. A batch is one blob. */
+  blobs: number;
+  /** Total size of those files, in bytes. */
+  bytes: number;
+  /** Cost in FROST (10⁻⁹ WAL). Null if the vault uses Tusky. */
+  costFrost?: number | null;
+  /** Number of files whose content is not stored yet. Identical files count once. */
+  files: number;
+};
+
 /** A new deploy, and the files to upload for it. */
 export type CreatedDeploy = Deploy & {
   /** The files whose content the site does not have yet. Content that several paths share is listed once. */
@@ -604,15 +616,19 @@ export type FileError = {
   message: string;
 };
 
-/**
- * A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
- * field.
- */
+/** A multipart form with the files to upload. Send all other fields before the first `file` field. */
 export type FileForm = {
   /** Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting. */
   epochs?: number;
   /** One or more files, each with a filename. Use "/" in the filename to separate folders. */
   file: string;
+  /**
+   * Response header for the files' named and signed URLs, as `Name: value`. Repeat the field for each of `Cache-Control`,
+   * `Content-Disposition`, `Content-Encoding`, `Content-Language` and `Expires`.
+   */
+  header?: string;
+  /** Number of files that the client sends after the first one in this request. Batches stay open until they have arrived. */
+  remainingFiles?: number;
   /** Tag to add to the files. Repeat the `tag` field to add up to 50 tags. */
   tag?: string;
   /** ID or name of the destination vault. */
@@ -1638,6 +1654,26 @@ export type PinState = {
    */
   keeping: string;
   reason?: string | null;
+};
+
+/** A file whose cost is estimated. */
+export type PlannedFile = {
+  /** BLAKE3 hash of the content, as 64 hexadecimal digits. Without it, the file counts as new. */
+  digest?: string | null;
+  /** File name in the vault. Omit it for a deploy, which reuses the site's content under any name. */
+  name?: string | null;
+  /** Size of the content, in bytes. */
+  size: number;
+};
+
+/** An upload or a deploy whose cost is estimated. */
+export type PlannedUpload = {
+  /** Storage duration in Walrus epochs. Default: the vault's setting. */
+  epochs?: number | null;
+  /** The files, in the order of their upload. Up to 50,000. */
+  files: PlannedFile[];
+  /** ID or name of the vault. For a deploy, use the site's `vaultId`, or omit the field if the site does not exist yet. */
+  vault?: string | null;
 };
 
 /** The origin pool: the list of servers that all edges fetch content from. */

@@ -17,3 +17,12 @@ use crate::{BlobTooLarge, Encoding, SliverHashes};
 pub fn blob_id(encoding: Encoding, slices: &[Bytes]) -> Result<BlobId, BlobTooLarge> {
     Ok(SliverHashes::compute(encoding, slices)?.blob_id())
 }
+
+/// Returns the ID of the empty blob, without computing it for the public networks.
+pub fn empty_blob_id(encoding: Encoding) -> BlobId {
+    let known = "3GPQL3HZNnFhN_F7l5Aa-X1VOtAKwIsg9zuWk8R81v4"
+        .parse()
+        .ok()
+        .filter(|_| encoding == Encoding::PUBLIC);
+    known.unwrap_or_else(|| blob_id(encoding, &[]).expect("an empty blob is never too large"))
+}

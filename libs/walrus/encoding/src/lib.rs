@@ -13,7 +13,7 @@ mod sliver_hashes;
 mod source;
 pub mod symbols;
 
-pub use blob_id::blob_id;
+pub use blob_id::{blob_id, empty_blob_id};
 pub use encoding::{BlobTooLarge, Encoding, InvalidShards};
 pub use rope::Rope;
 #[allow(deprecated)]

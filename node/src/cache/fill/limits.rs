@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use wcdn_types::BlobId;
 use wcdn_walrus::Encoding;
 
 use super::request::FillRequest;
@@ -22,6 +23,8 @@ pub(super) struct Limits {
     /// Larger ones come in slices of this, or a little more.
     pub(super) slice: u64,
     pub(super) encoding: Encoding,
+    /// The ID of the empty blob, which needs no origin.
+    pub(super) empty_blob: BlobId,
     /// Whether the end of a response waits for the check.
     pub(super) checks: bool,
     /// Whether rows of a blob are proved one by one.
@@ -67,6 +70,7 @@ impl Limits {
             encodable: encoding.max_blob_len(),
             slice: config.fetch.slice.bytes(),
             encoding,
+            empty_blob: wcdn_walrus::empty_blob_id(encoding),
             checks,
             proves_rows: checks && encoding.rows() >= MANY_ROWS,
             strict: config.verify.mode == Mode::Strict,

@@ -246,6 +246,9 @@ impl Task {
 
     /// Gets the entry from disk, else from the region's Redis, else through a peer, else from origins; or, if it is none of Walrus, from IPFS.
     async fn fetch(&self) -> Result<(Arc<Entry>, Source), Stop> {
+        if self.fill.key.id == self.shared.limits.empty_blob {
+            return Ok((self.admit_empty_blob()?, Source::Edge));
+        }
         if self.shared.cache.disk().is_some()
             && let Some(entry) = Box::pin(self.load_from_disk()).await?
         {

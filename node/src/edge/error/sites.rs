@@ -39,6 +39,12 @@ impl ServeError {
         Self::new(Code::NameUnresolved, message)
     }
 
+    /// No control plane returned a file that is not on Walrus yet.
+    pub(in crate::edge) fn pending_unavailable() -> Self {
+        let message = "the file is not on Walrus yet, and the edge cannot read it from its control plane; try again later";
+        Self::new(Code::NameUnresolved, message)
+    }
+
     /// The edge does not know yet which host names are sites.
     pub(in crate::edge) fn sites_not_loaded() -> Self {
         let message =

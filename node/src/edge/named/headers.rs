@@ -5,11 +5,15 @@ use std::sync::Arc;
 
 use http::{
     HeaderMap, HeaderName, HeaderValue, StatusCode,
-    header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
+    header::{
+        CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, IF_MATCH, IF_NONE_MATCH,
+        IF_RANGE, REFERRER_POLICY,
+    },
 };
 use wcdn_daemon::fair::OwnerKey;
+use wcdn_types::ContentId;
 
-use super::access::ResponseAudience;
+use super::{access::ResponseAudience, stored_headers::stricter_cache_control};
 use crate::{
     content::{
         coding::Coding, etag, media_type::MediaType, owner_headers::X_QUILT_PATCH_IDENTIFIER,
@@ -30,6 +34,8 @@ pub(in crate::edge) struct ResolvedFile {
     pub(super) audience: ResponseAudience,
     pub(super) is_signed_url: bool,
     pub(super) overrides: Option<Box<HeaderOverrides>>,
+    /// The ID that the `ETag` is derived from, if it is not that of the cached bytes.
+    pub(super) etag_id: Option<ContentId>,
 }
 
 /// Response headers that override the defaults for one path, mainly from a site's `_headers` file.
@@ -37,7 +43,7 @@ pub(in crate::edge) struct ResolvedFile {
 pub(super) struct HeaderOverrides {
     /// All overrides except those in the fields below.
     pub(super) headers: HeaderMap,
-    cache_control: Option<HeaderValue>,
+    pub(super) cache_control: Option<HeaderValue>,
     pub(super) media: Option<MediaType>,
 }
 
@@ -82,6 +88,8 @@ impl ResolvedFile {
         names: &NameCache,
         content_etag: &HeaderValue,
     ) -> HeaderValue {
+        let replaced = self.etag_id.as_ref().map(etag::etag);
+        let content_etag = replaced.as_ref().unwrap_or(content_etag);
         match self.audience {
             ResponseAudience::Public => match self.site_headers() {
                 Some(headers) => etag::with_metadata_suffix(content_etag, fingerprint(headers)),
@@ -98,6 +106,25 @@ impl ResolvedFile {
         }
     }
 
+    /// Uses the `ETag` that the version had before certification, if the request's conditions contain it.
+    pub(super) fn accept_pending_etag(&mut self, names: &NameCache, headers: &HeaderMap) {
+        let Some(id) =
+            self.file.upload.map(|it| ContentId::Blob(it.id)).filter(|id| *id != self.file.content)
+        else {
+            return;
+        };
+        let etag = self.response_etag(names, &etag::etag(&id));
+        // The `ETag` of a compressed variant has a suffix.
+        let Some(prefix) = etag.to_str().ok().and_then(|text| text.strip_suffix('"')) else {
+            return;
+        };
+        let mut values =
+            [IF_MATCH, IF_NONE_MATCH, IF_RANGE].into_iter().flat_map(|name| headers.get_all(name));
+        self.etag_id = values
+            .any(|value| value.to_str().is_ok_and(|text| text.contains(prefix)))
+            .then_some(id);
+    }
+
     /// Returns the headers that a site on its own host sets. They are part of the `ETag`, so that a deploy that changes only
     /// `_headers` reaches browsers that revalidate.
     fn site_headers(&self) -> Option<&HeaderMap> {
@@ -105,12 +132,19 @@ impl ResolvedFile {
         Some(&overrides.headers).filter(|headers| !headers.is_empty())
     }
 
-    /// Returns the `Cache-Control` header. A website can override it only for public, verified content.
+    /// Returns the `Cache-Control` header. Only public, verified content can override it. Stored headers can shorten
+    /// the lifetime of other content.
     pub(super) fn cache_control(&self, names: &NameCache, is_verified: bool) -> HeaderValue {
         let custom = self.overrides.as_ref().and_then(|custom| custom.cache_control.as_ref());
         match custom.filter(|_| is_verified && self.audience == ResponseAudience::Public) {
             Some(custom) => custom.clone(),
-            None => self.audience.cache_control(&self.vault, names, is_verified),
+            None => {
+                let default = self.audience.cache_control(&self.vault, names, is_verified);
+                match self.file.headers.as_ref().and_then(|it| it.fields.get(CACHE_CONTROL)) {
+                    Some(stored) => stricter_cache_control(default, stored),
+                    None => default,
+                }
+            }
         }
     }
 
@@ -123,17 +157,18 @@ impl ResolvedFile {
 
     /// Builds the status and headers of the response, given the content's own `ETag`.
     pub(in crate::edge) fn into_headers(
-        self,
+        mut self,
         names: &NameCache,
         content_etag: &HeaderValue,
         is_verified: bool,
     ) -> NamedHeaders {
         let cache_control = self.cache_control(names, is_verified);
+        self.etag_id = self.etag_id.filter(|_| is_verified);
         let is_private = self.audience != ResponseAudience::Public;
-        let has_own_etag = is_private || self.site_headers().is_some();
+        let has_own_etag = is_private || self.etag_id.is_some() || self.site_headers().is_some();
         let opaque_etag = has_own_etag.then(|| Box::new(self.response_etag(names, content_etag)));
         let allows_compression = self.allows_compression();
-        let Self { vault, file, status, audience: _, is_signed_url, overrides } = self;
+        let Self { vault, file, status, is_signed_url, overrides, .. } = self;
         let sandbox = match vault.route() {
             // A site on its own host has its own origin.
             Some(_) => None,

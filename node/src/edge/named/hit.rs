@@ -1,11 +1,13 @@
 //! Responses to named requests that need no I/O.
 
+use std::sync::Arc;
+
 use http::{
     StatusCode,
     header::{CACHE_CONTROL, VARY},
 };
 
-use super::ResolvedFile;
+use super::{ResolvedFile, pending};
 use crate::{
     cache::Lookup,
     content::etag,
@@ -18,21 +20,28 @@ use crate::{
     },
 };
 
-/// Responds if the file is in memory or the viewer's copy is current.
+/// Responds if the file is in memory or the viewer's copy is current. Otherwise returns `resolved`.
 pub(super) fn respond_from_memory(
     edge: &Edge,
     request: &Asked,
-    resolved: ResolvedFile,
-) -> Option<Result<Reply, ServeError>> {
+    mut resolved: ResolvedFile,
+) -> Result<Result<Reply, ServeError>, ResolvedFile> {
     let content = resolved.file.content;
-    let found = edge.cache.lookup(&lookup::key(&content));
+    let mut found = edge.cache.lookup(&lookup::key(&content));
+    // Aggregators do not know a pending blob yet.
+    if resolved.file.pending.is_some() && !lookup::is_checked(&found) {
+        found = Lookup::Miss;
+    }
+    let chunks = matches!(found, Lookup::Miss)
+        .then(|| pending::find_cached(edge, request, &resolved))
+        .flatten();
     let validator = || resolved.response_etag(&edge.names, &etag::etag(&content));
     if resolved.status == StatusCode::OK
         && request.has_conditions
         && let varies_by_encoding = resolved.allows_compression()
         && let Some(etag) = lookup::revalidated_etag(request, &found, varies_by_encoding, validator)
     {
-        let is_verified = lookup::is_checked(&found);
+        let is_verified = lookup::is_checked(&found) || chunks.is_some();
         let mut response = lookup::unchanged(is_verified, etag);
         let cache_control = resolved.cache_control(&edge.names, is_verified);
         response.headers_mut().insert(CACHE_CONTROL, cache_control);
@@ -43,14 +52,31 @@ pub(super) fn respond_from_memory(
             }
         }
         let reply = Reply::about(edge, content, response);
-        return Some(reply.map(|reply| Reply { varies_by_encoding, ..reply }));
+        let file = (resolved.vault, resolved.file);
+        return Ok(
+            reply.and_then(|reply| Reply { varies_by_encoding, ..reply }.by_name_of(edge, file))
+        );
     }
-    match found {
-        Lookup::Hit(entry) => {
-            let found = Found::hit(content, entry).led_by(edge, resolved);
-            Some(respond(edge, request, found))
+    match (found, chunks) {
+        (Lookup::Hit(entry), _) => {
+            Ok(respond_with(edge, request, Found::hit(content, entry), resolved))
         }
-        Lookup::Refused(absence) => Some(Err(absence.into())),
-        Lookup::Miss => None,
+        (Lookup::Refused(absence), _) => Ok(Err(absence.into())),
+        (Lookup::Miss, Some(found)) => {
+            resolved.etag_id.get_or_insert(content);
+            Ok(respond_with(edge, request, found, resolved))
+        }
+        (Lookup::Miss, None) => Err(resolved),
     }
+}
+
+/// Responds with a file's body.
+pub(super) fn respond_with(
+    edge: &Edge,
+    request: &Asked,
+    found: Found,
+    resolved: ResolvedFile,
+) -> Result<Reply, ServeError> {
+    let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
+    respond(edge, request, found.led_by(edge, resolved))?.by_name_of(edge, file)
 }

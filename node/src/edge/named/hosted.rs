@@ -56,7 +56,7 @@ pub(super) fn route_hosted_request(
                 let headers = &mut overrides.get_or_insert_default().headers;
                 headers.insert(X_ROBOTS_TAG, HeaderValue::from_static("noindex"));
             }
-            authorized.serve(file, status, overrides)
+            authorized.serve(file, status, overrides, is_substitute)
         }
         Selection::Redirect { to, status } => authorized.redirect(&to, status),
         Selection::NotFound => Err(ServeError::site_file_not_found()),

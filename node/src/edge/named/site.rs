@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use http::StatusCode;
 use moka::sync::Cache;
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::ContentId;
 
 use super::{
@@ -17,6 +18,7 @@ use crate::{
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
     names::{FileVersion, NameResolution, VaultSettings},
+    pending::PendingError,
     quilt,
     site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, Rules, Step},
 };
@@ -26,6 +28,9 @@ pub(super) const RULE_FILE_NAMES: [&str; 2] = [REDIRECTS, HEADERS];
 
 /// Content IDs of a website's rule files; `None` for a file that is missing or blocked.
 pub(super) type RuleFileIds = [Option<ContentId>; 2];
+
+/// The versions of those files.
+pub(super) type RuleFiles = [Option<Arc<FileVersion>>; 2];
 
 /// Cache of parsed rules, keyed by the content IDs of the rule files.
 #[derive(Debug)]
@@ -60,12 +65,11 @@ pub(super) fn route_site_request(
         let query = query.map_or_else(String::new, |query| format!("?{query}"));
         return authorized.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT);
     };
-    let mut files = RuleFileIds::default();
+    let mut files = RuleFiles::default();
     for (name, file) in RULE_FILE_NAMES.into_iter().zip(&mut files) {
         match named_request.view.find_file(&authorized.vault, name) {
             NameResolution::Found(found) => {
-                *file = Some(found.content)
-                    .filter(|content| !named_request.edge.log.is_blocked(content));
+                *file = Some(found).filter(|it| !named_request.edge.log.is_blocked(&it.content));
             }
             NameResolution::NotFound => {}
             NameResolution::Unknown => {
@@ -73,8 +77,8 @@ pub(super) fn route_site_request(
             }
         }
     }
-    let Some(rules) = named_request.loaded_rules(&files) else {
-        return Ok(ResolutionStep::LoadRules(files));
+    let Some(rules) = named_request.loaded_rules(&content_ids(&files)) else {
+        return Ok(ResolutionStep::LoadRules(files, authorized.vault.owner()));
     };
     let mut search = PathResolution::new(&rules, path, query);
     let mut last: Option<(Arc<FileVersion>, String)> = None;
@@ -103,7 +107,7 @@ pub(super) fn route_site_request(
                 let (file, name) = last.ok_or_else(ServeError::nameless)?;
                 let overrides =
                     header_overrides(&rules, &authorized.vault, path, &name, search.is_fallback());
-                return authorized.serve(file, status, overrides);
+                return authorized.serve(file, status, overrides, search.is_fallback());
             }
             Step::Redirect { to, status } => return authorized.redirect(&to, status),
             Step::Nothing => return Err(ServeError::nameless()),
@@ -124,6 +128,10 @@ pub(super) fn header_overrides(
     Some(if is_fallback { overrides.for_fallback_page(vault) } else { overrides })
 }
 
+pub(super) fn content_ids(files: &RuleFiles) -> RuleFileIds {
+    files.each_ref().map(|file| file.as_ref().map(|file| file.content))
+}
+
 fn is_servable_file_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= MAX_FILE_NAME_BYTES
@@ -138,12 +146,22 @@ fn is_servable_file_name(name: &str) -> bool {
 pub(super) async fn load_rules(
     edge: &Edge,
     request: &Asked,
-    files: RuleFileIds,
+    files: &RuleFiles,
+    owner: OwnerKey,
 ) -> Result<Arc<Rules>, ServeError> {
     let (mut bytes, mut is_complete) = ([Vec::new(), Vec::new()], true);
-    for (file, bytes) in files.into_iter().zip(&mut bytes) {
-        let Some(content) = file else { continue };
-        match fetch_rule_entry(edge, request.account(), content).await {
+    for (file, bytes) in files.iter().zip(&mut bytes) {
+        let Some(file) = file else { continue };
+        let fetched = match edge.pending.reader(file, owner).filter(|_| file.pending.is_some()) {
+            Some(reader) => reader.chunk(0).await.map(|(entry, _)| Some(entry)).map_err(|error| {
+                if error == PendingError::Gone {
+                    file.mark_gone();
+                }
+                ServeError::pending_unavailable()
+            }),
+            None => fetch_rule_entry(edge, request.account(), file.content).await,
+        };
+        match fetched {
             Ok(Some(entry)) if is_readable_rule_file(&entry) => *bytes = entry.slices().concat(),
             Ok(_) => {}
             // The file may appear shortly, so do not cache these rules.
@@ -154,7 +172,7 @@ pub(super) async fn load_rules(
     let [redirects, headers] = &bytes;
     let rules = Arc::new(Rules::parse(redirects, headers));
     if is_complete {
-        edge.sites.0.insert(files, Arc::clone(&rules));
+        edge.sites.0.insert(content_ids(files), Arc::clone(&rules));
     }
     Ok(rules)
 }

@@ -232,7 +232,7 @@ pub(super) fn item(name: &str, said: &str, keeps_hosts: bool) -> Result<Item, In
         // A second URL on the line would otherwise be stored as the reason, and never be blocked.
         let has_named_url = said.contains("/cdn/n/") || said.contains("/cdn/l/");
         if (by_path.is_none() && has_named_url)
-            || (is_page && said.trim_start().starts_with("http"))
+            || (is_page && said.split_whitespace().next().and_then(VaultUrl::with_host).is_some())
         {
             return Err(InvalidLine::IdInReason);
         }

@@ -65,6 +65,9 @@ async fn a_site_url_resolves_as_on_the_edge_and_never_to_another_tenants_file() 
     }
     ann.rest.has_vault(json!({"name": "shop.localhost"})).await;
     operator.assert_fails("block shop.localhost/shell.html", "names both a host and a vault").await;
+    operator.assert_fails("purge shop.localhost/shell.html", "names both a host and a vault").await;
+    operator.cli.write("two.txt", "hxxps://shop[.]localhost/old, shop.localhost/shell");
+    operator.assert_fails("blocks import two.txt", "one ID per line").await;
     let unknown = "is not on a deployed site";
     operator.assert_fails(&format!("block http://none.localhost/cdn/{id}"), unknown).await;
     bob.assert_fails(&format!("purge {site}/"), unknown).await;

@@ -127,6 +127,7 @@ operations! {
     GetUpload           [FilesUpload]                Contributor -                    [getUpload(404, 410, 422, 423)];
 
     // Publishing
+    EstimateCost        [FilesUpload]                Contributor -                    [estimateCost(404)];
     RetryUploads        [FilesWrite]                 Contributor FILE_RETRY           [retryUploads(404),
                                                                                        retryFile(404, 409)];
 

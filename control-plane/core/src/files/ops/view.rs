@@ -24,6 +24,7 @@ pub struct FileView {
     /// Storage term of an upload for which neither the uploader nor the vault sets one.
     default_epochs: u32,
     quilt_bytes: u64,
+    serves_pending: bool,
 }
 
 /// The URL of one live edge per region.
@@ -40,6 +41,7 @@ impl FileView {
             committees,
             n_shards: config.walrus.n_shards,
             default_epochs: config.storing.epochs,
+            serves_pending: config.uploads.serve_pending,
             quilt_bytes: config.storing.quilt_bytes.bytes(),
         }
     }
@@ -76,6 +78,7 @@ impl FileView {
             },
             ends_at_ms: expires_at_ms.filter(|_| uses_walrus).unwrap_or(0),
             batch_bytes: self.quilt_bytes,
+            serves_pending: self.serves_pending && self.nodes.sessions.all_serve_pending_files(),
         }
     }
 

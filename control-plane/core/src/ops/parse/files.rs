@@ -40,18 +40,18 @@ pub fn check_tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
 
 /// Validates and deduplicates tags, keeping their order.
 pub fn tags(requested: Vec<String>) -> Result<Vec<String>, Refusal> {
-    replaced_tags(requested, 0)
+    replaced_tags(requested, &[])
 }
 
-/// Parses tags that replace `existing` ones.
-pub fn replaced_tags(requested: Vec<String>, existing: usize) -> Result<Vec<String>, Refusal> {
-    check_tag_count(requested.len(), existing)?;
+/// Parses tags that replace `existing` ones. Those stay valid as they are, because S3 allows longer tags.
+pub fn replaced_tags(requested: Vec<String>, existing: &[String]) -> Result<Vec<String>, Refusal> {
+    check_tag_count(requested.len(), existing.len())?;
     let mut tags = Vec::new();
     for (n, tag) in requested.into_iter().enumerate() {
-        let tag = tag.trim().to_owned();
+        let tag = if existing.contains(&tag) { tag } else { tag.trim().to_owned() };
         let is_valid =
             (1..=MAX_TAG_CHARS).contains(&tag.chars().count()) && !tag.contains(char::is_control);
-        if !is_valid {
+        if !is_valid && !existing.contains(&tag) {
             let quoted: String = tag.chars().take(MAX_TAG_CHARS).collect();
             let problem =
                 format!("is {quoted:?}; use 1 to {MAX_TAG_CHARS} characters on a single line");
@@ -176,6 +176,13 @@ pub fn selector(requested: admin::FileSelector, scope: VaultScope) -> Result<Sel
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_update_can_keep_tags_that_only_s3_accepts() {
+        let existing = vec![format!(" key={} ", "v".repeat(MAX_TAG_CHARS))];
+        assert_eq!(replaced_tags(existing.clone(), &existing).unwrap(), existing);
+        assert!(tags(existing).is_err());
+    }
 
     #[test]
     fn pattern_is_length_limited_and_unicode_normalized() {

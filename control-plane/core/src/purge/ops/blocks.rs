@@ -6,7 +6,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use tokio::task::spawn_blocking;
-use wcdn_proto::{Denylist, DenylistReader, ListedUrl, RemovalTarget, pb::admin::v1 as admin};
+use wcdn_proto::{
+    Denylist, DenylistReader, InvalidLine, ListedUrl, RemovalTarget, VaultUrl,
+    pb::admin::v1 as admin,
+};
 use wcdn_store::log::model::Action;
 
 use super::{append, note_refused, urls, urls::UrlContext};
@@ -97,6 +100,12 @@ async fn add_urls(
     let mut outcomes = BTreeMap::from_iter(Box::pin(urls.resolve(caller, &texts)).await?);
     for (n, ListedUrl { line, url, reason }) in listed.into_iter().enumerate() {
         let contents = match outcomes.remove(&n) {
+            Some(Ok(resolved))
+                if resolved.is_by_host
+                    && reason.split(' ').next().and_then(VaultUrl::with_host).is_some() =>
+            {
+                Err(InvalidLine::IdInReason.to_string())
+            }
             Some(Ok(resolved)) => Ok(resolved.contents),
             Some(Err(problem)) => Err(format!("the URL {problem}")),
             None if list.not_served.add_url(&url) => continue,

@@ -124,7 +124,17 @@ async fn purge_ids_for_tenant(
 ) -> Result<admin::PurgeResponse, Refusal> {
     let (store, ids) = (&records.store, RemovalTarget::cache_ids(&content));
     let tenant_files = Selector::all(caller.accessible_vaults(store).await?);
-    let claims = store.blobs_matching_selector(&tenant_files, &ids).await?;
+    let mut claims = store.blobs_matching_selector(&tenant_files, &ids).await?;
+    for id in request.ids.iter().filter_map(|text| RemovalTarget::named(text).ok()) {
+        if claims.contains_key(&id.id().blob()) {
+            continue;
+        }
+        let pending = store.in_time(store.pending_matching_selector(&tenant_files, &id)).await?;
+        if pending.is_empty() {
+            break;
+        }
+        claims.extend(pending);
+    }
     let is_foreign = |text: &String| {
         RemovalTarget::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };

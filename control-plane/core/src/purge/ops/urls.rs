@@ -36,6 +36,7 @@ use crate::{
     fleet::Nodes,
     records::Records,
     refusal::{Refusal, Violation},
+    uploads::spool::Spool,
     walrus_sites::WalrusSites,
 };
 
@@ -60,6 +61,7 @@ pub struct UrlContext {
     pub domains: DomainManager,
     pub walrus_sites: WalrusSites,
     pub s3: S3Addresses,
+    pub spool: Spool,
 }
 
 /// What a URL serves.
@@ -267,13 +269,14 @@ impl<'a> UrlResolver<'a> {
         let Some(kind) = self.hosts().await?.classify(&url) else {
             // Without s3.public_url, only its signature identifies an S3 URL.
             let is_presigned = url.query_pairs().any(|(name, _)| name == "X-Amz-Signature")
+                && self.context.s3.public_url.is_none()
                 && RemovalTarget::named(text).is_err();
             return Ok(named().or(is_presigned.then_some(Target::Host(HostKind::S3(None), url))));
         };
         if let Some((vault, _)) = unnamed.as_deref().and_then(|path| path.split_once('/')) {
             match self.find_vault(vault).await {
-                // Any tenant can create such a vault, and must not choose what is blocked.
-                Ok(_) if self.operation() == Some(Operation::Block) && kind != HostKind::Unused => {
+                // Any tenant can create such a vault, and must not choose what an operator acts on.
+                Ok(_) if !self.caller.key.settings.is_bound() && kind != HostKind::Unused => {
                     return Ok(Some(Target::Ambiguous));
                 }
                 Ok(_) => return Ok(named()),
@@ -289,7 +292,8 @@ impl<'a> UrlResolver<'a> {
         let hosts = match self.hosts.take() {
             Some(hosts) => hosts,
             None => {
-                let list = domains::edges::list_hosts(records, domains, Default::default());
+                // Any tenant can claim a public gateway's host, and must not stop takedowns of its URLs that way.
+                let list = domains::edges::load_hosts(records, domains, false);
                 let list = records.store.in_turn(self.caller.owner_key(), Box::pin(list)).await?;
                 let nodes = nodes.tracker.lock().nodes(Instant::now());
                 let edges = nodes.iter().filter_map(|node| node.who.edge_url.parse().ok());
@@ -300,7 +304,7 @@ impl<'a> UrlResolver<'a> {
     }
 
     async fn resolve(&mut self, target: Target) -> Result<Resolved, ResolveError> {
-        use Operation::{Block, Explain, ImportBlocks, Unblock};
+        use Operation::{Block, Explain, ImportBlocks, Purge, Unblock};
         let is_takedown = matches!(self.operation(), Some(Block | Unblock | ImportBlocks));
         let mut resolved = match target {
             Target::Host(kind, url) => Box::pin(self.resolve_by_host(kind, url)).await?,
@@ -311,12 +315,12 @@ impl<'a> UrlResolver<'a> {
         if resolved.contents.is_empty() {
             return Err(NOT_FOUND_MESSAGE.into());
         }
-        if !is_takedown && self.operation() != Some(Explain) {
+        if !is_takedown && !matches!(self.operation(), Some(Explain | Purge)) {
             resolved.contents.retain(|content| content.cid().is_none());
         }
         match resolved.contents.is_empty() {
             true => {
-                Err("waits for its batch, so no edge can cache it yet; retry once it is stored"
+                Err("waits for its batch, so it has no ID on Walrus yet; retry once it is stored"
                     .into())
             }
             false => Ok(resolved),

@@ -37,7 +37,7 @@ pub async fn check_copy(s3: &S3Api, caller: &Caller, from: &Vault, to: &Vault) -
     super::check_restriction(s3, from, false).await
 }
 
-/// Copies an object that the caller may read. `replace` replaces its attributes, and `algorithm` its kind of checksum.
+/// Copies an object that the caller may read. The copy gets `attributes`, and `algorithm` replaces its kind of checksum.
 #[expect(
     clippy::too_many_arguments,
     reason = "mirrors `put`, with a source in place of the payload"
@@ -48,7 +48,7 @@ pub async fn copy(
     source: (&Vault, &Object),
     vault: &Vault,
     key: &str,
-    replace: Option<ObjectAttributes>,
+    attributes: ObjectAttributes,
     algorithm: Option<ChecksumAlgorithm>,
     conditions: WriteConditions,
 ) -> S3Result<Object> {
@@ -56,7 +56,6 @@ pub async fn copy(
     check_upload(s3, caller, vault, key, Some(object.size))?;
     check_copy(s3, caller, source_vault, vault).await?;
     let algorithm = algorithm.or(checksum_algorithm(object));
-    let attributes = replace.unwrap_or_else(|| object.details.attributes.clone());
     let details = ObjectDetails { attributes, ..object.details.clone() };
     let mut write = ObjectWrite { key: ObjectKey::parse(key)?, details, conditions };
     if let Some(copied) =

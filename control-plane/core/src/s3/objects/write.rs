@@ -14,7 +14,6 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-use super::release_spool_entries;
 use crate::{
     auth::{Caller, Operation},
     purge::ops::note_refused,
@@ -124,6 +123,9 @@ impl Upload {
             size,
             author: caller.author(),
             fence: None,
+            is_type_final: true,
+            headers: write.details.attributes.headers.clone(),
+            remaining_files: None,
         };
         Self { s3: s3.clone(), caller: caller.clone(), spec, write }
     }
@@ -142,7 +144,7 @@ impl Upload {
                 payload_error = Some(error);
                 Refusal::UploadBroken
             }));
-            intake.stage_stream(&self.spec, &name, &mut share, bytes).await
+            intake.stage_stream(&self.spec, &name, Some(&mut share), bytes).await
         };
         match staged {
             Ok(version) => {
@@ -164,7 +166,8 @@ impl Upload {
         let staged = async {
             self.check_conditions_early().await?;
             let sync = intake.spool().sync(&name).err_into();
-            let staged = tokio::try_join!(intake.stage_entry(&self.spec, &name, length), sync);
+            let staged =
+                tokio::try_join!(Box::pin(intake.inspect_entry(&self.spec, &name, length)), sync);
             staged.map_err(|refusal| self.refuse(refusal))
         };
         match staged.await {
@@ -212,6 +215,7 @@ impl Upload {
     async fn commit(self, version: NewVersion) -> S3Result<Object> {
         let Self { s3, caller, write, .. } = self;
         let (store, vault, blob) = (&s3.records.store, version.vault.clone(), version.blob.clone());
+        s3.intake.wait_for_assets_if_page(&version).await;
         // After a database failure the version may still be committed, so the entry is left to the sweep.
         let written = store.in_time(store.put_object(version, write)).await;
         let written = written.map_err(|error| audit_refusal(&s3, &caller, error.into()))?;
@@ -234,8 +238,13 @@ pub(super) async fn finish(
     written: Result<WrittenObject, ObjectRefused>,
 ) -> S3Result<Object> {
     match written {
-        Ok(WrittenObject { object, released_spool, .. }) => {
-            release_spool_entries(s3, &released_spool).await;
+        Ok(WrittenObject { object, released_spool, name_change, .. }) => {
+            s3.intake.remove_overwritten(released_spool);
+            let is_page = object
+                .content
+                .as_ref()
+                .is_some_and(|it| it.version.media_type.starts_with("text/html"));
+            s3.records.log.names.announce(name_change, is_page).await;
             Ok(object)
         }
         Err(ObjectRefused::File(refused)) => Err(audit_refusal(s3, caller, refused.into())),

@@ -3,6 +3,7 @@
 use wcdn_proto::pb::admin::v1::{self as admin, DeployState};
 use wcdn_store::{
     now_ms,
+    publishing::batch_hints::BatchHint,
     sites::model::{Deploy, DeployProgress, Site},
 };
 
@@ -25,10 +26,10 @@ pub async fn create(
 ) -> Result<admin::CreateDeployResponse, Refusal> {
     let (site, store) = (find_site(records, caller, &request.site).await?, &records.store);
     let new = manifest::parse(request)?;
-    let deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
+    let mut deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
     let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id));
     let missing = store.in_turn(site.vault.owner_key(), missing).await?;
-    let progress = progress(records, sites, &site, &deploy).await?;
+    let progress = progress(records, sites, &site, &mut deploy).await?;
     Ok(admin::CreateDeployResponse {
         deploy: Some(to_wire(sites, &site, deploy, progress)),
         missing,
@@ -42,8 +43,8 @@ pub async fn get(
     request: admin::GetDeployRequest,
 ) -> Result<admin::GetDeployResponse, Refusal> {
     let site = find_site(records, caller, &request.site).await?;
-    let deploy = find(records, &site, &request.deploy).await?;
-    let progress = progress(records, sites, &site, &deploy).await?;
+    let mut deploy = find(records, &site, &request.deploy).await?;
+    let progress = progress(records, sites, &site, &mut deploy).await?;
     Ok(admin::GetDeployResponse { deploy: Some(to_wire(sites, &site, deploy, progress)) })
 }
 
@@ -61,11 +62,12 @@ pub async fn list(
             bytes => u64::from_be_bytes(bytes.try_into().map_err(|_| invalid_page_token_error())?),
         };
         let mut batch = Vec::new();
-        for deploy in records.store.in_time(records.store.list_deploys(&site, before, rows)).await?
+        for mut deploy in
+            records.store.in_time(records.store.list_deploys(&site, before, rows)).await?
         {
             let progress = match deploy.stored_progress(&site, sites.committees.epoch(), now_ms()) {
                 Some(stored) => stored,
-                None => progress(records, sites, &site, &deploy).await?,
+                None => progress(records, sites, &site, &mut deploy).await?,
             };
             batch.push((
                 deploy.number.to_be_bytes().to_vec(),
@@ -86,9 +88,9 @@ pub async fn publish(
 ) -> Result<admin::PublishDeployResponse, Refusal> {
     let mut site = find_site(records, caller, &request.site).await?;
     let mut deploy = find(records, &site, &request.deploy).await?;
-    let progress = progress(records, sites, &site, &deploy).await?;
+    let progress = progress(records, sites, &site, &mut deploy).await?;
     if !deploy.is_published {
-        if !is_stored(&progress) {
+        if !(is_stored(&progress) || (request.instant && is_servable(sites, &progress))) {
             let DeployProgress { missing, storing, failed, .. } = progress;
             return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
         }
@@ -111,7 +113,7 @@ pub async fn roll_back(
     request: admin::RollBackSiteRequest,
 ) -> Result<admin::RollBackSiteResponse, Refusal> {
     let site = find_site(records, caller, &request.site).await?;
-    let deploy = match request.deploy.as_str() {
+    let mut deploy = match request.deploy.as_str() {
         "" => find_replaced(records, &site).await?,
         id => find(records, &site, id).await?,
     };
@@ -124,8 +126,8 @@ pub async fn roll_back(
             ),
         ));
     }
-    let progress = progress(records, sites, &site, &deploy).await?;
-    if !is_stored(&progress) {
+    let progress = progress(records, sites, &site, &mut deploy).await?;
+    if !is_stored(&progress) && !is_servable(sites, &progress) {
         return Err(Refusal::DeployExpired { deploy: deploy.id });
     }
     let (site, deploy) = switch(records, sites, caller, &site, &deploy, Some(&site.live)).await?;
@@ -206,10 +208,16 @@ async fn progress(
     records: &Records,
     sites: &SiteHosting,
     site: &Site,
-    deploy: &Deploy,
+    deploy: &mut Deploy,
 ) -> Result<DeployProgress, Refusal> {
     let count = records.store.in_time(records.store.deploy_progress(site, &deploy.id));
     let mut progress = records.store.in_turn(site.vault.owner_key(), count).await?;
+    if progress.missing == 0 && progress.last_unbatched_ms > 0 {
+        records.store.hint_batch(&site.vault.id, BatchHint::Last, progress.last_unbatched_ms).await;
+    }
+    if deploy.is_cost_pending && progress.storing + progress.failed == 0 {
+        records.store.in_time(records.store.settle_deploy_cost(site, deploy)).await?;
+    }
     save_progress(records, sites, site, deploy, &progress).await;
     // Files are marked as expired with a delay.
     if sites.committees.epoch().is_some_and(|epoch| (1..=epoch).contains(&progress.end_epoch)) {
@@ -238,6 +246,12 @@ async fn save_progress(
     }
 }
 
+/// Returns whether every edge can serve the files that are on their way to Walrus.
+fn is_servable(sites: &SiteHosting, progress: &DeployProgress) -> bool {
+    [progress.missing, progress.unserved, progress.failed] == [0; 3]
+        && sites.nodes.sessions.all_serve_pending_files()
+}
+
 /// Returns whether Walrus has every file.
 fn is_stored(progress: &DeployProgress) -> bool {
     [progress.missing, progress.storing, progress.failed] == [0; 3]
@@ -258,7 +272,7 @@ fn to_wire(
     let storing = progress.storing + if is_warming { progress.warming } else { 0 };
     let state = match deploy.is_published {
         true if site.live == deploy.id => DeployState::Live,
-        true if !is_stored(&progress) => DeployState::Expired,
+        true if !is_stored(&progress) && !is_servable(sites, &progress) => DeployState::Expired,
         true if deploy.is_preview => DeployState::Preview,
         true => DeployState::Superseded,
         false if progress.failed > 0 => DeployState::Failed,

@@ -3,7 +3,8 @@
 use std::{fs::File, io, os::unix::fs::FileExt as _};
 
 use wcdn_ipfs::import;
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, chunks::ChunkHasher};
+use wcdn_store::publishing::blob_key::placeholder_id;
 
 use super::ContentHashes;
 
@@ -13,7 +14,7 @@ const CHUNK_SIZE: usize = 256 << 10;
 /// Digest and CID hashers, fed in order from the first byte.
 #[derive(Debug, Default)]
 pub(super) struct SequentialHasher {
-    digest: blake3::Hasher,
+    digest: ChunkHasher,
     cid: import::Hasher,
     offset: u64,
 }
@@ -41,13 +42,14 @@ impl SequentialHasher {
         Ok(())
     }
 
-    /// Returns the digest of the bytes so far.
-    pub(super) fn digest(&self) -> [u8; 32] {
-        *self.digest.finalize().as_bytes()
+    /// Finalizes the hashes of a file that has no blob ID.
+    pub(super) fn finish_with_placeholder(self) -> ContentHashes {
+        let (digest, chunk_hashes) = self.digest.finish();
+        ContentHashes { id: placeholder_id(&digest), digest, cid: self.cid.finish(), chunk_hashes }
     }
 
     /// Finalizes the hashes and combines them with the blob ID.
     pub(super) fn finish(self, id: BlobId) -> ContentHashes {
-        ContentHashes { id, digest: self.digest(), cid: self.cid.finish() }
+        ContentHashes { id, ..self.finish_with_placeholder() }
     }
 }

@@ -41,8 +41,11 @@ async fn append(spool: &Spool, name: &str, at: usize, bytes: &Bytes) {
 }
 
 fn expected(encoding: Encoding, bytes: &Bytes) -> ContentHashes {
+    let mut chunks = wcdn_proto::chunks::ChunkHasher::default();
+    chunks.update(bytes);
     ContentHashes {
         id: wcdn_walrus::blob_id(encoding, std::slice::from_ref(bytes)).unwrap(),
+        chunk_hashes: chunks.finish().1,
         digest: *blake3::hash(bytes).as_bytes(),
         cid: import::file(bytes, &mut |_, _| {}),
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::{Stream, stream};
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::{files::model::File, uploads::UploadedVersion};
+use wcdn_store::{files::model::File, uploads::UploadedVersion, vaults::model::VaultId};
 
 use super::file_visible_to_uploader;
 use crate::{
@@ -25,12 +25,17 @@ pub struct AcceptedFiles {
     /// The first files, as they were when they were stored.
     snapshots: Vec<admin::File>,
     snapshot_bytes: usize,
+    /// The vault, if one of the files waits for its batch.
+    pub(super) unbatched_in: Option<VaultId>,
 }
 
 impl AcceptedFiles {
     /// Adds a file that was just stored.
     pub fn push(&mut self, view: &FileView, caller: &Caller, file: &File) {
         self.versions.push(UploadedVersion::from_file(file));
+        if file.current.stored.content.is_none() {
+            self.unbatched_in = Some(file.vault.clone());
+        }
         if self.snapshot_bytes < page::MAX_PAGE_BYTES {
             let snapshot = file_visible_to_uploader(view, caller, file);
             self.snapshot_bytes += page::estimate_response_size(&snapshot);

@@ -1,11 +1,17 @@
 //! Validation of the description that precedes an upload's bytes.
 
-use wcdn_proto::pb::admin::v1 as admin;
+use std::collections::{BTreeMap, HashMap};
+
+use wcdn_proto::{pb::admin::v1 as admin, stored_headers::STORED_HEADERS};
+use wcdn_site::media_type::content_coding;
 use wcdn_store::vaults::model::Vault;
 
 use crate::{
     auth::Caller, ops::parse, records::Records, refusal::Refusal, uploads::UploadSpec, vaults::ops,
 };
+
+/// Maximum total size of the stored header values in bytes, as in S3.
+const MAX_HEADER_BYTES: usize = 8 << 10;
 
 /// Validates the description and looks up the vault.
 ///
@@ -32,6 +38,9 @@ pub async fn parse_upload_spec(
         size: head.size,
         author: caller.author(),
         fence: None,
+        is_type_final: false,
+        headers: parse_headers(head.headers)?,
+        remaining_files: head.remaining_files,
     })
 }
 
@@ -47,4 +56,38 @@ pub(super) fn check_fits_quota(vault: &Vault, length: Option<u64>) -> Result<(),
         }
         _ => Ok(()),
     }
+}
+
+fn parse_headers(headers: HashMap<String, String>) -> Result<BTreeMap<String, String>, Refusal> {
+    let bytes: usize = headers.values().map(String::len).sum();
+    if bytes > MAX_HEADER_BYTES {
+        return Err(Refusal::invalid(
+            "headers",
+            format!("has {bytes} bytes; the maximum is {MAX_HEADER_BYTES}"),
+        ));
+    }
+    let mut parsed = BTreeMap::new();
+    for (name, value) in headers {
+        let (name, value) = (name.trim().to_ascii_lowercase(), value.trim());
+        let problem = match name.as_str() {
+            name if !STORED_HEADERS.contains(&name) => {
+                format!("which cannot be stored; use {}", STORED_HEADERS.join(", "))
+            }
+            _ if value.is_empty() || value.contains(char::is_control) => {
+                "whose value is empty or has control characters".to_owned()
+            }
+            "content-encoding" if content_coding(value).is_none() => {
+                "whose value must be gzip, br, zstd or deflate".to_owned()
+            }
+            _ if parsed.insert(name.clone(), value.to_owned()).is_some() => {
+                "which appears twice".to_owned()
+            }
+            _ => continue,
+        };
+        return Err(Refusal::invalid(
+            "headers",
+            format!("has {:?}, {problem}", String::from_iter(name.chars().take(80))),
+        ));
+    }
+    Ok(parsed)
 }

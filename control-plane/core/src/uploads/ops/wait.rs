@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use wcdn_proto::{Position, pb::admin::v1::VersionState};
-use wcdn_store::uploads::UploadedVersion;
+use wcdn_store::{now_ms, publishing::batch_hints::BatchHint, uploads::UploadedVersion};
 
 use super::accepted::{AcceptedFiles, load_uploaded_file};
 use crate::{
@@ -38,6 +38,9 @@ pub async fn until_served(
     files: &AcceptedFiles,
 ) -> Result<(), Refusal> {
     let start = Instant::now();
+    if let Some(vault) = &files.unbatched_in {
+        records.store.hint_batch(vault, BatchHint::Wait, now_ms()).await;
+    }
     let mut pending: Vec<&UploadedVersion> = files.versions.iter().collect();
     loop {
         let round = Instant::now();

@@ -36,6 +36,8 @@ fn intake_of(store: Store, spool: Spool) -> UploadPipeline {
         hasher: ContentHasher::new(Encoding::PUBLIC, &config),
         stall_timeout: Duration::from_secs(20),
         on_ingested: Box::new(|| {}),
+        max_batched_bytes: 16 << 20,
+        names: Default::default(),
     };
     UploadPipeline::start(&config, parts, &jobs)
 }

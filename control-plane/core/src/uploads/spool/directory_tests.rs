@@ -133,8 +133,11 @@ async fn lost_entries_are_replaced_by_duplicates_or_marked_as_failed(on: Backend
             cid: None,
             spool: String::new(),
             epochs: 0,
+            chunk_hashes: Vec::new(),
         },
         author: Author::internal("command line"),
+        headers: Default::default(),
+        remaining_files: None,
     };
     let add = async |name: &str| {
         let mut new = template.clone();

@@ -10,7 +10,7 @@ use std::{
 
 use futures_util::future::join_all;
 use wcdn_gossip::frame::SigningKey;
-use wcdn_proto::{BlobId, CertifiedBlob, Change};
+use wcdn_proto::{BlobId, CertifiedBlob, Change, ContentId, NamedFile};
 
 use super::*;
 use crate::{
@@ -68,7 +68,11 @@ fn led(changes: &[Change]) -> Led {
         Change::Names(names) => Some(names.clone()),
         _ => None,
     });
-    names.flatten().map(|name| (name.key, name.leads_to)).collect()
+    let certified = |target| match target {
+        NameTarget::Detailed(file, _) => file.map(NameTarget::File),
+        other => Some(other),
+    };
+    names.flatten().map(|name| (name.key, name.leads_to.and_then(certified))).collect()
 }
 
 async fn scene(on: Backend) -> Scene {

@@ -1,11 +1,18 @@
 //! The content behind a file name, for requests that identify content by URL.
 
-use wcdn_proto::{RemovalTarget, pb::admin::v1::VersionState};
+use wcdn_proto::{
+    RemovalTarget,
+    pb::{admin::v1::VersionState, event::v1::FileDetails},
+};
 
 use crate::{
     Store, StoreError,
     db::{statement::Statement, states::with_states},
-    files::{CORRUPT_FILE_ERROR, list::prefix_upper_bound},
+    files::{
+        CORRUPT_FILE_ERROR,
+        list::prefix_upper_bound,
+        served::{ServedRow, is_served_from_spool, served_columns},
+    },
     sql,
     vaults::model::VaultId,
 };
@@ -38,6 +45,28 @@ impl Store {
             false => content[..].try_into().ok().map(RemovalTarget::Walrus),
         };
         Ok(Some((content.ok_or(CORRUPT_FILE_ERROR)?, is_certified)))
+    }
+
+    /// Returns the ID and the details of the version that a name serves, if that version is pending.
+    pub async fn pending_for_name(
+        &self,
+        vault: &VaultId,
+        name: &str,
+    ) -> Result<Option<(RemovalTarget, FileDetails)>, StoreError> {
+        let select = sqlx::query_as(with_states!(concat!(
+            "SELECT f.name, CAST(0 AS BIGINT) AS encrypted, ",
+            served_columns!(),
+            " FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
+             WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND r.number <= f.current \
+             AND (b.state = {blob.certified} OR ",
+            is_served_from_spool!(),
+            ") ORDER BY r.number DESC LIMIT 1"
+        )));
+        let row: Option<ServedRow> =
+            select.bind(vault.as_str()).bind(name.as_bytes()).fetch_optional(&self.readers).await?;
+        Ok(row
+            .filter(|row| !row.is_certified())
+            .and_then(|row| Some((row.content()?, row.details()))))
     }
 
     /// Returns up to `limit` file names that start with `prefix`, excluding the trash.

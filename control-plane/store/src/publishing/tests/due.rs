@@ -33,8 +33,18 @@ async fn a_placeholder_goes_into_a_quilt_and_is_never_shown(on: Backend) {
         tags: Vec::new(),
         metadata: BTreeMap::new(),
         media_type: String::new(),
-        blob: ReceivedBlob { id, length: 9, digest: [1; 32], cid: Some(cid), spool, epochs: 0 },
+        blob: ReceivedBlob {
+            id,
+            length: 9,
+            digest: [1; 32],
+            cid: Some(cid),
+            spool,
+            epochs: 0,
+            chunk_hashes: Vec::new(),
+        },
         author: author.clone(),
+        headers: Default::default(),
+        remaining_files: None,
     };
     let assert_pending = async || {
         assert!(scene.open_at(BackendKind::Tusky).await.is_empty());

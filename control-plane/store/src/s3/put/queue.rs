@@ -10,12 +10,12 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio_util::task::TaskTracker;
 
-use super::{Put, WriteResult, write_objects};
+use super::{Put, Source, WriteResult, write_objects};
 use crate::{
     Store, StoreError, Tx,
     db::transaction::retry_deadlocks,
     files::{FileRefused, model::NewVersion},
-    s3::model::{ObjectRefused, ObjectWrite},
+    s3::model::{ObjectRefused, ObjectWrite, WrittenObject},
     vaults,
     vaults::model::VaultId,
 };
@@ -69,8 +69,7 @@ impl PutQueue {
 }
 
 impl Store {
-    /// Writes an object if its conditions hold, and prunes the versions that it supersedes. The tags and metadata of `new` are
-    /// ignored: an existing file keeps its own.
+    /// Writes an object if its conditions hold, and prunes the versions that it supersedes.
     ///
     /// # Cancel safety
     /// After a `StoreError` or a cancellation the write may still commit, so its spool entry must be left to the sweep.
@@ -78,9 +77,14 @@ impl Store {
         &self,
         new: NewVersion,
         write: ObjectWrite,
-    ) -> Result<WriteResult, StoreError> {
-        let (vault, (sender, result)) = (new.vault.clone(), oneshot::channel());
-        let put = Put { new, write, copied_blob: None };
+    ) -> Result<Result<WrittenObject, ObjectRefused>, StoreError> {
+        let result = self.put(Put { new, write: Some(write), source: Source::Spool }).await?;
+        Ok(result.map(|(_, written)| written))
+    }
+
+    /// Queues a write for the vault's next transaction, and waits for its result.
+    pub(crate) async fn put(&self, put: Put) -> Result<WriteResult, StoreError> {
+        let (vault, (sender, result)) = (put.new.vault.clone(), oneshot::channel());
         if self.puts.push(QueuedPut { put, result: sender }) {
             // In a task of its own, so that a client that disconnects cannot abort the writes of others.
             self.puts.tasks.spawn(self.clone().commit_queued_puts(vault));
@@ -113,7 +117,7 @@ impl Store {
             Ok(Ok((tx, results))) => {
                 self.in_time(async { Ok(tx.commit().await?) }).await.map(|()| results)
             }
-            Ok(Err(FileRefused::KeyQuotaExceeded { .. }))
+            Ok(Err(FileRefused::KeyQuotaExceeded { .. } | FileRefused::Superseded))
             | Err(StoreError::Database(sqlx::Error::Database(_)) | StoreError::Damaged { .. })
                 if is_shared =>
             {

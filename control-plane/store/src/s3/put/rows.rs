@@ -4,17 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
-use super::AcceptedPut;
+use super::{AcceptedPut, Source};
 use crate::{
     StoreError, Tx,
     db::{statement::Statement, states::with_states},
-    files::{add::rules::blob_media_type, model::NewVersion},
+    files::{
+        add::rules::blob_media_type,
+        bump_revision,
+        model::{FileId, NewVersion},
+        names, tags,
+    },
+    imports,
+    imports::model::LinkedContent,
     now_ms, publishing,
     publishing::{
+        batch_hints::BatchHint,
         blob_key::{BlobKey, is_placeholder},
-        scope,
+        certify, scope,
     },
-    s3::details::StoredDetails,
     sql,
     vaults::model::Vault,
 };
@@ -41,7 +48,8 @@ pub(super) async fn write_blobs(
         let (new, current) = (&put.new, reused.map(|version| version.blob));
         let request = (new.blob.id, new.blob.epochs);
         let known = queued.get(&request).copied().filter(|key| current.is_none_or(|it| it == *key));
-        if let Some(key) = put.copied_blob.or(known) {
+        let copied = if let Source::Copy(key) = put.source { Some(key) } else { None };
+        if let Some(key) = copied.or(known) {
             blobs.push(WrittenBlob { key, needs_spool: false });
             continue;
         }
@@ -50,7 +58,10 @@ pub(super) async fn write_blobs(
         } else {
             let new = &NewVersion { media_type: blob_media_type(vault, new), ..new.clone() };
             let key = scope::ensure_blob_row(tx, vault, new, current).await?;
-            let needs_spool = publishing::enqueue_received_blob(tx, key, vault, new).await?;
+            let needs_spool = match &put.source {
+                Source::Linked(link) => record_linked_blob(tx, key, link).await.map(|()| false)?,
+                _ => publishing::enqueue_received_blob(tx, key, vault, new).await?,
+            };
             WrittenBlob { key, needs_spool }
         };
         queued.insert(request, blob.key);
@@ -70,7 +81,7 @@ async fn insert_unknown_small_blobs(
     let mut small: BTreeMap<BlobId, &NewVersion> = BTreeMap::new();
     for AcceptedPut { put, reused, .. } in puts {
         let blob = &put.new.blob;
-        if reused.is_none() && put.copied_blob.is_none() && is_placeholder(&blob.id, &blob.digest) {
+        if reused.is_none() && put.is_upload() && is_placeholder(&blob.id, &blob.digest) {
             small.entry(blob.id).or_insert(&put.new);
         }
     }
@@ -79,7 +90,7 @@ async fn insert_unknown_small_blobs(
     }
     let mut insert = Statement::new(
         tx,
-        "WITH n (id, upper_id, length, digest, cid, media_type, spool, epochs) AS (VALUES ",
+        "WITH n (id, upper_id, length, digest, cid, media_type, spool, epochs, hashes) AS (VALUES ",
     );
     insert.rows(small.into_values(), |row, new| {
         let (blob, (start, end)) = (&new.blob, BlobKey::key_range(&new.blob.id));
@@ -87,13 +98,14 @@ async fn insert_unknown_small_blobs(
         row.bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default());
         row.bind(blob_media_type(vault, new)).bind(&blob.spool);
         row.bind(i64::from(if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs }));
+        row.bind(&blob.chunk_hashes[..]);
     });
     insert.push(
         ") INSERT INTO blobs (id, length, digest, cid, media_type, spool, epochs, batches, attempts, asked, \
          problem, publisher, object, end_epoch, cost_frost, certified_at_ms, served, \
-         content, state, owner, vault, received_at_ms, next_at_ms) \
+         chunk_hashes, content, state, owner, vault, received_at_ms, next_at_ms) \
          SELECT n.id, n.length, n.digest, n.cid, n.media_type, n.spool, n.epochs, 2, 0, '', \
-         '', '', '', 0, 0, 0, '', ",
+         '', '', '', 0, 0, 0, '', n.hashes, ",
     );
     let now = sql(now_ms());
     insert.bind(Vec::<u8>::new()).push(", ").bind(VersionState::Received as i64).push(", ");
@@ -123,7 +135,7 @@ pub(super) async fn inherit_batch_deadlines(
     Ok(())
 }
 
-/// Creates the new files, and updates the existing ones except for their tags and metadata.
+/// Creates the new files, and updates the existing ones.
 pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result<(), StoreError> {
     let mut upsert = Statement::new(
         tx,
@@ -131,22 +143,36 @@ pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result
          trashed_at_ms, revision, s3_version, s3_etag, s3_size, spelling, spelling_of) VALUES ",
     );
     let now = sql(now_ms());
-    upsert.rows(puts, |row, AcceptedPut { put, file, number, existing, .. }| {
-        let (name, key) = (put.new.name.as_str().as_bytes(), put.write.key.as_str().as_bytes());
+    upsert.rows(puts, |row, AcceptedPut { put, file, number, existing, fields, .. }| {
+        let (name, write) = (put.new.name.as_str().as_bytes(), put.write.as_ref());
+        let key = write.map_or(name, |write| write.key.as_str().as_bytes());
         let latest = existing.map_or(*number, |file| file.latest.max(*number));
         row.bind(file.as_str()).bind(put.new.vault.as_str()).bind(name);
-        row.bind(put.new.name.to_search_form()).bind("").bind("{}");
+        row.bind(put.new.name.to_search_form())
+            .bind(tags::encode(&fields.tags))
+            .bind(&fields.metadata);
         row.bind(*number).bind(latest).bind(now).bind(now).bind(0_i64).bind(1_i64);
-        row.bind(*number).bind(&put.write.details.etag).bind(sql(put.new.blob.length));
+        row.bind(write.map_or(0, |_| *number))
+            .bind(write.map_or("", |write| &write.details.etag))
+            .bind(sql(put.new.blob.length));
         row.bind((key != name).then(|| key.to_vec())).bind((key != name).then(|| name.to_vec()));
     });
     upsert.push(
         " ON CONFLICT (id) DO UPDATE SET current = excluded.current, latest = excluded.latest, \
-         changed_at_ms = excluded.changed_at_ms, revision = files.revision + 1, s3_version = excluded.s3_version, \
-         s3_etag = excluded.s3_etag, s3_size = excluded.s3_size, spelling = excluded.spelling, \
-         spelling_of = excluded.spelling_of",
+         changed_at_ms = excluded.changed_at_ms, revision = files.revision + 1, \
+         tags = excluded.tags, metadata = excluded.metadata, \
+         s3_version = CASE WHEN excluded.s3_version = 0 THEN files.s3_version ELSE excluded.s3_version END, \
+         s3_etag = CASE WHEN excluded.s3_version = 0 THEN files.s3_etag ELSE excluded.s3_etag END, \
+         s3_size = CASE WHEN excluded.s3_version = 0 THEN files.s3_size ELSE excluded.s3_size END, \
+         spelling = CASE WHEN excluded.s3_version = 0 THEN files.spelling ELSE excluded.spelling END, \
+         spelling_of = CASE WHEN excluded.s3_version = 0 THEN files.spelling_of ELSE excluded.spelling_of END",
     );
     upsert.build().execute(&mut **tx).await?;
+    for AcceptedPut { file, existing, fields, .. } in puts {
+        if tags::encode(&fields.tags) != existing.map_or("", |file| &file.tags) {
+            tags::replace_tags(tx, file.as_str(), &fields.tags).await?;
+        }
+    }
     Ok(())
 }
 
@@ -162,18 +188,71 @@ pub(super) async fn write_versions(
          etag, s3_details) VALUES ",
     );
     let now = sql(now_ms());
-    upsert.rows(puts.iter().zip(blobs), |row, (AcceptedPut { put, file, number, .. }, blob)| {
-        let (new, details) = (&put.new, &put.write.details);
-        row.bind(file.as_str()).bind(*number).bind(blob.key.to_vec()).bind(&new.media_type);
-        // A copy of linked content, which has no digest, is not preloaded, so nothing waits for it to be served.
-        let served_at_ms: i64 = if new.blob.digest == [0; 32] { -1 } else { 0 };
-        row.bind(now).bind(&new.author.name).bind(served_at_ms).bind(1_i64);
-        row.bind(&details.etag).bind(StoredDetails::encode(details, &new.media_type));
-    });
+    upsert.rows(
+        puts.iter().zip(blobs),
+        |row, (AcceptedPut { put, file, number, fields, .. }, blob)| {
+            let (new, write) = (&put.new, put.write.as_ref());
+            row.bind(file.as_str()).bind(*number).bind(blob.key.to_vec()).bind(&fields.media_type);
+            // Linked content, which has no digest, is not preloaded, so nothing waits for it to be served.
+            let is_linked = matches!(put.source, Source::Linked(_))
+                || !put.is_upload() && new.blob.digest == [0; 32];
+            let served_at_ms: i64 = if is_linked { -1 } else { 0 };
+            row.bind(now)
+                .bind(&new.author.name)
+                .bind(served_at_ms)
+                .bind(i64::from(write.is_some()));
+            row.bind(write.map_or("", |write| &write.details.etag)).bind(&fields.details);
+        },
+    );
+    // S3 must not prune a version that another API has uploaded again.
     upsert.push(
-        " ON CONFLICT (file, number) DO UPDATE SET media_type = excluded.media_type, etag = excluded.etag, \
+        " ON CONFLICT (file, number) DO UPDATE SET media_type = excluded.media_type, \
+         etag = CASE WHEN excluded.from_s3 = 0 THEN versions.etag ELSE excluded.etag END, \
+         from_s3 = CASE WHEN excluded.from_s3 = 0 THEN 0 ELSE versions.from_s3 END, \
          s3_details = excluded.s3_details",
     );
     upsert.build().execute(&mut **tx).await?;
     Ok(())
+}
+
+/// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
+pub(super) async fn trash_file_pending_deletion(
+    tx: &mut Tx,
+    file: &FileId,
+    new: &NewVersion,
+) -> Result<(), StoreError> {
+    let (now, trash) = (now_ms(), sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2"));
+    trash.bind(sql(now)).bind(file.as_str()).execute(&mut **tx).await?;
+    bump_revision(tx, file, now).await?;
+    names::enqueue_file(tx, new.vault.as_str(), new.name.as_str().as_bytes()).await
+}
+
+/// Records content that is on Walrus. If it had been lost, republishes the names of other files with the same bytes.
+async fn record_linked_blob(
+    tx: &mut Tx,
+    key: BlobKey,
+    link: &LinkedContent,
+) -> Result<(), StoreError> {
+    let was_lost = certify::is_blob_failed_or_expired(tx, key).await?;
+    imports::mark_linked_blob_certified(tx, key, link).await?;
+    if was_lost {
+        names::enqueue_for_blobs(tx, &[key.to_vec()]).await?;
+    }
+    Ok(())
+}
+
+/// Records whether more files are coming. Returns whether the vault belongs to a site, whose uploads are all part of deploys.
+pub(super) async fn record_batch_hints(
+    tx: &mut Tx,
+    vault: &Vault,
+    puts: &[AcceptedPut<'_>],
+) -> Result<bool, StoreError> {
+    let site = sqlx::query("SELECT name FROM sites WHERE vault = $1").bind(vault.id.as_str());
+    let is_site = site.fetch_optional(&mut **tx).await?.is_some();
+    match puts.iter().filter_map(|it| it.put.new.remaining_files).min() {
+        Some(0) => BatchHint::Last.record(tx, &vault.id, now_ms()).await?,
+        None if !is_site => {}
+        _ => BatchHint::More.record(tx, &vault.id, now_ms()).await?,
+    }
+    Ok(is_site)
 }

@@ -597,6 +597,16 @@ class Operations(BaseClient):
         """
         return self._list("GET", "/domains", query={"cursor": cursor, "limit": limit, "site": site})
 
+    def estimate_cost(self, body: api.PlannedUpload) -> api.CostEstimate:
+        """Estimate the cost of an upload or a deploy
+
+        Nothing is stored or bought. The estimate assumes full batches and covers one storage period, without gas.
+
+        Requires an API key with the scope `files:upload`.
+        """
+        result: api.CostEstimate = self._call("POST", "/estimates", body=body)
+        return result
+
     def list_events(
         self,
         *,
@@ -660,7 +670,7 @@ class Operations(BaseClient):
         """Upload files
 
         Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
-        control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+        control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
         request are still stored.
 
         Requires an API key with the scope `files:upload`.
@@ -1626,7 +1636,13 @@ class Operations(BaseClient):
         )
         return result
 
-    def publish_deploy(self, site: str, deploy: str) -> api.ChangedDeploy:
+    def publish_deploy(
+        self,
+        site: str,
+        deploy: str,
+        *,
+        instant: bool | None = None,
+    ) -> api.ChangedDeploy:
         """Publish a deploy
 
         Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
@@ -1635,12 +1651,15 @@ class Operations(BaseClient):
 
         Requires an API key with the scope `files:write`.
 
+        - `instant`: Publish as soon as the files are uploaded, without waiting for Walrus. The request still fails with
+        `DEPLOY_NOT_READY` if edges do not serve pending files.
         - `site`: Site name.
         - `deploy`: Deploy ID.
         """
         result: api.ChangedDeploy = self._call(
             "POST",
             f"/sites/{quote_segment(site)}/deploys/{quote_segment(deploy)}/publish",
+            query={"instant": instant},
         )
         return result
 

@@ -481,6 +481,19 @@ class CordonReason(TypedDict):
     reason: NotRequired[str]
 
 
+class CostEstimate(TypedDict):
+    """The estimated cost of an upload or a deploy."""
+
+    blobs: int
+    """Number of blobs to buy. A batch is one blob."""
+    bytes: int
+    """Total size of those files, in bytes."""
+    costFrost: NotRequired[int | None]
+    """Cost in FROST (10⁻⁹ WAL). Null if the vault uses Tusky."""
+    files: int
+    """Number of files whose content is not stored yet. Identical files count once."""
+
+
 class CreatedDeploy(Deploy):
     """A new deploy, and the files to upload for it."""
 
@@ -755,14 +768,18 @@ class FileError(TypedDict):
 
 
 class FileForm(TypedDict):
-    """A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
-    field.
-    """
+    """A multipart form with the files to upload. Send all other fields before the first `file` field."""
 
     epochs: NotRequired[int]
     """Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting."""
     file: str
     """One or more files, each with a filename. Use "/" in the filename to separate folders."""
+    header: NotRequired[str]
+    """Response header for the files' named and signed URLs, as `Name: value`. Repeat the field for each of `Cache-Control`,
+    `Content-Disposition`, `Content-Encoding`, `Content-Language` and `Expires`.
+    """
+    remainingFiles: NotRequired[int]
+    """Number of files that the client sends after the first one in this request. Batches stay open until they have arrived."""
     tag: NotRequired[str]
     """Tag to add to the files. Repeat the `tag` field to add up to 50 tags."""
     vault: str
@@ -1808,6 +1825,28 @@ class PinState(TypedDict):
     - `failed`: the node could not fetch the blob.
     """
     reason: NotRequired[str | None]
+
+
+class PlannedFile(TypedDict):
+    """A file whose cost is estimated."""
+
+    digest: NotRequired[str | None]
+    """BLAKE3 hash of the content, as 64 hexadecimal digits. Without it, the file counts as new."""
+    name: NotRequired[str | None]
+    """File name in the vault. Omit it for a deploy, which reuses the site's content under any name."""
+    size: int
+    """Size of the content, in bytes."""
+
+
+class PlannedUpload(TypedDict):
+    """An upload or a deploy whose cost is estimated."""
+
+    epochs: NotRequired[int | None]
+    """Storage duration in Walrus epochs. Default: the vault's setting."""
+    files: list[PlannedFile]
+    """The files, in the order of their upload. Up to 50,000."""
+    vault: NotRequired[str | None]
+    """ID or name of the vault. For a deploy, use the site's `vaultId`, or omit the field if the site does not exist yet."""
 
 
 class Pool(TypedDict):

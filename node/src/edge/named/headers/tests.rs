@@ -16,7 +16,6 @@ use crate::{
     },
     entry::{Entry, Level, Record, budget::Budget, cost},
     event_log::{Log, LogFreshness},
-    traffic::EntryTrafficCounters,
 };
 
 const BLOB: &str = "\"blob\"";
@@ -40,9 +39,13 @@ fn lead(
         ..NamedVault::default()
     };
     let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
-    let media = MediaType::declared("text/html");
-    let tally = EntryTrafficCounters::default();
-    let file = Arc::new(FileVersion { content, id: "fil_1".into(), version: 1, media, tally });
+    let file = wcdn_types::NamedFile {
+        content,
+        file: "fil_1".into(),
+        version: 1,
+        media_type: "text/html".into(),
+    };
+    let file = Arc::new(FileVersion::from(&file));
     let vault = Arc::new(VaultSettings::new(told).unwrap());
     ResolvedFile {
         vault,
@@ -51,6 +54,7 @@ fn lead(
         audience: admitted,
         is_signed_url: false,
         overrides: said,
+        etag_id: None,
     }
 }
 

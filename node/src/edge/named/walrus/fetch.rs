@@ -55,7 +55,7 @@ pub(in crate::edge::named) async fn fetch_checked(
         match (found.facts.result, missed_at) {
             (CacheResult::Hit(level), Some(origin)) => {
                 (found.facts.result, found.facts.source) = (CacheResult::Miss(level), origin);
-                found.facts.is_from_disk = false;
+                found.facts.exact_source = None;
             }
             (CacheResult::Hit(_), None) => {}
             _ => missed_at = Some(found.facts.source),

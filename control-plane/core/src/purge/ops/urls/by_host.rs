@@ -47,7 +47,9 @@ impl UrlResolver<'_> {
         };
         let (found, vault) = match &site {
             LoadedSite::Deployed(site) => (site.1.find_content(url), Some(site.0.clone())),
-            LoadedSite::Walrus(site) => (walrus_site::find_content(&site.1, &site.0, url), None),
+            LoadedSite::Walrus(site) => {
+                (walrus_site::find_content(&site.1, &site.0, url).map(Into::into), None)
+            }
         };
         let found = found.map_err(|problem| {
             ResolveError::Url(match (self.operation(), &vault) {
@@ -62,7 +64,7 @@ impl UrlResolver<'_> {
             })
         });
         self.last_site = Some((host, site));
-        Ok(Resolved { contents: vec![found?.into()], vault, is_by_host: true })
+        Ok(Resolved { contents: vec![found?], vault, is_by_host: true })
     }
 
     /// Returns the vault that serves a URL, whatever its path.

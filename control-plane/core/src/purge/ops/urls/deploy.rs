@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use url::Url;
-use wcdn_proto::{ContentId, pb::edge::v1::SiteRoute};
+use wcdn_proto::{ContentId, RemovalTarget, pb::edge::v1::SiteRoute};
 use wcdn_site::{
     Rules,
     deploy::{self, Selection},
@@ -15,9 +15,9 @@ use super::address::{self, MAX_REDIRECTS, TOO_MANY_REDIRECTS};
 /// The files and rules that one host serves.
 pub(super) struct DeployFiles {
     rules: Rules,
-    files: HashMap<String, ContentId>,
+    files: HashMap<String, RemovalTarget>,
     /// The assets of recent deploys.
-    fallback: HashMap<String, ContentId>,
+    fallback: HashMap<String, RemovalTarget>,
 }
 
 impl DeployFiles {
@@ -35,14 +35,14 @@ impl DeployFiles {
 
     /// Returns the content that a viewer gets after rewrites and redirects, or what is wrong with the URL. An error page does not
     /// count: a takedown of a missing page must not block the site's `404.html`.
-    pub(super) fn find_content(&self, mut url: Url) -> Result<ContentId, &'static str> {
-        let find = |name: &str| self.files.get(name).copied();
+    pub(super) fn find_content(&self, mut url: Url) -> Result<RemovalTarget, &'static str> {
+        let find = |name: &str| self.files.get(name).cloned();
         for _ in 0..=MAX_REDIRECTS {
             let (path, query) = (address::decoded_path(&url)?, url.query());
             if let Some(asset) = self.fallback.get(&path)
                 && deploy::is_missing_asset(&self.rules, &path, query, find)
             {
-                return Ok(*asset);
+                return Ok(asset.clone());
             }
             match deploy::select(&self.rules, &path, query, find) {
                 Selection::File { file, status, name, .. }
@@ -61,9 +61,10 @@ impl DeployFiles {
     }
 }
 
-fn by_path(manifest: Manifest) -> HashMap<String, ContentId> {
+fn by_path(manifest: Manifest) -> HashMap<String, RemovalTarget> {
     let files = manifest.files.into_iter();
+    let target = |id| manifest.pending.get(&id).cloned().unwrap_or(id.into());
     files
-        .filter_map(|it| Some((it.path, ContentId::try_from(&it.file?.content[..]).ok()?)))
+        .filter_map(|it| Some((it.path, target(ContentId::try_from(&it.file?.content[..]).ok()?))))
         .collect()
 }

@@ -25,7 +25,7 @@ pub(super) enum HostKind {
 /// The addresses of the S3 API.
 #[derive(Debug, Clone, Default)]
 pub struct S3Addresses {
-    public_url: Option<Url>,
+    pub(super) public_url: Option<Url>,
     listener_port: Option<u16>,
 }
 

@@ -130,6 +130,14 @@ impl UrlResolver<'_> {
         version: Option<u32>,
     ) -> Result<Option<RemovalTarget>, Refusal> {
         let store = &self.records.store;
+        // Pins and preloads apply only to content on Walrus.
+        if !matches!(self.operation(), Some(Operation::Pin | Operation::Unpin | Operation::Preload))
+            && let Some((content, details)) =
+                store.in_time(store.pending_for_name(vault, name)).await?
+            && (version.is_none() || version == details.pending.map(|it| it.version))
+        {
+            return Ok(Some(content));
+        }
         Ok(store
             .in_time(store.content_for_name(vault, name, version))
             .await?

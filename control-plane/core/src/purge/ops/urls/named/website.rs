@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::StatusCode;
 use tokio::time::Instant;
 use wcdn_proto::{RemovalTarget, link::SignedUrlScope, pb::edge::v1::Ask};
-use wcdn_site::{HEADERS, PathResolution, REDIRECTS, Rules, Step};
+use wcdn_site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, Rules, Step};
 use wcdn_store::vaults::model::VaultId;
 
 use super::{ResolveError, UrlParts, UrlResolver, percent_decode_utf8, split_query};
@@ -84,6 +84,18 @@ impl UrlResolver<'_> {
     /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
     async fn fetch_redirect_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
         let store = &self.records.store;
+        let pending = store.in_time(store.pending_for_name(vault, REDIRECTS)).await?;
+        if let Some(upload) = pending.and_then(|(_, details)| details.upload) {
+            if upload.size > MAX_FILE as u64 {
+                return Ok(Rules::default());
+            }
+            // If the entry is gone, the file has just been certified.
+            if let Ok(redirects) =
+                self.context.spool.read_range(&upload.entry, 0..upload.size).await
+            {
+                return Ok(Rules::parse(&redirects, b""));
+            }
+        }
         let file = store.in_time(store.content_for_name(vault, REDIRECTS, None)).await;
         let Some((content, true)) = file.map_err(Refusal::from)? else {
             return Ok(Rules::default());

@@ -1,4 +1,4 @@
-//! A concurrency limit for the CORS lookups that unauthenticated clients can cause.
+//! A concurrency limit for the database lookups that unauthenticated clients can cause.
 
 use std::time::Duration;
 
@@ -7,9 +7,6 @@ use wcdn_core::s3::error::{S3Code, S3Result};
 
 /// Maximum number of running lookups. Each uses a connection of the database pool that all APIs share.
 const MAX_RUNNING: usize = 2;
-
-/// Maximum number of lookups that wait for their turn.
-const MAX_QUEUED: usize = 256;
 
 /// How long a lookup may wait for its turn.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -22,16 +19,18 @@ pub(crate) struct LookupLimiter {
 }
 
 impl LookupLimiter {
-    pub(crate) fn new() -> Self {
+    /// Creates a limiter in which `max_queued` lookups can wait for their turn.
+    pub(crate) fn new(max_queued: usize) -> Self {
         Self {
-            admitted: Semaphore::new(MAX_RUNNING + MAX_QUEUED),
+            admitted: Semaphore::new(MAX_RUNNING + max_queued),
             running: Semaphore::new(MAX_RUNNING),
         }
     }
 
     /// Runs `lookup` in its turn, or returns `SlowDown` without starting it.
     pub(crate) async fn run<T>(&self, lookup: impl Future<Output = S3Result<T>>) -> S3Result<T> {
-        let busy = || S3Code::SlowDown.error("too many CORS requests are in progress; retry later");
+        let busy =
+            || S3Code::SlowDown.error("too many unsigned requests are in progress; retry later");
         let _admitted = self.admitted.try_acquire().map_err(|_| busy())?;
         let _running = timeout(QUEUE_TIMEOUT, self.running.acquire()).await.map_err(|_| busy())?;
         lookup.await
@@ -47,8 +46,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn lookups_beyond_the_limit_wait_or_are_rejected() {
-        let limiter = LookupLimiter::new();
-        let capacity = MAX_RUNNING + MAX_QUEUED;
+        let limiter = LookupLimiter::new(256);
+        let capacity = MAX_RUNNING + 256;
         for (duration, completed) in
             [(QUEUE_TIMEOUT * 2, MAX_RUNNING), (Duration::from_millis(1), capacity)]
         {

@@ -1,0 +1,51 @@
+//! `wcdn deploy --dry-run` and `--max-cost`.
+
+use serde_json::json;
+use wcdn_json::estimates::CostEstimate;
+use wcdn_proto::pb::admin::v1::PlannedFile;
+
+use super::PreparedDeploy;
+use crate::{
+    client::Client,
+    commands::{
+        sites::fetch_site,
+        upload::{estimate, site_files},
+    },
+    failure::Failure,
+    output::Output,
+    text::count,
+};
+
+impl PreparedDeploy {
+    /// Estimates the cost without creating anything, prints it in a dry run, and compares it with `--max-cost`.
+    pub(super) async fn check_cost(
+        &self,
+        client: &mut Client,
+        output: &Output,
+    ) -> Result<(), Failure> {
+        let vault = match fetch_site(client, &self.args.site).await {
+            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => String::new(),
+            site => site?.vault_id,
+        };
+        let files = self.manifest.files.values().map(|(file, hash)| PlannedFile {
+            name: String::new(),
+            size: file.size(),
+            digest: hash.as_bytes().to_vec().into(),
+        });
+        let files: Vec<_> = files.collect();
+        let cost = estimate::request(client, &vault, 0, &files).await?;
+        if self.args.dry_run {
+            site_files::print_warnings(self.manifest.files.values().map(|(file, _)| file));
+            if output.is_json() {
+                output.document(&json!({"dryRun": true, "files": files.len(), "estimate": CostEstimate::from(cost)}))?;
+            } else {
+                output.remark(&format!(
+                    "dry run, nothing was changed: {} to deploy",
+                    count(files.len() as u64, "file")
+                ))?;
+                output.line(&estimate::describe(&cost))?;
+            }
+        }
+        Ok(estimate::check(&cost, self.args.max_cost)?)
+    }
+}

@@ -1,0 +1,82 @@
+//! The estimated cost of an upload or a deploy, for `--dry-run` and `--max-cost`.
+
+use wcdn_proto::pb::admin::v1::{EstimateCostRequest, EstimateCostResponse, PlannedFile};
+
+use super::PreparedUpload;
+use crate::{
+    client::{Admin, Client},
+    encryption::FileEncryptor,
+    failure::{Failure, UploadError},
+    text::{bytes, count, wal},
+};
+
+/// Files per request. With the longest names, they still fit into one message.
+const FILES_PER_REQUEST: usize = 6_000;
+
+/// Requests the estimate for files in the order of their upload.
+pub(crate) async fn request(
+    client: &mut Client,
+    vault: &str,
+    epochs: u32,
+    files: &[PlannedFile],
+) -> Result<EstimateCostResponse, Failure> {
+    let mut total = EstimateCostResponse { cost_frost: Some(0), ..EstimateCostResponse::default() };
+    let rpc = async |admin: &mut Admin, request| admin.files.estimate_cost(request).await;
+    let has_names = files.iter().any(|file| !file.name.is_empty());
+    for files in files.chunks(if has_names { FILES_PER_REQUEST } else { usize::MAX }) {
+        let request =
+            EstimateCostRequest { vault: vault.to_owned(), files: files.to_vec(), epochs };
+        let part = client.call("the cost estimate", request, rpc).await?;
+        total.cost_frost =
+            total.cost_frost.zip(part.cost_frost).map(|(sum, cost)| sum.saturating_add(cost));
+        total.blobs += part.blobs;
+        total.files += part.files;
+        total.bytes += part.bytes;
+    }
+    Ok(total)
+}
+
+/// Fails unless the cost is known to be within `max_cost`, if that is set.
+pub(crate) fn check(
+    estimate: &EstimateCostResponse,
+    max_cost: Option<u64>,
+) -> Result<(), UploadError> {
+    match (estimate.cost_frost, max_cost) {
+        (None, Some(_)) => Err(UploadError::UnknownCost),
+        (Some(cost), Some(limit)) if cost > limit => {
+            Err(UploadError::TooExpensive { estimate: wal(cost), limit: wal(limit) })
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(crate) fn describe(estimate: &EstimateCostResponse) -> String {
+    let Some(cost) = estimate.cost_frost else { return "estimated cost: unknown".to_owned() };
+    format!(
+        "estimated cost: {} for {} ({}) in {}",
+        wal(cost),
+        count(estimate.files, "new file"),
+        bytes(estimate.bytes),
+        count(estimate.blobs, "blob")
+    )
+}
+
+impl PreparedUpload {
+    /// Hashes the files and requests their estimate. The cost of standard input is unknown.
+    pub(super) async fn estimate(
+        &self,
+        client: &mut Client,
+        is_encrypted: bool,
+    ) -> Result<EstimateCostResponse, Failure> {
+        let mut files = Vec::new();
+        for file in self.inspection.assets.iter().chain(&self.inspection.pages) {
+            let (size, digest) = match file.stamp {
+                None => return Ok(EstimateCostResponse::default()),
+                Some(_) if is_encrypted => (FileEncryptor::ciphertext_len(file.size()), Vec::new()),
+                Some(_) => (file.size(), file.hash().await?.as_bytes().to_vec()),
+            };
+            files.push(PlannedFile { name: file.name.clone(), size, digest: digest.into() });
+        }
+        request(client, &self.args.vault, self.args.epochs, &files).await
+    }
+}

@@ -1,0 +1,83 @@
+//! Reads of pending files by edges, which verify the bytes themselves.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::TryStreamExt as _;
+use tokio::time::timeout;
+use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
+use wcdn_proto::{
+    chunks::chunk_range,
+    pb::edge::v1::{ReadPendingRequest, ReadPendingResponse},
+};
+use wcdn_store::files::model::FileId;
+
+use crate::{
+    refusal::Refusal,
+    s3::{api::S3Api, objects},
+};
+
+/// Concurrent reads from the spool, each of which may use a database connection, and from Walrus. Each holds one chunk.
+const SPOOL_SLOTS: Capacity = Capacity { shared: 4, reserved: 2 };
+const WALRUS_SLOTS: Capacity = Capacity { shared: 48, reserved: 16 };
+
+/// Longest wait for a slot. The edge then tries another control plane.
+const MAX_WAIT: Duration = Duration::from_secs(4);
+
+const BUSY: Refusal = Refusal::Full { what: "reads of pending files" };
+
+/// The limits on concurrent reads.
+#[derive(Debug)]
+pub struct PendingReads {
+    spool_slots: FairSemaphore,
+    walrus_slots: FairSemaphore,
+}
+
+impl Default for PendingReads {
+    fn default() -> Self {
+        Self {
+            spool_slots: FairSemaphore::new(SPOOL_SLOTS),
+            walrus_slots: FairSemaphore::new(WALRUS_SLOTS),
+        }
+    }
+}
+
+impl PendingReads {
+    /// Returns one chunk of an upload, or its chunk hashes.
+    ///
+    /// # Errors
+    /// [`Refusal::NoUpload`] if the version no longer exists.
+    pub async fn read(
+        &self,
+        s3: &S3Api,
+        request: ReadPendingRequest,
+    ) -> Result<ReadPendingResponse, Refusal> {
+        let ReadPendingRequest { upload, file, version, chunk, owner_key } = request;
+        let (upload, file): (_, FileId) = upload.zip(file.parse().ok()).ok_or(Refusal::NoUpload)?;
+        let (store, owner) = (&s3.records.store, OwnerKey(owner_key));
+        let slot = timeout(MAX_WAIT, self.spool_slots.acquire(owner)).await.map_err(|_| BUSY)?;
+        let Some(range) = chunk.map(|index| chunk_range(upload.size, index)) else {
+            let hashes = store.in_time(store.chunk_hashes(&file, version)).await?;
+            return Ok(ReadPendingResponse { data: hashes.ok_or(Refusal::NoUpload)?.into() });
+        };
+        // The name becomes part of a path.
+        let is_entry_name = upload.entry.len() == 32
+            && upload.entry.bytes().all(|byte| byte.is_ascii_alphanumeric());
+        if is_entry_name
+            && let Ok(data) = s3.intake.spool().read_range(&upload.entry, range.clone()).await
+        {
+            return Ok(ReadPendingResponse { data });
+        }
+        // A response that began before certification continues from Walrus.
+        let object = store
+            .in_time(store.find_version_as_object(&file, version))
+            .await?
+            .ok_or(Refusal::NoUpload)?;
+        drop(slot);
+        let _slot = timeout(MAX_WAIT, self.walrus_slots.acquire(owner)).await.map_err(|_| BUSY)?;
+        let read =
+            async { objects::read(s3, &object, range).await?.try_collect::<Vec<Bytes>>().await };
+        let pieces = Box::pin(read).await.map_err(|_| Refusal::NoUpload)?;
+        Ok(ReadPendingResponse { data: pieces.concat().into() })
+    }
+}

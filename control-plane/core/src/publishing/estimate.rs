@@ -1,0 +1,62 @@
+//! The estimated cost of files that are not uploaded yet.
+
+use wcdn_walrus::Encoding;
+
+use super::{Publishing, plan::BatchingLimits};
+
+/// Approximate bytes that a file's identifier and tags take in a quilt, once beside the file and once in the index.
+const PATCH_OVERHEAD_BYTES: u64 = 100;
+
+impl Publishing {
+    /// Returns the number of blobs that files of these sizes become, and their cost in FROST.
+    pub(super) fn estimate(&self, sizes: &[u64], batches: bool, epochs: u32) -> (u64, u64) {
+        let (limits, price) = (self.0.current_batching(), *self.0.price.lock());
+        let blobs = blob_lengths(&limits, sizes, batches);
+        let cost = |length: &u64| {
+            price.estimate(
+                limits.encoding.encoded_len(*length).unwrap_or(length.saturating_mul(5)),
+                epochs,
+            )
+        };
+        (blobs.len() as u64, blobs.iter().map(cost).fold(0, u64::saturating_add))
+    }
+}
+
+fn blob_lengths(limits: &BatchingLimits, sizes: &[u64], batches: bool) -> Vec<u64> {
+    let (mut blobs, mut quilt, mut bytes, mut largest) = (Vec::new(), Vec::new(), 0, 0);
+    for &size in sizes.iter().filter(|size| **size > 0 || !limits.skips_empty) {
+        if !batches || size > limits.max_bytes {
+            blobs.push(size);
+            continue;
+        }
+        if !quilt.is_empty()
+            && !limits.fits_in_quilt(quilt.len() + 1, bytes + size, size.max(largest))
+        {
+            blobs.push(quilt_length(limits.encoding, &quilt));
+            (quilt, bytes, largest) = (Vec::new(), 0, 0);
+        }
+        quilt.push(size);
+        (bytes, largest) = (bytes + size, size.max(largest));
+    }
+    blobs.extend((!quilt.is_empty()).then(|| quilt_length(limits.encoding, &quilt)));
+    blobs
+}
+
+/// Returns the length of the smallest quilt in which the index and each file have whole columns.
+fn quilt_length(encoding: Encoding, sizes: &[u64]) -> u64 {
+    /// The index may take at most this many columns.
+    const INDEX_COLUMNS: u64 = 10;
+    let (columns, index) =
+        (u64::from(encoding.columns()), sizes.len() as u64 * PATCH_OVERHEAD_BYTES);
+    let parts = || sizes.iter().map(|size| size + PATCH_OVERHEAD_BYTES).chain([index]);
+    let (mut low, mut high) = (index.div_ceil(INDEX_COLUMNS), parts().max().unwrap_or(index));
+    while low < high {
+        let column = low.midpoint(high);
+        if parts().map(|size| size.div_ceil(column)).sum::<u64>() <= columns {
+            high = column;
+        } else {
+            low = column + 1;
+        }
+    }
+    low * columns
+}

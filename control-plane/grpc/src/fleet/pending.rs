@@ -1,0 +1,26 @@
+//! The service through which edges read pending files.
+
+use tonic::Request;
+use wcdn_proto::pb::edge::v1::{
+    ReadPendingRequest, ReadPendingResponse, pending_service_server::PendingService,
+};
+
+use crate::server::{
+    admit,
+    handlers::GrpcHandlers,
+    response::{GrpcResult, to_grpc_response},
+};
+
+#[tonic::async_trait]
+impl PendingService for GrpcHandlers {
+    async fn read_pending(
+        &self,
+        request: Request<ReadPendingRequest>,
+    ) -> GrpcResult<ReadPendingResponse> {
+        admit::edge(&request)?;
+        to_grpc_response(
+            &self.0.metrics,
+            self.0.pending_reads.read(&self.0.s3, request.into_inner()).await,
+        )
+    }
+}

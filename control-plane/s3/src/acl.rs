@@ -1,0 +1,115 @@
+//! The ACLs of buckets and objects. An object always has the access of its bucket.
+
+mod parse;
+
+use axum::response::Response;
+use http::{HeaderMap, StatusCode};
+use wcdn_core::s3::{
+    access::{self, AccessChange},
+    api::S3Api,
+    error::{S3Code, S3Error, S3Result},
+    payload::Payload,
+};
+use wcdn_store::vaults::model::{Vault, VaultAccessPolicy};
+
+use self::parse::ALL_USERS;
+pub(crate) use self::parse::Acl;
+use crate::{
+    request::S3Request,
+    response,
+    xml::{self, MAX_SETTINGS, XmlWriter},
+};
+
+const USER_GRANTEE: &str =
+    r#"xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser""#;
+const GROUP_GRANTEE: &str =
+    r#"xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="Group""#;
+
+/// Handles GetBucketAcl.
+pub(crate) async fn get_bucket(request: S3Request) -> S3Result<Response> {
+    let vault = request.vault().await?;
+    let settings = access::get(&request.services.s3, &vault).await?;
+    Ok(describe(&vault.settings.owner, settings.is_public_by_acl()))
+}
+
+/// Handles PutBucketAcl.
+pub(crate) async fn put_bucket(request: S3Request) -> S3Result<Response> {
+    let vault = request.vault().await?;
+    let S3Request { services, parts, caller, payload, .. } = request;
+    let acl = read(&parts.headers, payload, &vault.settings.owner).await?;
+    let change = AccessChange::Acl { is_public: admit(&services.s3, &vault, acl).await? };
+    access::update(&services.s3, &caller, vault, change).await?;
+    Ok(response::empty(StatusCode::OK))
+}
+
+/// Handles GetObjectAcl.
+pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
+    let (vault, _) = request.object().await?;
+    Ok(describe(&vault.settings.owner, is_public(&vault)))
+}
+
+/// Handles PutObjectAcl, which accepts only the ACL that the object already has.
+pub(crate) async fn put_object(request: S3Request) -> S3Result<Response> {
+    let (vault, _) = request.object().await?;
+    let S3Request { services, parts, payload, .. } = request;
+    let acl = read(&parts.headers, payload, &vault.settings.owner).await?;
+    if admit(&services.s3, &vault, acl).await? != is_public(&vault) {
+        return Err(differs_from_bucket(&vault));
+    }
+    Ok(response::empty(StatusCode::OK))
+}
+
+/// Rejects an upload whose ACL grants more than the bucket does. `private` always passes, because clients send it by default.
+pub(crate) async fn check_upload(s3: &S3Api, vault: &Vault, headers: &HeaderMap) -> S3Result<()> {
+    let acl = Acl::from_headers(headers, &vault.settings.owner)?.unwrap_or(Acl::Private);
+    if admit(s3, vault, acl).await? && !is_public(vault) {
+        return Err(differs_from_bucket(vault));
+    }
+    Ok(())
+}
+
+/// Returns whether everyone can read the vault's objects.
+pub(crate) fn is_public(vault: &Vault) -> bool {
+    vault.settings.access == VaultAccessPolicy::Public
+}
+
+/// Applies the public access block to an ACL, and returns whether the ACL is public.
+async fn admit(s3: &S3Api, vault: &Vault, acl: Acl) -> S3Result<bool> {
+    if acl != Acl::Private {
+        access::check_public_acl(s3, vault).await?;
+    }
+    acl.is_public()
+}
+
+async fn read(headers: &HeaderMap, payload: Payload, owner: &str) -> S3Result<Acl> {
+    let body = xml::read_bytes(payload, MAX_SETTINGS).await?;
+    match (Acl::from_headers(headers, owner)?, body.trim_ascii().is_empty()) {
+        (Some(acl), true) => Ok(acl),
+        (None, false) => Acl::from_document(&body, owner),
+        (Some(_), false) => Err(S3Code::UnexpectedContent
+            .error("the request has an ACL in both its headers and its body; send one")),
+        (None, true) => Err(S3Code::MissingSecurityHeader
+            .error("the request has no ACL; send x-amz-acl or an AccessControlPolicy")),
+    }
+}
+
+fn describe(owner: &str, is_public: bool) -> Response {
+    let mut document = XmlWriter::new("AccessControlPolicy");
+    document.owner("Owner", owner).open("AccessControlList");
+    if is_public {
+        document.open("Grant").open_with("Grantee", GROUP_GRANTEE);
+        document.element("URI", ALL_USERS).close().element("Permission", "READ").close();
+    }
+    document.open("Grant").open_with("Grantee", USER_GRANTEE);
+    document.element("ID", owner).element("DisplayName", owner).close();
+    document.element("Permission", "FULL_CONTROL");
+    response::xml(document)
+}
+
+fn differs_from_bucket(vault: &Vault) -> S3Error {
+    let acl = if is_public(vault) { "public-read" } else { "private" };
+    S3Code::NotImplemented.error(format!(
+        "an object cannot have its own ACL, and this bucket is {acl}; use another bucket, or change \
+         the access of all its objects with PutBucketAcl"
+    ))
+}

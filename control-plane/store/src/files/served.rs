@@ -1,0 +1,178 @@
+//! The description of a version that edges receive, and the queries for serving it before it is on Walrus.
+
+use sqlx::AnyConnection;
+use wcdn_proto::{
+    ContentId, NamedFile, RemovalTarget,
+    pb::{
+        admin::v1::VersionState,
+        event::v1::{FileDetails, UploadedBytes},
+    },
+};
+
+use super::{media_type, model::FileId};
+use crate::{
+    Store, StoreError,
+    db::row::from_row,
+    number,
+    publishing::blob_key::{BlobKey, is_placeholder},
+    s3::details::StoredDetails,
+};
+
+/// The columns of [`ServedRow`] except `name` and `encrypted`, from a file `f`, its version `r` and the blob `b`. Use it inside `with_states!`.
+macro_rules! served_columns {
+    () => {
+        "f.vault, f.id AS file, f.revision, r.number, r.media_type, r.s3_details, r.blob, b.content, \
+         b.state, b.length, b.digest, b.cid, CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS entry, \
+         CASE WHEN b.state = {blob.certified} THEN b.id ELSE COALESCE((SELECT x.content FROM blocks x \
+         WHERE x.matching_cid <> '' AND x.matching_cid = b.cid LIMIT 1), b.id) END AS blocked_as"
+    };
+}
+pub(crate) use served_columns;
+
+/// SQL that is true if edges serve the blob `b` from the spool. That includes a failed upload, so that its name never goes back to an
+/// older version. Use it inside `with_states!`.
+macro_rules! is_served_from_spool {
+    () => {
+        "(b.state <> {blob.certified} AND b.state <> {blob.expired} AND LENGTH(b.spool || b.retained) > 0 \
+         AND LENGTH(b.cid) > 0 AND (b.length <= 1048576 OR COALESCE(LENGTH(b.chunk_hashes), 0) > 0) \
+         AND EXISTS (SELECT 1 FROM features WHERE features.name = 'serve_pending'))"
+    };
+}
+pub(crate) use is_served_from_spool;
+
+from_row! {
+    pub(crate) struct ServedRow {
+        vault: String,
+        name: Vec<u8>,
+        encrypted: i64,
+        file: String,
+        revision: i64,
+        number: i64,
+        media_type: String,
+        s3_details: String,
+        blob: Vec<u8>,
+        content: Vec<u8>,
+        state: i64,
+        length: i64,
+        digest: Vec<u8>,
+        cid: String,
+        entry: String,
+        blocked_as: Vec<u8>,
+    }
+}
+
+/// Returns the ID under which edges cache an upload before certification: its blob ID if it has one, or else its CID.
+pub(crate) fn pending_id(key: &[u8], digest: &[u8], cid: &str) -> Option<RemovalTarget> {
+    let blob = BlobKey::parse(key)?.blob();
+    match is_placeholder(&blob, digest) {
+        true => cid.parse().ok().map(RemovalTarget::Ipfs),
+        false => Some(ContentId::Blob(blob).into()),
+    }
+}
+
+impl ServedRow {
+    /// Returns the vault ID and the name.
+    pub(crate) fn key(&self) -> (String, Vec<u8>) {
+        (self.vault.clone(), self.name.clone())
+    }
+
+    pub(crate) fn is_certified(&self) -> bool {
+        self.state == VersionState::Certified as i64
+    }
+
+    /// Returns the ID under which edges serve the version.
+    pub(crate) fn content(&self) -> Option<RemovalTarget> {
+        match self.is_certified() {
+            true => ContentId::try_from(&self.content[..]).ok().map(Into::into),
+            false => pending_id(&self.blob, &self.digest, &self.cid),
+        }
+    }
+
+    /// Returns the version. A corrupt row has none, because an error would block log writes forever.
+    pub(crate) fn file(&self) -> Option<NamedFile> {
+        let Some((content, version)) = self.content().zip(u32::try_from(self.number).ok()) else {
+            tracing::error!(
+                file = self.file,
+                "a file version in the database is corrupt, so its URL does not resolve"
+            );
+            return None;
+        };
+        let media_type =
+            media_type::served_type(&self.media_type, &self.name, self.encrypted != 0).into();
+        Some(NamedFile {
+            content: content.id(),
+            file: self.file.as_str().into(),
+            version,
+            media_type,
+        })
+    }
+
+    pub(crate) fn details(&self) -> FileDetails {
+        let id = pending_id(&self.blob, &self.digest, &self.cid).filter(|_| !self.cid.is_empty());
+        let is_pending = !self.is_certified();
+        let alias = match &id {
+            _ if !is_pending => None,
+            Some(RemovalTarget::Walrus(_)) => {
+                self.cid.parse().ok().map(|cid| RemovalTarget::Ipfs(cid).id().to_vec())
+            }
+            _ => Some(self.blocked_as.clone()).filter(|id| *id != self.blob),
+        };
+        // In an encrypted vault, the headers would describe the plaintext.
+        let headers = if self.encrypted == 0 {
+            StoredDetails::response_headers(&self.s3_details)
+        } else {
+            String::new()
+        };
+        let digest = (!headers.is_empty())
+            .then(|| blake3::hash(headers.as_bytes()).as_bytes()[..16].to_vec());
+        FileDetails {
+            pending: is_pending.then(|| self.file()).flatten().map(|file| file.to_wire()),
+            revision: number(self.revision),
+            upload: id.map(|id| UploadedBytes {
+                id: id.id().to_vec().into(),
+                size: number(self.length),
+                digest: self.digest.clone().into(),
+                entry: if is_pending { self.entry.clone() } else { String::new() },
+            }),
+            alias: alias.unwrap_or_default().into(),
+            headers_digest: digest.unwrap_or_default().into(),
+            headers,
+        }
+    }
+}
+
+pub(crate) async fn serves_pending(connection: &mut AnyConnection) -> Result<bool, StoreError> {
+    let select = sqlx::query("SELECT name FROM features WHERE name = 'serve_pending'");
+    Ok(select.fetch_optional(connection).await?.is_some())
+}
+
+impl Store {
+    /// Sets whether names resolve to pending versions, on every control plane.
+    pub async fn set_serves_pending(&self, is_on: bool) -> Result<(), StoreError> {
+        if serves_pending(&mut *self.readers.acquire().await?).await? == is_on {
+            return Ok(());
+        }
+        let change = match is_on {
+            true => "INSERT INTO features (name) VALUES ('serve_pending') ON CONFLICT DO NOTHING",
+            false => "DELETE FROM features WHERE name = 'serve_pending'",
+        };
+        self.execute(None, || sqlx::query(change)).await.map(drop)
+    }
+
+    /// Returns a version's chunk hashes, unless the version is gone or has none.
+    pub async fn chunk_hashes(
+        &self,
+        file: &FileId,
+        version: u32,
+    ) -> Result<Option<Vec<u8>>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT b.chunk_hashes FROM versions r JOIN blobs b ON b.id = r.blob \
+             WHERE r.file = $1 AND r.number = $2 AND LENGTH(b.chunk_hashes) > 0",
+        );
+        Ok(select
+            .bind(file.as_str())
+            .bind(i64::from(version))
+            .fetch_optional(&self.readers)
+            .await?)
+    }
+}

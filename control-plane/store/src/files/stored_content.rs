@@ -1,0 +1,42 @@
+//! The content that a vault has already, which an upload would not buy again.
+
+use std::collections::HashMap;
+
+use super::model::FileName;
+use crate::{
+    ROWS, Store, StoreError,
+    db::{statement::Statement, states::with_states},
+    vaults::model::VaultId,
+};
+
+impl Store {
+    /// Returns the digests of the current versions of these files, or of all files. Each has its end epoch, unless it is pending.
+    pub async fn stored_digests(
+        &self,
+        vault: &VaultId,
+        names: Option<&[FileName]>,
+    ) -> Result<HashMap<Vec<u8>, Option<u32>>, StoreError> {
+        let (mut tx, mut digests) = (self.begin_index_scan_snapshot().await?, HashMap::new());
+        let pages = names.map_or(vec![None], |names| names.chunks(ROWS).map(Some).collect());
+        for names in pages {
+            let mut select = Statement::new(
+                &tx,
+                with_states!(
+                    "SELECT b.digest, CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END \
+                     FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
+                     AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
+                     AND b.state <= {blob.certified} AND LENGTH(b.digest) > 0 AND f.vault = "
+                ),
+            );
+            select.bind(vault.as_str());
+            if let Some(names) = names {
+                select
+                    .push(" AND f.name IN ")
+                    .list(names.iter().map(|name| name.as_str().as_bytes()));
+            }
+            let rows: Vec<(Vec<u8>, i64)> = select.build_as().fetch_all(&mut *tx).await?;
+            digests.extend(rows.into_iter().map(|(digest, end)| (digest, u32::try_from(end).ok())));
+        }
+        Ok(digests)
+    }
+}

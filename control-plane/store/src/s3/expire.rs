@@ -1,0 +1,186 @@
+//! The daily scan that deletes a bucket's expired objects, one page per transaction.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+use sqlx::AnyConnection;
+
+use super::{
+    delete::Removal,
+    details::CORRUPT_OBJECT_ERROR,
+    lifecycle::{LifecycleRule, decode_rules, expiry_of, next_midnight},
+    markers,
+    model::{ListQuery, ListedObject, ObjectKey, ObjectPage, WriteConditions},
+    versions::load_live_files,
+};
+use crate::{
+    Commit, Rollback, Store, StoreError, Tx, audit,
+    audit::author::Author,
+    jobs::FencingToken,
+    sql, vaults,
+    vaults::model::{Vault, VaultId},
+};
+
+/// Selects from the vaults whose rules apply. Websites are exempt, because their files stay in use at any age.
+macro_rules! select {
+    ($columns:literal, $rest:literal) => {
+        concat!(
+            "SELECT ",
+            $columns,
+            " FROM vaults v WHERE v.lifecycle <> '' AND v.site = 0 \
+             AND NOT EXISTS (SELECT 1 FROM sites s WHERE s.vault = v.id) AND ",
+            $rest
+        )
+    };
+}
+
+/// A bucket's rules and cursor, as stored. The cursor holds an index into [`scanned_prefixes`] and the last key.
+type ScanState = (String, String);
+
+/// The expired objects in one page of a scan.
+#[derive(Debug)]
+pub struct ExpiredPage {
+    vault: VaultId,
+    state: ScanState,
+    objects: Vec<ExpiredObject>,
+    next_cursor: String,
+    next_due_ms: u64,
+}
+
+#[derive(Debug)]
+struct ExpiredObject {
+    key: ObjectKey,
+    /// Conditions that fail after an overwrite.
+    unchanged: WriteConditions,
+    rule_id: String,
+}
+
+impl Store {
+    /// Returns one bucket of each owner that has a scan due.
+    pub async fn buckets_to_expire(&self, now_ms: u64) -> Result<Vec<VaultId>, StoreError> {
+        let select =
+            sqlx::query_scalar(select!("MIN(v.id)", "v.lifecycle_due_ms <= $1 GROUP BY v.owner"));
+        let ids: Vec<String> = select.bind(sql(now_ms)).fetch_all(&self.readers).await?;
+        ids.iter().map(|id| id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)).collect()
+    }
+
+    /// Examines the next `limit` objects of a bucket's scan. Returns `None` if no rules apply to the bucket.
+    pub async fn find_expired_objects(
+        &self,
+        vault: &VaultId,
+        now_ms: u64,
+        limit: u32,
+    ) -> Result<Option<ExpiredPage>, StoreError> {
+        let state = load_state(&mut *self.readers.acquire().await?, vault).await?;
+        let Some(state) = state else { return Ok(None) };
+        let rules = decode_rules(&state.0)?;
+        let (index, after): (usize, String) = serde_json::from_str(&state.1).unwrap_or_default();
+        let prefixes = scanned_prefixes(&rules);
+        let page = match prefixes.get(index).cloned() {
+            Some(prefix) => {
+                let query = ListQuery { prefix, delimiter: String::new(), after, limit };
+                self.list_objects(vault, &query).await?
+            }
+            None => ObjectPage::default(),
+        };
+        let (next_cursor, next_due_ms) = match page.next {
+            Some(after) => (json!([index, after]).to_string(), 0),
+            None if index + 1 < prefixes.len() => (json!([index + 1, ""]).to_string(), 0),
+            None => (String::new(), next_midnight(now_ms)),
+        };
+        let objects =
+            page.objects.into_iter().filter_map(|it| as_expired(it, &rules, now_ms)).collect();
+        Ok(Some(ExpiredPage { vault: vault.clone(), state, objects, next_cursor, next_due_ms }))
+    }
+
+    /// Deletes a page's objects and advances the scan, unless the rules have changed. Returns the released spool entries.
+    pub async fn delete_expired_objects(
+        &self,
+        page: &ExpiredPage,
+        fence: FencingToken,
+    ) -> Result<Vec<String>, StoreError> {
+        self.transaction(fence, |mut tx| async {
+            let vault = vaults::load_and_lock(&mut tx, &page.vault).await?;
+            let state = load_state(&mut tx, &page.vault).await?;
+            let Some(vault) = vault.filter(|_| state.as_ref() == Some(&page.state)) else {
+                return Ok(Rollback(Vec::new()));
+            };
+            sqlx::query(
+                "UPDATE vaults SET lifecycle_cursor = $1, lifecycle_due_ms = $2 WHERE id = $3",
+            )
+            .bind(page.next_cursor.as_str())
+            .bind(sql(page.next_due_ms))
+            .bind(vault.id.as_str())
+            .execute(&mut *tx)
+            .await?;
+            let released = delete_unchanged(&mut tx, &vault, &page.objects).await?;
+            Ok(Commit(tx, released))
+        })
+        .await
+    }
+}
+
+async fn load_state(
+    connection: &mut AnyConnection,
+    vault: &VaultId,
+) -> Result<Option<ScanState>, StoreError> {
+    let select = sqlx::query_as(select!("v.lifecycle, v.lifecycle_cursor", "v.id = $1"));
+    Ok(select.bind(vault.as_str()).fetch_optional(connection).await?)
+}
+
+/// Returns the prefixes of the enabled rules, without those that another one covers.
+fn scanned_prefixes(rules: &[LifecycleRule]) -> Vec<String> {
+    let enabled = rules.iter().filter(|rule| rule.is_enabled);
+    let mut prefixes: Vec<String> = enabled.map(|rule| rule.prefix.clone()).collect();
+    prefixes.sort_unstable();
+    prefixes.dedup_by(|later, earlier| later.starts_with(earlier.as_str()));
+    prefixes
+}
+
+fn as_expired(object: ListedObject, rules: &[LifecycleRule], now_ms: u64) -> Option<ExpiredObject> {
+    let expiry = expiry_of(rules, &object.key, object.modified_at_ms);
+    let (_, rule_id) = expiry.filter(|(at_ms, _)| *at_ms <= now_ms)?;
+    Some(ExpiredObject {
+        key: ObjectKey::parse(&object.key).ok()?,
+        unchanged: WriteConditions {
+            if_match: vec![object.etag],
+            if_modified_at_ms: Some(object.modified_at_ms),
+            ..WriteConditions::default()
+        },
+        rule_id: rule_id.to_owned(),
+    })
+}
+
+async fn delete_unchanged(
+    tx: &mut Tx,
+    vault: &Vault,
+    objects: &[ExpiredObject],
+) -> Result<Vec<String>, StoreError> {
+    let names: BTreeSet<_> = objects.iter().map(|object| object.key.name()).collect();
+    let files = load_live_files(tx, &vault.id, &Vec::from_iter(names)).await?;
+    let author = Author::internal("control-plane");
+    let (mut removal, mut drafts) = (Removal::default(), Vec::new());
+    for ExpiredObject { key, unchanged, rule_id } in objects {
+        let mut draft = if key.is_folder() {
+            let marker = markers::find(tx, &vault.id, key).await?;
+            if unchanged.check(marker.as_ref()).is_err() {
+                continue;
+            }
+            markers::delete(tx, vault, key, &author).await?
+        } else if let Some(file) = files.get(key.name().as_str())
+            && unchanged.evaluate(Some(file.validators())).is_ok()
+        {
+            removal.add(vault, file, &author)
+        } else {
+            continue;
+        };
+        draft.detail["lifecycleRule"] = json!(rule_id);
+        drafts.push(draft);
+    }
+    if drafts.is_empty() {
+        return Ok(Vec::new());
+    }
+    let released = removal.apply(tx, &vault.id).await?;
+    audit::append(tx, &drafts).await?;
+    Ok(released)
+}

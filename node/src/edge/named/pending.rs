@@ -1,0 +1,116 @@
+//! Bodies of files that are not on Walrus yet, or whose chunks are still in memory after certification.
+
+use std::{ops::Range, sync::Arc, time::Duration};
+
+use futures_util::{StreamExt as _, stream};
+use wcdn_types::chunks::{CHUNK_BYTES, chunk_range};
+
+use super::ResolvedFile;
+use crate::{
+    cache::{fill::error::FillError, payload::PayloadSource},
+    content::{ServedFrom, media_type::MediaType},
+    edge::{
+        Edge,
+        error::ServeError,
+        from_disk::requested_range,
+        respond::{Found, Held},
+        response::{About, CacheResult, Facts},
+        serve::Asked,
+    },
+    entry::{Entry, Level},
+    pending::{PendingError, PendingReader},
+};
+
+/// Age up to which chunks are used for a certified file. The file then moves to the other cache tiers, like any other.
+const MAX_REUSE_AGE: Duration = Duration::from_secs(600);
+
+/// Number of chunks that one response reads at a time.
+const READ_AHEAD_CHUNKS: usize = 4;
+
+/// Returns the body if every requested chunk is in memory.
+pub(super) fn find_cached(edge: &Edge, request: &Asked, resolved: &ResolvedFile) -> Option<Found> {
+    let (file, upload) = (&resolved.file, resolved.file.upload?);
+    let is_usable = |entry: &Arc<Entry>| {
+        file.pending.is_some()
+            || entry.age() < MAX_REUSE_AGE
+                && !edge.log.removed.covers(&file.content.blob(), entry.record().token)
+    };
+    let mut chunks = requested_chunks(request, upload.size)
+        .map(|index| edge.pending.cached(upload.id, Some(index)).filter(is_usable));
+    let first = chunks.next()??;
+    chunks.all(|chunk| chunk.is_some()).then(|| found(edge, resolved, first, ServedFrom::Memory))
+}
+
+/// Reads the first requested chunk of a pending file. Returns `None` if the version no longer exists.
+pub(super) async fn fetch(
+    edge: &Edge,
+    request: &Asked,
+    resolved: &ResolvedFile,
+) -> Result<Option<Found>, ServeError> {
+    let reader = edge
+        .pending
+        .reader(&resolved.file, resolved.vault.owner())
+        .ok_or_else(ServeError::pending_unavailable)?;
+    let chunks = requested_chunks(request, reader.upload.size);
+    let is_free =
+        chunks.clone().all(|index| edge.pending.is_cached_or_running(reader.upload.id, index));
+    let charge = (!is_free).then(|| edge.fills.charge(request.account())).transpose();
+    let _charge =
+        charge.map_err(|error| ServeError::from(&error))?.inspect(|charge| charge.spend());
+    match reader.chunk(chunks.start).await {
+        Ok((entry, source)) => Ok(Some(found(edge, resolved, entry, source))),
+        Err(PendingError::Gone) => Ok(None),
+        Err(PendingError::Unavailable) => Err(ServeError::pending_unavailable()),
+    }
+}
+
+/// Streams a range chunk by chunk.
+pub(in crate::edge) fn stream_chunks(
+    reader: Box<PendingReader>,
+    range: Range<u64>,
+) -> PayloadSource {
+    let reads = stream::iter(chunk_indexes(&range)).map(move |index| {
+        let (reader, Range { start, end }) =
+            (reader.clone(), chunk_range(reader.upload.size, index));
+        let within = range.start.saturating_sub(start)..range.end.min(end) - start;
+        async move {
+            let (entry, _) =
+                reader.chunk(index).await.map_err(|_| Arc::new(FillError::Abandoned))?;
+            Ok(PayloadSource::Entry(entry, within))
+        }
+    });
+    PayloadSource::from_payload_stream(reads.buffered(READ_AHEAD_CHUNKS))
+}
+
+fn found(edge: &Edge, resolved: &ResolvedFile, chunk: Arc<Entry>, source: ServedFrom) -> Found {
+    let (content, length) = (resolved.file.content, chunk.record().total);
+    let result = match source {
+        ServedFrom::Memory => CacheResult::Hit(Level::Full),
+        _ => CacheResult::Miss(Level::Full),
+    };
+    if length > CHUNK_BYTES
+        && let Some(reader) = edge.pending.reader(&resolved.file, resolved.vault.owner())
+    {
+        let about =
+            About::Arriving { etag: chunk.etag().clone(), media: Some(MediaType::OCTET_STREAM) };
+        return Found {
+            content,
+            facts: Facts::of_id(about, result, source),
+            length,
+            held: Held::Pending(reader.into()),
+        };
+    }
+    Found::entry(content, chunk, result, source)
+}
+
+fn requested_chunks(request: &Asked, size: u64) -> Range<u32> {
+    chunk_indexes(
+        &requested_range(request, size, true).filter(|_| !request.is_head).unwrap_or_default(),
+    )
+}
+
+/// Returns the chunks that a range touches: at least one.
+fn chunk_indexes(range: &Range<u64>) -> Range<u32> {
+    let index = |offset: u64| u32::try_from(offset / CHUNK_BYTES).unwrap_or(u32::MAX - 1);
+    index(range.start)..index(range.end.saturating_sub(1)) + 1
+}

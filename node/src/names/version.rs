@@ -1,0 +1,226 @@
+//! The file version that a name or a path in a manifest resolves to.
+
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use http::{HeaderMap, HeaderName, HeaderValue, header::CONTENT_ENCODING};
+use wcdn_types::{
+    BlobId, ContentId, Name, NameKey, NameTarget, NamedFile, pb::event::v1 as event,
+    stored_headers::STORED_HEADERS,
+};
+
+use crate::{
+    content::media_type::{MediaType, content_coding},
+    traffic::{EntryTrafficCounters, NamedFileCounterKey},
+};
+
+/// Overhead of a reference-counted allocation in bytes.
+const ARC_OVERHEAD: usize = 32;
+
+/// Bytes of a file's traffic counters, including its IDs.
+const TRAFFIC_COUNTERS_BYTES: usize = 176;
+
+/// The version that an edge serves.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct FileVersion {
+    /// The content's ID on Walrus, or the ID of `upload` while the version is pending.
+    pub(crate) content: ContentId,
+    /// The file's ID, used to look up its versions.
+    pub(crate) id: Box<str>,
+    /// The version number.
+    pub(crate) version: u32,
+    /// The file's revision; 0 if the control plane sent none.
+    revision: u64,
+    /// The declared media type; `None` if it is detected from the bytes.
+    pub(crate) media: Option<MediaType>,
+    pub(crate) headers: Option<Arc<StoredHeaders>>,
+    /// Present if the version is pending, or may have been served while it was.
+    pub(crate) upload: Option<Upload>,
+    pub(crate) pending: Option<Box<PendingVersion>>,
+    /// Traffic counters for requests by this name.
+    pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
+}
+
+/// The identity of uploaded bytes before certification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Upload {
+    pub(crate) id: BlobId,
+    pub(crate) size: u64,
+    pub(crate) digest: [u8; 32],
+}
+
+/// The state of a version that is not on Walrus yet.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct PendingVersion {
+    entry: String,
+    alias: Option<BlobId>,
+    /// The last certified version, which older peers serve.
+    certified: Option<NamedFile>,
+    /// Set once a control plane has reported that the version no longer exists.
+    gone: OnceLock<()>,
+}
+
+/// The response headers that were uploaded with a version.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct StoredHeaders {
+    pub(super) digest: Vec<u8>,
+    text: String,
+    pub(crate) fields: HeaderMap,
+}
+
+impl FileVersion {
+    /// Converts a name's target. Returns `None` unless it is a valid file.
+    pub(crate) fn from_target(target: &NameTarget) -> Option<Self> {
+        match target {
+            NameTarget::File(file) => Some(file.into()),
+            NameTarget::Detailed(file, details) => Self::with_details(file.as_ref(), details),
+            NameTarget::ChangedVault | NameTarget::Route(_) => None,
+        }
+    }
+
+    /// Returns the pending version if there is one, or else the certified one.
+    pub(crate) fn with_details(
+        certified: Option<&NamedFile>,
+        details: &event::FileDetails,
+    ) -> Option<Self> {
+        let version = match &details.pending {
+            None => Self::from(certified?),
+            Some(file) => {
+                let (entry, alias) =
+                    (details.upload.as_ref()?.entry.clone(), details.alias[..].try_into().ok());
+                let pending = Some(Box::new(PendingVersion {
+                    entry,
+                    alias,
+                    certified: certified.cloned(),
+                    gone: OnceLock::new(),
+                }));
+                Self { pending, ..Self::from(&NamedFile::from_wire(file).ok()?) }
+            }
+        };
+        Some(Self {
+            revision: details.revision,
+            headers: StoredHeaders::parse(details).map(Arc::new),
+            upload: details.upload.as_ref().and_then(Upload::from_wire),
+            ..version
+        })
+    }
+
+    /// Returns another ID by which a pending version can be blocked.
+    pub(crate) fn alias(&self) -> Option<BlobId> {
+        self.pending.as_ref()?.alias
+    }
+
+    /// Makes requests look up the name of a pending version again.
+    pub(crate) fn mark_gone(&self) {
+        if let Some(pending) = &self.pending {
+            pending.gone.get_or_init(|| ());
+        }
+    }
+
+    pub(super) fn is_gone(&self) -> bool {
+        self.pending.as_ref().is_some_and(|pending| pending.gone.get().is_some())
+    }
+
+    /// Returns whether this is a later state of the same file.
+    pub(crate) fn supersedes(&self, other: &Self) -> bool {
+        self.id == other.id && (1..self.revision).contains(&other.revision)
+    }
+
+    /// Returns the uploaded bytes in their protobuf form.
+    pub(crate) fn upload_to_wire(&self) -> Option<event::UploadedBytes> {
+        let Upload { id, size, digest } = self.upload?;
+        let entry = self.pending.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
+        Some(event::UploadedBytes {
+            id: id.as_bytes().to_vec().into(),
+            size,
+            digest: digest.to_vec().into(),
+            entry,
+        })
+    }
+
+    /// Converts the file to its protobuf form.
+    pub(super) fn to_wire(&self, key: NameKey) -> event::Name {
+        let file = NamedFile {
+            content: self.content,
+            file: self.id.clone(),
+            version: self.version,
+            media_type: self.media.as_ref().map_or("", MediaType::as_str).into(),
+        };
+        let headers = self.headers.as_deref();
+        let details = Box::new(event::FileDetails {
+            pending: self.pending.is_some().then(|| file.to_wire()),
+            revision: self.revision,
+            upload: self.upload_to_wire(),
+            alias: self.alias().map_or_else(Bytes::new, |id| id.as_bytes().to_vec().into()),
+            headers_digest: headers.map_or_else(Bytes::new, |it| it.digest.clone().into()),
+            headers: headers.map(|it| it.text.clone()).unwrap_or_default(),
+        });
+        let target = match &self.pending {
+            Some(pending) => NameTarget::Detailed(pending.certified.clone(), details),
+            None if *details == event::FileDetails::default() => NameTarget::File(file),
+            None => NameTarget::Detailed(Some(file), details),
+        };
+        Name { key, leads_to: Some(target) }.to_wire()
+    }
+
+    /// Returns the estimated memory usage in bytes.
+    pub(crate) fn size(&self) -> usize {
+        let media = self.media.as_ref().map_or(0, |media| ARC_OVERHEAD + media.as_bytes().len());
+        let headers = self.headers.as_ref().map_or(0, |it| 512 + 2 * it.text.len());
+        let pending = if self.pending.is_some() { 2 * size_of::<PendingVersion>() } else { 0 };
+        ARC_OVERHEAD
+            + size_of::<Self>()
+            + self.id.len()
+            + media
+            + headers
+            + pending
+            + TRAFFIC_COUNTERS_BYTES
+    }
+}
+
+impl From<&NamedFile> for FileVersion {
+    fn from(file: &NamedFile) -> Self {
+        Self {
+            content: file.content,
+            id: file.file.clone(),
+            version: file.version,
+            revision: 0,
+            media: MediaType::declared(&file.media_type),
+            headers: None,
+            upload: None,
+            pending: None,
+            tally: EntryTrafficCounters::default(),
+        }
+    }
+}
+
+impl Upload {
+    pub(crate) fn from_wire(wire: &event::UploadedBytes) -> Option<Self> {
+        Some(Self {
+            id: wire.id[..].try_into().ok()?,
+            size: wire.size,
+            digest: wire.digest[..].try_into().ok()?,
+        })
+    }
+}
+
+impl StoredHeaders {
+    /// Parses the headers, and drops invalid values and codings that browsers cannot decode.
+    fn parse(details: &event::FileDetails) -> Option<Self> {
+        let field = |line: &str| {
+            let (name, value) = line.split_once(": ")?;
+            let name = HeaderName::from_static(STORED_HEADERS.into_iter().find(|it| *it == name)?);
+            let value = if name == CONTENT_ENCODING {
+                content_coding(value)
+            } else {
+                HeaderValue::from_str(value).ok()
+            };
+            Some((name, value?))
+        };
+        (!details.headers.is_empty()).then(|| Self {
+            digest: details.headers_digest.to_vec(),
+            text: details.headers.clone(),
+            fields: details.headers.lines().filter_map(field).collect(),
+        })
+    }
+}

@@ -1,0 +1,269 @@
+//! Reads of uploads that are not on Walrus yet.
+//!
+//! A file is read in chunks. The edge that owns a chunk reads it from a control plane, and the other edges of the region read it
+//! from that edge. Each verifies it against the digest in the file's name. Chunks stay in memory only, under keys that no blob URL
+//! can name.
+
+use std::{
+    collections::HashMap,
+    fmt,
+    sync::{Arc, OnceLock},
+    time::{Duration, SystemTime},
+};
+
+use bytes::Bytes;
+use futures_util::{
+    FutureExt as _,
+    future::{BoxFuture, Shared},
+};
+use parking_lot::Mutex;
+use tokio::{sync::oneshot, time::timeout};
+use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
+use wcdn_types::{
+    BlobId,
+    chunks::{self, CHUNK_BYTES},
+    pb::edge::v1::ReadPendingRequest,
+};
+
+use crate::{
+    cache::{Cache, Lookup, fill::Fills},
+    content::{ServedFrom, etag::etag, media_type},
+    entry::{self, Entry, Key, Level, Part, Record},
+    names::{FileVersion, Upload},
+    peer::Peers,
+};
+
+/// Concurrent reads from control planes, and separately from peers.
+const READ_SLOTS: Capacity = Capacity { shared: 32, reserved: 8 };
+
+/// Timeout for one chunk from all sources, including the wait for a slot.
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The reason that a chunk is unavailable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PendingError {
+    /// The version was overwritten or deleted.
+    Gone,
+    /// No source returned the right bytes in time, or the cache has no space.
+    Unavailable,
+}
+
+/// A function that reads from a control plane.
+pub(crate) type ReadFn = Box<
+    dyn Fn(ReadPendingRequest) -> BoxFuture<'static, Result<Bytes, PendingError>> + Send + Sync,
+>;
+
+type ChunkResult = Result<(Arc<Entry>, ServedFrom), PendingError>;
+
+/// Running reads, by their key and whether they use peers. Two edges that each take the other for the owner must not wait for each other.
+type RunningReads = HashMap<(Key, bool), Shared<oneshot::Receiver<ChunkResult>>>;
+
+/// The shared state of all reads.
+pub(crate) struct PendingFiles {
+    cache: Arc<Cache>,
+    fills: Fills,
+    peers: Option<Peers>,
+    control_plane: OnceLock<ReadFn>,
+    running: Mutex<RunningReads>,
+    control_plane_slots: FairSemaphore,
+    peer_slots: FairSemaphore,
+}
+
+/// A reader of one upload.
+#[derive(Debug, Clone)]
+pub(crate) struct PendingReader {
+    files: Arc<PendingFiles>,
+    request: ReadPendingRequest,
+    pub(crate) upload: Upload,
+    is_for_peer: bool,
+}
+
+/// Returns the cache key of a chunk, or of the chunk hashes. No quilt patch starts at column 0.
+pub(crate) fn key(id: BlobId, chunk: Option<u32>) -> Key {
+    let end = chunk.and_then(|index| u16::try_from(index).ok()).unwrap_or(u16::MAX);
+    Key { id, part: Part::Patch { start: 0, end } }
+}
+
+impl PendingFiles {
+    pub(crate) fn new(cache: Arc<Cache>, fills: Fills, peers: Option<Peers>) -> Self {
+        Self {
+            cache,
+            fills,
+            peers,
+            control_plane: OnceLock::new(),
+            running: Mutex::default(),
+            control_plane_slots: FairSemaphore::new(READ_SLOTS),
+            peer_slots: FairSemaphore::new(READ_SLOTS),
+        }
+    }
+
+    /// Sets the function that reads from control planes.
+    pub(crate) fn connect(&self, read: ReadFn) {
+        self.control_plane.get_or_init(|| read);
+    }
+
+    /// Returns a reader for a version's uploaded bytes, if it has any.
+    pub(crate) fn reader(
+        self: &Arc<Self>,
+        file: &FileVersion,
+        owner: OwnerKey,
+    ) -> Option<PendingReader> {
+        let request = ReadPendingRequest {
+            upload: file.upload_to_wire(),
+            file: file.id.to_string(),
+            version: file.version,
+            chunk: None,
+            owner_key: owner.0,
+        };
+        Some(PendingReader {
+            files: Arc::clone(self),
+            request,
+            upload: file.upload?,
+            is_for_peer: false,
+        })
+    }
+
+    /// Responds to a peer's request, without asking another peer.
+    pub(crate) async fn read_for_peer(
+        self: &Arc<Self>,
+        request: ReadPendingRequest,
+    ) -> Option<Bytes> {
+        let (upload, chunk) = (Upload::from_wire(request.upload.as_ref()?)?, request.chunk);
+        let reader = PendingReader { files: Arc::clone(self), request, upload, is_for_peer: true };
+        let result = match chunk {
+            Some(index) => reader.chunk(index).await,
+            None => reader.read(None, None).await,
+        };
+        result.ok()?.0.slices().first().cloned()
+    }
+
+    /// Returns a chunk if it is in memory.
+    pub(crate) fn cached(&self, id: BlobId, chunk: Option<u32>) -> Option<Arc<Entry>> {
+        match self.cache.lookup(&key(id, chunk)) {
+            Lookup::Hit(entry) => Some(entry),
+            Lookup::Refused(_) | Lookup::Miss => None,
+        }
+    }
+
+    /// Returns whether a chunk is in memory or on its way there, so that one more request for it costs nothing.
+    pub(crate) fn is_cached_or_running(&self, id: BlobId, chunk: u32) -> bool {
+        let (key, running) = (key(id, Some(chunk)), self.running.lock());
+        running.contains_key(&(key, true))
+            || running.contains_key(&(key, false))
+            || self.cached(id, Some(chunk)).is_some()
+    }
+}
+
+impl PendingReader {
+    /// Returns a verified chunk, and its source.
+    pub(crate) async fn chunk(&self, index: u32) -> ChunkResult {
+        if let Some(entry) = self.files.cached(self.upload.id, Some(index)) {
+            return Ok((entry, ServedFrom::Memory));
+        }
+        let hashes = match self.upload.size > CHUNK_BYTES {
+            true => Some(self.read(None, None).await?.0),
+            false => None,
+        };
+        self.read(Some(index), hashes).await
+    }
+
+    /// Starts or joins the read of a chunk, or of the chunk hashes.
+    async fn read(&self, chunk: Option<u32>, hashes: Option<Arc<Entry>>) -> ChunkResult {
+        let (files, key) = (&self.files, key(self.upload.id, chunk));
+        let uses_peers =
+            !self.is_for_peer && files.peers.as_ref().is_some_and(|it| !it.route(&key).is_empty());
+        let start = || {
+            let (reader, (sender, receiver)) = (self.clone(), oneshot::channel());
+            files.fills.spawn(Box::pin(async move {
+                let result =
+                    timeout(READ_TIMEOUT, reader.fill(chunk, hashes.as_deref(), uses_peers)).await;
+                reader.files.running.lock().remove(&(key, uses_peers));
+                drop(sender.send(result.unwrap_or(Err(PendingError::Unavailable))));
+            }));
+            receiver.shared()
+        };
+        let result = {
+            // A read caches its chunk before it leaves the table.
+            let mut running = files.running.lock();
+            if let Some(entry) = files.cached(key.id, chunk) {
+                return Ok((entry, ServedFrom::Memory));
+            }
+            running.entry((key, uses_peers)).or_insert_with(start).clone()
+        };
+        result.await.unwrap_or(Err(PendingError::Unavailable))
+    }
+
+    async fn fill(
+        &self,
+        chunk: Option<u32>,
+        hashes: Option<&Entry>,
+        uses_peers: bool,
+    ) -> ChunkResult {
+        let (cache, Upload { id, size, .. }) = (&self.files.cache, self.upload);
+        let token = cache.log().positions.known();
+        let (bytes, source) = self.fetch(chunk, hashes, uses_peers).await?;
+        let record = Record {
+            length: bytes.len() as u64,
+            total: size,
+            media: media_type::sniff(&bytes, None),
+            level: Level::Full,
+            digest: blake3::hash(&bytes),
+            token,
+            inserted: SystemTime::now(),
+        };
+        let reservation =
+            cache.reserve(entry::cost(record.length)).ok_or(PendingError::Unavailable)?;
+        // The bytes are a view of a larger receive buffer.
+        let slices = Vec::from_iter((!bytes.is_empty()).then(|| Bytes::copy_from_slice(&bytes)));
+        let entry =
+            Arc::new(Entry::new(record, etag(&id), slices, reservation).with_checked_charset());
+        cache.admit(key(id, chunk), Arc::clone(&entry));
+        Ok((entry, source))
+    }
+
+    /// Returns the first response that passes verification.
+    async fn fetch(
+        &self,
+        chunk: Option<u32>,
+        hashes: Option<&Entry>,
+        uses_peers: bool,
+    ) -> Result<(Bytes, ServedFrom), PendingError> {
+        let (files, Upload { id, size, digest }) = (&self.files, self.upload);
+        if size == 0 {
+            return Ok((Bytes::new(), ServedFrom::Edge));
+        }
+        let (request, owner) = (
+            ReadPendingRequest { chunk, ..self.request.clone() },
+            OwnerKey(self.request.owner_key),
+        );
+        let is_valid = |bytes: &Bytes| match (chunk, hashes) {
+            (None, _) => chunks::verify_hashes(bytes, size, &digest),
+            (Some(index), Some(hashes)) => chunks::verify_chunk(hashes.beginning(), index, bytes),
+            (Some(_), None) => blake3::hash(bytes) == digest,
+        };
+        if let Some(peers) = files.peers.as_ref().filter(|_| uses_peers) {
+            let _slot = files.peer_slots.acquire(owner).await;
+            if let Some(bytes) =
+                peers.read_pending(&key(id, chunk), &request).await.filter(is_valid)
+            {
+                return Ok((bytes, ServedFrom::Peer));
+            }
+        }
+        let _slot = files.control_plane_slots.acquire(owner).await;
+        let bytes = files.control_plane.get().ok_or(PendingError::Unavailable)?(request).await?;
+        if !is_valid(&bytes) {
+            tracing::error!(
+                file = self.request.file,
+                "a pending file from the control plane does not match its digest; upload it again"
+            );
+            return Err(PendingError::Unavailable);
+        }
+        Ok((bytes, ServedFrom::ControlPlane))
+    }
+}
+
+impl fmt::Debug for PendingFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PendingFiles").finish_non_exhaustive()
+    }
+}

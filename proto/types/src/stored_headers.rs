@@ -1,0 +1,5 @@
+//! The response headers that an upload can store with a file.
+
+/// The lowercase names of the headers that edges send. `Content-Type` is stored separately.
+pub const STORED_HEADERS: [&str; 5] =
+    ["cache-control", "content-disposition", "content-encoding", "content-language", "expires"];
