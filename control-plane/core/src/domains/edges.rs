@@ -22,28 +22,16 @@ pub async fn list_hosts(
     domains: &DomainManager,
     request: edge::ListHostsRequest,
 ) -> Result<edge::ListHostsResponse, Refusal> {
-    // A pending claim proves nothing. Unless the operator has listed its host names, it could be for one of them.
-    let trusts_claims = domains.config.park_pending_domains;
-    let list = load_hosts(records, domains, trusts_claims).await?;
-    let version = blake3::hash(&list.encode_to_vec()).as_bytes().to_vec();
-    let list = if request.version == version { Default::default() } else { list };
-    Ok(edge::ListHostsResponse { version: version.into(), ..list })
-}
-
-/// Loads that list. With `trusts_claims`, pending domains count as inactive hosts.
-pub(crate) async fn load_hosts(
-    records: &Records,
-    domains: &DomainManager,
-    trusts_claims: bool,
-) -> Result<edge::ListHostsResponse, Refusal> {
     let hosts = records.store.in_time(records.store.verified_hosts()).await?;
     let inactive = records.store.in_time(records.store.inactive_hosts(MAX_INACTIVE_HOSTS)).await?;
     let own_hosts = domains.own_hosts();
+    // A pending claim proves nothing. Unless the operator has listed its host names, it could be for one of them.
+    let trusts_claims = domains.config.park_pending_domains;
     let inactive = inactive.into_iter().filter(|(host, was_verified)| {
         (*was_verified || trusts_claims) && !own_hosts.iter().any(|own| is_within(host, own))
     });
     let is_below_sites = |host: &&String| subdomain_of(host, &domains.config.domain).is_some();
-    Ok(edge::ListHostsResponse {
+    let list = edge::ListHostsResponse {
         inactive_hosts: inactive.map(|(host, _)| host).collect(),
         own_hosts: own_hosts.iter().filter(is_below_sites).cloned().collect(),
         has_own_hosts: true,
@@ -51,7 +39,10 @@ pub(crate) async fn load_hosts(
         walrus_sites_domain: domains.walrus_sites_domain.to_string(),
         hosts,
         ..Default::default()
-    })
+    };
+    let version = blake3::hash(&list.encode_to_vec()).as_bytes().to_vec();
+    let list = if request.version == version { Default::default() } else { list };
+    Ok(edge::ListHostsResponse { version: version.into(), ..list })
 }
 
 /// Returns certificates with their decrypted private keys.

@@ -292,8 +292,7 @@ impl<'a> UrlResolver<'a> {
         let hosts = match self.hosts.take() {
             Some(hosts) => hosts,
             None => {
-                // Any tenant can claim a public gateway's host, and must not stop takedowns of its URLs that way.
-                let list = domains::edges::load_hosts(records, domains, false);
+                let list = domains::edges::list_hosts(records, domains, Default::default());
                 let list = records.store.in_turn(self.caller.owner_key(), Box::pin(list)).await?;
                 let nodes = nodes.tracker.lock().nodes(Instant::now());
                 let edges = nodes.iter().filter_map(|node| node.who.edge_url.parse().ok());
