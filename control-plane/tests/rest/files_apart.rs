@@ -224,6 +224,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "TestWebhook"
                 | "ListDeliveries"
                 | "ResendDelivery"
+                | "EstimateCost"
                 | "SendEvent" => Code::NotFound,
                 "GetSite"
                 | "DeleteSite"

@@ -76,7 +76,7 @@ async fn scanner_rejects_infected_files_and_accepts_clean_ones() {
         large.json()["detail"].as_str().unwrap().ends_with("the maximum is 2 MiB"),
         "{large:?}"
     );
-    until(&spool, |lengths| lengths.len() == 2).await;
+    until(&spool, |lengths| lengths == [700_000]).await;
 }
 
 #[tokio::test]

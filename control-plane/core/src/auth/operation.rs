@@ -163,7 +163,14 @@ mod tests {
         let admitted: Vec<&str> = admitted.map(|it| it.name()).collect();
         assert_eq!(
             admitted,
-            ["GetCaller", "GetS3Credentials", "UploadFile", "GetUpload", "ListVaultSecrets"]
+            [
+                "GetCaller",
+                "GetS3Credentials",
+                "UploadFile",
+                "GetUpload",
+                "EstimateCost",
+                "ListVaultSecrets"
+            ]
         );
     }
 }

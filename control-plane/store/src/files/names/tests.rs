@@ -62,16 +62,20 @@ fn author() -> Author {
     Author::internal("test")
 }
 
+/// Returns the certified version of a target, without its details.
+fn certified(target: NameTarget) -> Option<NameTarget> {
+    match target {
+        NameTarget::Detailed(file, _) => file.map(NameTarget::File),
+        other => Some(other),
+    }
+}
+
 /// Names of which some events tell.
 fn led(changes: &[Change]) -> Led {
     let names = changes.iter().filter_map(|change| match change {
         Change::Names(names) => Some(names.clone()),
         _ => None,
     });
-    let certified = |target| match target {
-        NameTarget::Detailed(file, _) => file.map(NameTarget::File),
-        other => Some(other),
-    };
     names.flatten().map(|name| (name.key, name.leads_to.and_then(certified))).collect()
 }
 
@@ -226,7 +230,7 @@ async fn name_resolves_to_the_newest_certified_version_up_to_the_current_one(on:
     let asked = async || {
         let names = store.resolve_file_paths(vault, &paths).await.unwrap();
         assert_eq!(names.iter().filter(|name| name.leads_to.is_some()).count(), 1);
-        (names[0].key, names[0].leads_to.clone())
+        (names[0].key, names[0].leads_to.clone().and_then(certified))
     };
     assert_eq!(asked().await, scene.to("a.txt", &file, 1, 1));
     assert_eq!(led(&scene.certify(2).await), Led::from([scene.to("a.txt", &file, 2, 2)]));

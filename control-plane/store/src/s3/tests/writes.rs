@@ -108,7 +108,7 @@ async fn overwrites_and_deletions_drop_only_what_s3_wrote(on: Backend) {
     assert_eq!(deleted.released_spool, ["a-5", "b-7"]);
     assert_eq!((bucket.usage().await, versions().await), ((1, 20), vec![3, 1]));
     assert_eq!(store.count_pending_blobs().await.unwrap(), 0);
-    assert_eq!(store.count_pending_names(9).await.unwrap(), 1);
+    assert_eq!(store.count_pending_names(9).await.unwrap(), 2, "edges serve pending files too");
     assert!(!store.has_objects(&bucket.vault).await.unwrap());
     assert_eq!(store.trashed_files(&bucket.vault, 9).await.unwrap(), std::slice::from_ref(&file));
     store.set_trashed(&file, false, &author("test")).await.unwrap().unwrap();
