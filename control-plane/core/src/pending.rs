@@ -46,7 +46,7 @@ impl PendingReads {
     /// Returns one chunk of an upload, or its chunk hashes.
     ///
     /// # Errors
-    /// [`Refusal::NoUpload`] if the version no longer exists.
+    /// [`Refusal::NoUpload`] if the version no longer exists, or if reading it from Walrus fails.
     pub async fn read(
         &self,
         s3: &S3Api,

@@ -118,7 +118,7 @@ pub struct UploadSpec {
     pub is_type_final: bool,
     /// Response headers by lowercase name.
     pub headers: BTreeMap<String, String>,
-    /// How many more files the client is going to send, if it said so.
+    /// Number of further files that the client announced, if any.
     pub remaining_files: Option<u32>,
     /// Size in bytes, if known.
     pub size: Option<u64>,

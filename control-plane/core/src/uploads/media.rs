@@ -128,7 +128,7 @@ impl MediaRules {
 }
 
 impl DetectedType {
-    /// Keeps a generic `declared` type from becoming a page or an SVG image, unless the extension of `name` says so. Many form libraries
+    /// Prevents promotion of a generic `declared` type to HTML or SVG, unless `name` has the matching extension. Many form libraries
     /// declare that type for every file.
     pub(super) fn without_promotion(self, declared: &str, name: Option<&str>) -> Self {
         let is_markup = |essence: &str| essence == "text/html" || essence.ends_with("xml");

@@ -102,7 +102,7 @@ pub struct NewVersion {
     pub media_type: String,
     /// Response headers by lowercase name. An S3 write has them in its details instead.
     pub headers: BTreeMap<String, String>,
-    /// How many more files the client is going to send, if it said so.
+    /// Number of further files that the client announced, if any.
     pub remaining_files: Option<u32>,
     pub blob: ReceivedBlob,
     pub author: Author,
