@@ -16,7 +16,8 @@ async function get(url, init) {
 
 await wcdn.call("createVault", { body: { name: vault, access: "private" } });
 const secret = await wcdn.call("getLinkSecret", { id: vault });
-const file = await wcdn.upload(vault, Buffer.from("hello"), name, { tags: ["a"], wait: 100 });
+const options = { tags: ["a"], headers: { "Content-Language": "de" }, remainingFiles: 0, wait: 100 };
+const file = await wcdn.upload(vault, Buffer.from("hello"), name, options);
 assert.deepEqual([file.name, file.tags, Object.keys(file.urls).length], [name, ["a"], 3]);
 let edge;
 const sign = (path, options) => signUrl(secret, vault, path, { edge, ...options });
@@ -25,6 +26,7 @@ for (const byId of Object.values(file.urls)) {
   assert.equal(await get(await sign(name)), "hello");
   assert.equal(await get(byId), "hello");
 }
+assert.equal((await fetch(await sign(name))).headers.get("content-language"), "de");
 
 assert.equal(await get(await sign(name.normalize("NFD"))), "hello");
 const [folder, last] = [await sign("Grüße/"), encodeURIComponent(name.split("/")[1])];

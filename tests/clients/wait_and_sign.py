@@ -33,12 +33,15 @@ wcdn.create_vault({"name": VAULT, "access": "private"})
 secret = wcdn.get_link_secret(VAULT)
 # A form upload and a resumable one.
 for name, content in [("large.bin", os.urandom(1_100_000)), (NAME, b"hello")]:
-    file = wcdn.upload(VAULT, content, name, wait=100)
+    headers = {"Content-Language": "de, en"}
+    file = wcdn.upload(VAULT, content, name, headers=headers, remaining_files=0, wait=100)
     assert len(file["urls"]) == 3, file
     for by_id in file["urls"].values():
         edge = by_id.split("/cdn/")[0]
         assert fetch(sign_url(secret, VAULT, name, edge=edge)) == content
         assert fetch(by_id) == content
+    with urlopen(sign_url(secret, VAULT, name, edge=edge), timeout=60) as response:
+        assert response.headers["Content-Language"] == "de, en", response.headers
 
 assert fetch(sign_url(secret, VAULT, NAME.replace("ü", "u\u0308"), edge=edge)) == b"hello"
 folder = sign_url(secret, VAULT, "Grüße/", edge=edge)

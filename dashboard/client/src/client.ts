@@ -1,10 +1,16 @@
 /** Calls API operations by name: `client.call("getBlob", { id })`. */
 
 import type { CallArgs, RequestOptions } from "./calls.js";
-import { type DeployOptions, type DeployResult, deploy, type SiteFile } from "./deploys.js";
+import {
+  type DeployOptions,
+  type DeployResult,
+  deploy,
+  estimateDeploy,
+  type SiteFile,
+} from "./deploys.js";
 import { ApiError, Unreachable } from "./errors.js";
 import { OPERATIONS, type Operations } from "./generated/operations.js";
-import type { File } from "./generated/schemas.js";
+import type { CostEstimate, File } from "./generated/schemas.js";
 import { type Message, parseEvents } from "./messages.js";
 import { type UploadOptions, upload, type WaitOptions, waitForFile } from "./uploads.js";
 
@@ -85,7 +91,7 @@ export class Client {
   }
 
   /**
-   * Uploads a file in one request. With `wait`, it resolves once the file's URLs work; see `waitForFile`.
+   * Uploads a file in one request. With `wait`, it resolves once Walrus has the file; see `waitForFile`.
    *
    * @param name the file's name in the vault, with its folders
    * @throws {TypeError} if `content` has another type, such as a stream or a promise
@@ -108,6 +114,19 @@ export class Client {
    */
   waitForFile(file: File, options: WaitOptions = {}): Promise<File> {
     return waitForFile(this, file, options);
+  }
+
+  /**
+   * Estimates the cost of `deploy`, without storing or buying anything.
+   *
+   * @param site the site's name, or null for a site that does not exist yet
+   */
+  estimateDeploy(
+    site: string | null,
+    files: Iterable<SiteFile>,
+    options: Pick<DeployOptions, "signal"> = {},
+  ): Promise<CostEstimate> {
+    return estimateDeploy(this, site, files, options);
   }
 
   /**

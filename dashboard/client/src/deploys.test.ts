@@ -5,7 +5,7 @@ import { DeployFailed } from "./errors.js";
 const HELLO_DIGEST = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
 
 /** Returns a client whose control plane lacks every file that starts with "new", and reports `stored` for the deploy. */
-function mock(stored: object) {
+function mock(stored: object, instantError?: string) {
   const sent = { manifest: undefined as unknown, batches: [] as number[], published: false };
   const respond = (url: string, body: unknown) => {
     if (url.endsWith("/deploys")) {
@@ -17,11 +17,14 @@ function mock(stored: object) {
     if (url.endsWith("/files")) return sent.batches.push((body as FormData).getAll("file").length);
     if (url.endsWith("/d1")) return { id: "d1", site: "blog", missingFiles: 0, ...stored };
     if (url.includes("/changes/")) return { settled: true };
-    sent.published ||= url.endsWith("/publish");
+    sent.published ||= url.includes("/publish");
     return { vaultId: "v1", change: { id: "c1" } };
   };
   const client = new Client({
-    fetch: async (url, request) => Response.json(respond(String(url), request?.body)),
+    fetch: async (url, request) =>
+      instantError && String(url).endsWith("?instant=true")
+        ? Response.json({ error: { code: instantError } }, { status: 409 })
+        : Response.json(respond(String(url), request?.body)),
   });
   return { client, sent };
 }
@@ -66,4 +69,13 @@ it.each([
   await expect(deploying).rejects.toThrow(DeployFailed);
   await expect(deploying).rejects.toThrow(reason);
   expect(sent.published).toBe(false);
+});
+
+it("publishes an instant deploy before it is stored, or else waits for Walrus", async () => {
+  const deploy = (state: string, instantError?: string) =>
+    mock({ state }, instantError).client.deploy("blog", [], { instant: true, timeout: 0 });
+  await deploy("uploading");
+  await deploy("ready", "DEPLOY_NOT_READY");
+  await expect(deploy("uploading", "DEPLOY_NOT_READY")).rejects.toThrow("still being stored");
+  await expect(deploy("ready", "DEPLOY_CONFLICT")).rejects.toMatchObject({ status: 409 });
 });

@@ -2,7 +2,13 @@
 
 import type { ApiCaller } from "./calls.js";
 import { ApiError, DeployFailed } from "./errors.js";
-import type { ChangedDeploy, Deploy, NewDeploy, Receipt } from "./generated/schemas.js";
+import type {
+  ChangedDeploy,
+  CostEstimate,
+  Deploy,
+  NewDeploy,
+  Receipt,
+} from "./generated/schemas.js";
 import { checkContent, deadlineIn, isTransient, serverWait, sleep } from "./uploads.js";
 
 /** One file of a site. */
@@ -25,6 +31,8 @@ export interface DeployOptions {
   message?: string | undefined;
   /** Serve the deploy at its own URL without making it live. */
   preview?: boolean | undefined;
+  /** Publish as soon as the files are uploaded. If edges do not serve pending files, the deploy still waits for Walrus. */
+  instant?: boolean | undefined;
   /** Seconds to wait, after the uploads, for the files to be stored and served. The default is 600. */
   timeout?: number | undefined;
   onProgress?: ((progress: DeployProgress) => void) | undefined;
@@ -49,6 +57,23 @@ const POLL_DELAY_MS = 500;
 /** Retry delays. They total one minute, which is longer than a control plane takes to restart. */
 const RETRY_DELAYS_S = [0.5, 1, 3, 5, 10, 20, 20];
 
+/** Digests by content, so that an estimate and the deploy that follows it hash each `Blob` once. */
+const digests = new WeakMap<Blob, string>();
+
+/** Implements `Client.estimateDeploy`. */
+export async function estimateDeploy(
+  client: ApiCaller,
+  site: string | null,
+  files: Iterable<SiteFile>,
+  { signal }: DeployOptions,
+): Promise<CostEstimate> {
+  const { contents } = await collect(files);
+  const vault = site === null ? null : (await client.call("getSite", { site }, { signal })).vaultId;
+  const manifest = await buildManifest(contents, { signal });
+  const body = { vault, files: manifest.map(({ size, digest }) => ({ size, digest })) };
+  return client.call("estimateCost", { body }, { signal });
+}
+
 /** Implements `Client.deploy`. */
 export async function deploy(
   client: ApiCaller,
@@ -62,18 +87,19 @@ export async function deploy(
   const { contents, rules } = await collect(files);
   const { vaultId } = await client.call("getSite", { site }, { signal });
   const body = { files: await buildManifest(contents, options), ...rules, message, preview };
+  // A later deploy must read the files again, in case they have changed on disk.
+  for (const content of contents.values()) digests.delete(content);
   const { id, missing } = await client.call("createDeploy", { site, body }, { signal });
   const uploads = missing.map(({ path, uploadName }) => ({
     name: uploadName,
-    content: contents.get(path) as Blob,
+    // The copy has no MIME type, so the control plane chooses it.
+    content: new Blob([contents.get(path) as Blob]),
   }));
   await uploadAll(client, vaultId, uploads, options);
 
   const deadline = deadlineIn(timeout);
   const target = { site, deploy: id };
-  await waitUntilReady(client, target, deadline, options);
-  onProgress?.({ stage: "publishing", done: 0, total: 1 });
-  const published = await retry(() => client.call("publishDeploy", target, { signal }), signal);
+  const published = await publish(client, target, deadline, options);
   const change = published.change?.id;
   const receipt = change ? await waitForReceipt(client, change, deadline, signal) : null;
   onProgress?.({ stage: "publishing", done: 1, total: 1 });
@@ -87,7 +113,10 @@ async function collect(files: Iterable<SiteFile>) {
     if (isHidden(path)) continue;
     checkContent(content);
     if (contents.has(path)) throw new TypeError(`the path ${path} is listed twice`);
-    contents.set(path, new Blob([content as Blob]));
+    contents.set(
+      path,
+      content instanceof Blob ? content : new Blob([content as Uint8Array<ArrayBuffer> | string]),
+    );
   }
   const rules: Pick<NewDeploy, "redirects" | "headers"> = {};
   for (const name of ["redirects", "headers"] as const) {
@@ -107,24 +136,31 @@ async function buildManifest(
   contents: Map<string, Blob>,
   { onProgress, signal }: DeployOptions,
 ): Promise<NewDeploy["files"]> {
-  // Loaded on demand, so that bundles which never deploy stay small.
-  const { blake3 } = await import("@noble/hashes/blake3.js");
   const manifest: NewDeploy["files"] = [];
   onProgress?.({ stage: "hashing", done: 0, total: contents.size });
   for (const [path, content] of contents) {
-    const hasher = blake3.create();
-    for (let start = 0; start < content.size; start += HASH_CHUNK_BYTES) {
-      signal?.throwIfAborted();
-      const chunk = await content.slice(start, start + HASH_CHUNK_BYTES).arrayBuffer();
-      hasher.update(new Uint8Array(chunk));
-    }
-    const hex = Array.from(hasher.digest(), (byte) => byte.toString(16).padStart(2, "0"));
-    manifest.push({ path, digest: hex.join(""), size: content.size });
+    const digest = digests.get(content) ?? (await hash(content, signal));
+    digests.set(content, digest);
+    manifest.push({ path, digest, size: content.size });
     onProgress?.({ stage: "hashing", done: manifest.length, total: contents.size });
   }
   return manifest;
 }
 
+async function hash(content: Blob, signal?: AbortSignal): Promise<string> {
+  // Loaded on demand, so that bundles which never deploy stay small.
+  const { blake3 } = await import("@noble/hashes/blake3.js");
+  const hasher = blake3.create();
+  for (let start = 0; start < content.size; start += HASH_CHUNK_BYTES) {
+    signal?.throwIfAborted();
+    const chunk = await content.slice(start, start + HASH_CHUNK_BYTES).arrayBuffer();
+    hasher.update(new Uint8Array(chunk));
+  }
+  const hex = Array.from(hasher.digest(), (byte) => byte.toString(16).padStart(2, "0"));
+  return hex.join("");
+}
+
+/** Sends no `remainingFiles`, because the control plane knows from the manifest which files are missing. */
 async function uploadAll(
   client: ApiCaller,
   vault: string,
@@ -157,6 +193,26 @@ async function uploadAll(
     // After a failure, the other workers must not start more uploads.
     next = total;
   }
+}
+
+async function publish(
+  client: ApiCaller,
+  target: { site: string; deploy: string },
+  deadline: number,
+  options: DeployOptions,
+): Promise<ChangedDeploy> {
+  const { instant, onProgress, signal } = options;
+  if (instant) {
+    try {
+      const params = { ...target, instant };
+      return await retry(() => client.call("publishDeploy", params, { signal }), signal);
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === "DEPLOY_NOT_READY")) throw error;
+    }
+  }
+  await waitUntilReady(client, target, deadline, options);
+  onProgress?.({ stage: "publishing", done: 0, total: 1 });
+  return retry(() => client.call("publishDeploy", target, { signal }), signal);
 }
 
 async function waitUntilReady(

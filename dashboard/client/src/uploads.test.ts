@@ -61,3 +61,21 @@ it("uploads the bytes of a buffer or a view", async () => {
   }
   expect(sent).toEqual(["abc", "bc", "c"]);
 });
+
+it("sends stored headers and the number of remaining files before the file", async () => {
+  let fields: unknown[] = [];
+  const client = new Client({
+    fetch: async (_, request) => {
+      const form = request?.body as FormData;
+      fields = [...form].slice(1, -1);
+      return Response.json({ files: [file("received")] });
+    },
+  });
+  await client.upload("v", "x", "n", { headers: { Expires: "0" }, remainingFiles: 0 });
+  expect(fields).toEqual([
+    ["header", "Expires: 0"],
+    ["remainingFiles", "0"],
+  ]);
+  await client.upload("v", "x", "n");
+  expect(fields).toEqual([]);
+});

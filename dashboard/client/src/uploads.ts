@@ -18,7 +18,11 @@ export interface UploadOptions {
   epochs?: number | undefined;
   /** MIME type. Defaults to the type of the `Blob`, or else is guessed from the name's extension. */
   contentType?: string | undefined;
-  /** Wait up to this many seconds until the file's URLs work. By default the upload does not wait. */
+  /** Response headers for the file's named and signed URLs, such as `Cache-Control`. */
+  headers?: Readonly<Record<string, string>> | undefined;
+  /** Number of files that you upload to the vault after this one. The batch stays open for them, and 0 closes it. */
+  remainingFiles?: number | undefined;
+  /** Wait up to this many seconds until Walrus has the file. By default the upload does not wait. */
   wait?: number | undefined;
   signal?: AbortSignal | undefined;
 }
@@ -35,7 +39,7 @@ export async function upload(
   vault: string,
   content: Blob | ArrayBuffer | ArrayBufferView | string,
   name: string,
-  { tags = [], epochs, contentType, wait, signal }: UploadOptions,
+  { tags = [], epochs, contentType, headers = {}, remainingFiles, wait, signal }: UploadOptions,
 ): Promise<File> {
   checkContent(content);
   if (typeof name !== "string" || name === "") {
@@ -45,6 +49,8 @@ export async function upload(
   body.append("vault", vault);
   for (const tag of tags) body.append("tag", tag);
   if (epochs !== undefined) body.append("epochs", String(epochs));
+  for (const header of Object.entries(headers)) body.append("header", header.join(": "));
+  if (remainingFiles !== undefined) body.append("remainingFiles", String(remainingFiles));
   const type = contentType ?? (content instanceof Blob ? content.type : "");
   body.append("file", new Blob([content as Blob], { type }), name);
   const deadline = wait === undefined ? undefined : deadlineIn(wait);

@@ -5,7 +5,7 @@ from tempfile import TemporaryDirectory
 from unittest import TestCase
 from unittest.mock import Mock
 
-from wcdn import DeployFailed
+from wcdn import ApiError, DeployFailed
 from wcdn.deploys import BATCH_BYTES, Content, Deployment, batches, collect
 
 
@@ -44,3 +44,18 @@ class Deploys(TestCase):
             with self.assertRaisesRegex(DeployFailed, reason):
                 Deployment(api, "blog", None).run({"index.html": b"hello"}, None, False, 0)
             api.publish_deploy.assert_not_called()
+
+    def test_an_instant_deploy_waits_only_if_it_is_not_ready(self) -> None:
+        def deploy(*responses: object) -> Mock:
+            api = Mock()
+            api.get_site.return_value = {"vaultId": "v1"}
+            api.create_deploy.return_value = {"id": "d1", "missing": []}
+            counts = {"files": 0, "missingFiles": 0, "storingFiles": 0}
+            api.get_deploy.return_value = {"state": "ready", **counts}
+            api.publish_deploy.side_effect = responses
+            Deployment(api, "blog", None).run({}, None, False, 0, instant=True)
+            return api
+
+        deploy({}).get_deploy.assert_not_called()
+        deploy(ApiError(409, "DEPLOY_NOT_READY", ""), {}).get_deploy.assert_called_once()
+        self.assertRaises(ApiError, deploy, ApiError(409, "DEPLOY_CONFLICT", ""))

@@ -3,7 +3,7 @@
 import math
 import os
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import nullcontext
 from io import SEEK_END, BytesIO, TextIOBase
 from typing import BinaryIO
@@ -37,6 +37,8 @@ class Client(Operations):
         tags: Iterable[str] = (),
         epochs: int | None = None,
         content_type: str | None = None,
+        headers: Mapping[str, str] | None = None,
+        remaining_files: int | None = None,
         progress: ProgressCallback | None = None,
         resume: str | None = None,
         wait: float | None = None,
@@ -46,9 +48,12 @@ class Client(Operations):
         - `source`: a path, bytes, or a stream, which is read from its current position
         - `name`: file name in the vault, including folders; defaults to the path's base name
         - `epochs`: number of Walrus epochs to store the file for; defaults to the vault's setting
+        - `headers`: response headers for the file's named and signed URLs, such as `Cache-Control`
+        - `remaining_files`: number of files that you upload to the vault after this one; the batch
+          stays open for them, and 0 closes it
         - `progress`: callback that receives a `Progress` as data is sent
         - `resume`: ID of an interrupted upload, from `Unreachable.upload` or `Progress.upload`
-        - `wait`: wait up to this many seconds until the file's URLs work; see `wait_for_file`
+        - `wait`: wait up to this many seconds until Walrus has the file; see `wait_for_file`
         """
         if wait is not None:
             check_seconds(wait)
@@ -57,11 +62,20 @@ class Client(Operations):
         if not name:
             raise ValueError("name is required unless source is a path")
         tags = [tags] if isinstance(tags, str) else list(tags)
+        headers = headers or {}
+        remaining = "" if remaining_files is None else str(remaining_files)
         with open_source(source) as stream:
             length = remaining_bytes(stream)
             if length is not None and length <= MAX_FORM_BYTES and resume is None:
                 file = FormFile(name, stream.read(), content_type)
-                form = Form(vault=vault, tag=tags, epochs=epochs or (), file=file)
+                form = Form(
+                    vault=vault,
+                    tag=tags,
+                    epochs=epochs or (),
+                    header=[f"{header}: {value}" for header, value in headers.items()],
+                    remainingFiles=remaining or (),
+                    file=file,
+                )
                 start = time.monotonic()
                 server_wait = None if wait is None else format_duration(min(wait, MAX_WAIT_S))
                 (stored,) = self.upload_files(form, wait=server_wait)["files"]
@@ -76,7 +90,10 @@ class Client(Operations):
             else:
                 metadata = {"vault": vault, "filename": name, "tags": ",".join(tags)}
                 metadata |= {"epochs": str(epochs or ""), "filetype": content_type or ""}
-                upload.begin({name: value for name, value in metadata.items() if value})
+                metadata |= {"wcdn-remaining-files": remaining}
+                metadata = {key: value for key, value in metadata.items() if value}
+                metadata |= {f"wcdn-header-{header}": value for header, value in headers.items()}
+                upload.begin(metadata)
             stored = upload.finish()
         return stored if wait is None else self.wait_for_file(stored, wait)
 
@@ -111,6 +128,7 @@ class Client(Operations):
         *,
         message: str | None = None,
         preview: bool = False,
+        instant: bool = False,
         progress: Callable[[DeployProgress], object] | None = None,
         timeout: float = 600,
     ) -> DeployResult:
@@ -123,11 +141,13 @@ class Client(Operations):
         - `files`: a folder, or a mapping from paths in the site to bytes or `Path` objects
         - `message`: description of the deploy, such as a commit message
         - `preview`: serve the deploy at its own URL without making it live
+        - `instant`: publish as soon as the files are uploaded; if edges do not serve pending files,
+          the deploy still waits for Walrus
         - `progress`: callback that receives a `DeployProgress`
         - `timeout`: seconds to wait, after the uploads, for the files to be stored and served
         """
         check_seconds(timeout)
-        return Deployment(self, site, progress).run(files, message, preview, timeout)
+        return Deployment(self, site, progress).run(files, message, preview, timeout, instant)
 
 
 def is_served(file: File) -> bool:

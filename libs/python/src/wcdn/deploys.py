@@ -58,7 +58,12 @@ class Deployment:
         self._report = on_progress or (lambda _: None)
 
     def run(
-        self, files: SiteFiles, message: str | None, preview: bool, timeout: float
+        self,
+        files: SiteFiles,
+        message: str | None,
+        preview: bool,
+        timeout: float,
+        instant: bool = False,
     ) -> DeployResult:
         contents = collect(files)
         vault = self._api.get_site(self._site)["vaultId"]
@@ -76,9 +81,7 @@ class Deployment:
         self._upload(vault, missing)
 
         deadline = time.monotonic() + timeout
-        self._wait_until_ready(created["id"], deadline)
-        self._report(DeployProgress("publishing", 0, 1))
-        published = retry(lambda: self._api.publish_deploy(self._site, created["id"]))
+        published = self._publish(created["id"], deadline, instant)
         change = published.get("change")
         receipt = self._wait_for_receipt(change["id"], deadline) if change else None
         self._report(DeployProgress("publishing", 1, 1))
@@ -114,6 +117,17 @@ class Deployment:
                 retry(partial(self._api.upload_files, Form(vault=vault, file=files)))
             done += len(batch)
             self._report(DeployProgress("uploading", done, len(missing)))
+
+    def _publish(self, id: str, deadline: float, instant: bool) -> ChangedDeploy:
+        if instant:
+            try:
+                return retry(lambda: self._api.publish_deploy(self._site, id, instant=True))
+            except ApiError as error:
+                if error.code != "DEPLOY_NOT_READY":
+                    raise
+        self._wait_until_ready(id, deadline)
+        self._report(DeployProgress("publishing", 0, 1))
+        return retry(lambda: self._api.publish_deploy(self._site, id))
 
     def _wait_until_ready(self, id: str, deadline: float) -> None:
         while True:
