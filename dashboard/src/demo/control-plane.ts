@@ -6,7 +6,9 @@ import type { Operation } from "@/api/session";
 
 /** Mock handlers by operation. Each maps the request parameters to a response. */
 export type MockHandlers = {
-  [Name in Operation]?: (params: ParamsOf<Name>) => ResponseOf<Name> | string;
+  [Name in Operation]?: (
+    params: ParamsOf<Name>,
+  ) => ResponseOf<Name> | Promise<ResponseOf<Name>> | string;
 };
 
 /** Mock handlers for streaming operations. Each yields the stream's events. */
@@ -61,7 +63,7 @@ export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
     const handler = handlers[name] as ((params: object) => unknown) | undefined;
     try {
       if (!handler) throw new MockApiError(501, "NO_DEMO", `the demo does not implement ${name}`);
-      const response = handler(params);
+      const response = await handler(params);
       if (response === undefined) return new Response(null, { status: 204 });
       // Strings are file downloads, and are not JSON-encoded.
       return typeof response === "string" ? new Response(response) : Response.json(response);

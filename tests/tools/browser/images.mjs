@@ -50,10 +50,13 @@ await withBrowser(modules, async (browser) => {
   const likeAtHome = { latency: 10, downloadThroughput: -1, uploadThroughput: UPSTREAM };
   await line.send("Network.emulateNetworkConditions", { offline: false, ...likeAtHome });
   const choose = page.locator("input[data-choose=files]");
+  const confirm = page.getByRole("button", { name: /^Upload \d+ file/ });
   await choose.setInputFiles(files.slice(0, -2));
+  await confirm.click();
   await page.getByText("Served in 3 regions").nth(3).waitFor();
   // However long that took, these are on their way now.
   await choose.setInputFiles(files.slice(-2));
+  await confirm.click();
   await tab.status(/files? uploading, about .+ left/).waitFor();
   await page.getByText("Keep this tab open until the uploads finish.").waitFor();
   await picture("uploads");

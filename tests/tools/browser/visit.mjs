@@ -34,6 +34,8 @@ async function bringsFile(tab) {
   await page.getByLabel("Vault", { exact: true }).selectOption("photos");
   const cat = { name: "cat.txt", mimeType: "text/plain", buffer: Buffer.from("a cat") };
   await page.locator("input[data-choose=files]").setInputFiles(cat);
+  await page.getByText(/^Estimated cost: [\d.]+ WAL$/).waitFor();
+  await page.getByRole("button", { name: "Upload 1 file" }).click();
   await page.getByText("is overloaded").waitFor();
   await tab.status(/^1 file processing$/).waitFor();
   await ask({ waits: cat.name, faults: tab.faults() });

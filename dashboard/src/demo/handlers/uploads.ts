@@ -50,6 +50,11 @@ setTransport({
 });
 
 export const handlers: MockHandlers = {
+  estimateCost: ({ body: { files } }) => {
+    const bytes = files.reduce((sum, { size }) => sum + size, 0);
+    const blobs = Math.ceil(files.length / 600);
+    return { costFrost: blobs * 36_000_000 + bytes * 3, blobs, files: files.length, bytes };
+  },
   getUpload: ({ id }) => {
     const upload = completedUploads.get(id);
     if (!upload) throw new MockApiError(404, "UPLOAD_UNKNOWN", "upload not found");

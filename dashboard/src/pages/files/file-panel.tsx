@@ -55,7 +55,8 @@ function FileDetails({ file }: { file: File }) {
   ];
   const close = () => setDialog(undefined);
   const isPublic = useIsFileInPublicVault()(file);
-  const byId = file.problem ? undefined : urlForRegion(file.urls, region);
+  const byId =
+    file.problem || file.status !== "certified" ? undefined : urlForRegion(file.urls, region);
   const sign = !file.trashedAt && canLink && (
     <Button onClick={() => setDialog("link")}>
       <LinkIcon /> {words.link}

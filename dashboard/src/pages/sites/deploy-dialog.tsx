@@ -8,6 +8,7 @@ import { invalidateOperations } from "@/api/queries";
 import { useSession } from "@/api/session";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { wcdnCommand } from "@/format/shell";
+import { EstimatedCost, useCostEstimate } from "@/pages/uploads/estimate";
 import { SensitivePathList } from "@/pages/uploads/sensitive-list";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
@@ -48,6 +49,9 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
   const hasIndex = files.some(({ path }) => path === "index.html");
   const bytes = files.reduce((sum, { content }) => sum + content.size, 0);
   const selected = sites.find(({ name }) => name === existingSite);
+  const estimate = useCostEstimate([existingSite, included], (signal) =>
+    useSession.getState().client.estimateDeploy(existingSite || null, files, { signal }),
+  );
 
   const deploy = useMutation<DeployResult>({
     mutationFn: async () => {
@@ -82,7 +86,7 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
       close={close}
       onSubmit={() => deploy.mutate(undefined, { onSuccess: () => onDeployed(site) })}
       mutation={{ isPending: false, error: isCancelled ? null : deploy.error }}
-      isReady={hasIndex && isFolderConfirmed && site !== ""}
+      isReady={hasIndex && isFolderConfirmed && site !== "" && !estimate.isPending}
       command={wcdnCommand("deploy", [folder.name ?? "DIR"], {
         site: site || "NAME",
         message: message || undefined,
@@ -98,6 +102,7 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
           </small>
         )}
       </p>
+      {hasIndex && <EstimatedCost estimate={estimate} />}
       {!hasIndex && (
         <Notice tone="bad">{folder.files.length > 0 ? text.noIndex : text.empty}</Notice>
       )}

@@ -14,7 +14,9 @@ async function dropFolder(...paths: string[]) {
     Object.assign(new File([path], path), { webkitRelativePath: `dist/${path}` }),
   );
   fireEvent.drop(window, { dataTransfer: { types: ["Files"], items: [], files } });
-  return within(await screen.findByRole("dialog", { name: "Deploy a folder" }));
+  const dialog = within(await screen.findByRole("dialog", { name: "Deploy a folder" }));
+  await waitFor(() => expect(dialog.queryByText(/^Estimating/)).toBeNull());
+  return dialog;
 }
 
 async function visitWithSpy(path: string) {
@@ -33,12 +35,26 @@ it("deploys a folder after confirmation, without hidden or unselected sensitive 
   dialog.getByText(/^Skipped: 3 hidden files/);
   dialog.getByText("This deploy replaces the live version of blog.");
   await userEvent.click(dialog.getByLabelText(/ca\.pem/));
+  await dialog.findByText(/^Stores 3 files/);
   expect(createDeploy).not.toHaveBeenCalled();
   await press("Deploy 3 files");
   const result = within(await screen.findByRole("dialog", { name: "Deployed to blog" }));
   const paths = createDeploy.mock.calls[0]?.[0].body.files.map(({ path }) => path);
   expect(paths?.toSorted()).toEqual([".well-known/a", "ca.pem", "index.html"]);
   await result.findByText(/^Change applied on/);
+});
+
+it("estimates content by digest, and deploys even if the estimate fails", async () => {
+  const estimateCost = vi.fn().mockRejectedValue(new Error("connection lost"));
+  await visitPage("/sites?site=blog", { estimateCost });
+  await screen.findByRole("table", { name: "Deploys" });
+  (await dropFolder("index.html", "_redirects")).getByText(/^Could not estimate the cost/);
+  expect(estimateCost.mock.calls[0]?.[0].body).toEqual({
+    vault: expect.any(String),
+    files: [{ size: 10, digest: expect.any(String) }],
+  });
+  await press("Deploy 2 files");
+  await screen.findByRole("dialog", { name: "Deployed to blog" });
 });
 
 it("publishes a preview at its own URL", async () => {

@@ -57,7 +57,7 @@ export const words = selectTranslation({
       message: "Message (optional)",
       preview: "Publish as a preview at its own URL, without changing the live site",
       replaces: (site: string) => `This deploy replaces the live version of ${site}.`,
-      cost: "New content is stored on Walrus, which costs WAL, and is renewed automatically. Anyone can read it there, even after you delete the site.",
+      cost: "New content is stored on Walrus and renewed automatically. Each renewal costs WAL. Anyone can read the content on Walrus, even after you delete the site.",
       action: (count: number) => `Deploy ${formatFileCount(count)}`,
       previewAction: (count: number) => `Preview ${formatFileCount(count)}`,
       progress: "Deploy progress",

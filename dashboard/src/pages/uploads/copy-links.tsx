@@ -25,7 +25,9 @@ export function CopyLinksButton({ files, isGhost = false, children }: Props) {
   const named = files.filter(({ trashedAt }) => !trashedAt);
   const canSign = useCanCall("createLink") && named.length > 0;
   const byName = named.flatMap(({ urlsByName }) => urlForRegion(urlsByName, region) ?? []);
-  const byId = files.flatMap(({ urls }) => urlForRegion(urls, region) ?? []);
+  // Unlike named and signed URLs, a blob URL works only after certification.
+  const certified = files.filter(({ status }) => status === "certified");
+  const byId = certified.flatMap(({ urls }) => urlForRegion(urls, region) ?? []);
   if (byName.length === 0 && byId.length === 0) return null;
   const trigger = (
     <Button {...(isGhost && { kind: "ghost" as const })}>

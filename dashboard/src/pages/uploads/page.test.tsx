@@ -1,6 +1,7 @@
 import { fireEvent, screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it, vi } from "vitest";
+import { MockApiError } from "@/demo/control-plane";
 import { mockFile } from "@/demo/fixtures";
 import { visitPage } from "@/demo/visit";
 import { withoutTopFolder } from "./dropped";
@@ -15,7 +16,19 @@ const inFolder = (path: string) =>
   Object.defineProperty(file(path.split("/").at(-1) ?? ""), "webkitRelativePath", { value: path });
 const input = (pickerType: string) =>
   document.querySelector(`[data-choose="${pickerType}"]`) as HTMLElement;
+const names = () => useUploads.getState().uploads.map(({ name }) => name);
 const states = () => useUploads.getState().uploads.map(({ state }) => state);
+
+async function confirm(name: string | RegExp = /^Upload \d/) {
+  const button = await screen.findByRole<HTMLButtonElement>("button", { name });
+  await waitFor(() => expect(button.disabled).toBe(false));
+  await userEvent.click(button);
+}
+
+async function upload(pickerType: string, files: File | File[]) {
+  await userEvent.upload(input(pickerType), files);
+  await confirm();
+}
 
 beforeEach(() => {
   removeUploads(useUploads.getState().uploads.map(({ id }) => id));
@@ -30,25 +43,66 @@ beforeEach(() => {
 });
 
 describe("the page of uploads", () => {
+  it.each([
+    [250_000_000, "Estimated cost: 0.25 WAL"],
+    [null, /Tusky bills/],
+    [undefined, /^Could not estimate the cost/],
+  ])("uploads only after showing the estimate %s", async (costFrost, text) => {
+    let respond = () => {};
+    const released = new Promise<void>((resolve) => {
+      respond = resolve;
+    });
+    await visitPage("/uploads?vault=releases", {
+      estimateCost: async () => {
+        await released;
+        if (costFrost === undefined) throw new MockApiError(503, "UNAVAILABLE", "try again");
+        return { costFrost, blobs: 1, files: 1, bytes: 4 };
+      },
+    });
+    await waitFor(() => expect(input("files")).toBeTruthy());
+    await userEvent.upload(input("files"), file("a"));
+    await userEvent.click(await screen.findByRole("button", { name: "Upload 1 file" }));
+    respond();
+    await screen.findByText(text);
+    expect(states()).toEqual([]);
+    await confirm();
+    expect(states()).toEqual(["sending"]);
+  });
+
+  it("counts the remaining files, and sends the last one after the other small files", async () => {
+    const hints = () => [...sending.values()].map(({ to }) => to.remainingFiles);
+    await visitPage("/uploads?vault=releases");
+    await waitFor(() => expect(input("files")).toBeTruthy());
+    await upload("files", [file("a"), file("b"), file("c")]);
+    expect(hints()).toEqual([2, 2]);
+    sending.get("b")?.onSuccess();
+    sending.get("a")?.onError("broken", "");
+    expect(hints()).toEqual([0]);
+    sending.get("c")?.onSuccess();
+    await upload("files", [file("large", "x".repeat(2 << 20)), file("small")]);
+    await upload("files", file("single"));
+    expect(hints()).toEqual([1, 1, undefined]);
+  });
+
   it("sends four files at once, and follows each until every region has it", async () => {
     const hostile = '<b onclick="x">"\u202egnp.exe';
     await visitPage("/uploads?vault=releases", {
       getUpload: ({ id }) => ({ id, received: 4, file: mockFile(1, hostile, 4) }),
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
-    await userEvent.upload(input("files"), [
+    await upload("files", [
       file(hostile),
-      ...["b", "c", "d", "e"].map((value) => file(value)),
+      ...["b", "c", "d", "e", "f"].map((value) => file(value)),
     ]);
-    expect(states()).toEqual(["sending", "sending", "sending", "sending", "waiting"]);
+    expect(states()).toEqual(["sending", "sending", "sending", "sending", "waiting", "waiting"]);
     sending.get(hostile)?.onUrl("/api/v1/uploads/upl_1");
     sending.get(hostile)?.onSuccess();
-    expect(states()).toEqual(["sent", "sending", "sending", "sending", "sending"]);
+    expect(states()).toEqual(["sent", "sending", "sending", "sending", "sending", "waiting"]);
     await screen.findByText("Served in 4 regions");
     expect(screen.getByText('<b onclick="x">"[U+202E]gnp.exe')).toBeTruthy();
   });
 
-  it("says what keeps a file from Walrus, offers no link to it, and asks on", async () => {
+  it("shows why a file is stalled, and offers its blob URL only after certification", async () => {
     const problem = "main takes no file as large as this";
     let isRaised = false;
     await visitPage("/uploads?vault=releases", {
@@ -59,15 +113,17 @@ describe("the page of uploads", () => {
       },
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
-    await userEvent.upload(input("files"), file("film"));
+    await upload("files", file("film"));
     sending.get("film")?.onUrl("/api/v1/uploads/upl_1");
     sending.get("film")?.onSuccess();
     await screen.findByText("Stalled");
     expect(screen.getByText(problem)).toBeTruthy();
-    expect(screen.queryByText("Copy URL")).toBeNull();
+    await userEvent.click(screen.getByRole("button", { name: "Copy URL" }));
+    await screen.findByText(/^URL with the file name/);
+    expect(screen.queryByText(/^URL with the blob ID/)).toBeNull();
     isRaised = true;
     const later = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 11_000);
-    await screen.findByText("Copy URL", {}, { timeout: 5_000 });
+    await screen.findByText(/^URL with the blob ID/, {}, { timeout: 5_000 });
     later.mockRestore();
   });
 
@@ -82,7 +138,7 @@ describe("the page of uploads", () => {
       },
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
-    await userEvent.upload(input("files"), file("talk"));
+    await upload("files", file("talk"));
     sending.get("talk")?.onUrl("/api/v1/uploads/upl_1");
     sending.get("talk")?.onSuccess();
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
@@ -95,7 +151,7 @@ describe("the page of uploads", () => {
   it("says why a file was refused, and tries again", async () => {
     await visitPage("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
-    await userEvent.upload(input("files"), file("a.exe"));
+    await upload("files", file("a.exe"));
     sending.get("a.exe")?.onError("refused", "files of this vault are no programs");
     await screen.findByText("files of this vault are no programs");
     await userEvent.click(screen.getByRole("button", { name: "Retry upload" }));
@@ -105,7 +161,7 @@ describe("the page of uploads", () => {
   it("goes on after a pause, and with the same file after the page was loaded anew", async () => {
     await visitPage("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
-    await userEvent.upload(input("files"), file("film"));
+    await upload("files", file("film"));
     sending.get("film")?.onUrl("/api/v1/uploads/upl_9");
     await userEvent.click(screen.getByRole("button", { name: "Pause" }));
     expect(sending.size).toBe(0);
@@ -119,7 +175,7 @@ describe("the page of uploads", () => {
     useUploads.setState({ uploads: uploads.map((upload) => ({ ...upload, id: "after" })) });
     sending.clear();
     await screen.findByText("Choose the file again");
-    await userEvent.upload(input("files"), file("film"));
+    await upload("files", file("film"));
     expect(useUploads.getState().uploads.length).toBe(1);
     expect(sending.get("film")?.to.url).toBe("/api/v1/uploads/upl_9");
   });
@@ -131,6 +187,7 @@ describe("the page of uploads", () => {
     fireEvent.dragOver(document.body, { dataTransfer });
     expect(screen.getByText(/Drop files to upload them to releases/)).toBeTruthy();
     fireEvent.drop(document.body, { dataTransfer });
+    await confirm();
     await vi.waitFor(() => expect(sending.has("dropped")).toBe(true));
   });
 
@@ -148,8 +205,8 @@ describe("the page of uploads", () => {
       getUpload: ({ id }) => ({ id, received: 4, file: mockFile(1, id, 4, { vault: "docs" }) }),
     });
     await screen.findByText(/Retention: 364 days \(26 epochs\)/);
-    await userEvent.upload(input("folder"), ["dist/index.html", "dist/js/app.js"].map(inFolder));
-    expect([...sending.keys()]).toEqual(["index.html", "js/app.js"]);
+    await upload("folder", ["dist/index.html", "dist/js/app.js"].map(inFolder));
+    expect(names()).toEqual(["index.html", "js/app.js"]);
     const finish = (name: string, id: string) => {
       const upload = sending.get(name);
       upload?.onUrl(`/api/v1/uploads/${id}`);
@@ -166,9 +223,9 @@ describe("the page of uploads", () => {
   it("keeps the folder's name in other vaults, unless the option is selected", async () => {
     await visitPage("/uploads?vault=releases");
     const option = await screen.findByLabelText(/^Omit the uploaded folder's name/);
-    await userEvent.upload(input("folder"), inFolder("dist/a"));
+    await upload("folder", inFolder("dist/a"));
     await userEvent.click(option);
-    await userEvent.upload(input("folder"), inFolder("dist/b"));
+    await upload("folder", inFolder("dist/b"));
     expect([...sending.keys()]).toEqual(["dist/a", "b"]);
   });
 
@@ -186,8 +243,8 @@ describe("the page of uploads", () => {
     expect(dialog.getByLabelText("app/.git/ (version control data)")).toBeTruthy();
     expect(dialog.getByRole("button", { name: "Upload 1 file, skip 4 files" })).toBeTruthy();
     await userEvent.click(dialog.getByLabelText(/ca\.pem/));
-    await userEvent.click(dialog.getByRole("button", { name: "Upload 2 files, skip 3 files" }));
-    expect([...sending.keys()]).toEqual(["ca.pem", "index.html"]);
+    await confirm("Upload 2 files, skip 3 files");
+    expect(names()).toEqual(["ca.pem", "index.html"]);
   });
 
   it("checks a top folder whose name is not stored, and sends nothing on cancel", async () => {

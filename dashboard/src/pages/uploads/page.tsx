@@ -20,7 +20,7 @@ import { pauseUploads, removeUploads, resumeUploads, useUploads } from "./queue"
 import { uploadsStatus } from "./status";
 import { UploadsTable } from "./table";
 import { UploadDestination } from "./target";
-import { getUploadStage, type Upload, type UploadStage } from "./upload";
+import { getUploadStage, isFailedOrExpired, type Upload, type UploadStage } from "./upload";
 import { words } from "./words";
 
 export function UploadsPage({ vault }: { vault?: string | undefined }) {
@@ -61,7 +61,7 @@ function QueueActions({ uploads }: { uploads: readonly Upload[] }) {
     uploads.filter(({ state }) => states.includes(state)).map(({ id }) => id);
   const active = idsOf("sending", "waiting");
   const paused = idsOf("paused");
-  const stored = uploads.flatMap(({ file }) => (file?.status === "certified" ? file : []));
+  const uploaded = uploads.flatMap(({ file }) => (file && !isFailedOrExpired(file) ? file : []));
   return (
     <>
       {active.length > 0 && (
@@ -74,7 +74,7 @@ function QueueActions({ uploads }: { uploads: readonly Upload[] }) {
           <Play /> {words.resumeAll}
         </Button>
       )}
-      <CopyLinksButton files={stored}>{words.copyLinks}</CopyLinksButton>
+      <CopyLinksButton files={uploaded}>{words.copyLinks}</CopyLinksButton>
     </>
   );
 }

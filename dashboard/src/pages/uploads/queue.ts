@@ -13,6 +13,9 @@ import {
 
 const MAX_CONCURRENT_UPLOADS = 4;
 
+/** A file of up to this size uploads quickly enough for another file to wait for it. */
+const SMALL_FILE_BYTES = 1 << 20;
+
 /** Minimum interval between re-renders for progress. */
 const PROGRESS_THROTTLE_MS = 250;
 
@@ -44,6 +47,7 @@ export function enqueueUploads(
       .map((upload) => [uploadFingerprint(upload), upload]),
   );
   const found = new Map<string, Partial<Upload>>();
+  const isGrouped = selected.length > 1;
   const started: Upload[] = [];
   for (const { file, name } of selected) {
     const { size, lastModified: modified } = file;
@@ -53,7 +57,7 @@ export function enqueueUploads(
     if (existing) found.set(id, { state: "waiting" });
     else {
       const target = { id, vaultId: vault.id, vault: vault.name, name, size, modified };
-      started.push({ ...target, state: "waiting", sent: 0, perSecond: 0 });
+      started.push({ ...target, isGrouped, state: "waiting", sent: 0, perSecond: 0 });
     }
   }
   updateUploads(found);
@@ -118,11 +122,33 @@ export function updateUploads(parts: ReadonlyMap<string, Partial<Upload>>): void
 function startQueuedUploads(): void {
   for (const upload of useUploads.getState().uploads) {
     if (abortCallbacksByUploadId.size >= MAX_CONCURRENT_UPLOADS) return;
-    if (upload.state === "waiting") startUpload(upload);
+    if (upload.state !== "waiting") continue;
+    const others = upload.isGrouped ? otherActiveUploads(upload) : undefined;
+    if (!others || !shouldArriveLast(upload, others)) startUpload(upload, others?.length);
   }
 }
 
-function startUpload(upload: Upload): void {
+/** Returns the uploads to the same vault that may arrive after this one. */
+function otherActiveUploads(upload: Upload): Upload[] {
+  const { uploads } = useUploads.getState();
+  return uploads.filter(
+    ({ id, vaultId, state }) =>
+      id !== upload.id &&
+      vaultId === upload.vaultId &&
+      (state === "waiting" || state === "sending"),
+  );
+}
+
+/** Returns whether the last queued file should wait for the others, so that it can close their batch. */
+function shouldArriveLast(upload: Upload, others: readonly Upload[]): boolean {
+  return (
+    others.length > 0 &&
+    others.every(({ state }) => state === "sending") &&
+    [upload, ...others].every(({ size }) => size <= SMALL_FILE_BYTES)
+  );
+}
+
+function startUpload(upload: Upload, remainingFiles: number | undefined): void {
   const { id, size } = upload;
   const file = filesByUploadId.get(id);
   if (!file) {
@@ -137,7 +163,8 @@ function startUpload(upload: Upload): void {
   updateUploads(new Map([[id, { state: "sending" }]]));
   // Register a placeholder first, because `send` may report a rejection before it returns.
   abortCallbacksByUploadId.set(id, () => {});
-  const abort = transport.send(file, upload, {
+  const target = { ...upload, remainingFiles };
+  const abort = transport.send(file, target, {
     onUrl: (url) => updateUploads(new Map([[id, { url }]])),
     onProgress: (sent) => recordProgress(id, sent),
     onSuccess: () => {

@@ -17,6 +17,8 @@ export interface UploadTarget {
   vaultId: string;
   name: string;
   url?: string | undefined;
+  /** Number of files that may arrive after this one. 0 closes the vault's batch. */
+  remainingFiles?: number | undefined;
 }
 
 export interface UploadTransport {
@@ -33,11 +35,15 @@ const CHUNK_BYTES = 48 * 1024 * 1024;
 const RETRY_DELAYS_MS = [500, 1_000, 3_000, 5_000, 10_000, 20_000, 20_000];
 
 const tusTransport: UploadTransport = {
-  send(file, { vaultId, name, url }, listener) {
+  send(file, { vaultId, name, url, remainingFiles }, listener) {
     const upload: Tus = new Tus(file, {
       endpoint: `${location.origin}/api/v1/uploads`,
       uploadUrl: url ?? null,
-      metadata: { vault: vaultId, filename: name },
+      metadata: {
+        vault: vaultId,
+        filename: name,
+        ...(remainingFiles !== undefined && { "wcdn-remaining-files": String(remainingFiles) }),
+      },
       headers: authHeaders(),
       chunkSize: CHUNK_BYTES,
       retryDelays: RETRY_DELAYS_MS,

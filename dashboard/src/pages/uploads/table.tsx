@@ -161,7 +161,7 @@ function UploadRowActions({ upload }: { upload: Upload }) {
           <RotateCw /> <span className={LABEL_CLASS}>{words.tryAgain}</span>
         </Button>
       )}
-      {file?.status === "certified" && (
+      {file && !isNotStored && (
         <CopyLinksButton files={[file]} isGhost>
           <span className={LABEL_CLASS}>{words.copyLink}</span>
         </CopyLinksButton>

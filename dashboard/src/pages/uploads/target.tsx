@@ -13,11 +13,11 @@ import { Input, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Notice } from "@/ui/notice";
 import { FilePickerButton } from "./choose";
+import { ConfirmUploadDialog, type UploadSelection } from "./confirm-dialog";
 import { FullPageDropZone } from "./drop";
 import { withoutTopFolder } from "./dropped";
-import { enqueueUploads, type SelectedFile } from "./queue";
+import type { SelectedFile } from "./queue";
 import { matchSensitivePath } from "./sensitive";
-import { SensitiveFilesDialog, type UploadSelection } from "./sensitive-dialog";
 import { words } from "./words";
 
 interface Props {
@@ -41,13 +41,12 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   const inFolder = (name: string) => (path ? `${path}/${name}` : name);
   const [unconfirmed, setUnconfirmed] = useState<readonly UploadSelection[]>([]);
   const onFiles = (picked: SelectedFile[]) => {
-    if (!vault) return;
+    if (!vault || picked.length === 0) return;
     // The local path is checked, because the top folder may itself be sensitive.
     const findings = picked.map(({ name }) => matchSensitivePath(name));
     const files = (isContentsOnly ? withoutTopFolder(picked) : picked).map(
       ({ file, name }, index) => ({ file, name: inFolder(name), finding: findings[index] }),
     );
-    if (!findings.some(Boolean)) return enqueueUploads(files, vault);
     const selection = { id: crypto.randomUUID(), vault, files };
     setUnconfirmed((earlier) => [...earlier, selection]);
   };
@@ -59,7 +58,7 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
         onFiles={vault && onFiles}
       />
       {unconfirmed[0] && (
-        <SensitiveFilesDialog
+        <ConfirmUploadDialog
           key={unconfirmed[0].id}
           selection={unconfirmed[0]}
           close={() => setUnconfirmed((all) => all.slice(1))}

@@ -12,6 +12,8 @@ export interface Upload {
   size: number;
   /** Modification time in Unix milliseconds. Together with the size, it identifies the file when chosen again. */
   modified: number;
+  /** Whether the file was selected together with others, such as in a folder. */
+  isGrouped?: boolean;
   /**
    * The state of the transfer from this tab.
    *

@@ -30,10 +30,19 @@ export const words = selectTranslation({
     renewed: "Files are renewed automatically.",
     notRenewed: "Auto-renew is off, so files expire at the end of the retention period.",
     isPublic: "Walrus is public: anyone who knows a file's blob ID can download it.",
+    estimate: {
+      loading: "Estimating the cost…",
+      cost: (cost: string) => `Estimated cost: ${cost}`,
+      detail: (files: number, size: string, blobs: number) =>
+        `Stores ${formatFileCount(files)} (${size}) in ${plural(blobs, "1 Walrus blob", "# Walrus blobs")} for one retention period. Gas is not included.`,
+      nothingNew: "There is no new content to store.",
+      tusky: "No cost estimate: Tusky bills this vault's storage",
+      failed: "Could not estimate the cost. You can continue without an estimate.",
+      timeout: "The estimate timed out.",
+    },
     sensitive: {
-      title: "Some files may contain secrets",
       detail: (vault: string) =>
-        `Vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault. The files and folders below are skipped unless you select them. The check for sensitive files looks only at names, not contents.`,
+        `Some files may contain secrets, and vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault. The files and folders below are skipped unless you select them. The check for sensitive files looks only at names, not contents.`,
       reasons: {
         environment: "environment variables",
         versionControl: "version control data",
@@ -41,6 +50,10 @@ export const words = selectTranslation({
         credentials: "credentials",
         history: "local history",
       },
+    },
+    confirm: {
+      title: (vault: string) => `Upload to ${vault}`,
+      existing: "The estimate counts every file as new. Unchanged files can cost less.",
       cancel: "Cancel",
       upload: (count: number, skipped: number) =>
         `Upload ${formatFileCount(count)}${skipped > 0 ? `, skip ${formatFileCount(skipped)}` : ""}`,
