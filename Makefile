@@ -93,7 +93,7 @@ references: cargo-is-here ## regenerate the CLI, configuration and Helm values r
 bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches, and check performance targets
 	@scripts/install bench
 	$(COMPILE) bench --locked -p wcdn-bench
-	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn-bench
+	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
 	@[ -n "$(ARGS)" ] || $(MAKE) test-timed
 

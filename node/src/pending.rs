@@ -27,6 +27,7 @@ use wcdn_types::{
 
 use crate::{
     cache::{Cache, Lookup, fill::Fills},
+    clients::Charge,
     content::{ServedFrom, etag::etag, media_type},
     entry::{self, Entry, Key, Level, Part, Record},
     names::{FileVersion, Upload},
@@ -75,6 +76,8 @@ pub(crate) struct PendingReader {
     files: Arc<PendingFiles>,
     request: ReadPendingRequest,
     pub(crate) upload: Upload,
+    /// Counts the response as one of its client's fills until it ends.
+    pub(crate) charge: Option<Arc<Charge>>,
     is_for_peer: bool,
 }
 
@@ -118,7 +121,8 @@ impl PendingFiles {
         Some(PendingReader {
             files: Arc::clone(self),
             request,
-            upload: file.upload?,
+            upload: *file.upload.as_deref()?,
+            charge: None,
             is_for_peer: false,
         })
     }
@@ -129,7 +133,13 @@ impl PendingFiles {
         request: ReadPendingRequest,
     ) -> Option<Bytes> {
         let (upload, chunk) = (Upload::from_wire(request.upload.as_ref()?)?, request.chunk);
-        let reader = PendingReader { files: Arc::clone(self), request, upload, is_for_peer: true };
+        let reader = PendingReader {
+            files: Arc::clone(self),
+            request,
+            upload,
+            charge: None,
+            is_for_peer: true,
+        };
         let result = match chunk {
             Some(index) => reader.chunk(index).await,
             None => reader.read(None, None).await,

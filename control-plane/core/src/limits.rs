@@ -25,6 +25,9 @@ use wcdn_proto::KeyId;
 pub use self::decision::{Decision, whole_seconds};
 use self::{accounts::Accounts, shared::Shared};
 
+/// The default rate limit for uploads, as a multiple of the one for other requests.
+const UPLOAD_RATE_FACTOR: u32 = 20;
+
 /// Who pays.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Payer {
@@ -34,13 +37,17 @@ pub(crate) enum Payer {
     Key(KeyId),
     /// A key's S3 requests.
     S3Key(KeyId),
+    /// A key's uploads through REST, tus and gRPC.
+    UploadKey(KeyId),
 }
 
-/// One of a key's rate limits. S3 is counted separately, because its clients send far more requests.
+/// One of a key's rate limits. S3 and uploads are counted separately, because they take one request per file.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Budget {
     /// REST and gRPC.
     Api,
+    /// Uploads through REST, tus and gRPC.
+    Upload,
     /// S3, with the limit for keys that have none of their own.
     S3 { per_minute: u32 },
 }
@@ -117,9 +124,17 @@ impl Limiter {
         id: &KeyId,
         own_per_minute: u32,
     ) -> Option<Decision> {
-        let Budget::S3 { per_minute } = budget else { return self.key(id, own_per_minute).await };
-        let per_minute = if own_per_minute > 0 { own_per_minute } else { per_minute };
-        self.take(Payer::S3Key(id.clone()), "key", per_minute).await
+        let (payer, per_minute) = match (budget, own_per_minute) {
+            (Budget::Upload, 0) => (
+                Payer::UploadKey(id.clone()),
+                self.key_per_minute.saturating_mul(UPLOAD_RATE_FACTOR),
+            ),
+            (Budget::Api | Budget::Upload, _) => return self.key(id, own_per_minute).await,
+            (Budget::S3 { per_minute }, 0) | (Budget::S3 { .. }, per_minute) => {
+                (Payer::S3Key(id.clone()), per_minute)
+            }
+        };
+        self.take(payer, "key", per_minute).await
     }
 
     /// What a key may ask for that has no number of its own; 0 for as much as it likes.
@@ -187,7 +202,7 @@ impl Limiter {
     fn accounts_of(&self, payer: &Payer) -> &Accounts {
         match payer {
             Payer::Address(_) => &self.addresses,
-            Payer::Key(_) | Payer::S3Key(_) => &self.keys,
+            Payer::Key(_) | Payer::S3Key(_) | Payer::UploadKey(_) => &self.keys,
         }
     }
 

@@ -46,7 +46,7 @@ impl PendingReads {
     /// Returns one chunk of an upload, or its chunk hashes.
     ///
     /// # Errors
-    /// [`Refusal::NoUpload`] if the version no longer exists, or if reading it from Walrus fails.
+    /// [`Refusal::NoUpload`] if the version no longer exists, and [`Refusal::NoSource`] if reading it from Walrus fails.
     pub async fn read(
         &self,
         s3: &S3Api,
@@ -77,7 +77,10 @@ impl PendingReads {
         let _slot = timeout(MAX_WAIT, self.walrus_slots.acquire(owner)).await.map_err(|_| BUSY)?;
         let read =
             async { objects::read(s3, &object, range).await?.try_collect::<Vec<Bytes>>().await };
-        let pieces = Box::pin(read).await.map_err(|_| Refusal::NoUpload)?;
+        let stored = object.content.as_ref().and_then(|it| it.version.stored.content);
+        let pieces = Box::pin(read)
+            .await
+            .map_err(|_| stored.map_or(Refusal::NoUpload, |id| Refusal::NoSource { id }))?;
         Ok(ReadPendingResponse { data: pieces.concat().into() })
     }
 }

@@ -195,7 +195,7 @@ impl PublishingContext {
         let are_current = self.nodes.sessions.all_serve_pending_files();
         BatchingLimits {
             grows_delay: self.batching.grows_delay && are_current,
-            skips_empty: are_current,
+            skips_empty: self.batching.skips_empty && are_current,
             ..self.batching
         }
     }
@@ -220,7 +220,7 @@ fn batching_limits(
         delay_ms: if is_auto { deadline::BASE_DELAY_MS } else { delay_ms.unwrap_or(u64::MAX) },
         grows_delay: is_auto && serves_pending,
         hints: Default::default(),
-        skips_empty: false,
+        skips_empty: serves_pending,
         max_bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
         max_files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
         default_epochs: config.epochs,

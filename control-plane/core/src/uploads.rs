@@ -10,6 +10,7 @@
 //! client disconnects.
 
 mod admission;
+mod batch_keepalive;
 mod checksum;
 mod early_hashing;
 mod identity;

@@ -12,5 +12,8 @@ ALTER TABLE vaults ADD COLUMN batch_wait_ms BIGINT NOT NULL DEFAULT 0;
 -- 1 while the cost is incomplete, because the deploy was published before its files were stored.
 ALTER TABLE deploys ADD COLUMN cost_pending BIGINT NOT NULL DEFAULT 0;
 
--- Blocked blobs between 1 and 16 MiB need a CID now.
-UPDATE blocks SET match_at_ms = 0 WHERE match_at_ms < 0 AND matching_cid = '';
+-- 1 if it was published that way. Only then do edges need the IDs that its files had before certification.
+ALTER TABLE deploys ADD COLUMN instant BIGINT NOT NULL DEFAULT 0;
+
+-- One row: the FROST per storage unit and the term of the last purchase.
+CREATE TABLE observed_price (id BIGINT PRIMARY KEY, frost BIGINT NOT NULL, epochs BIGINT NOT NULL);

@@ -14,6 +14,7 @@ pub mod expiry;
 pub(crate) mod lost;
 pub mod mixed;
 pub mod pending;
+pub mod price;
 mod remote;
 mod retained;
 pub(crate) mod scope;

@@ -9,6 +9,7 @@ use crate::{InvalidField, sites::parse_file_digest};
 /// An upload or a deploy whose cost is estimated.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(example = json!({"files": [{"size": 3000}]}))]
 pub struct PlannedUpload {
     /// ID or name of the vault. For a deploy, use the site's `vaultId`, or omit the field if the site does not exist yet.
     vault: Option<String>,

@@ -158,3 +158,11 @@ fn quilt_input(vector: &Value) -> Vec<NewPatch> {
     });
     files.collect()
 }
+
+#[test]
+fn the_known_id_of_the_empty_blob_is_the_computed_one() {
+    assert_eq!(
+        wcdn_walrus::empty_blob_id(Encoding::PUBLIC),
+        blob_id(Encoding::PUBLIC, &[]).unwrap()
+    );
+}

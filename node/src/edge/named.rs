@@ -6,6 +6,8 @@
 //! - `site`: vaults that are websites
 //! - `hosted`: sites on their own host names
 //! - `walrus`: Walrus Sites
+//! - `execute`: performs the lookups and fetches that routing asks for
+//! - `generated`: redirects and 404s
 //! - `pending`: files that are not on Walrus yet
 //! - `prefetch`: fetches a site's assets together with its page
 //! - `stored_headers`: headers that were uploaded with a file
@@ -17,6 +19,8 @@
 //! its bytes took to fetch.
 
 mod access;
+mod execute;
+mod generated;
 mod headers;
 mod hit;
 mod hosted;
@@ -30,23 +34,20 @@ mod walrus;
 
 use std::{ops::ControlFlow, sync::Arc};
 
-use http::{
-    HeaderValue, Response, StatusCode,
-    header::{CACHE_CONTROL, LOCATION},
-    uri::PathAndQuery,
-};
+use http::{HeaderValue, StatusCode, uri::PathAndQuery};
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::{ContentId, pb::edge::v1::FindNamesRequest};
 
 pub(super) use self::{
     access::AccessDenied,
+    execute::{fetch_and_respond, try_respond_from_cache},
     headers::{NamedHeaders, ResolvedFile},
     pending::stream_chunks,
 };
 use self::{
     access::ResponseAudience,
+    generated::GeneratedResponse,
     headers::HeaderOverrides,
-    hit::{respond_from_memory, respond_with},
     path::NamedUrlPath,
     site::{RuleFileIds, RuleFiles},
     walrus::ResolvedWalrusFile,
@@ -55,15 +56,7 @@ pub(crate) use self::{
     site::{SiteRulesCache, fetch_rule_file},
     walrus::HashChecker,
 };
-use super::{
-    Edge, api_key,
-    blocked::may_ask,
-    body::Body,
-    error::ServeError,
-    lookup,
-    respond::{Found, Reply},
-    serve::Asked,
-};
+use super::{Edge, api_key, blocked::may_ask, error::ServeError, serve::Asked};
 use crate::{
     names::{FileVersion, NameCacheView, NameResolution, VaultSettings},
     site::Rules,
@@ -81,8 +74,8 @@ enum ResolutionStep {
     Serve(ResolvedFile),
     /// Serve a file of a Walrus Site, once it has passed its SHA-256 check.
     ServeWalrusFile(ResolvedWalrusFile),
-    /// Redirect the client.
-    Redirect { to: HeaderValue, status: StatusCode, cache_control: HeaderValue },
+    /// Respond without a file, and bill the request to this vault.
+    Generated(GeneratedResponse, Option<Arc<VaultSettings>>),
 }
 
 /// A request for a named URL, and the state gathered for it.
@@ -102,135 +95,6 @@ struct AuthorizedRequest<'a> {
     named_request: &'a NamedUrlRequest<'a>,
     vault: Arc<VaultSettings>,
     audience: ResponseAudience,
-}
-
-/// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
-const MAX_RESOLUTION_STEPS: usize = 16;
-
-/// Number of fetches after which a request gets the version that it fetched last, although an upload has replaced it since. A name
-/// that is overwritten all the time could otherwise never be served.
-const MAX_FETCHES_OF_REPLACED_FILE: usize = 2;
-
-/// Responds from cached state, or returns `None` if the request needs I/O.
-pub(super) fn try_respond_from_cache(
-    edge: &Edge,
-    request: &Asked,
-) -> Option<Result<Reply, ServeError>> {
-    match NamedUrlRequest::new(edge, request).and_then(|named_request| named_request.next_step()) {
-        Ok(ResolutionStep::Serve(resolved)) => respond_from_memory(edge, request, resolved).ok(),
-        Ok(ResolutionStep::ServeWalrusFile(resolved)) => {
-            resolved.respond_from_memory(edge, request).ok()
-        }
-        Ok(ResolutionStep::Redirect { to, status, cache_control }) => {
-            Some(Ok(redirect_response(to, status, cache_control).into()))
-        }
-        Ok(
-            ResolutionStep::Lookup(_)
-            | ResolutionStep::LoadRules(..)
-            | ResolutionStep::LoadManifest(..),
-        ) => None,
-        Err(error) => Some(Err(error)),
-    }
-}
-
-/// Responds after performing any lookups and fetches that the request needs.
-pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
-    let (mut named_request, mut fetched) =
-        (NamedUrlRequest::new(edge, request)?, None::<(Found, ResolvedFile)>);
-    let (mut checked, mut fetches) = (None, 0);
-    let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
-    for _ in 0..MAX_RESOLUTION_STEPS {
-        let step = named_request.next_step()?;
-        if matches!(step, ResolutionStep::Serve(_) | ResolutionStep::ServeWalrusFile(_)) {
-            prefetch::prefetch_assets(&named_request);
-        }
-        match step {
-            ResolutionStep::Lookup(names_query) => {
-                match edge.names.lookup_until_loaded(names_query.clone(), charge).await {
-                    Ok(response) => match response.problem {
-                        Some(problem) => return Err(ServeError::walrus_site_problem(problem)),
-                        None => named_request.view.add_response(response),
-                    },
-                    // An event or another lookup may have supplied the entry in the meantime.
-                    Err(error) => match named_request.next_step()? {
-                        ResolutionStep::Lookup(query) if query == names_query => return Err(error),
-                        ResolutionStep::Redirect { to, status, cache_control } => {
-                            return Ok(redirect_response(to, status, cache_control).into());
-                        }
-                        _ => {}
-                    },
-                }
-            }
-            ResolutionStep::LoadRules(files, owner) => {
-                let rules = Box::pin(site::load_rules(edge, request, &files, owner)).await;
-                named_request.rules = Some((
-                    site::content_ids(&files),
-                    rules.map_err(ServeError::without_origin_details)?,
-                ));
-            }
-            ResolutionStep::LoadManifest(id, owner) => {
-                let loaded = edge
-                    .hosting
-                    .load_manifest(&id, owner, request.is_walrus_site(), charge)
-                    .await?;
-                named_request.manifests.push((id, loaded));
-            }
-            ResolutionStep::Redirect { to, status, cache_control } => {
-                return Ok(redirect_response(to, status, cache_control).into());
-            }
-            ResolutionStep::ServeWalrusFile(resolved) => match checked.take() {
-                Some((file, found)) if Arc::ptr_eq(&file, &resolved.file) => {
-                    return resolved.respond(edge, request, found);
-                }
-                _ => {
-                    let resolved = match resolved.respond_from_memory(edge, request) {
-                        Ok(reply) => return reply,
-                        Err(resolved) => resolved,
-                    };
-                    let site = walrus::checked_site(&named_request);
-                    let found =
-                        Box::pin(walrus::fetch_checked(edge, request, &site, &resolved.file)).await;
-                    match found {
-                        Ok(found) => checked = Some((resolved.file, found)),
-                        Err(error) if resolved.may_be_outdated(&error) => {
-                            Box::pin(walrus::wait_for_update(&named_request, &resolved.file))
-                                .await?;
-                        }
-                        Err(error) => return Err(resolved.explain(error)),
-                    }
-                }
-            },
-            ResolutionStep::Serve(resolved) => match fetched.take() {
-                Some((found, _)) if found.content == resolved.file.content => {
-                    return respond_with(edge, request, found, resolved);
-                }
-                Some((found, earlier))
-                    if fetches >= MAX_FETCHES_OF_REPLACED_FILE
-                        && resolved.file.pending.is_some()
-                        && resolved.file.supersedes(&earlier.file) =>
-                {
-                    return respond_with(
-                        edge,
-                        request,
-                        found,
-                        ResolvedFile { audience: resolved.audience, ..earlier },
-                    );
-                }
-                _ => {
-                    let resolved = match respond_from_memory(edge, request, resolved) {
-                        Ok(reply) => return reply,
-                        Err(resolved) => resolved,
-                    };
-                    fetched = named_request.fetch(&resolved).await?.map(|found| (found, resolved));
-                    fetches += 1;
-                    if fetched.is_none() && fetches > MAX_FETCHES_OF_REPLACED_FILE {
-                        return Err(ServeError::pending_unavailable());
-                    }
-                }
-            },
-        }
-    }
-    Err(ServeError::unresolved())
 }
 
 impl<'a> NamedUrlRequest<'a> {
@@ -289,40 +153,16 @@ impl<'a> NamedUrlRequest<'a> {
         } else {
             authorized.route_file_request()
         };
-        match &step {
-            Ok(ResolutionStep::Redirect { .. }) => self.bill_generated_response(),
-            Err(error) if error.status() == StatusCode::NOT_FOUND => self.bill_generated_response(),
-            _ => {}
+        match step {
+            Err(error) if error.status() == StatusCode::NOT_FOUND => {
+                let vault = match self.view.find_vault(&self.path.vault) {
+                    NameResolution::Found(vault) => Some(vault),
+                    _ => None,
+                };
+                Ok(ResolutionStep::Generated(GeneratedResponse::NotFound(error), vault))
+            }
+            step => step,
         }
-        step
-    }
-
-    /// Counts an authorized request that serves no file for the vault in its URL.
-    fn bill_generated_response(&self) {
-        if let Some(counters) = self.edge.metrics.traffic_counters()
-            && let NameResolution::Found(vault) = self.view.find_vault(&self.path.vault)
-        {
-            counters.record_generated(vault.id());
-        }
-    }
-
-    /// Fetches a file's body. Returns `None` if the version is gone, and the request must be routed again.
-    async fn fetch(&self, resolved: &ResolvedFile) -> Result<Option<Found>, ServeError> {
-        let Self { edge, request, .. } = *self;
-        if resolved.file.pending.is_none() {
-            let found = lookup::content(edge, request, resolved.file.content).await.map(Some);
-            return match resolved.audience {
-                ResponseAudience::Public => found,
-                ResponseAudience::PrivateUntil(_) => {
-                    found.map_err(ServeError::without_origin_details)
-                }
-            };
-        }
-        let found = Box::pin(pending::fetch(edge, request, resolved)).await?;
-        if found.is_none() {
-            resolved.file.mark_gone();
-        }
-        Ok(found)
     }
 
     fn query_string(&self) -> Option<&'a str> {
@@ -452,18 +292,7 @@ impl AuthorizedRequest<'_> {
         let to =
             HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
         let cache_control = self.audience.cache_control(&self.vault, &edge.names, true);
-        Ok(ResolutionStep::Redirect { to, status, cache_control })
+        let redirect = GeneratedResponse::Redirect { to, status, cache_control };
+        Ok(ResolutionStep::Generated(redirect, Some(Arc::clone(&self.vault))))
     }
-}
-
-fn redirect_response(
-    to: HeaderValue,
-    status: StatusCode,
-    cache_control: HeaderValue,
-) -> Response<Body> {
-    let mut response = Response::new(Body::empty());
-    *response.status_mut() = status;
-    response.headers_mut().insert(LOCATION, to);
-    response.headers_mut().insert(CACHE_CONTROL, cache_control);
-    response
 }

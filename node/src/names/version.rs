@@ -35,7 +35,7 @@ pub(crate) struct FileVersion {
     pub(crate) media: Option<MediaType>,
     pub(crate) headers: Option<Arc<StoredHeaders>>,
     /// Present if the version is pending, or may have been served while it was.
-    pub(crate) upload: Option<Upload>,
+    pub(crate) upload: Option<Box<Upload>>,
     pub(crate) pending: Option<Box<PendingVersion>>,
     /// Traffic counters for requests by this name.
     pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
@@ -100,7 +100,7 @@ impl FileVersion {
         Some(Self {
             revision: details.revision,
             headers: StoredHeaders::parse(details).map(Arc::new),
-            upload: details.upload.as_ref().and_then(Upload::from_wire),
+            upload: details.upload.as_ref().and_then(Upload::from_wire).map(Box::new),
             ..version
         })
     }
@@ -128,7 +128,7 @@ impl FileVersion {
 
     /// Returns the uploaded bytes in their protobuf form.
     pub(crate) fn upload_to_wire(&self) -> Option<event::UploadedBytes> {
-        let Upload { id, size, digest } = self.upload?;
+        let Upload { id, size, digest } = *self.upload.as_deref()?;
         let entry = self.pending.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
         Some(event::UploadedBytes {
             id: id.as_bytes().to_vec().into(),
@@ -174,6 +174,7 @@ impl FileVersion {
             + media
             + headers
             + pending
+            + self.upload.as_deref().map_or(0, size_of_val)
             + TRAFFIC_COUNTERS_BYTES
     }
 }

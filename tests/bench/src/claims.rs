@@ -14,6 +14,7 @@ pub(crate) mod herd;
 pub(crate) mod huge;
 pub(crate) mod id;
 pub(crate) mod instructions;
+pub(crate) mod live_uploads;
 pub(crate) mod mainnet;
 pub(crate) mod memory;
 pub(crate) mod names;

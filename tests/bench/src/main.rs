@@ -144,6 +144,8 @@ enum Scenario {
     WalrusSites,
     /// Uploads, compared with a direct upload to the publisher and with the reference tus server.
     Uploads,
+    /// Time until uploads and deploys are served with mainnet latency, their cost, and CPU time per small file.
+    LiveUploads,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
     Events,
     /// Query latency of a large audit log, on SQLite and PostgreSQL.
@@ -205,6 +207,7 @@ impl Scenario {
             Self::Audit => claims::audit::measure,
             Self::Events => claims::events::measure,
             Self::Uploads => claims::uploads::measure,
+            Self::LiveUploads => claims::live_uploads::measure,
             Self::Fairness => claims::fairness::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,

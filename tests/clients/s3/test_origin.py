@@ -3,6 +3,7 @@
 import gzip
 import http.client
 import json
+import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -173,6 +174,25 @@ def test_every_kind_of_write_sets_tags(network, s3, bucket):
     assert tags_of(s3, bucket, "put") == {}
 
 
+def test_an_overwrite_keeps_the_tags_of_other_apis(network, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="a", Body=b"first")
+    s3.put_object_tagging(Bucket=bucket, Key="a", Tagging=tagging({"from": "s3"}))
+    network.rest("PATCH", f"/files/{network.files(bucket)[0]['id']}", {"tags": ["from=s3", "a=b"]})
+    s3.put_object(Bucket=bucket, Key="a", Body=b"second")
+    assert tags_of(s3, bucket, "a") == {"a": "b"}
+
+
+def test_a_revoked_policy_does_not_return(network, s3, bucket):
+    grant = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject"}
+    statement = grant | {"Resource": f"arn:aws:s3:::{bucket}/*"}
+    private = network.rest("GET", f"/vaults/{bucket}")["access"]
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Statement": [statement]}))
+    for access in [private, "public"]:
+        network.rest("PATCH", f"/vaults/{bucket}", {"access": access})
+    s3.put_bucket_acl(Bucket=bucket, ACL="private")
+    assert network.rest("GET", f"/vaults/{bucket}")["access"] == private
+
+
 def test_object_tags_are_file_tags(network, s3, bucket):
     target, tags = {"Bucket": bucket, "Key": "a"}, {"k" * 128: "v" * 256, "a=b": "c=d "}
     s3.put_object(**target, Body=b"with long tags")
@@ -221,6 +241,15 @@ def test_edges_serve_gzipped_django_static_files_at_once(network, alice, s3, tmp
     (tmp_path / "settings.py").write_text("".join(lines))
     command = ["-m", "django", "collectstatic", "--no-input", "--settings", "settings"]
     run(sys.executable, *command, env=alice.env(), cwd=tmp_path)
+
+    page = tmp_path / "page.html"
+    page.write_text(
+        f'<!doctype html><link rel="stylesheet" href="{settings["STATIC_URL"]}site.css"><body>'
+        "<script>document.title = getComputedStyle(document.body).color</script>"
+    )
+    flags = ["--headless", "--disable-gpu", "--disable-background-networking", "--dump-dom"]
+    flags += ["--no-sandbox"] if os.geteuid() == 0 else []
+    assert "<title>rgb(0, 128, 128)</title>" in run("chromium", *flags, page.as_uri())
 
     for base in [settings["STATIC_URL"], f"{alice.endpoint}/django/"]:
         status, headers, body = network.fetch(

@@ -1,11 +1,12 @@
 """Edges serve acknowledged uploads before Walrus certifies them."""
 
 import random
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from network import EDGES
-from support import MIB, eventually
+from support import MIB, eventually, form, noise
 
 
 @pytest.fixture
@@ -68,6 +69,28 @@ def test_empty_object_is_certified_without_a_publisher(network, alice, public):
         assert network.edge(public, "empty") == (200, b"")
 
 
+def test_a_slow_transfer_keeps_the_batch_of_its_folder_open(network, alice, public):
+    def upload(remaining, pause):
+        fields = {"vault": public, "remainingFiles": str(remaining)}
+        body, headers = form(fields, noise(remaining, 100_000))
+        body = body.replace(b"photo.txt", b"%d.bin" % remaining)
+
+        def slowly():
+            yield body[:50_000]
+            time.sleep(pause)
+            yield body[50_000:]
+
+        url, headers = "http://127.0.0.1:4500/api/v1/files", headers | {"x-api-key": alice.key}
+        assert network.fetch(url, "POST", slowly(), headers)[0] == 201
+
+    upload(1, 0)
+    upload(0, 6)
+    network.wait_until_certified(public)
+    # A patch ID starts with its quilt's ID.
+    first, second = (file["blobId"][:42] for file in network.files(public))
+    assert first == second
+
+
 def test_readers_never_go_back_to_an_older_version(network, alice, public):
     last = 30
 
@@ -101,7 +124,10 @@ def test_file_is_served_after_a_control_plane_crash(network, alice, public):
 
 
 def test_operator_can_turn_pending_files_off(network, alice, public):
+    alice.s3.put_object(Bucket=public, Key="cached", Body=b"cached")
+    assert network.edge(public, "cached")[0] == 200
     network.restart_control_plane(WCDN_UPLOADS__SERVE_PENDING="false")
+    eventually(lambda: network.edge(public, "cached")[0] == 404)
     alice.s3.put_object(Bucket=public, Key="a", Body=b"not yet")
     eventually(lambda: network.edge(public, "a")[0] != 503)
     assert network.edge(public, "a")[0] == 404

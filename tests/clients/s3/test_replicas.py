@@ -1,8 +1,15 @@
 """Two control planes that share PostgreSQL and a spool directory."""
 
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
-from network import Network
+from botocore.exceptions import BotoCoreError
+from network import EDGES, Network
 from support import MIB, Upload, assert_one_writer_wins, eventually, fails, listing, noise, read
+
+# Raise this for a soak test.
+OUTAGE_SECONDS = 1
 
 
 @pytest.fixture(scope="module")
@@ -59,3 +66,67 @@ def test_postgres_lists_in_byte_order(s3, other, bucket):
     page = other.list_objects_v2(Bucket=bucket, Prefix="a", Delimiter="/")
     assert [item["Key"] for item in page["Contents"]] == ["a", "a-b", "a0", "a_b"]
     assert page["CommonPrefixes"] == [{"Prefix": "a/"}]
+
+
+def test_overwrites_never_go_back_during_a_publisher_outage_and_a_crash(network, alice, s3, other):
+    """Fifty clients share five names. Each write takes its name's next version number."""
+    bucket = alice.new_bucket(access="public", batchDelay=1)
+    locks = {f"name-{n}": threading.Lock() for n in range(5)}
+    versions, served, stop = dict.fromkeys(locks, 0), {}, threading.Event()
+
+    def content(key, version):
+        return b"%06d" % version + noise(f"{key} {version}", 3000)
+
+    def write(key, client):
+        with locks[key]:
+            versions[key] += 1
+            put = {"Bucket": bucket, "Key": key, "Body": content(key, versions[key])}
+            try:
+                client.put_object(**put)
+            except BotoCoreError:
+                other.put_object(**put)
+
+    def check(key, port):
+        seen = served.setdefault((key, port), [0])
+        newest = max(seen)
+        status, headers, body = network.fetch(f"http://127.0.0.1:{port}/cdn/n/{bucket}/{key}")
+        if status == 503 and "retry-after" in headers:
+            return None
+        assert status == 200, body
+        version = int(body[:6])
+        assert body == content(key, version)
+        assert version >= newest, (key, port)
+        seen.append(version)
+        return version
+
+    def work(n):
+        try:
+            while not stop.is_set():
+                write(f"name-{n % 5}", [s3, other][n % 2])
+                for port in EDGES.values():
+                    check(f"name-{n % 5}", port)
+        finally:
+            stop.set()
+
+    def wait_for_writes():
+        goal = sum(versions.values()) + 50
+        eventually(lambda: sum(versions.values()) >= goal or stop.is_set())
+
+    with ThreadPoolExecutor(50) as pool:
+        try:
+            with network.publisher_down():
+                clients = pool.map(work, range(50))
+                wait_for_writes()
+                network.restart_control_plane(0)
+                wait_for_writes()
+                stop.wait(OUTAGE_SECONDS)
+            wait_for_writes()
+        finally:
+            stop.set()
+        list(clients)
+    assert all(len(set(seen)) > 3 for seen in served.values())
+    network.wait_until_certified(bucket)
+    eventually(lambda: all(check(key, port) == versions[key] for key, port in served))
+    for file in network.files(bucket):
+        stored = network.fetch(f"http://127.0.0.1:4510/cdn/{file['blobId']}")[2]
+        assert stored == content(file["name"], versions[file["name"]])

@@ -21,12 +21,16 @@ macro_rules! on_both_databases {
 
 #[path = "tenants/account.rs"]
 mod account;
+#[path = "tenants/batches.rs"]
+mod batches;
 #[path = "tenants/limits.rs"]
 mod limits;
 #[path = "tenants/matrix.rs"]
 mod matrix;
 #[path = "tenants/network.rs"]
 mod network;
+#[path = "tenants/pending.rs"]
+mod pending;
 #[path = "tenants/shares.rs"]
 mod shares;
 #[path = "tenants/takedowns.rs"]

@@ -96,7 +96,11 @@ impl AccessControl {
     ) -> (Result<Caller, Refusal>, AuditDraft) {
         let mut author = unidentified_author(headers, address);
         let authenticated = self.authenticate(records, headers, address, &mut author).await;
-        self.authorize(authenticated, author, address, operation, Budget::Api).await
+        let budget = match operation {
+            Operation::UploadFile | Operation::GetUpload => Budget::Upload,
+            _ => Budget::Api,
+        };
+        self.authorize(authenticated, author, address, operation, budget).await
     }
 
     /// Applies the rate limit and the scopes of an authenticated key, and builds the audit entry for the attempt.

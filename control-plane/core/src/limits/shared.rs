@@ -182,6 +182,7 @@ fn name(payer: &Payer) -> String {
             format!("wcdn:limit:{{{:016x}}}", u64::from_be_bytes(*network))
         }
         Payer::Key(id) => format!("wcdn:limit:{{key-{id}}}"),
+        Payer::UploadKey(id) => format!("wcdn:limit:{{upload-{id}}}"),
         Payer::S3Key(id) => format!("wcdn:limit:{{s3-{id}}}"),
     }
 }

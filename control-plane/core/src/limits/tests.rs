@@ -243,3 +243,14 @@ async fn corrupt_redis_entry_affects_only_its_own_budget() {
     assert!(wait <= Duration::from_secs(1), "{wait:?}");
     is_up(&limiter, true).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn uploads_have_a_larger_budget_unless_the_key_has_its_own_limit() {
+    let limiter = Limiter::new(&limits(0, 1, 1), &Credentials::default()).unwrap();
+    for (id, own, uploads, has_requests_left) in [(key(1), 0, 20, true), (key(2), 2, 2, false)] {
+        for n in 0..=uploads {
+            assert_eq!(passes(&limiter.charge(Budget::Upload, &id, own).await), n < uploads);
+        }
+        assert_eq!(passes(&limiter.charge(Budget::Api, &id, own).await), has_requests_left);
+    }
+}

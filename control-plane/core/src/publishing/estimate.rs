@@ -2,15 +2,21 @@
 
 use wcdn_walrus::Encoding;
 
-use super::{Publishing, plan::BatchingLimits};
+use super::{PriceModel, Publishing, plan::BatchingLimits};
 
 /// Approximate bytes that a file's identifier and tags take in a quilt, once beside the file and once in the index.
 const PATCH_OVERHEAD_BYTES: u64 = 100;
 
 impl Publishing {
-    /// Returns the number of blobs that files of these sizes become, and their cost in FROST.
-    pub(super) fn estimate(&self, sizes: &[u64], batches: bool, epochs: u32) -> (u64, u64) {
-        let (limits, price) = (self.0.current_batching(), *self.0.price.lock());
+    /// Returns the cost in FROST of each blob that files of these sizes become.
+    pub(super) fn estimate(
+        &self,
+        price: PriceModel,
+        sizes: &[u64],
+        batches: bool,
+        epochs: u32,
+    ) -> Vec<u64> {
+        let limits = self.0.current_batching();
         let blobs = blob_lengths(&limits, sizes, batches);
         let cost = |length: &u64| {
             price.estimate(
@@ -18,7 +24,7 @@ impl Publishing {
                 epochs,
             )
         };
-        (blobs.len() as u64, blobs.iter().map(cost).fold(0, u64::saturating_add))
+        blobs.iter().map(cost).collect()
     }
 }
 

@@ -8,7 +8,7 @@ use wcdn_proto::{
 };
 use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES};
 
-use super::{Publishing, plan::covers_requested_epochs};
+use super::{PriceModel, Publishing, plan::covers_requested_epochs};
 use crate::{auth::Caller, files, ops::parse, records::Records, refusal::Refusal, vaults};
 
 /// Queues the retained uploads of a file or a vault again.
@@ -76,20 +76,30 @@ pub async fn estimate_cost(
     }
     // An upload extends storage that ends too soon, but a deploy does not send such files.
     let now = publishing.0.committees.epoch();
-    stored.retain(|_, end| {
-        is_deploy
-            || end
-                .is_none_or(|end| now.is_some_and(|now| covers_requested_epochs(end, now, epochs)))
-    });
-    let is_new = |file: &&admin::PlannedFile| {
-        file.digest.is_empty() || stored.insert(file.digest.to_vec(), None).is_none()
-    };
-    let sizes: Vec<u64> = files.iter().filter(is_new).map(|file| file.size).collect();
-    let (blobs, cost) = publishing.estimate(&sizes, settings.is_none_or(|it| it.batches), epochs);
+    let ends_soon =
+        |end| !is_deploy && now.is_none_or(|now| !covers_requested_epochs(end, now, epochs));
+    // File sizes by the blob that is bought again for them, or by `None` for new content.
+    let mut groups: HashMap<_, Vec<u64>> = HashMap::new();
+    for file in &files {
+        let blob =
+            match stored.insert(file.digest.to_vec(), None).filter(|_| !file.digest.is_empty()) {
+                None => None,
+                Some(Some((blob, end))) if ends_soon(end) && file.size > 0 => Some(blob),
+                Some(_) => continue,
+            };
+        groups.entry(blob).or_default().push(file.size);
+    }
+    let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+    let batches = settings.is_none_or(|it| it.batches);
+    let costs: Vec<u64> = groups
+        .values()
+        .flat_map(|sizes| publishing.estimate(price, sizes, batches, epochs))
+        .collect();
+    let cost = costs.iter().copied().fold(0, u64::saturating_add);
     Ok(admin::EstimateCostResponse {
         cost_frost: settings.is_none_or(|it| it.backend.is_empty()).then_some(cost),
-        blobs,
-        files: sizes.len() as u64,
-        bytes: sizes.into_iter().fold(0, u64::saturating_add),
+        blobs: costs.len() as u64,
+        files: groups.values().flatten().count() as u64,
+        bytes: groups.into_values().flatten().fold(0, u64::saturating_add),
     })
 }

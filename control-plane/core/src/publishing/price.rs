@@ -1,5 +1,7 @@
 //! Pure logic that estimates the cost of storage.
 
+use wcdn_store::publishing::price::ObservedPrice;
+
 /// Prices in FROST per encoded MiB, as of late 2026: storage per epoch, and the one-time write fee. Storage nodes vote
 /// on both, so they are doubled until a real purchase has been observed.
 const STORAGE_FROST_PER_MIB: u64 = 2 * 100_000;
@@ -8,14 +10,7 @@ const WRITE_FROST_PER_MIB: u64 = 2 * 20_000;
 /// A cost model based on the most recent purchase.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PriceModel {
-    observed: Option<ObservedPrice>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct ObservedPrice {
-    /// The cost per storage unit.
-    frost: u64,
-    epochs: u64,
+    pub(super) observed: Option<ObservedPrice>,
 }
 
 /// Returns the number of billed storage units for a blob of `encoded` bytes.
@@ -24,6 +19,10 @@ fn billed_storage_units(encoded: u64) -> u64 {
 }
 
 impl PriceModel {
+    pub(super) fn new(observed: Option<ObservedPrice>) -> Self {
+        Self { observed }
+    }
+
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
     pub(super) fn max_cost(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));

@@ -146,7 +146,12 @@ impl PublishingLeader {
                 let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
                 let estimate = shared.price.lock().estimate(encoded, upload.epochs);
                 if !(is_retry && is_reused_purchase(cost, estimate)) {
+                    let before = shared.price.lock().observed;
                     shared.price.lock().record_purchase(cost, encoded, upload.epochs);
+                    let after = shared.price.lock().observed;
+                    if let Some(price) = after.filter(|_| after != before) {
+                        self.store().save_observed_price(price).await;
+                    }
                 }
                 shared.publishers.record_success(name, &shared.metrics);
                 shared.metrics.record_success(name, started.elapsed(), cost);

@@ -91,6 +91,7 @@ impl BlockMatcher {
 
     async fn run(self, fence: FencingToken) {
         let Records { store, log, .. } = &self.records;
+        store.retry_forever("requeue blocks", || store.requeue_skipped_blocks(fence)).await;
         loop {
             sleep(POLL_INTERVAL).await;
             if log.state().read().blocks().is_empty() {

@@ -9,9 +9,9 @@ use wcdn_proto::{
     },
 };
 
-use super::{media_type, model::FileId};
+use super::{media_type, model::FileId, names};
 use crate::{
-    Store, StoreError,
+    Commit, Store, StoreError,
     db::row::from_row,
     number,
     publishing::blob_key::{BlobKey, is_placeholder},
@@ -29,13 +29,24 @@ macro_rules! served_columns {
 }
 pub(crate) use served_columns;
 
-/// SQL that is true if edges serve the blob `b` from the spool. That includes a failed upload, so that its name never goes back to an
+/// SQL that is true if edges can read the blob `b` from the spool. That includes a failed upload, so that its name never goes back to an
 /// older version. Use it inside `with_states!`.
-macro_rules! is_served_from_spool {
+macro_rules! is_readable_from_spool {
     () => {
         "(b.state <> {blob.certified} AND b.state <> {blob.expired} AND LENGTH(b.spool || b.retained) > 0 \
-         AND LENGTH(b.cid) > 0 AND (b.length <= 1048576 OR COALESCE(LENGTH(b.chunk_hashes), 0) > 0) \
-         AND EXISTS (SELECT 1 FROM features WHERE features.name = 'serve_pending'))"
+         AND LENGTH(b.cid) > 0 AND (b.length <= 1048576 OR COALESCE(LENGTH(b.chunk_hashes), 0) > 0))"
+    };
+}
+pub(crate) use is_readable_from_spool;
+
+/// Like `is_readable_from_spool!`, but false if the operator has turned the feature off.
+macro_rules! is_served_from_spool {
+    () => {
+        concat!(
+            "(",
+            $crate::files::served::is_readable_from_spool!(),
+            " AND EXISTS (SELECT 1 FROM features WHERE features.name = 'serve_pending'))"
+        )
     };
 }
 pub(crate) use is_served_from_spool;
@@ -156,7 +167,14 @@ impl Store {
             true => "INSERT INTO features (name) VALUES ('serve_pending') ON CONFLICT DO NOTHING",
             false => "DELETE FROM features WHERE name = 'serve_pending'",
         };
-        self.execute(None, || sqlx::query(change)).await.map(drop)
+        self.transaction(None, |mut tx| async move {
+sqlx::query(change).execute(&mut *tx).await?;
+// Edges that have cached these names must agree with those that look them up.
+let select = "SELECT id FROM blobs WHERE spool <> '' UNION ALL SELECT id FROM blobs WHERE retained <> ''";
+let pending: Vec<Vec<u8>> = sqlx::query_scalar(select).fetch_all(&mut *tx).await?;
+names::enqueue_for_blobs(&mut tx, &pending).await?;
+Ok(Commit(tx, ()))
+}).await
     }
 
     /// Returns a version's chunk hashes, unless the version is gone or has none.

@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use wcdn_proto::{BlobId, ContentId};
+
 use super::model::FileName;
 use crate::{
     ROWS, Store, StoreError,
@@ -9,20 +11,23 @@ use crate::{
     vaults::model::VaultId,
 };
 
+/// The blob or quilt that holds certified content, and its end epoch.
+type CertifiedCopy = (BlobId, u32);
+
 impl Store {
-    /// Returns the digests of the current versions of these files, or of all files. Each has its end epoch, unless it is pending.
+    /// Returns the digests of the current versions of these files, or of all files. Each has its copy, unless it is pending.
     pub async fn stored_digests(
         &self,
         vault: &VaultId,
         names: Option<&[FileName]>,
-    ) -> Result<HashMap<Vec<u8>, Option<u32>>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, Option<CertifiedCopy>>, StoreError> {
         let (mut tx, mut digests) = (self.begin_index_scan_snapshot().await?, HashMap::new());
         let pages = names.map_or(vec![None], |names| names.chunks(ROWS).map(Some).collect());
         for names in pages {
             let mut select = Statement::new(
                 &tx,
                 with_states!(
-                    "SELECT b.digest, CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END \
+                    "SELECT b.digest, b.content, CASE WHEN b.state = {blob.certified} THEN b.end_epoch ELSE -1 END \
                      FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
                      AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
                      AND b.state <= {blob.certified} AND LENGTH(b.digest) > 0 AND f.vault = "
@@ -34,8 +39,11 @@ impl Store {
                     .push(" AND f.name IN ")
                     .list(names.iter().map(|name| name.as_str().as_bytes()));
             }
-            let rows: Vec<(Vec<u8>, i64)> = select.build_as().fetch_all(&mut *tx).await?;
-            digests.extend(rows.into_iter().map(|(digest, end)| (digest, u32::try_from(end).ok())));
+            let rows: Vec<(Vec<u8>, Vec<u8>, i64)> = select.build_as().fetch_all(&mut *tx).await?;
+            digests.extend(rows.into_iter().map(|(digest, content, end)| {
+                let blob = ContentId::try_from(&content[..]).ok().map(|it| it.blob());
+                (digest, blob.zip(u32::try_from(end).ok()))
+            }));
         }
         Ok(digests)
     }

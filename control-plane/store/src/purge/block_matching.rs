@@ -10,6 +10,9 @@ use crate::{
 /// The author of a change that extends a block to identical bytes. Such a change never restores a removed block.
 pub const MATCHER_NAME: &str = "block matching";
 
+/// The `match_at_ms` of a block that needs no further attempt.
+const MATCHED: i64 = -2;
+
 /// A blocked blob whose bytes have not been matched yet.
 #[derive(Debug, Clone)]
 pub struct UnmatchedBlock {
@@ -37,6 +40,13 @@ impl Store {
             Ok(UnmatchedBlock { blob: content(&id)?.blob(), reason, blocked_at_ms: number(at_ms) })
         });
         blocks.collect()
+    }
+
+    /// Queues the blocks that an older version finished without a CID. It wrote -1, and skipped blobs above 1 MiB.
+    pub async fn requeue_skipped_blocks(&self, fence: FencingToken) -> Result<(), StoreError> {
+        let update =
+            "UPDATE blocks SET match_at_ms = 0 WHERE match_at_ms = -1 AND matching_cid = ''";
+        self.execute(fence, || sqlx::query(update)).await.map(drop)
     }
 
     /// Returns whether the CID of a blob is known, from an upload or from an earlier match.
@@ -81,7 +91,7 @@ impl Store {
             sqlx::query(
                 "UPDATE blocks SET match_at_ms = $1 WHERE content = $2 AND blocked_at_ms = $3",
             )
-            .bind(at_ms.map_or(-1, sql))
+            .bind(at_ms.map_or(MATCHED, sql))
             .bind(block.blob.as_bytes().to_vec())
             .bind(sql(block.blocked_at_ms))
         };

@@ -40,9 +40,25 @@ impl StoredDetails {
         if headers.is_empty() {
             return json.to_owned();
         }
+        Self::edit(json, |attributes| {
+            attributes.headers.retain(|name, _| !STORED_HEADERS.contains(&name.as_str()));
+            attributes.headers.extend(headers.clone());
+        })
+    }
+
+    /// Returns the tags that were last set through S3.
+    pub(super) fn tags(json: &str) -> Vec<String> {
+        Self::decode(json).unwrap_or_default().attributes.tags
+    }
+
+    /// Replaces those tags in `json`.
+    pub(super) fn replace_tags(json: &str, tags: &[String]) -> String {
+        Self::edit(json, |attributes| attributes.tags = tags.to_vec())
+    }
+
+    fn edit(json: &str, change: impl FnOnce(&mut ObjectAttributes)) -> String {
         let mut stored = Self::decode(json).unwrap_or_default();
-        stored.attributes.headers.retain(|name, _| !STORED_HEADERS.contains(&name.as_str()));
-        stored.attributes.headers.extend(headers.clone());
+        change(&mut stored.attributes);
         let media_type = std::mem::take(&mut stored.media_type);
         Self::encode(&stored.with_etag(String::new()), &media_type)
     }

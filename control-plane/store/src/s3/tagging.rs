@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::model::ObjectKey;
+use super::{details::StoredDetails, model::ObjectKey};
 use crate::{
     Commit, Rollback, Store, StoreError, audit,
     audit::{
@@ -26,14 +26,18 @@ impl Store {
         self.transaction(None, |mut tx| async {
             let (locked, name) =
                 (vaults::load_and_lock(&mut tx, vault).await?, key.name().as_str());
-            let file: Option<(String, String)> = sqlx::query_as(
-                "SELECT id, tags FROM files WHERE vault = $1 AND name = $2 AND trashed_at_ms = 0",
+            let file: Option<(String, String, i64, String)> = sqlx::query_as(
+                "SELECT f.id, f.tags, r.number, r.s3_details FROM files f \
+                 JOIN versions r ON r.file = f.id AND r.number = f.current \
+                 WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0",
             )
             .bind(vault.as_str())
             .bind(name.as_bytes())
             .fetch_optional(&mut *tx)
             .await?;
-            let Some((vault, (id, stored))) = locked.zip(file) else { return Ok(Rollback(false)) };
+            let Some((vault, (id, stored, number, details))) = locked.zip(file) else {
+                return Ok(Rollback(false));
+            };
             let before = tags::decode(&stored);
             let after: Vec<String> = before
                 .iter()
@@ -47,6 +51,12 @@ impl Store {
             sqlx::query("UPDATE files SET tags = $1, revision = revision + 1 WHERE id = $2")
                 .bind(tags::encode(&after))
                 .bind(id.as_str())
+                .execute(&mut *tx)
+                .await?;
+            sqlx::query("UPDATE versions SET s3_details = $1 WHERE file = $2 AND number = $3")
+                .bind(StoredDetails::replace_tags(&details, pairs))
+                .bind(id.as_str())
+                .bind(number)
                 .execute(&mut *tx)
                 .await?;
             tags::replace_tags(&mut tx, &id, &after).await?;

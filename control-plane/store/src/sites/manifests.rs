@@ -19,7 +19,7 @@ use super::{
 use crate::{
     Store, StoreError, Tx,
     db::states::with_states,
-    files::served::{ServedRow, is_served_from_spool, served_columns},
+    files::served::{ServedRow, is_readable_from_spool, served_columns},
 };
 
 /// Maximum number of other deploys whose assets a site serves.
@@ -43,7 +43,7 @@ macro_rules! select {
             served_columns!(),
             from_deploy_content!(),
             " AND (COALESCE(b.state, 0) = {blob.certified} OR ",
-            is_served_from_spool!(),
+            is_readable_from_spool!(),
             ")",
             $rest
         ))
@@ -51,11 +51,13 @@ macro_rules! select {
 }
 
 impl Manifest {
-    fn from_rows(rows: &[ServedRow]) -> Self {
+    fn from_rows(rows: &[ServedRow], is_instant: bool) -> Self {
         let to_file = |row: &ServedRow| {
             // Several paths can share a file, so only `_headers` sets their headers.
-            let FileDetails { pending, upload, alias, .. } = row.details();
-            let details = Some(FileDetails { pending, upload, alias, ..FileDetails::default() });
+            let details = (is_instant || !row.is_certified()).then(|| {
+                let FileDetails { pending, upload, alias, .. } = row.details();
+                FileDetails { pending, upload, alias, ..FileDetails::default() }
+            });
             Some(ManifestFile {
                 path: String::from_utf8(row.key().1).ok()?,
                 file: Some(row.file()?.to_wire()),
@@ -118,20 +120,20 @@ impl Store {
     pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {
         let deploy = id.split('-').next().unwrap_or_default();
         let mut tx = self.begin_index_scan_snapshot().await?;
-        let found: Option<(String, Vec<u8>, Vec<u8>)> = sqlx::query_as(
-            "SELECT vault, redirects, headers FROM deploys WHERE id = $1 \
+        let found: Option<(String, Vec<u8>, Vec<u8>, i64)> = sqlx::query_as(
+            "SELECT vault, redirects, headers, instant FROM deploys WHERE id = $1 \
              AND (remove_at_ms = 0 OR fallback_until_ms > 0)",
         )
         .bind(deploy)
         .fetch_optional(&mut *tx)
         .await?;
-        let Some((vault, redirects, headers)) = found else { return Ok(None) };
+        let Some((vault, redirects, headers, instant)) = found else { return Ok(None) };
         let manifest = if id.ends_with(FALLBACK_SUFFIX) {
-            Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy).await?)
+            Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy).await?, false)
         } else {
             let select = sqlx::query_as(select!("")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
-            Manifest { redirects, headers, ..Manifest::from_rows(&rows) }
+            Manifest { redirects, headers, ..Manifest::from_rows(&rows, instant != 0) }
         };
         tx.rollback().await?;
         Ok(Some(manifest))

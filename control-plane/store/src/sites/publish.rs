@@ -96,7 +96,7 @@ impl Store {
             }
             sqlx::query(
                 "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, preview = $4, \
-                 remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6 WHERE id = $5",
+                 remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6, instant = instant | $6 WHERE id = $5",
             )
             .bind(sql(now))
             .bind(sql(cost_frost))

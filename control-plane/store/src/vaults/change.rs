@@ -133,6 +133,13 @@ impl Store {
                 "before": audit_detail(&before.settings),
                 "after": audit_detail(&after.settings),
             });
+            let public_access = match public_access {
+                // A grant that another API has revoked must not return when the vault becomes public again.
+                None if after.settings.access != before.settings.access => {
+                    Some(crate::s3::access::load(&mut tx, id).await?)
+                }
+                given => given,
+            };
             if let Some(new) = public_access {
                 sqlx::query("UPDATE vaults SET public_access = $1 WHERE id = $2")
                     .bind(json!(new).to_string())

@@ -108,8 +108,12 @@ impl ResolvedFile {
 
     /// Uses the `ETag` that the version had before certification, if the request's conditions contain it.
     pub(super) fn accept_pending_etag(&mut self, names: &NameCache, headers: &HeaderMap) {
-        let Some(id) =
-            self.file.upload.map(|it| ContentId::Blob(it.id)).filter(|id| *id != self.file.content)
+        let Some(id) = self
+            .file
+            .upload
+            .as_ref()
+            .map(|it| ContentId::Blob(it.id))
+            .filter(|id| *id != self.file.content)
         else {
             return;
         };

@@ -29,7 +29,7 @@ const READ_AHEAD_CHUNKS: usize = 4;
 
 /// Returns the body if every requested chunk is in memory.
 pub(super) fn find_cached(edge: &Edge, request: &Asked, resolved: &ResolvedFile) -> Option<Found> {
-    let (file, upload) = (&resolved.file, resolved.file.upload?);
+    let (file, upload) = (&resolved.file, resolved.file.upload.as_ref()?);
     let is_usable = |entry: &Arc<Entry>| {
         file.pending.is_some()
             || entry.age() < MAX_REUSE_AGE
@@ -38,7 +38,8 @@ pub(super) fn find_cached(edge: &Edge, request: &Asked, resolved: &ResolvedFile)
     let mut chunks = requested_chunks(request, upload.size)
         .map(|index| edge.pending.cached(upload.id, Some(index)).filter(is_usable));
     let first = chunks.next()??;
-    chunks.all(|chunk| chunk.is_some()).then(|| found(edge, resolved, first, ServedFrom::Memory))
+    let reader = || edge.pending.reader(file, resolved.vault.owner());
+    chunks.all(|chunk| chunk.is_some()).then(|| found(resolved, first, ServedFrom::Memory, reader))
 }
 
 /// Reads the first requested chunk of a pending file. Returns `None` if the version no longer exists.
@@ -47,7 +48,7 @@ pub(super) async fn fetch(
     request: &Asked,
     resolved: &ResolvedFile,
 ) -> Result<Option<Found>, ServeError> {
-    let reader = edge
+    let mut reader = edge
         .pending
         .reader(&resolved.file, resolved.vault.owner())
         .ok_or_else(ServeError::pending_unavailable)?;
@@ -55,10 +56,12 @@ pub(super) async fn fetch(
     let is_free =
         chunks.clone().all(|index| edge.pending.is_cached_or_running(reader.upload.id, index));
     let charge = (!is_free).then(|| edge.fills.charge(request.account())).transpose();
-    let _charge =
-        charge.map_err(|error| ServeError::from(&error))?.inspect(|charge| charge.spend());
+    reader.charge = charge
+        .map_err(|error| ServeError::from(&error))?
+        .inspect(|charge| charge.spend())
+        .map(Arc::new);
     match reader.chunk(chunks.start).await {
-        Ok((entry, source)) => Ok(Some(found(edge, resolved, entry, source))),
+        Ok((entry, source)) => Ok(Some(found(resolved, entry, source, || Some(reader)))),
         Err(PendingError::Gone) => Ok(None),
         Err(PendingError::Unavailable) => Err(ServeError::pending_unavailable()),
     }
@@ -82,14 +85,19 @@ pub(in crate::edge) fn stream_chunks(
     PayloadSource::from_payload_stream(reads.buffered(READ_AHEAD_CHUNKS))
 }
 
-fn found(edge: &Edge, resolved: &ResolvedFile, chunk: Arc<Entry>, source: ServedFrom) -> Found {
+fn found(
+    resolved: &ResolvedFile,
+    chunk: Arc<Entry>,
+    source: ServedFrom,
+    reader: impl FnOnce() -> Option<PendingReader>,
+) -> Found {
     let (content, length) = (resolved.file.content, chunk.record().total);
     let result = match source {
         ServedFrom::Memory => CacheResult::Hit(Level::Full),
         _ => CacheResult::Miss(Level::Full),
     };
     if length > CHUNK_BYTES
-        && let Some(reader) = edge.pending.reader(&resolved.file, resolved.vault.owner())
+        && let Some(reader) = reader()
     {
         let about =
             About::Arriving { etag: chunk.etag().clone(), media: Some(MediaType::OCTET_STREAM) };

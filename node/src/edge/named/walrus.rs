@@ -20,7 +20,10 @@ use wcdn_types::walrus_site::{WalrusSiteName, subdomain_of_lookup_name};
 use self::checker::CheckedSite;
 pub(crate) use self::checker::HashChecker;
 pub(super) use self::{fetch::fetch_checked, outdated::wait_for_update};
-use super::{NamedHeaders, NamedUrlRequest, ResolutionStep, hosted::find_manifest, path_and_query};
+use super::{
+    GeneratedResponse, NamedHeaders, NamedUrlRequest, ResolutionStep, hosted::find_manifest,
+    path_and_query,
+};
 use crate::{
     cache::Lookup,
     content::owner_headers::REPRESENTATION_HEADERS,
@@ -79,7 +82,10 @@ pub(super) fn route_request(
         }
         Resolution::Redirect { location, status } => {
             let cache_control = default_cache_control.clone();
-            Ok(ResolutionStep::Redirect { to: location, status, cache_control })
+            Ok(ResolutionStep::Generated(
+                GeneratedResponse::Redirect { to: location, status, cache_control },
+                None,
+            ))
         }
         Resolution::RedirectLoop => Err(ServeError::redirect_loop()),
         Resolution::NotFound => Err(ServeError::site_file_not_found()),

@@ -1,6 +1,6 @@
 //! The S3 API compared with Garage: small PUTs, listing, and a large multipart upload. Both servers sync every write.
 
-mod client;
+pub(super) mod client;
 mod garage;
 
 use std::{
@@ -53,21 +53,24 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
 /// Starts a control plane, and creates the bucket through its S3 API.
 fn start_wcdn(runtime: &Runtime) -> anyhow::Result<(Plane, S3Client)> {
     let plane = Plane::start(runtime)?;
-    let client = runtime.block_on(async {
-        let rest = Client::default();
-        let get = async |path: &str| {
-            let request = rest.request(Method::GET, &format!("{}/{path}", plane.api));
-            request.header("x-api-key", KEY).send().await.json()
-        };
-        let keys = get("keys").await;
-        let id = keys["items"][0]["id"].as_str().context("the control plane has no API key")?;
-        let credentials = get(&format!("keys/{id}/s3-credentials")).await;
-        let secret = credentials["secretAccessKey"].as_str().context("no S3 credentials")?;
-        let client = S3Client::new(plane.s3_port, id, secret);
-        client.send(Method::PUT, "", &[], Bytes::new()).await?;
-        anyhow::Ok(client)
-    })?;
+    let client = runtime.block_on(create_bucket(&plane.api, KEY, plane.s3_port))?;
     Ok((plane, client))
+}
+
+/// Creates the bucket, and returns a client with the S3 credentials of the control plane's first API key.
+pub(super) async fn create_bucket(api: &str, key: &str, port: u16) -> anyhow::Result<S3Client> {
+    let rest = Client::default();
+    let get = async |path: &str| {
+        let request = rest.request(Method::GET, &format!("{api}/{path}"));
+        request.header("x-api-key", key).send().await.json()
+    };
+    let keys = get("keys").await;
+    let id = keys["items"][0]["id"].as_str().context("the control plane has no API key")?;
+    let credentials = get(&format!("keys/{id}/s3-credentials")).await;
+    let secret = credentials["secretAccessKey"].as_str().context("no S3 credentials")?;
+    let client = S3Client::new(port, id, secret);
+    client.send(Method::PUT, "", &[], Bytes::new()).await?;
+    Ok(client)
 }
 
 /// Waits until the control plane has published everything, so that its background work does not slow Garage down.

@@ -21,6 +21,7 @@ enum Row {
     Blob,
     Patch,
     Name,
+    Pending,
     SignedUrl,
     WebsiteVault,
     Site,
@@ -31,8 +32,20 @@ enum Row {
     Ipfs,
 }
 
-const ROWS: [Row; 11] =
-    [Blob, Patch, Name, SignedUrl, WebsiteVault, Site, Preview, CustomDomain, WalrusSite, S3, Ipfs];
+const ROWS: [Row; 12] = [
+    Blob,
+    Patch,
+    Name,
+    Pending,
+    SignedUrl,
+    WebsiteVault,
+    Site,
+    Preview,
+    CustomDomain,
+    WalrusSite,
+    S3,
+    Ipfs,
+];
 
 #[derive(Debug, Clone, Copy)]
 enum Column {
@@ -68,7 +81,10 @@ impl Case {
         let owner = format!("row-{row:?}").to_lowercase();
         let (tenant, content) = (network.tenant(&owner).await, format!("the content of {owner}"));
         let (site, files) = (format!("{owner}-site"), [("index.html", content.as_str())]);
-        let settings = json!({"batch": row == Patch, "site": row == WebsiteVault});
+        let settings = match row {
+            Pending => json!({"batch": true, "batchDelay": 3_600}),
+            _ => json!({"batch": row == Patch, "site": row == WebsiteVault}),
+        };
         success(tenant.send(Method::PATCH, &format!("/vaults/{owner}"), settings).await);
         // A blob URL is billed to the first uploader. No other URL may be.
         if ![Blob, Patch, Ipfs].contains(&row) {
@@ -86,6 +102,13 @@ impl Case {
                 (id.clone(), format!("{cdn}/cdn/{id}"))
             }
             Name => (store().await, format!("{cdn}/cdn/n/{owner}/index.html")),
+            Pending => {
+                let id = tenant.rest.upload_to(&owner, "index.html", &content.clone().into()).await;
+                (
+                    text(&tenant.rest.sees(&id, "received", 0).await["cid"]),
+                    format!("{cdn}/cdn/n/{owner}/index.html"),
+                )
+            }
             WebsiteVault => (store().await, format!("{cdn}/cdn/n/{owner}/")),
             SignedUrl => {
                 let file = json!({"vault": owner, "path": "index.html"});
@@ -172,8 +195,8 @@ async fn assert_survives_restart(
     for case in cases.iter().filter(|it| it.has(Restart) && it.has(column) && it.row != S3) {
         let reply = network.visit(&case.url).await;
         // Edges keep the routes of sites, but only those names that they have looked up recently.
-        let is_unknown =
-            matches!(case.row, Name | SignedUrl | WebsiteVault | Preview) && reply.status == 503;
+        let is_unknown = matches!(case.row, Name | Pending | SignedUrl | WebsiteVault | Preview)
+            && reply.status == 503;
         assert!(reply.status == status || is_unknown, "{:?}: {reply:?}", case.row);
     }
     network.fleet.start_control_plane().await;

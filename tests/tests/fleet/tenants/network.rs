@@ -67,6 +67,21 @@ impl Network {
         self.operator.post(&format!("{path}/{host}/check"), Value::Null).await;
     }
 
+    /// Returns the number of blobs that the publisher has bought, and their cost in FROST.
+    pub(super) async fn purchases(&self) -> (usize, u64) {
+        let stats =
+            self.fleet.client.get(&format!("{}/_stats", self.fleet.publisher())).await.json();
+        (stats["purchases"].as_object().unwrap().len(), stats["paid_frost"].as_u64().unwrap())
+    }
+
+    pub(super) async fn set_publisher_down(&self, is_down: bool) {
+        uploader::fault(
+            &self.fleet.publisher(),
+            if is_down { json!({"status": 503}) } else { json!({}) },
+        )
+        .await;
+    }
+
     /// Requests a URL as a viewer. Every URL without a port goes to the edge.
     pub(super) async fn visit(&self, url: &str) -> Reply {
         let uri: Uri = url.parse().unwrap();

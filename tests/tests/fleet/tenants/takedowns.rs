@@ -153,6 +153,12 @@ async fn hosts_without_a_site_serve_nothing(database: Database) {
             .await;
     }
     network.assert_status(&url("cdn.test"), 200).await;
+    network
+        .operator
+        .assert_fails(&format!("block {}", url("pending.test")), "only the URL's path")
+        .await;
+    network.operator.run("block /cdn/n/ann/login.html --wait").await;
+    network.assert_status(&url("cdn.test"), 451).await;
 }
 
 async fn operators_list_release_and_reserve_site_names(database: Database) {

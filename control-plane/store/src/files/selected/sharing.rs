@@ -28,7 +28,8 @@ const FIRST_CONTENT_LOCK_KEY: i64 = 0x636f_6e74_0000_0000;
 /// Number of those keys. Blobs share them, so that a file with many versions cannot fill PostgreSQL's lock table.
 const CONTENT_LOCK_COUNT: u16 = 1_024;
 
-/// Blobs of a caller's files, each with the time of its upload in Unix milliseconds.
+/// Blobs of a caller's files, each with the time of its upload in Unix milliseconds. It is -1 for a pending upload that only an
+/// operator may evict.
 pub(crate) type OwnedBlobUploadTimes = BTreeMap<BlobId, i64>;
 
 /// Content whose last file in a vault was deleted.
@@ -92,7 +93,9 @@ impl Store {
             return Ok(claims.keys().copied().collect());
         }
         let mut evictable = Vec::new();
-        for claims in Vec::from_iter(claims).chunks(BLOBS_PER_STATEMENT) {
+        for claims in Vec::from_iter(claims.iter().filter(|(_, since)| **since >= 0))
+            .chunks(BLOBS_PER_STATEMENT)
+        {
             let rows: Vec<(Vec<u8>,)> =
                 self.run_on_reader(|tx| evictable_statement(tx, scope, claims)).await?;
             for (id,) in rows {

@@ -25,7 +25,8 @@ pub(super) struct Fields {
 }
 
 impl Fields {
-    /// Merges a write into a file. S3 replaces the tags of the form `key=value`; other APIs only add tags and metadata.
+    /// Merges a write into a file. An S3 write with tags replaces those of the form `key=value`, and one without removes those that
+    /// were set through S3. Other APIs only add tags and metadata.
     ///
     /// A file that is already above a limit can be uploaded again as long as nothing is added.
     pub(super) fn new(
@@ -38,7 +39,11 @@ impl Fields {
         let mut metadata: BTreeMap<String, String> =
             existing.and_then(|file| serde_json::from_str(&file.metadata).ok()).unwrap_or_default();
         let (tags_before, fields_before) = (tags.len(), metadata.len());
-        tags.retain(|tag| write.is_none() || !tag.contains('='));
+        if let Some((write, file)) = write.as_ref().zip(existing).filter(|_| !tags.is_empty()) {
+            let (from_s3, has_tags) =
+                (StoredDetails::tags(&file.details), !write.details.attributes.tags.is_empty());
+            tags.retain(|tag| !(tag.contains('=') && (has_tags || from_s3.contains(tag))));
+        }
         for tag in write.as_ref().map_or(&new.tags, |write| &write.details.attributes.tags) {
             if !tags.contains(tag) {
                 tags.push(tag.clone());

@@ -8,14 +8,14 @@ use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_tests::client::{Client, Reply};
 
-pub(super) const BUCKET: &str = "objects";
+pub(crate) const BUCKET: &str = "objects";
 pub(super) const REGION: &str = "auto";
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 const SIGNED_HEADERS: &str = "host;x-amz-content-sha256;x-amz-date";
 const PAYLOAD_HASH: &str = "UNSIGNED-PAYLOAD";
 
-pub(super) struct S3Client {
+pub(crate) struct S3Client {
     http: Client,
     host: String,
     access_key_id: String,
@@ -33,7 +33,7 @@ impl S3Client {
     }
 
     /// Sends a request, and fails unless it succeeds. `key` must need no escaping, and `query` must be sorted.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
         method: Method,
         key: &str,

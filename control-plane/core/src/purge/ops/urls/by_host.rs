@@ -21,6 +21,10 @@ const MAX_SITES: usize = 500;
 const UNKNOWN_SITE: &str =
     "is not on a deployed site that this API key can access; check the host with `wcdn sites`";
 
+/// A tenant can claim any host as a pending domain, including that of a public gateway.
+const UNUSED_HOST: &str = "is not on a deployed site, so edges serve nothing there; if another server has this host, give only the URL's \
+                           path or the blob ID";
+
 const UNKNOWN_WALRUS_SITE: &str = "is not on a Walrus Site that this API key can access; use a key without owner or vault restrictions, and \
      check the host with `wcdn walrus-sites`";
 
@@ -40,7 +44,7 @@ impl UrlResolver<'_> {
         let host = address::host(&url).to_owned();
         let site = match (kind, self.last_site.take().filter(|(last, _)| *last == host)) {
             (HostKind::S3(bucket), _) => return self.resolve_object(bucket, &url).await,
-            (HostKind::Unused, _) => return Err(UNKNOWN_SITE.into()),
+            (HostKind::Unused, _) => return Err(UNUSED_HOST.into()),
             (_, Some((_, site))) => site,
             (HostKind::Site(name), None) => self.load_site(&name).await?,
             (HostKind::WalrusSite, None) => self.load_walrus_site(&host).await?,

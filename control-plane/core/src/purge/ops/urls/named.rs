@@ -2,6 +2,8 @@
 
 mod website;
 
+use std::collections::BTreeSet;
+
 use std::net::Ipv4Addr;
 
 use wcdn_proto::{
@@ -36,8 +38,8 @@ impl UrlResolver<'_> {
         self.find_vault(&UrlParts::parse(url).ok_or(INVALID_URL)?.vault).await
     }
 
-    /// Returns the content of the file, or of the files of a signed folder URL. `with_pending` adds an overwrite that only S3
-    /// serves so far.
+    /// Returns the content of the file, or of the files of a signed folder URL. `with_pending` returns both the certified
+    /// version and a pending overwrite.
     pub(super) async fn resolve_named(
         &mut self,
         url: &VaultUrl,
@@ -78,7 +80,14 @@ impl UrlResolver<'_> {
                 store.in_time(store.find_object(&vault.id, &key)).await?.and_then(|it| it.content);
             let pending = current.filter(|it| it.version.stored.state != VersionState::Certified);
             contents.extend(pending.and_then(|it| it.version.removal_target()));
-            contents.dedup();
+            contents.extend(
+                store
+                    .in_time(store.content_for_name(&vault.id, &parts.name, None))
+                    .await?
+                    .map(|it| it.0),
+            );
+            let mut seen = BTreeSet::new();
+            contents.retain(|it| seen.insert(it.id()));
         }
         Ok(Resolved { contents, vault: Some(vault), is_by_host: false })
     }

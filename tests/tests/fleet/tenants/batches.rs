@@ -1,0 +1,118 @@
+//! Full batches, cost estimates and instant deploys.
+
+use http::Method;
+use serde_json::json;
+use wcdn_proto::Span;
+use wcdn_tests::{bytes, eventually, sites, uploader};
+
+use super::{
+    account::{Account, success},
+    network::{Database, Network},
+};
+
+on_both_databases!(
+    deploys_and_folders_buy_the_estimated_full_batches,
+    an_instant_deploy_is_live_before_it_is_stored,
+);
+
+/// Writes a page and `count` assets into `dist`.
+fn write_site(account: &Account, page: &str, count: u64) {
+    account.cli.write("dist/index.html", page);
+    (1..=count).for_each(|n| account.cli.write(&format!("dist/{n}.bin"), bytes(n, 3_000)));
+}
+
+async fn deploys_and_folders_buy_the_estimated_full_batches(database: Database) {
+    // Only the client's hints can close a batch that is not full.
+    let network =
+        Network::start(database, |it| it.control.storing.quilt_delay = Span::secs(3_600)).await;
+    let ann = network.tenant("ann").await;
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": true})).await);
+    // A quilt of this network holds 66 files.
+    write_site(&ann, "home", 70);
+    ann.cli.write("dist/empty.txt", "");
+    for (command, wait) in [("deploy dist --site shop", ""), ("upload dist --vault ann", "--wait")]
+    {
+        let (blobs_before, paid_before) = network.purchases().await;
+        let files_before = ann.get("/files?limit=1000").await["items"].as_array().unwrap().len();
+        let estimate =
+            async || ann.run_json(&format!("{command} --dry-run")).await["estimate"].take();
+        let planned = estimate().await;
+        ann.assert_fails(&format!("{command} --max-cost 0.000000001"), "--max-cost").await;
+        assert_eq!(
+            ann.get("/files?limit=1000").await["items"].as_array().unwrap().len(),
+            files_before
+        );
+
+        ann.run(&format!("{command} --max-cost 100 {wait}")).await;
+        let ((blobs, paid), cost) =
+            (network.purchases().await, planned["costFrost"].as_u64().unwrap());
+        assert_eq!((blobs - blobs_before, &planned["blobs"]), (2, &json!(2)), "{command}");
+        assert!(
+            cost.abs_diff(paid - paid_before) * 4 <= cost,
+            "{command}: {planned}, paid {}",
+            paid - paid_before
+        );
+        assert_eq!(estimate().await["costFrost"], 0, "{command}");
+    }
+}
+
+async fn an_instant_deploy_is_live_before_it_is_stored(database: Database) {
+    let network = Network::start(database, |_| {}).await;
+    let (ann, home) = (network.tenant("ann").await, "http://shop.localhost/");
+    ann.host("shop", &[("index.html", "old")]).await;
+    network.set_publisher_down(true).await;
+    write_site(&ann, "new", 2);
+    ann.assert_fails("deploy dist --site shop --timeout 1s", "nothing was published").await;
+    assert_eq!(network.visit(home).await.body, "old");
+
+    ann.run("deploy dist --site shop --instant").await;
+    let page = network.assert_status(home, 200).await;
+    assert_eq!((page.header("x-source"), &page.body[..]), ("control-plane", &b"new"[..]));
+
+    network.set_publisher_down(false).await;
+    eventually("the page is certified", async || {
+        network.assert_status(home, 200).await.header("etag") != page.header("etag")
+    })
+    .await;
+    let revalidation = sites::request(&network.fleet, 0, "shop.localhost", "/")
+        .header("if-none-match", page.header("etag"));
+    assert_eq!(revalidation.send().await.status, 304);
+    assert_eq!(network.visit("http://shop.localhost/2.bin").await.body, bytes(2, 3_000));
+    let deploys = ann.get("/sites/shop/deploys").await;
+    assert!(deploys["items"][0]["costFrost"].as_u64().unwrap() > 0, "{deploys}");
+}
+
+#[tokio::test]
+async fn an_instant_deploy_that_cannot_be_stored_stays_live_and_raises_an_alert() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    network.set_publisher_down(true).await;
+    write_site(&ann, "home", 1);
+    ann.run("deploy dist --site shop --instant").await;
+    uploader::fault(&network.fleet.publisher(), json!({"status": 413})).await;
+    eventually("the alert fires", async || {
+        network.operator.get("/alerts").await.to_string().contains("uploads-failed")
+    })
+    .await;
+    assert_eq!(network.visit("http://shop.localhost/").await.body, "home");
+}
+
+#[tokio::test]
+async fn the_estimate_of_a_longer_term_counts_each_existing_quilt() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": true})).await);
+    for count in 0..3 {
+        write_site(&ann, "home", count);
+        ann.run("upload dist --vault ann --epochs 2 --wait").await;
+    }
+    let (command, (_, paid_before)) =
+        ("upload dist --vault ann --epochs 20", network.purchases().await);
+    let planned = ann.run_json(&format!("{command} --dry-run")).await["estimate"].take();
+    ann.run(&format!("{command} --wait")).await;
+    assert_eq!(planned["blobs"], 3);
+    eventually("the estimated cost is paid", async || {
+        planned["costFrost"] == network.purchases().await.1 - paid_before
+    })
+    .await;
+}
