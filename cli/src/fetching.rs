@@ -100,9 +100,17 @@ impl FileDownloader {
         let problem = Some(current.problem.clone()).filter(|it| !it.is_empty());
         let problem = problem.unwrap_or_else(pending_message);
         let mut urls = self.urls_nearest_first(&current.urls);
-        let mut is_signed = self.needs_signing;
+        // Edges serve a version that has never been on Walrus only by name.
+        let mut is_only_named = false;
+        if is_pending
+            && current.end_epoch == 0
+            && let Ok(signed) = self.signer.urls(client, file).await
+        {
+            (urls, is_only_named) = (self.urls_nearest_first(&signed), true);
+        }
+        let mut is_signed = self.needs_signing || is_only_named;
         let result = loop {
-            if is_signed && !urls.is_empty() {
+            if is_signed && !is_only_named && !urls.is_empty() {
                 let signed = self.signer.urls(client, file).await?;
                 urls = self.urls_nearest_first(&signed);
             }
@@ -141,7 +149,7 @@ impl FileDownloader {
                 result => break result,
             }
         };
-        self.needs_signing |= is_signed && result.is_ok();
+        self.needs_signing |= is_signed && !is_only_named && result.is_ok();
         result.map(|()| writer).map_err(|attempt_error| match attempt_error {
             DownloadAttemptError::Unwritable(cause) => Failure::Output(cause),
             // For a file that is not stored yet, edges report only that the blob does not exist.

@@ -267,16 +267,13 @@ mod tests {
     fn ids_urls_and_folders_are_not_read_as_vault_and_name() {
         let url = [format!("a.example/cdn/{}", id(1))];
         assert_eq!(of(&url, "", 10).unwrap(), url);
+        // These may be pages of a site.
+        for page in ["a.example/cdn/short", "a.example/v1/blobs/short"] {
+            let sent = of(&[page.to_owned()], "", 10).unwrap();
+            assert_eq!(sent[0].trim_start_matches("https://"), page);
+        }
         let in_quilt = format!("{}/a.txt", id(1));
-        for arg in [
-            in_quilt.as_str(),
-            "a.example/cdn/short",
-            "a.example/v1/blobs/short",
-            "/demo/a.txt",
-            "./ids.txt",
-            "demo/",
-            "demo/img/",
-        ] {
+        for arg in [in_quilt.as_str(), "/demo/a.txt", "./ids.txt", "demo/", "demo/img/"] {
             assert!(of(&[arg.to_owned()], "", 10).is_err(), "{arg}");
         }
     }

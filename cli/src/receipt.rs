@@ -136,7 +136,7 @@ fn sentence(change: &Change) -> String {
         "purge" if change.ids == 0 => "purge of everything".to_owned(),
         "origins" => "origin update".to_owned(),
         "file.delete" => "file deletion".to_owned(),
-        "names" => "named URL update".to_owned(),
+        "names" => "edge update".to_owned(),
         kind @ ("purge" | "block" | "unblock" | "pin" | "unpin") => {
             format!("{kind} of {}", text::count(change.ids, "ID"))
         }

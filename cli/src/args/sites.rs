@@ -147,9 +147,9 @@ pub(crate) struct DeployArgs {
     /// Publish sensitive files or source code without a confirmation prompt
     #[arg(long, short)]
     pub(crate) yes: bool,
-    /// Number of files to upload in parallel
-    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=64))]
-    pub(crate) jobs: u16,
+    /// Number of files to upload in parallel [default: 32, of which 8 may be above 64 KiB]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) jobs: Option<u16>,
     #[command(flatten)]
     pub(crate) wait: NoWaitArgs,
 }

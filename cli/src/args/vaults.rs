@@ -187,7 +187,7 @@ pub(crate) struct VaultSettingsArgs {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
     /// How long a small file waits for other files to batch with, such as 5m, at most 1h. A longer delay lowers the
-    /// cost of slow uploads, but edges serve the files later. The default, 0s, uses the control plane's
+    /// cost of slow uploads, but the files reach Walrus later. The default, 0s, uses the control plane's
     /// storing.quilt_delay setting
     #[arg(long, value_name = "DURATION")]
     pub(crate) batch_delay: Option<Span>,

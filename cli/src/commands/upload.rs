@@ -120,6 +120,7 @@ impl PreparedUpload {
         }
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
+            large_jobs: self.args.jobs,
             settings: UploadSettings {
                 args: &self.args,
                 keys: keys.as_ref(),

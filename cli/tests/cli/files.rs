@@ -166,7 +166,7 @@ async fn file_move_with_wait_prints_the_receipt_from_the_edges() {
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
     let told = shell.run("files mv fil_1 photos/2026/cat.png --wait").await.done();
     assert!(told.starts_with("id              fil_1\n"), "{told}");
-    let committed = "\nnamed URL update committed (change chg_1, log position 1:42)\nNODE ";
+    let committed = "\nedge update committed (change chg_1, log position 1:42)\nNODE ";
     assert!(told.contains(committed), "{told}");
     assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
     let printed = shell.run("files use fil_2 1 --json").await.json();

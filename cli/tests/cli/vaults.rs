@@ -92,7 +92,7 @@ async fn name_access_is_set_and_propagation_is_awaited() {
     for line in ["access          key", "max age         5m", "website         yes"] {
         assert!(told.contains(&format!("\n{line}\n")), "{told}");
     }
-    let committed = "\nnamed URL update committed (change chg_1, log position 1:42)\nNODE ";
+    let committed = "\nedge update committed (change chg_1, log position 1:42)\nNODE ";
     assert!(told.contains(committed), "{told}");
     assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
     let printed = shell.run("vaults update site --site=false --json").await.json();

@@ -41,6 +41,8 @@ pub struct Metrics {
     s3_requests: Family<S3Outcome, Counter>,
     /// Connections above their client's limit.
     pub rejected_connections: Counter,
+    /// Bytes of pending files that edges have read.
+    pub pending_read_bytes: Counter,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -99,6 +101,7 @@ impl Metrics {
             chores_failed: Family::default(),
             s3_requests: Family::default(),
             rejected_connections: Counter::default(),
+            pending_read_bytes: Counter::default(),
         };
         let mut registry = Registry::default();
         metrics.register(registry.sub_registry_with_prefix("wcdn_control"));
@@ -142,6 +145,8 @@ impl Metrics {
         registry.register("chores_failed", help, self.chores_failed.clone());
         let help = "Connections rejected because their client had too many";
         registry.register("rejected_connections", help, self.rejected_connections.clone());
+        let help = "Bytes that edges read of files that were not on Walrus yet";
+        registry.register("pending_read_bytes", help, self.pending_read_bytes.clone());
         let help = "S3 requests, by operation and HTTP status";
         registry.register("s3_requests", help, self.s3_requests.clone());
     }

@@ -133,7 +133,7 @@ async fn receive_form(
         if !files.is_empty() {
             return Err(Refusal::invalid(
                 name,
-                "was sent after a file; send all other fields before the first file",
+                "was sent after a file, which was uploaded without it; send all other fields before the first file",
             ));
         }
         let text = form.read_part_text(&name).await?;

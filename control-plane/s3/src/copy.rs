@@ -24,7 +24,7 @@ use crate::{
     lifecycle::ActiveRules,
     request::{Query, S3Request, check_owner, check_version, percent_decode},
     response,
-    tagging::TagSet,
+    tag_set::TagSet,
     xml::XmlWriter,
 };
 
@@ -50,7 +50,7 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
         false => source.details.attributes.clone(),
     };
     let tags = match is_replace(&parts.headers, "x-amz-tagging-directive")? {
-        true => TagSet::from_headers(&parts.headers)?,
+        true => headers::tags(&parts.headers)?,
         false => TagSet::from_file_tags(&source.details.attributes.tags),
     };
     attributes.tags = tags.to_file_tags();

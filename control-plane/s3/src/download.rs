@@ -27,7 +27,7 @@ use crate::{
     lifecycle::ActiveRules,
     request::{Query, S3Request, check_version},
     response::{self, set_header},
-    tagging::TagSet,
+    tag_set::TagSet,
 };
 
 /// The stored headers that a 304 response repeats.

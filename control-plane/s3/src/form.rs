@@ -40,7 +40,7 @@ use crate::{
     lifecycle::ActiveRules,
     request::check_owner,
     response,
-    tagging::TagSet,
+    tag_set::TagSet,
     xml::XmlWriter,
 };
 

@@ -6,7 +6,7 @@ use http::{HeaderMap, HeaderValue, header::AsHeaderName};
 use wcdn_core::s3::error::{S3Code, S3Error, S3Result};
 use wcdn_store::s3::model::{ChecksumAlgorithm, ObjectAttributes};
 
-use crate::tagging::TagSet;
+use crate::{request::Query, tag_set::TagSet};
 
 /// The header that selects a checksum algorithm.
 pub(crate) const CHECKSUM_ALGORITHM: &str = "x-amz-checksum-algorithm";
@@ -53,7 +53,7 @@ pub(crate) fn text(headers: &HeaderMap, name: impl AsHeaderName) -> Option<Cow<'
 
 /// Returns the attributes to store with an object.
 pub(crate) fn attributes(headers: &HeaderMap) -> S3Result<ObjectAttributes> {
-    let tags = TagSet::from_headers(headers)?.to_file_tags();
+    let tags = tags(headers)?.to_file_tags();
     let mut attributes = ObjectAttributes { tags, ..ObjectAttributes::default() };
     for name in headers.keys().map(http::HeaderName::as_str) {
         let value = || text(headers, name).unwrap_or_default().into_owned();
@@ -125,6 +125,18 @@ fn stored_encoding(encoding: String) -> String {
     }
     let codings: Vec<&str> = encoding.split(',').filter(|coding| !is_framing(coding)).collect();
     codings.join(",").trim().to_owned()
+}
+
+/// Parses `x-amz-tagging`, which has the form of a query string.
+pub(crate) fn tags(headers: &HeaderMap) -> S3Result<TagSet> {
+    const HEADER: &str = "x-amz-tagging";
+    let text = text(headers, HEADER).unwrap_or_default();
+    let invalid = |_| invalid(HEADER, &text, "URL-encoded key=value pairs");
+    let mut tags = TagSet::default();
+    for (key, value) in Query::parse(&text).map_err(invalid)?.iter() {
+        tags.add(key, value)?;
+    }
+    Ok(tags)
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ mod request;
 mod response;
 mod route;
 mod router;
+mod tag_set;
 mod tagging;
 mod target;
 pub mod xml;

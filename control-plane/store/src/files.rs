@@ -10,6 +10,7 @@ pub mod model;
 pub mod names;
 pub(crate) mod quota;
 pub mod selected;
+pub(crate) mod serve_pending;
 pub(crate) mod served;
 mod stored_content;
 pub(crate) mod tags;
@@ -23,36 +24,11 @@ use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 pub(crate) use self::list::prefix_upper_bound;
 use self::model::{BlobStorageStatus, File, FileId, FileName, Version};
 pub use self::{
-    add::AddedVersion,
     change::FileChange,
     list::{FileQuery, FolderEntry, ListPosition},
+    model::{AddedVersion, FileRefused},
 };
 use crate::{Store, StoreError, Tx, db::row::from_row, number, publishing::blob_key::BlobKey, sql};
-
-/// The reason why a file operation was rejected.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FileRefused {
-    /// The vault does not exist.
-    NoVault,
-    /// The file does not exist, or its trash state does not allow the operation.
-    NotFound,
-    /// Another file has this name.
-    NameTaken(String),
-    /// The file's revision is not the expected one.
-    RevisionMismatch { revision: u64 },
-    /// The file has no such version.
-    NoVersion { number: u32 },
-    /// The vault would exceed its quota.
-    VaultQuotaExceeded { max_bytes: u64 },
-    /// The API key would exceed its upload quota.
-    KeyQuotaExceeded { max_bytes: u64 },
-    /// The move would expose other private files.
-    QuiltShared,
-    /// The upload would add tags or metadata fields beyond the limit.
-    TooMany { field: &'static str, limit: usize },
-    /// Another writer has taken over the upload.
-    Superseded,
-}
 
 from_row! {
     pub(crate) struct Row {

@@ -28,8 +28,8 @@ pub struct File {
     /// Number of versions of the file.
     pub versions: u32,
     /// URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
-    /// Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
-    /// file's URLs continue to serve the last stored version. Empty for a file in the trash.
+    /// Each URL serves the file's current version. A new version is served before Walrus certifies it, unless the operator
+    /// has disabled `uploads.serve_pending`. Empty for a file in the trash.
     pub urls_by_name: BTreeMap<String, String>,
     #[schema(format = DateTime)]
     pub created_at: Option<String>,

@@ -102,7 +102,7 @@ pub struct NewVault {
     #[serde(default)]
     batch: bool,
     /// How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
-    /// the cost of slow uploads, but edges serve the files later. It applies only while `batch` is true. Null or 0 to
+    /// the cost of slow uploads, but the files reach Walrus later. It applies only while `batch` is true. Null or 0 to
     /// use the control plane's default delay.
     #[serde(default)]
     batch_delay: Option<u32>,

@@ -1,5 +1,6 @@
 """Edges serve acknowledged uploads before Walrus certifies them."""
 
+import gzip
 import random
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -60,6 +61,13 @@ def test_cli_upload_is_served_with_its_headers(network, alice, public, tmp_path)
         for url in urls(public, "a.txt"):
             status, headers, body = network.fetch(url)
             assert (status, headers["content-language"], body) == (200, "de", b"hallo")
+
+
+def test_cli_downloads_the_uploaded_bytes_of_an_encoded_file(network, alice, bucket, tmp_path):
+    body = gzip.compress(b"encoded")
+    alice.s3.put_object(Bucket=bucket, Key="a.txt", Body=body, ContentEncoding="gzip")
+    network.cli("download", f"{bucket}/a.txt", "-o", tmp_path, key=alice.key)
+    assert (tmp_path / "a.txt").read_bytes() == body
 
 
 def test_empty_object_is_certified_without_a_publisher(network, alice, public):

@@ -60,8 +60,8 @@ fn after<'a>(text: &'a str, label: &str) -> &'a str {
 }
 
 #[tokio::test]
-async fn a_page_is_sent_only_after_its_assets_are_served() {
-    let (fleet, operator) = fleet(|_| {}).await;
+async fn without_pending_files_a_page_is_sent_only_after_its_assets_are_stored() {
+    let (fleet, operator) = fleet(|it| it.control.uploads.serve_pending = false).await;
     operator.has_vault(json!({"name": "www", "site": true})).await;
     fault(&fleet.publisher(), json!({"store_ms": 500})).await;
     let users = [User::of(&fleet), User::uploading(&fleet, &operator).await];

@@ -77,7 +77,7 @@ pub(crate) async fn filled(
 
 #[tokio::test]
 async fn name_resolves_to_the_newest_certified_version_in_every_region() {
-    let (fleet, owner) = uploads::fleet(|_| {}).await;
+    let (fleet, owner) = uploads::fleet(|it| it.control.uploads.serve_pending = false).await;
     owner.has_vault(json!({"name": "notes"})).await;
     let files = [("trip/day 1.txt", "sunny"), ("trip/map/way.txt", "north")];
     let there = filled(&fleet, &owner, "notes", &files).await;

@@ -88,12 +88,15 @@ async fn a_herd_at_every_node_costs_redis_one_look_each() {
 }
 
 #[tokio::test]
-async fn an_empty_blob_is_shared_like_any() {
+async fn the_empty_blob_needs_neither_redis_nor_an_origin() {
     let redis = Redis::start().await;
     let fleet = fleet(&redis, |_| {}).await;
-    let id = shared(&fleet, &redis, 4, 0).await;
+    let id = fleet.store(bytes(4, 0)).await;
     let reply = get(&fleet, 1, &id).await;
-    assert_eq!((reply.status, reply.header("x-source")), (StatusCode::OK, "redis"));
+    assert_eq!(
+        (reply.status, fleet.fetches(&id).await, redis.has(&id).await),
+        (StatusCode::OK, 0, false)
+    );
     assert!(reply.body.is_empty());
 }
 

@@ -79,8 +79,9 @@ async fn small_files_share_a_quilt_and_keep_their_content_types() {
         assert_eq!(kind(reply.header("content-type")), kind(known));
         quilts.push(id.get(..42).unwrap().to_owned());
     }
+    assert_eq!(quilts[0], quilts[1]);
     quilts.dedup();
-    assert_eq!(quilts.len(), 1, "{quilts:?}");
+    assert_eq!(quilts.len(), 2, "only the empty file is not in the quilt: {quilts:?}");
 }
 
 #[tokio::test]

@@ -70,7 +70,7 @@ pub(super) fn print(
     }
     if !output.is_quiet() {
         complain(&format!(
-            "dry run, nothing was changed: {} ({}) to upload, {} excluded, {} to move to the trash",
+            "dry run, nothing was changed: {} ({}) selected, {} excluded, {} to move to the trash",
             count(document.files.len() as u64, "file"),
             bytes(document.files.iter().filter_map(|file| file.size).sum()),
             document.excluded.len(),

@@ -7,7 +7,7 @@ use std::{
 
 use futures_util::future::join_all;
 use tokio::{
-    sync::watch,
+    sync::{Semaphore, watch},
     time::{MissedTickBehavior, interval},
 };
 use wcdn_proto::pb::admin::v1::VersionState;
@@ -28,6 +28,8 @@ use crate::{
 /// Interval between updates of the progress line on a terminal.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
+const SMALL_FILE_BYTES: u64 = 64 << 10;
+
 /// The settings and the progress line that all uploads of a command share.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct UploadPool<'a> {
@@ -35,6 +37,8 @@ pub(super) struct UploadPool<'a> {
     pub(super) progress: &'a Progress,
     /// Number and size of all files of the command.
     pub(super) total: (usize, u64),
+    /// Number of jobs that may send a file above [`SMALL_FILE_BYTES`] at a time.
+    pub(super) large_jobs: u16,
 }
 
 /// The state that the jobs share.
@@ -47,6 +51,7 @@ struct UploadQueue<'a> {
     sent_bytes: Vec<Cell<u64>>,
     /// The number of files that have no result yet.
     unfinished: watch::Sender<usize>,
+    large_slots: Semaphore,
 }
 
 impl UploadPool<'_> {
@@ -67,6 +72,7 @@ impl UploadPool<'_> {
             remaining: RefCell::new(files.iter()),
             results: RefCell::new(results),
             fatal: RefCell::default(),
+            large_slots: Semaphore::new(self.large_jobs.into()),
             unfinished: watch::Sender::new(files.len()),
             sent_bytes: vec![Cell::new(0); files.len().min(self.settings.args.jobs.into())],
         };
@@ -88,6 +94,10 @@ impl UploadPool<'_> {
         };
         while let Some(local_file) = shared.next() {
             job.remaining_files = self.count_remaining(shared, local_file).await;
+            let _slot = shared
+                .large_slots
+                .acquire_many((local_file.size() > SMALL_FILE_BYTES).into())
+                .await;
             let result = job.upload_with_retries(local_file).await;
             sent_bytes.set(0);
             shared.record_result(local_file, result);

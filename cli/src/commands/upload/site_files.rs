@@ -19,6 +19,10 @@ use crate::{
     progress::Progress,
 };
 
+/// Small files are limited by round trips, and share commits. Many large ones would time out on a slow link.
+const DEFAULT_JOBS: u16 = 32;
+const DEFAULT_LARGE_JOBS: u16 = 8;
+
 /// Returns a folder's files by their names in NFC, and the skipped paths. Hidden files are skipped, except for the
 /// `.well-known` folder.
 pub(crate) fn scan(
@@ -55,13 +59,14 @@ pub(crate) async fn upload(
     client: &Client,
     vault: &str,
     files: &[LocalFile],
-    jobs: u16,
+    jobs: Option<u16>,
     progress: &Progress,
 ) -> Result<Vec<(String, Failure)>, Failure> {
+    let (jobs, large_jobs) = jobs.map_or((DEFAULT_JOBS, DEFAULT_LARGE_JOBS), |jobs| (jobs, jobs));
     let args = UploadArgs { vault: vault.to_owned(), jobs, ..default_args() };
     let total = (files.len(), files.iter().map(LocalFile::size).sum());
     let settings = UploadSettings { args: &args, keys: None, needs_tokens: false };
-    let pool = UploadPool { settings, progress, total };
+    let pool = UploadPool { settings, progress, total, large_jobs };
     let mut results = UploadResults::default();
     pool.upload_files(client, files, &mut results).await?;
     Ok(results.failed)

@@ -18,9 +18,11 @@ impl PendingService for GrpcHandlers {
         request: Request<ReadPendingRequest>,
     ) -> GrpcResult<ReadPendingResponse> {
         admit::edge(&request)?;
-        to_grpc_response(
-            &self.0.metrics,
-            self.0.pending_reads.read(&self.0.s3, request.into_inner()).await,
-        )
+        let result = self.0.pending_reads.read(&self.0.s3, request.into_inner()).await;
+        self.0
+            .metrics
+            .pending_read_bytes
+            .inc_by(result.as_ref().map_or(0, |it| it.data.len() as u64));
+        to_grpc_response(&self.0.metrics, result)
     }
 }

@@ -4,7 +4,7 @@ pub(crate) mod rules;
 
 use super::{
     FileRefused,
-    model::{File, NameChange, NewVersion},
+    model::{AddedVersion, NewVersion},
 };
 use crate::{
     Commit, Rollback, Store, StoreError,
@@ -17,15 +17,6 @@ use crate::{
     uploads::UploadLease,
     vaults,
 };
-
-/// The result of adding a version.
-#[derive(Debug)]
-pub struct AddedVersion {
-    pub file: File,
-    /// Whether the spooled bytes are still needed. They are not if the same content was uploaded before.
-    pub needs_spool: bool,
-    pub name_change: NameChange,
-}
 
 type AddResult = Result<Result<AddedVersion, FileRefused>, StoreError>;
 

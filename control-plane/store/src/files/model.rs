@@ -133,3 +133,37 @@ pub enum NameChange {
     /// Edges may be serving an earlier state of the file.
     Replaced,
 }
+
+/// The result of adding a version.
+#[derive(Debug)]
+pub struct AddedVersion {
+    pub file: File,
+    /// Whether the spooled bytes are still needed. They are not if the same content was uploaded before.
+    pub needs_spool: bool,
+    pub name_change: NameChange,
+}
+
+/// The reason why a file operation was rejected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FileRefused {
+    /// The vault does not exist.
+    NoVault,
+    /// The file does not exist, or its trash state does not allow the operation.
+    NotFound,
+    /// Another file has this name.
+    NameTaken(String),
+    /// The file's revision is not the expected one.
+    RevisionMismatch { revision: u64 },
+    /// The file has no such version.
+    NoVersion { number: u32 },
+    /// The vault would exceed its quota.
+    VaultQuotaExceeded { max_bytes: u64 },
+    /// The API key would exceed its upload quota.
+    KeyQuotaExceeded { max_bytes: u64 },
+    /// The move would expose other private files.
+    QuiltShared,
+    /// The upload would add tags or metadata fields beyond the limit.
+    TooMany { field: &'static str, limit: usize },
+    /// Another writer has taken over the upload.
+    Superseded,
+}

@@ -1,6 +1,5 @@
 //! The description of a version that edges receive, and the queries for serving it before it is on Walrus.
 
-use sqlx::AnyConnection;
 use wcdn_proto::{
     ContentId, NamedFile, RemovalTarget,
     pb::{
@@ -9,9 +8,9 @@ use wcdn_proto::{
     },
 };
 
-use super::{media_type, model::FileId, names};
+use super::{media_type, model::FileId};
 use crate::{
-    Commit, Store, StoreError,
+    Store, StoreError,
     db::row::from_row,
     number,
     publishing::blob_key::{BlobKey, is_placeholder},
@@ -152,31 +151,7 @@ impl ServedRow {
     }
 }
 
-pub(crate) async fn serves_pending(connection: &mut AnyConnection) -> Result<bool, StoreError> {
-    let select = sqlx::query("SELECT name FROM features WHERE name = 'serve_pending'");
-    Ok(select.fetch_optional(connection).await?.is_some())
-}
-
 impl Store {
-    /// Sets whether names resolve to pending versions, on every control plane.
-    pub async fn set_serves_pending(&self, is_on: bool) -> Result<(), StoreError> {
-        if serves_pending(&mut *self.readers.acquire().await?).await? == is_on {
-            return Ok(());
-        }
-        let change = match is_on {
-            true => "INSERT INTO features (name) VALUES ('serve_pending') ON CONFLICT DO NOTHING",
-            false => "DELETE FROM features WHERE name = 'serve_pending'",
-        };
-        self.transaction(None, |mut tx| async move {
-sqlx::query(change).execute(&mut *tx).await?;
-// Edges that have cached these names must agree with those that look them up.
-let select = "SELECT id FROM blobs WHERE spool <> '' UNION ALL SELECT id FROM blobs WHERE retained <> ''";
-let pending: Vec<Vec<u8>> = sqlx::query_scalar(select).fetch_all(&mut *tx).await?;
-names::enqueue_for_blobs(&mut tx, &pending).await?;
-Ok(Commit(tx, ()))
-}).await
-    }
-
     /// Returns a version's chunk hashes, unless the version is gone or has none.
     pub async fn chunk_hashes(
         &self,

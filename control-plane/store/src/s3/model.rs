@@ -6,10 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     audit::author::Author,
-    files::{
-        FileRefused,
-        model::{FileId, FileName, InvalidFileName, NameChange, Version},
-    },
+    files::model::{FileId, FileName, FileRefused, InvalidFileName, NameChange, Version},
     vaults::model::VaultId,
 };
 

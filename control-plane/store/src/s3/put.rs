@@ -25,7 +25,7 @@ use crate::{
         add::rules,
         model::{File, FileId, NameChange, NewVersion},
         names,
-        served::serves_pending,
+        serve_pending::serves_pending,
     },
     imports::model::LinkedContent,
     keys, now_ms,

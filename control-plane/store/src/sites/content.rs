@@ -161,7 +161,7 @@ impl Store {
         Ok(())
     }
 
-    /// Returns the cost in FROST of the deploy's content that was uploaded since `since_ms`, and whether some of it is still pending.
+    /// Returns the cost in FROST of the deploy's content that was uploaded since `since_ms`, and whether any content is still pending.
     pub(super) async fn deploy_cost(
         &self,
         site: &Site,
@@ -170,10 +170,11 @@ impl Store {
     ) -> Result<(u64, bool), StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let (cost, pending): (i64, i64) = sqlx::query_as(concat!(
-            "SELECT CAST(COALESCE(SUM(cost_frost), 0) AS BIGINT), COUNT(NULLIF(spool, '')) \
-             FROM (SELECT DISTINCT b.id, b.cost_frost, b.spool",
+            "SELECT CAST(COALESCE(SUM(CASE WHEN received_at_ms >= $3 THEN cost_frost END), 0) AS BIGINT), \
+             COUNT(NULLIF(spool, '')) \
+             FROM (SELECT DISTINCT b.id, b.cost_frost, b.spool, b.received_at_ms",
             from_deploy_content!(),
-            " AND b.received_at_ms + 0 >= $3) uploaded"
+            ") content"
         ))
         .bind(deploy)
         .bind(site.vault.id.as_str())

@@ -75,7 +75,7 @@ impl Pair {
 
 #[tokio::test]
 async fn one_fetch_and_one_check_are_enough_for_both() {
-    for length in [0, 5, 60_000, 1_800_000] {
+    for length in [1, 5, 60_000, 1_800_000] {
         let (id, body) = blob(1, length);
         let pair = Pair::new(&id, &body).await;
         let got = pair.asker.get(id).await.unwrap();

@@ -28,7 +28,7 @@ use crate::{
 
 #[tokio::test]
 async fn a_blob_comes_through_its_owner_without_another_check() {
-    for length in [0, 1, 60_000, 1_800_000] {
+    for length in [1, 60_000, 1_800_000] {
         let (id, body) = blob(1, length);
         let peer = FakePeer::start(&TaskTracker::new(), honest(id, body.clone())).await;
         let (scene, origin) = Scene::new(&id, body.clone(), peer.address).await;

@@ -78,18 +78,27 @@ async fn an_instant_deploy_is_live_before_it_is_stored(database: Database) {
         .header("if-none-match", page.header("etag"));
     assert_eq!(revalidation.send().await.status, 304);
     assert_eq!(network.visit("http://shop.localhost/2.bin").await.body, bytes(2, 3_000));
-    let deploys = ann.get("/sites/shop/deploys").await;
-    assert!(deploys["items"][0]["costFrost"].as_u64().unwrap() > 0, "{deploys}");
+
+    write_site(&ann, "newest", 2);
+    ann.run("deploy dist --site shop --instant").await;
+    eventually("the deploy has its cost", async || {
+        ann.get("/sites/shop/deploys").await["items"][0]["costFrost"].as_u64() > Some(0)
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn an_instant_deploy_that_cannot_be_stored_stays_live_and_raises_an_alert() {
-    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let network = Network::start(Database::Sqlite, |it| {
+        (it.control.storing.give_up_after, it.control.alerts.interval) =
+            (Span::secs(1), Span::secs(1));
+    })
+    .await;
     let ann = network.tenant("ann").await;
     network.set_publisher_down(true).await;
     write_site(&ann, "home", 1);
     ann.run("deploy dist --site shop --instant").await;
-    uploader::fault(&network.fleet.publisher(), json!({"status": 413})).await;
+    uploader::fault(&network.fleet.publisher(), json!({"status": 400})).await;
     eventually("the alert fires", async || {
         network.operator.get("/alerts").await.to_string().contains("uploads-failed")
     })

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use http::Method;
 use http_body_util::BodyExt as _;
 use serde_json::json;
-use wcdn_tests::{bytes, eventually, sites, uploader};
+use wcdn_tests::{bytes, eventually, region, sites, uploader};
 
 use super::{
     account::{Account, success},
@@ -61,8 +61,9 @@ async fn every_upload_route_is_served_with_the_publisher_down(database: Database
     ann.cli.write("a.txt", "grpc");
     ann.run("upload a.txt --vault ann --header Cache-Control:public,max-age=999999").await;
     assert_served("grpc", "").await;
+    assert_eq!(ann.run("download ann/a.txt -o -").await, "grpc");
     assert_eq!(network.visit(url).await.header("cache-control"), "public,max-age=999999");
-    success(ann.send(Method::PATCH, "/vaults/ann", json!({"access": "link"})).await);
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"access": "private"})).await);
     eventually("the vault is private", async || network.visit(url).await.status == 403).await;
     assert!(
         network.assert_status(&signed, 200).await.header("cache-control").starts_with("private")
@@ -99,8 +100,8 @@ async fn a_block_by_name_covers_the_certified_and_the_pending_version() {
 
 #[tokio::test]
 async fn a_region_reads_a_file_once() {
-    let (fleet, rest) =
-        uploader::fleet(|it| (it.regions, it.edges_per_region, it.peers) = (1, 3, true)).await;
+    let fleet = region::peered(|topology| topology.regions = 1).await;
+    let rest = uploader::Uploader::of(&fleet);
     uploader::fault(&fleet.publisher(), json!({"status": 503})).await;
     rest.has_vault(json!({"name": "photos"})).await;
     let content = bytes(1, 5 << 19);
@@ -111,14 +112,12 @@ async fn a_region_reads_a_file_once() {
     }
     let admin = fleet.cluster.control_plane().unwrap().admin;
     let metrics = fleet.client.get(&format!("http://{admin}/metrics")).await.body;
-    let lines =
-        || str::from_utf8(&metrics).unwrap().lines().filter(|line| line.contains("ReadPending"));
+    let value = str::from_utf8(&metrics)
+        .unwrap()
+        .lines()
+        .find_map(|line| line.strip_prefix("wcdn_control_pending_read_bytes_total "));
     // Three chunks and their hashes.
-    assert!(
-        lines().any(|line| line.contains("_total") && line.ends_with(" 4")),
-        "{:?}",
-        Vec::from_iter(lines())
-    );
+    assert_eq!(value.unwrap().parse(), Ok(content.len() + 3 * 32));
 }
 
 #[tokio::test]
@@ -174,4 +173,17 @@ async fn pending_rule_files_apply() {
     ann.rest.upload_to("blog", "_redirects", &"/old /new 301".into()).await;
     let reply = network.assert_status("http://cdn.test/cdn/n/blog/old", 301).await;
     assert_eq!(reply.header("location"), "/cdn/n/blog/new");
+}
+
+#[tokio::test]
+async fn a_page_is_uploaded_after_its_assets_without_waiting_for_walrus() {
+    let (network, ann) = start(Database::Sqlite).await;
+    ann.rest.has_vault(json!({"name": "blog", "site": true})).await;
+    ann.cli.write("dist/index.html", "<script src=z.js></script>");
+    ann.cli.write("dist/z.js", vec![b';'; 2 << 20]);
+    let files = ann.run_json("upload dist/ --vault blog").await["files"].take();
+    let created =
+        |n: usize| files[n]["createdAt"].as_str().unwrap().parse::<jiff::Timestamp>().unwrap();
+    assert!(files[0]["name"] == "index.html" && created(0) >= created(1), "{files}");
+    network.assert_status("http://cdn.test/cdn/n/blog/z.js", 200).await;
 }

@@ -38,7 +38,9 @@ pub async fn until_served(
     files: &AcceptedFiles,
 ) -> Result<(), Refusal> {
     let start = Instant::now();
-    if let Some(vault) = &files.unbatched_in {
+    if let Some(vault) = &files.unbatched_in
+        && caller.needs(wcdn_proto::Scope::FilesUpload).is_ok()
+    {
         records.store.hint_batch(vault, BatchHint::Wait, now_ms()).await;
     }
     let mut pending: Vec<&UploadedVersion> = files.versions.iter().collect();

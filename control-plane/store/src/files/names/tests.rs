@@ -35,6 +35,7 @@ use crate::{
 
 on_both!(
     no_statement_looks_through_all_files,
+    a_pending_version_is_announced_beside_the_certified_one,
     every_name_change_announces_the_current_target,
     name_resolves_to_the_newest_certified_version_up_to_the_current_one,
     losing_and_restoring_a_blob_updates_all_its_names,
@@ -242,7 +243,7 @@ async fn name_resolves_to_the_newest_certified_version_up_to_the_current_one(on:
     assert_eq!(scene.told().await, Led::from([scene.to("a.txt", &file, 2, 2)]));
 
     let version = async |number| store.resolve_file_version(vault, &file.id, number).await.unwrap();
-    assert_eq!(version(1).await.leads_to, scene.to("a.txt", &file, 1, 1).1);
+    assert_eq!(version(1).await.leads_to.and_then(certified), scene.to("a.txt", &file, 1, 1).1);
     assert_eq!(version(1).await.key, NameKey::of_version(file.id.as_str(), 1));
     assert_eq!(version(3).await.leads_to, None, "Walrus does not have it yet");
     store.set_trashed(&file.id, true, &author()).await.unwrap().unwrap();
@@ -376,5 +377,29 @@ async fn no_statement_looks_through_all_files(on: Backend) {
         let mut scanned = steps.iter().filter_map(|step| step.strip_prefix("SCAN "));
         let is_table = |step: &str| tables.contains(&step.split(' ').next().unwrap_or_default());
         assert!(!scanned.any(is_table), "{steps:#?}");
+    }
+}
+
+async fn a_pending_version_is_announced_beside_the_certified_one(on: Backend) {
+    let scene = scene(on).await;
+    scene.store.set_serves_pending(true).await.unwrap();
+    scene.add("a.txt", 1).await;
+    scene.certify(1).await;
+    let mut second = scene.version("a.txt", 2);
+    second.blob.cid = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku".parse().ok();
+    second.headers.insert("content-language".to_owned(), "de".to_owned());
+    scene.store.add_version(&second).await.unwrap().unwrap();
+
+    let changes = scene.events(Action::MoveNames).await;
+    let [Change::Names(announced)] = &changes[..] else { panic!("{changes:?}") };
+    let found = scene.store.resolve_file_paths(&second.vault, &["a.txt".to_owned()]).await.unwrap();
+    for (name, headers) in [(&announced[0], ""), (&found[0], "content-language: de\n")] {
+        let Some(NameTarget::Detailed(Some(file), details)) = &name.leads_to else {
+            panic!("{name:?}")
+        };
+        // Older edges read only `file`.
+        assert_eq!((file.version, details.pending.as_ref().unwrap().version), (1, 2));
+        assert_eq!(details.upload.as_ref().unwrap().digest[..], [2; 32]);
+        assert_eq!((details.headers.as_str(), details.headers_digest.len()), (headers, 16));
     }
 }

@@ -351,8 +351,8 @@ class File(Version):
     """Time when the file was moved to the trash."""
     urlsByName: dict[str, str]
     """URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
-    Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
-    file's URLs continue to serve the last stored version. Empty for a file in the trash.
+    Each URL serves the file's current version. A new version is served before Walrus certifies it, unless the operator
+    has disabled `uploads.serve_pending`. Empty for a file in the trash.
     """
     vault: str
     """Name of the vault that contains the file."""
@@ -1547,7 +1547,7 @@ class NewVault(TypedDict):
     """
     batchDelay: NotRequired[int | None]
     """How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
-    the cost of slow uploads, but edges serve the files later. It applies only while `batch` is true. Null or 0 to
+    the cost of slow uploads, but the files reach Walrus later. It applies only while `batch` is true. Null or 0 to
     use the control plane's default delay.
     """
     compress: NotRequired[bool]
