@@ -35,7 +35,7 @@ use crate::{
 type Keyed = InterceptedService<Channel, Key>;
 
 /// The services, as generated, on one connection. Most calls are of the one that it stands for.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Admin {
     service: AdminServiceClient<Keyed>,
     pub(crate) alerts: AlertServiceClient<Keyed>,
@@ -108,7 +108,7 @@ impl DerefMut for Admin {
 }
 
 /// The control planes, and the one that is asked.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Client {
     admin: Admin,
     ways: Vec<Way>,

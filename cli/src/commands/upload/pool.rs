@@ -37,7 +37,7 @@ pub(super) struct UploadPool<'a> {
     pub(super) progress: &'a Progress,
     /// Number and size of all files of the command.
     pub(super) total: (usize, u64),
-    /// Number of jobs that may send a file above [`SMALL_FILE_BYTES`] at a time.
+    /// Number of connections, and of jobs that may send a file above [`SMALL_FILE_BYTES`] at a time.
     pub(super) large_jobs: u16,
 }
 
@@ -76,23 +76,47 @@ impl UploadPool<'_> {
             unfinished: watch::Sender::new(files.len()),
             sent_bytes: vec![Cell::new(0); files.len().min(self.settings.args.jobs.into())],
         };
+        let connections = shared
+            .sent_bytes
+            .chunks(shared.sent_bytes.len().div_ceil(self.large_jobs.into()).max(1));
         tokio::select! {
-            _all = join_all(shared.sent_bytes.iter().map(|sent_bytes| self.run_worker(client, &shared, sent_bytes))) => {}
+            _all = join_all(connections.map(|jobs| self.run_connection(client, &shared, jobs))) => {}
             () = self.report_progress(&shared) => {}
         }
         self.progress.clear();
         shared.fatal.into_inner().map_or(Ok(()), Err)
     }
 
-    /// Runs one job, which takes the next file until none is left.
-    async fn run_worker(&self, client: &Client, shared: &UploadQueue<'_>, sent_bytes: &Cell<u64>) {
-        let mut job = match client.another().await {
+    /// Runs the jobs that share one connection.
+    async fn run_connection(&self, client: &Client, shared: &UploadQueue<'_>, jobs: &[Cell<u64>]) {
+        match client.another().await {
             Ok(client) => {
-                UploadWorker { client, settings: self.settings, sent_bytes, remaining_files: None }
+                let run =
+                    |(n, sent_bytes)| self.run_worker(client.clone(), shared, sent_bytes, n > 0);
+                join_all(jobs.iter().enumerate().map(run)).await;
             }
-            Err(failure) => return shared.abort(failure),
+            Err(failure) => shared.abort(failure),
+        }
+    }
+
+    /// Runs one job, which takes the next file until none is left. An extra job stops at the rate limit, where it would starve others.
+    async fn run_worker(
+        &self,
+        client: Client,
+        shared: &UploadQueue<'_>,
+        sent_bytes: &Cell<u64>,
+        is_extra: bool,
+    ) {
+        let mut job = UploadWorker {
+            client,
+            settings: self.settings,
+            sent_bytes,
+            remaining_files: None,
+            was_throttled: false,
         };
-        while let Some(local_file) = shared.next() {
+        while !(is_extra && job.was_throttled)
+            && let Some(local_file) = shared.next()
+        {
             job.remaining_files = self.count_remaining(shared, local_file).await;
             let _slot = shared
                 .large_slots

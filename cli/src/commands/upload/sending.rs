@@ -38,7 +38,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Time to keep retrying a file that makes no progress. Long enough for a slow control plane restart.
 const MAX_RETRY_TIME_WITHOUT_PROGRESS: Duration = Duration::from_secs(60);
 
-/// A worker that uploads files one at a time over its own connection.
+/// A worker that uploads files one at a time.
 #[derive(Debug)]
 pub(super) struct UploadWorker<'a> {
     pub(super) client: Client,
@@ -47,6 +47,7 @@ pub(super) struct UploadWorker<'a> {
     pub(super) sent_bytes: &'a Cell<u64>,
     /// The number of files that may arrive after the current one.
     pub(super) remaining_files: Option<u32>,
+    pub(super) was_throttled: bool,
 }
 
 /// An upload that the control plane has acknowledged.
@@ -81,6 +82,7 @@ impl UploadWorker<'_> {
                 Err(failure) => failure,
             };
             if let Some(delay) = throttle.next_delay(&failure) {
+                self.was_throttled = true;
                 sleep(delay).await;
                 continue;
             }

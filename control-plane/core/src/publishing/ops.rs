@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     Scope,
     pb::admin::v1::{self as admin, VersionState},
@@ -91,10 +92,17 @@ pub async fn estimate_cost(
     }
     let price = PriceModel::new(store.in_time(store.observed_price()).await?);
     let batches = settings.is_none_or(|it| it.batches);
-    let costs: Vec<u64> = groups
-        .values()
-        .flat_map(|sizes| publishing.estimate(price, sizes, batches, epochs))
-        .collect();
+    let owner = vault.as_ref().map_or(OwnerKey::NONE, |vault| vault.owner_key());
+    let mut costs = Vec::new();
+    for (blob, sizes) in &groups {
+        costs.extend(match blob {
+            None => publishing.estimate(price, sizes, batches, epochs),
+            Some(blob) => {
+                let sizes = store.in_turn(owner, store.in_time(store.content_sizes(blob))).await?;
+                publishing.estimate(price, &sizes, sizes.len() > 1, epochs)
+            }
+        });
+    }
     let cost = costs.iter().copied().fold(0, u64::saturating_add);
     Ok(admin::EstimateCostResponse {
         cost_frost: settings.is_none_or(|it| it.backend.is_empty()).then_some(cost),

@@ -238,7 +238,7 @@ impl UploadWriter {
         self.set_declared_length(length)?;
         let Upload { head, owner, .. } = &self.upload;
         let _keepalive =
-            head.remaining_files.map(|_| self.intake.keep_batch_open(&head.vault, owner));
+            self.intake.keep_batch_open(&head.vault, owner, head.remaining_files.is_some(), offset);
         let (spool, name) = (self.intake.0.spool.clone(), self.upload.spool.clone());
         let (lease, stall_timeout) = (self.lease.clone(), self.intake.0.stall_timeout);
         let mut writer = SpoolWriter::new(&spool, &name, Some(&lease), offset);

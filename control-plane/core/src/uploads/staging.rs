@@ -39,9 +39,12 @@ impl UploadPipeline {
         mut bytes: UploadStream<'_>,
     ) -> Result<NewVersion, Refusal> {
         let _permit = self.acquire_upload_permit(&spec.vault.settings.owner)?;
-        let _keepalive = spec
-            .remaining_files
-            .map(|_| self.keep_batch_open(spec.vault.id.as_str(), &spec.vault.settings.owner));
+        let _keepalive = self.keep_batch_open(
+            spec.vault.id.as_str(),
+            &spec.vault.settings.owner,
+            spec.remaining_files.is_some(),
+            0,
+        );
         let mut buffer = BytesMut::new();
         let is_small = |length| length <= MAX_IN_MEMORY_BYTES && !self.needs_blob_id(spec, length);
         while is_small(spec.size.unwrap_or(0).max(buffer.len() as u64)) {

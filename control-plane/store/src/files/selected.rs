@@ -29,10 +29,11 @@ const FILES_PER_PAGE: u16 = 240;
 /// A tag with more subjects than this is found by scanning vaults instead of the tag index.
 const MAX_TAG_MATCHES_FOR_INDEX_SCAN: i64 = 50_000;
 
-/// Selects the blobs `b` of versions `r` that edges serve from the spool. The upload time is -1 if another owner has the same bytes.
+/// Selects the blobs `b` of versions `r` that edges serve from the spool. The upload time is -1 if another owner has the same bytes pending.
 const SELECT_PENDING: &str = with_states!(concat!(
     "SELECT b.id, b.digest, b.cid, CASE WHEN EXISTS (SELECT 1 FROM blobs o WHERE o.cid <> '' \
-     AND o.cid = b.cid AND o.owner <> b.owner) THEN -1 ELSE b.received_at_ms END \
+     AND o.cid = b.cid AND o.owner <> b.owner AND LENGTH(o.spool || o.retained) > 0) \
+     THEN -1 ELSE b.received_at_ms END \
      FROM versions r JOIN blobs b ON b.id = r.blob WHERE ",
     is_served_from_spool!()
 ));

@@ -8,6 +8,8 @@ use super::model::FileName;
 use crate::{
     ROWS, Store, StoreError,
     db::{statement::Statement, states::with_states},
+    number,
+    publishing::content_id_upper_bound,
     vaults::model::VaultId,
 };
 
@@ -15,6 +17,15 @@ use crate::{
 type CertifiedCopy = (BlobId, u32);
 
 impl Store {
+    /// Returns the size of a blob, or the sizes of a quilt's files that have not been deleted.
+    pub async fn content_sizes(&self, blob: &BlobId) -> Result<Vec<u64>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT MAX(length) FROM blobs WHERE content >= $1 AND content < $2 GROUP BY content",
+        );
+        let select = select.bind(blob.as_bytes().to_vec()).bind(content_id_upper_bound(blob));
+        Ok(select.fetch_all(&self.readers).await?.into_iter().map(number).collect())
+    }
+
     /// Returns the digests of the current versions of these files, or of all files. Each has its copy, unless it is pending.
     pub async fn stored_digests(
         &self,

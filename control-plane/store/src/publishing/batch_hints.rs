@@ -48,6 +48,12 @@ impl BatchHint {
 }
 
 impl Store {
+    /// Returns whether the vault belongs to a site, whose uploads are all part of deploys.
+    pub async fn has_site(&self, vault: &VaultId) -> Result<bool, StoreError> {
+        let site = sqlx::query("SELECT name FROM sites WHERE vault = $1").bind(vault.as_str());
+        Ok(site.fetch_optional(&self.readers).await?.is_some())
+    }
+
     /// Records a hint. A failure is only logged, because the batch still closes after its delay.
     pub async fn hint_batch(&self, vault: &VaultId, hint: BatchHint, at_ms: u64) {
         let update = || sqlx::query(hint.update()).bind(sql(at_ms)).bind(vault.as_str());

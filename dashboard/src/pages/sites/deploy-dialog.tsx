@@ -49,10 +49,6 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
   const hasIndex = files.some(({ path }) => path === "index.html");
   const bytes = files.reduce((sum, { content }) => sum + content.size, 0);
   const selected = sites.find(({ name }) => name === existingSite);
-  const estimate = useCostEstimate([existingSite, included], (signal) =>
-    useSession.getState().client.estimateDeploy(existingSite || null, files, { signal }),
-  );
-
   const deploy = useMutation<DeployResult>({
     mutationFn: async () => {
       abort.current = new AbortController();
@@ -68,6 +64,13 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
     },
     onSettled: () => invalidateOperations(INVALIDATED_BY_SITE_CHANGE),
   });
+
+  const estimate = useCostEstimate(
+    [existingSite, included],
+    (signal) =>
+      useSession.getState().client.estimateDeploy(existingSite || null, files, { signal }),
+    !deploy.isPending && !deploy.isSuccess,
+  );
 
   if (deploy.data) {
     return <DeployResultDialog result={deploy.data} siteUrl={selected?.url} close={close} />;

@@ -17,6 +17,7 @@ const { estimate: text } = words;
 export function useCostEstimate(
   inputs: readonly unknown[],
   request: (signal: AbortSignal) => Promise<CostEstimate>,
+  enabled = true,
 ): UseQueryResult<CostEstimate> {
   return useQuery({
     queryKey: ["estimateCost", useId(), ...inputs],
@@ -27,6 +28,7 @@ export function useCostEstimate(
           .then(resolve, reject)
           .finally(() => clearTimeout(timer));
       }),
+    enabled,
     gcTime: 0,
     retry: false,
     networkMode: "always",

@@ -24,7 +24,7 @@ pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     Ok(vec![
         runtime.block_on(Box::pin(read_after_write::measure(uploads)))?,
         runtime.block_on(Box::pin(deploy::measure(rounds)))?,
-        runtime.block_on(Box::pin(write_cpu::measure(rounds)))?,
+        runtime.block_on(Box::pin(write_cpu::measure(3 * rounds)))?,
     ])
 }
 

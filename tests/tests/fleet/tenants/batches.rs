@@ -95,10 +95,12 @@ async fn an_instant_deploy_that_cannot_be_stored_stays_live_and_raises_an_alert(
     })
     .await;
     let ann = network.tenant("ann").await;
-    network.set_publisher_down(true).await;
+    // The budget holds the files back until the deploy is live.
+    network.operator.run("owners limit ann --budget 0.000000001").await;
     write_site(&ann, "home", 1);
     ann.run("deploy dist --site shop --instant").await;
     uploader::fault(&network.fleet.publisher(), json!({"status": 400})).await;
+    network.operator.run("owners limit ann --budget 0").await;
     eventually("the alert fires", async || {
         network.operator.get("/alerts").await.to_string().contains("uploads-failed")
     })
@@ -112,9 +114,16 @@ async fn the_estimate_of_a_longer_term_counts_each_existing_quilt() {
     let ann = network.tenant("ann").await;
     success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": true})).await);
     for count in 0..3 {
-        write_site(&ann, "home", count);
+        write_site(&ann, "home", 2 * count);
         ann.run("upload dist --vault ann --epochs 2 --wait").await;
     }
+    // Existing quilts are bought whole, whatever the vault does with new files.
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": false})).await);
+    assert_eq!(
+        ann.run_json("upload dist --vault ann --epochs 20 --dry-run").await["estimate"]["blobs"],
+        3
+    );
+    success(ann.send(Method::PATCH, "/vaults/ann", json!({"batch": true})).await);
     let (command, (_, paid_before)) =
         ("upload dist --vault ann --epochs 20", network.purchases().await);
     let planned = ann.run_json(&format!("{command} --dry-run")).await["estimate"].take();

@@ -13,8 +13,8 @@ use crate::figures::{Figures, Rounds, Unit};
 
 const FILES: u64 = 2_000;
 
-/// The most files in a quilt on mainnet.
-const FULL_QUILT: usize = 666;
+/// The files in a full batch. Walrus allows 666, but the index then gets one column, and padding makes the quilt cost more.
+const FULL_QUILT: usize = 600;
 
 pub(super) async fn measure(rounds: u64) -> anyhow::Result<Figures> {
     let (cluster, client) = (start(Latency::MAINNET).await?, Client::default());

@@ -13,8 +13,9 @@ use crate::{
     figures::{Figures, Rounds, Unit},
 };
 
-/// Less than a batch, so that building quilts, which all routes share, does not hide a difference.
-const FILES: u32 = 600;
+/// Less than a batch, so that building quilts, which all routes share, does not hide a difference. The CLI's last file closes the
+/// batch, so its figure can include the start of that work.
+const FILES: u32 = 500;
 const CONCURRENCY: usize = 8;
 
 #[derive(Clone, Copy)]
