@@ -70,7 +70,16 @@ async fn fetch(client: &Client, viewer: Viewer, url: &str) -> Result<HeaderMap, 
     if viewer == Viewer::Fleeting {
         asking = asking.header("connection", "close");
     }
-    let (status, headers, body) = asking.open().await.map_err(|error| format!("{error:?}"))?;
+    let mut opened = asking.open().await;
+    // A request can cross a graceful GOAWAY. It was then not processed, and browsers send it on a new connection (RFC 9113 §8.7),
+    // but hyper's client does not.
+    if opened
+        .as_ref()
+        .is_err_and(|error| format!("{error:?}").contains(r#"GoAway(b"", NO_ERROR, Remote)"#))
+    {
+        opened = client.request(Method::GET, url).open().await;
+    }
+    let (status, headers, body) = opened.map_err(|error| format!("{error:?}"))?;
     let body = body.collect().await.map_err(|error| format!("{error:?}"))?.to_bytes();
     match status == StatusCode::OK && body.len() == SIZE {
         true => Ok(headers),

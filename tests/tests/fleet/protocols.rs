@@ -377,7 +377,12 @@ async fn an_idle_http2_connection_is_told_to_go() {
     let block = get(Some("a"), "/status", &[]);
     line.send(&frame(kind::HEADERS, END, 1, &block)).await.unwrap();
     assert!(line.next_of(kind::HEADERS).await.is_some());
-    assert!(line.next_of(kind::GOAWAY).await.is_some());
+    let goaway = line.next_of(kind::GOAWAY).await.unwrap();
+    assert_eq!(
+        goaway.payload[..],
+        [0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0],
+        "requests in transit are still accepted"
+    );
     while line.next().await.is_some() {}
 }
 
