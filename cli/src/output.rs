@@ -22,6 +22,13 @@ pub(crate) fn complain(line: &str) {
     let _unread = writeln!(io::stderr().lock(), "wcdn: {}", plain(line)).is_err();
 }
 
+/// Prints a warning from the control plane, unless it is empty.
+pub(crate) fn print_warning(warning: &str) {
+    if !warning.is_empty() {
+        complain(&format!("warning: {warning}"));
+    }
+}
+
 /// Returns standard output for data such as CSV. A terminal gets control characters escaped; a file or pipe gets the exact bytes.
 pub(crate) fn data() -> Box<dyn io::Write + Send> {
     let stdout = io::stdout();

@@ -276,6 +276,9 @@ impl<'a> Banner<'a> {
                 row(&format!("gateway {}", n + 1), url.to_string(), note.into());
             }
         }
+        if let Some(dns) = self.infrastructure.dns() {
+            row("DNS", dns.url.clone(), "simulator: PUT /NAME/TYPE, GET /".into());
+        }
         rows
     }
 

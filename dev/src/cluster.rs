@@ -13,6 +13,7 @@ pub(crate) use self::control_planes::ControlPlanePorts;
 use self::control_planes::ControlPlanes;
 use crate::{
     control_plane,
+    dns::api::DnsSimulator,
     edge::{self, Edge},
     gossip_socket::GossipSocket,
     ipfs::Gateways,
@@ -31,6 +32,7 @@ pub struct Cluster {
     standin: Option<Standin>,
     tusky: Option<TuskySimulators>,
     ipfs: Option<Gateways>,
+    dns: Option<DnsSimulator>,
     control_planes: ControlPlanes,
     edges: Vec<Edge>,
     redis: Vec<RegionRedis>,
@@ -123,8 +125,14 @@ impl Cluster {
             true => Some(Gateways::start(topology, walrus_shutdown.clone()).await?),
             false => None,
         };
+        let needs_dns = topology.control_plane && topology.control.sites.dns_servers.is_empty();
+        let dns = match needs_dns && standin.is_some() {
+            true => Some(DnsSimulator::start(topology.ports, &home.path, &walrus_shutdown).await?),
+            false => None,
+        };
         let edge = keyed(topology, &home)?;
-        let topology = Box::new(Topology { edge, ..topology.clone() });
+        let mut topology = Box::new(Topology { edge, ..topology.clone() });
+        topology.control.sites.dns_servers.extend(dns.as_ref().map(|dns| dns.address));
         let redis = start_redis(&topology, &home).await?;
         let control_planes = ControlPlanes::start_database(&topology, &home).await?;
         guard.disarm();
@@ -133,6 +141,7 @@ impl Cluster {
             standin,
             tusky,
             ipfs,
+            dns,
             control_planes,
             edges: Vec::new(),
             redis,
@@ -236,6 +245,11 @@ impl Cluster {
         self.ipfs.as_ref()
     }
 
+    /// Returns the DNS simulator. It runs on a local network whose control plane has no `sites.dns_servers`.
+    pub fn dns(&self) -> Option<&DnsSimulator> {
+        self.dns.as_ref()
+    }
+
     /// Every edge, region by region.
     pub fn edges(&self) -> &[Edge] {
         &self.edges
@@ -261,6 +275,9 @@ impl Cluster {
         self.walrus_shutdown.cancel();
         if let Some(tusky) = self.tusky {
             tusky.join().await;
+        }
+        if let Some(dns) = self.dns {
+            dns.join().await;
         }
         if let Some(ipfs) = self.ipfs {
             ipfs.join().await;

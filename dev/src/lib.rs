@@ -6,6 +6,7 @@
 //! - [`latency`]: realistic delays for the Walrus simulator
 //! - [`tusky`]: a Tusky of each dialect, which stores into it
 //! - [`ipfs`]: gateways of IPFS
+//! - [`dns`]: a DNS server for custom domains
 //! - [`faulty_disk`]: a file system that hangs, is slow or fails on request
 //! - [`topology`]: how many of what, and on which ports
 //! - [`redis`]: a `redis-server` for each region
@@ -19,6 +20,7 @@
 pub mod banner;
 pub mod cluster;
 pub mod control_plane;
+pub mod dns;
 mod edge;
 pub mod faulty_disk;
 mod gossip_socket;

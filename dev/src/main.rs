@@ -26,6 +26,7 @@ Ports (on 127.0.0.1):
   4550               Control plane: S3 API
   4580-4582          Tusky simulator
   4583-4585          IPFS gateway simulator
+  4586               DNS simulator for custom domains: PUT /NAME/TYPE sets a record
   4590-4597          Walrus simulator: publisher, 3 aggregators, 3 storage nodes, Sui full node
   4610, 4620, 4630   Redis for each region, if redis-server is installed
 

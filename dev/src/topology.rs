@@ -126,6 +126,9 @@ pub const TUSKY_PORT: u16 = 4580;
 /// The first IPFS gateway; the others follow.
 pub const IPFS_PORT: u16 = 4583;
 
+/// The HTTP API of the DNS simulator.
+pub const DNS_API_PORT: u16 = 4586;
+
 /// IPFS gateways.
 pub const GATEWAYS: u16 = 3;
 

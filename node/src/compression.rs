@@ -11,7 +11,7 @@ mod queue;
 mod tests;
 mod worker;
 
-use std::{io, ops::RangeInclusive, sync::Arc};
+use std::{io, sync::Arc};
 
 use prometheus_client::registry::Registry;
 use wcdn_daemon::fair::OwnerKey;
@@ -28,9 +28,6 @@ use crate::{
     content::coding::{AcceptedCodings, Coding},
     entry::{Entry, Key},
 };
-
-/// Body lengths that are compressed, in bytes.
-pub(crate) const COMPRESSED_LENGTHS: RangeInclusive<u64> = 512..=16 << 20;
 
 /// Number of Brotli responses after which an entry is recompressed at the best level.
 const HOT_RESPONSES: u32 = 16;

@@ -47,7 +47,6 @@ pub mod buf;
 pub mod client;
 pub mod control_plane;
 pub mod deploy;
-pub mod dns;
 mod eventually;
 pub mod far;
 mod fleet;
@@ -86,3 +85,4 @@ pub mod wire;
 
 pub use eventually::eventually;
 pub use fleet::{Fleet, bytes};
+pub use wcdn_dev::dns;

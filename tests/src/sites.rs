@@ -97,7 +97,7 @@ impl Deployer {
     /// Creates a deploy, uploads its missing files, and waits until it is ready to publish.
     pub async fn stage(&self, request: CreateDeployRequest, files: &[(&str, &str)]) -> Deploy {
         let vault = self.site(&request.site).await.vault_id;
-        let CreateDeployResponse { deploy, missing } = self.create_deploy(request).await;
+        let CreateDeployResponse { deploy, missing, .. } = self.create_deploy(request).await;
         let deploy = deploy.expect("the response has the deploy");
         join_all(missing.iter().map(|file| self.upload(&vault, file, files))).await;
         eventually("the deploy is ready", async || {

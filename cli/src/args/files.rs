@@ -71,6 +71,9 @@ pub(crate) enum FilesCommand {
         file: String,
         /// Version number, from `wcdn files versions`
         version: u32,
+        /// Proceed even if a site's live deploy uses a file; this can break the site
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },
@@ -82,6 +85,9 @@ pub(crate) enum FilesCommand {
         /// Destination vault and file name. Use VAULT/ to keep the current name
         #[arg(value_name = "VAULT/NAME", value_parser = parse_destination)]
         to: Destination,
+        /// Proceed even if a site's live deploy uses a file; this can break the site
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },
@@ -103,6 +109,9 @@ pub(crate) enum FilesCommand {
         /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required = true)]
         files: Vec<String>,
+        /// Proceed even if a site's live deploy uses a file; this can break the site
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },
@@ -142,6 +151,9 @@ pub(crate) enum FilesCommand {
         /// Skip the confirmation prompt, which appears only on a terminal
         #[arg(long, short)]
         yes: bool,
+        /// Proceed even if a site's live deploy uses a file; this can break the site
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },
@@ -220,6 +232,9 @@ pub(crate) struct UploadArgs {
     /// dist/ folder.
     #[arg(long)]
     pub(crate) delete: bool,
+    /// Overwrite or trash files even if a site's live deploy uses them; requires the files:write scope
+    #[arg(long)]
+    pub(crate) force: bool,
     /// List the uploads, exclusions and deletions, and estimate the cost, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,

@@ -315,6 +315,8 @@ Scopes:
   origins:write     Manage origins
   pins:read         List pins
   pins:write        Pin and unpin content
+  sites:deploy      Deploy and roll back existing sites
+  sites:preview     Deploy previews of existing sites
   *                 All scopes
 
   A write scope includes the matching read scope. You can grant only permissions that your own API key has.";

@@ -49,8 +49,10 @@ JSON output:
 
 const SITES_HELP: &str = "\
 JSON output:
-  A site: {name, owner, vaultId, url, liveDeploy, createdAt, deployedAt}
+  A site: {name, owner, vaultId, url, liveDeploy, createdAt, deployedAt, domains, primaryDomain, forceHttps}
   No subcommand: {sites: [SITE]}
+  update: SITE; with --wait, the same as for `wcdn receipt`
+  download: {deploy, folder, files}
   delete: {change}; with --wait, the same as for `wcdn receipt`";
 
 #[derive(Debug, Subcommand)]
@@ -61,13 +63,13 @@ pub(crate) enum HostingCommand {
     /// edge to the new version. The site does not change until every file is stored. To resume an interrupted deploy,
     /// run the same command again.
     ///
-    /// The folder must contain index.html, and at most 50,000 files. Its _redirects and _headers files are applied, and
-    /// an unsupported rule is an error. Hidden files are skipped, except for the .well-known folder. Symbolic links to
-    /// files are followed, but links to folders are not.
+    /// The folder needs index.html or a rule for /, and can have up to 50,000 files. The rules in its _redirects, _headers,
+    /// netlify.toml, vercel.json and ws-resources.json apply. An unsupported rule gives a warning, unless it restricts
+    /// access. Hidden files are skipped, except for the .well-known folder. Symbolic links to files, and to folders inside
+    /// DIR, are followed.
     ///
-    /// Deployed files are public and cannot be removed from Walrus. A new file that looks sensitive, such as a private
-    /// key, needs confirmation on a terminal, and --yes in a script. So does a folder that looks like source
-    /// code, such as one that contains node_modules.
+    /// Deployed files are public and cannot be removed from Walrus. Source code, server code and new files that look
+    /// sensitive need confirmation on a terminal, and --allow or --yes in a script.
     ///
     /// The exit code is 5 if the files are not stored before --timeout expires, or if an edge has not confirmed the
     /// deploy. With --quiet, only the deploy ID is printed.
@@ -85,7 +87,7 @@ pub(crate) enum HostingCommand {
     /// ID is printed.
     #[command(after_long_help = examples(&["wcdn rollback blog", "wcdn rollback blog k3v9q2m7x4ab"]) + ROLLBACK_HELP)]
     Rollback(RollbackArgs),
-    /// List, create, delete, suspend and limit sites
+    /// List, create, update, download, delete, suspend and limit sites
     ///
     /// Without a subcommand, lists sites.
     #[command(after_long_help = examples(&["wcdn sites"]) + SITES_HELP)]
@@ -144,6 +146,18 @@ pub(crate) struct DeployArgs {
     /// Patterns are relative to DIR. You can list more patterns in a .wcdnignore file.
     #[arg(long, value_name = "PATTERN")]
     pub(crate) exclude: Vec<String>,
+    /// Also apply the rules of this netlify.toml, vercel.json or ws-resources.json; can be repeated
+    #[arg(long, value_name = "FILE")]
+    pub(crate) rules: Vec<PathBuf>,
+    /// Serve index.html, or 200.html if it exists, for paths that have no file or rule, as a single-page app needs
+    #[arg(long)]
+    pub(crate) spa: bool,
+    /// Stop if there is a warning about a rule or a skipped file
+    #[arg(long)]
+    pub(crate) strict: bool,
+    /// Publish this file or folder although it looks sensitive; can be repeated
+    #[arg(long, value_name = "PATH", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) allow: Vec<String>,
     /// Publish sensitive files or source code without a confirmation prompt
     #[arg(long, short)]
     pub(crate) yes: bool,
@@ -211,6 +225,25 @@ pub(crate) enum SitesCommand {
         #[arg(long, value_name = "OWNER", default_value = "", hide_default_value = true)]
         owner: String,
     },
+    /// Set a site's primary domain, or redirect HTTP to HTTPS
+    #[command(after_long_help = examples(&["wcdn sites update blog --primary-domain example.com --force-https"]))]
+    Update {
+        /// Name of the site
+        name: String,
+        /// Verified domain that the site's other host names redirect to, or `none`. Previews do not redirect
+        #[arg(long, value_name = "HOST", required_unless_present = "force_https")]
+        primary_domain: Option<String>,
+        /// Redirect HTTP requests to HTTPS [default for a new site: false]
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+        force_https: Option<bool>,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
+    /// Write a deploy's files and rules to a folder
+    ///
+    /// Every file is verified. Rules that were converted from another format are written to _redirects and _headers.
+    #[command(after_long_help = examples(&["wcdn sites download blog", "wcdn sites download blog k3v9q2m7x4ab --to old"]))]
+    Download(DownloadSiteArgs),
     /// Take a site down on every edge, and permanently delete its deploys, domains and files
     #[command(name = "delete", alias = "rm")]
     #[command(after_long_help = examples(&["wcdn sites delete blog --wait"]))]
@@ -255,6 +288,18 @@ pub(crate) enum SitesCommand {
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
     },
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DownloadSiteArgs {
+    /// Name of the site
+    pub(crate) name: String,
+    /// Deploy ID, from `wcdn deployments` [default: the live deploy]
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) deploy: Option<String>,
+    /// New or empty folder to write to [default: the site's name]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) to: Option<PathBuf>,
 }
 
 /// Options for deleting a site, a deploy or a domain.

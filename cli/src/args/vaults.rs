@@ -121,6 +121,9 @@ pub(crate) enum VaultsCommand {
         /// Skip the confirmation prompt, which appears only on a terminal
         #[arg(long, short)]
         yes: bool,
+        /// Proceed even if a site's live deploy uses a file; this can break the site
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         wait: WaitArgs,
     },

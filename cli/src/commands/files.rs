@@ -16,7 +16,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
-    output::Output,
+    output::{Output, print_warning},
 };
 
 const FILE_LIST_LABEL: &str = "the list of files";
@@ -49,15 +49,16 @@ pub(super) async fn run(
             let versions = fetch_versions(client, &file.id).await?;
             Ok(print::print_version_list(output, &file, versions)?)
         }
-        C::Use { file, version, wait } => {
-            let req = UseVersionRequest { file, number: version };
+        C::Use { file, version, force, wait } => {
+            let req = UseVersionRequest { file, number: version, force };
             let rpc = async |admin: &mut Admin, request| admin.files.use_version(request).await;
             let response = client.call(FILE_LABEL, req, rpc).await?;
             report_update(client, output, response.file, response.change, &wait).await
         }
-        C::Mv { file, to: Destination { vault, name }, wait } => {
+        C::Mv { file, to: Destination { vault, name }, force, wait } => {
             let vault = Some(vault);
-            let req = UpdateFileRequest { file, name, vault, ..UpdateFileRequest::default() };
+            let req =
+                UpdateFileRequest { file, name, vault, force, ..UpdateFileRequest::default() };
             let response = send_update(client, req).await?;
             report_update(client, output, response.file, response.change, &wait).await
         }
@@ -68,11 +69,13 @@ pub(super) async fn run(
             print::print_file_details(output, file, None, &extras)?;
             Ok(CommandOutcome::Done)
         }
-        C::Trash { files, wait } => batch::move_to_trash(client, output, files, &wait).await,
+        C::Trash { files, force, wait } => {
+            batch::move_to_trash(client, output, files, force, &wait).await
+        }
         C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
         C::Retry { files, vault } => retry::run(client, output, files, vault).await,
-        C::Rm { files, block, yes, wait } => {
-            batch::remove_files(client, output, files, block, yes, &wait).await
+        C::Rm { files, block, yes, force, wait } => {
+            batch::remove_files(client, output, files, block, yes, force, &wait).await
         }
     }
 }
@@ -167,6 +170,7 @@ async fn report_update(
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
     let file = client.present(FILE_LABEL, file, "no file")?;
+    print_warning(&file.warning);
     let extras = fetch_display_details(client, output, &file).await;
     let show = |change: Option<&Change>| print::print_file_details(output, file, change, &extras);
     propagation::report_change(client, output, change, wait, show).await

@@ -3,6 +3,7 @@
 mod deploy;
 mod deployments;
 mod domains;
+mod download;
 mod published;
 mod walrus_sites;
 
@@ -12,6 +13,7 @@ use serde::Serialize;
 use wcdn_json::sites as json;
 use wcdn_proto::pb::admin::v1::{
     Change, CreateSiteRequest, DeleteSiteRequest, GetSiteRequest, ListSitesRequest, Site,
+    UpdateSiteRequest,
 };
 
 use super::{
@@ -89,6 +91,18 @@ async fn run_sites(
             print_site(output, create_site(client, name, owner).await?)?;
             Ok(CommandOutcome::Done)
         }
+        C::Update { name, primary_domain, force_https, wait } => {
+            let primary_domain =
+                primary_domain.map(|host| if host == "none" { String::new() } else { host });
+            update(
+                client,
+                output,
+                UpdateSiteRequest { site: name, primary_domain, force_https },
+                &wait,
+            )
+            .await
+        }
+        C::Download(args) => Box::pin(download::run(client, output, args)).await,
         C::Rm { name, deletion } => delete(client, output, &name, &deletion).await,
         C::Suspend(args) => tenants::suspend(client, output, Kind::Site, args).await,
         C::Resume(args) => tenants::resume(client, output, Kind::Site, args).await,
@@ -114,6 +128,19 @@ async fn create_site(client: &mut Client, name: String, owner: String) -> Result
     let rpc = async |admin: &mut Admin, request| admin.sites.create_site(request).await;
     let response = client.call(SITE_LABEL, CreateSiteRequest { name, owner }, rpc).await?;
     client.present(SITE_LABEL, response.site, "no site")
+}
+
+async fn update(
+    client: &mut Client,
+    output: &Output,
+    request: UpdateSiteRequest,
+    wait: &WaitArgs,
+) -> Result<CommandOutcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.sites.update_site(request).await;
+    let response = client.call(SITE_LABEL, request, rpc).await?;
+    let site = client.present(SITE_LABEL, response.site, "no site")?;
+    propagation::report_change(client, output, response.change, wait, |_| print_site(output, site))
+        .await
 }
 
 async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
@@ -162,8 +189,23 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
     if output.is_quiet() {
         return output.line(&text::plain(&site.name));
     }
-    let Site { name, owner, vault_id, url, .. } = site;
-    print_fields(output, [("name", name), ("owner", owner), ("vault", vault_id), ("URL", url)])
+    let Site { name, owner, vault_id, url, primary_domain, force_https, .. } = site;
+    let http = if force_https {
+        "redirects to HTTPS on port 443, except on custom domains without a certificate"
+    } else {
+        "allowed"
+    };
+    print_fields(
+        output,
+        [
+            ("name", name),
+            ("owner", owner),
+            ("vault", vault_id),
+            ("URL", url),
+            ("primary", primary_domain),
+            ("HTTP", http.to_owned()),
+        ],
+    )
 }
 
 async fn delete(

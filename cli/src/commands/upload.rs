@@ -13,6 +13,7 @@ mod sending;
 mod sensitive;
 pub(super) mod site_files;
 mod site_rules;
+pub(crate) mod site_scan;
 mod source;
 mod stdin;
 mod summary;
@@ -234,7 +235,7 @@ impl PreparedUpload {
         }
         if let Some(trashed) = results.trashed.as_mut().filter(|_| results.failed.is_empty()) {
             let stale = prune::find_stale_files(client, &self.args.vault, &self.selection).await?;
-            prune::move_to_trash(client, &stale, trashed).await?;
+            prune::move_to_trash(client, &stale, self.args.force, trashed).await?;
         }
         Ok(CommandOutcome::Done)
     }
@@ -330,7 +331,7 @@ impl PreparedUpload {
     }
 }
 
-fn print_sensitive_files(sensitive: &BTreeSet<String>) {
+pub(crate) fn print_sensitive_files(sensitive: &BTreeSet<String>) {
     for file in sensitive.iter().take(MAX_LISTED_SENSITIVE_FILES) {
         complain(&format!("warning: sensitive: {file}"));
     }

@@ -22,7 +22,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
-    output::Output,
+    output::{Output, print_warning},
     receipt::{self, ChangeDocument},
     table::Table,
     text::{self, NOTHING, count},
@@ -100,6 +100,7 @@ pub(super) async fn run(
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
             let response = client.call(VAULT_LABEL, request, rpc).await?;
+            print_warning(&response.warning);
             let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
             let show = |change: Option<&Change>| print_vault(output, vault, change);
             propagation::report_change(client, output, response.change, &wait, show).await
@@ -111,8 +112,8 @@ pub(super) async fn run(
         Some(C::Suspend(args)) => tenants::suspend(client, output, Kind::Vault, args).await,
         Some(C::Resume(args)) => tenants::resume(client, output, Kind::Vault, args).await,
         Some(C::Limit(args)) => tenants::limit(client, output, Kind::Vault, args, None).await,
-        Some(C::Empty { vault, yes, wait }) => {
-            delete_all_files(client, output, vault, yes, &wait).await
+        Some(C::Empty { vault, yes, force, wait }) => {
+            delete_all_files(client, output, vault, yes, force, &wait).await
         }
         Some(C::Rm { vault, files, yes, wait }) => {
             remove(client, output, vault, files, yes, &wait).await
@@ -227,9 +228,15 @@ async fn delete_all_files(
     output: &Output,
     vault: String,
     yes: bool,
+    force: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let Vault { id, name, files, .. } = fetch_vault(client, vault).await?;
+    let Vault { id, name, files, hosted_site, .. } = fetch_vault(client, vault).await?;
+    if !hosted_site.is_empty() {
+        print_warning(&format!(
+            "vault {name:?} holds the files of all deploys of site {hosted_site:?}"
+        ));
+    }
     if files > 0 && !yes {
         let file_count = count(files, "file");
         confirm(
@@ -238,7 +245,7 @@ async fn delete_all_files(
         )?;
     }
     let rpc = async |admin: &mut Admin, request| admin.vaults.empty_vault(request).await;
-    let response = client.call(VAULT_LABEL, EmptyVaultRequest { vault: id }, rpc).await?;
+    let response = client.call(VAULT_LABEL, EmptyVaultRequest { vault: id, force }, rpc).await?;
     let files = count(response.files, "file");
     let message = match is_deletion_running(&response.changes) {
         true => format!("emptying vault {name:?} in the background: {files} to delete"),
@@ -255,7 +262,12 @@ async fn remove(
     yes: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let Vault { id, name, files, .. } = fetch_vault(client, vault).await?;
+    let Vault { id, name, files, hosted_site, .. } = fetch_vault(client, vault).await?;
+    if !hosted_site.is_empty() {
+        print_warning(&format!(
+            "vault {name:?} holds site {hosted_site:?}; deleting the vault also deletes the site"
+        ));
+    }
     // The control plane rejects deleting a non-empty vault, unless its files are deleted too.
     if !yes && (files == 0 || with_files) {
         let file_count = count(files, "file");
@@ -324,6 +336,7 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         0 => String::new(),
         seconds => Span::secs(seconds.into()).to_string(),
     };
+    let site = vault.hosted_site.as_ref().map(|site| format!("holds the public site {site:?}"));
     for (label, value) in [
         ("id", vault.id.clone()),
         ("name", vault.name.clone()),
@@ -341,7 +354,7 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         ("encrypted", yes_no(vault.encrypted)),
         ("access", vault.access.clone().unwrap_or_default()),
         ("max age", max_age),
-        ("website", yes_no(vault.site)),
+        ("website", site.unwrap_or_else(|| yes_no(vault.site))),
         ("compression", yes_no(vault.compress)),
         ("created", vault.created_at.clone().unwrap_or_default()),
         ("created by", vault.created_by.clone()),

@@ -20,7 +20,8 @@ pub(crate) enum SiteError {
         path.display(), suggest(suggestion.as_deref())
     )]
     SourceCode { path: PathBuf, marker: &'static str, suggestion: Option<PathBuf> },
-    #[error("{} has no index.html; {}", path.display(), suggest(suggestion.as_deref()))]
+    #[error("{} has no index.html; {}", path.display(), suggest(suggestion.as_deref())
+        + if suggestion.is_some() { "" } else { ", or add a rule for / to _redirects" })]
     NoIndex { path: PathBuf, suggestion: Option<PathBuf> },
     #[error(
         "{} has {files} files, and a deploy can have at most {limit}; skip some with --exclude or .wcdnignore",
@@ -29,9 +30,19 @@ pub(crate) enum SiteError {
     TooManyFiles { path: PathBuf, files: usize, limit: usize },
     #[error("found {} in the rule files; nothing was deployed", count(*errors as u64, "error"))]
     InvalidRules { errors: usize },
+    #[error("found {} and --strict is set; nothing was deployed", count(*warnings as u64, "warning"))]
+    Strict { warnings: usize },
+    #[error("site {site} has no live deploy; pass a deploy ID from `wcdn deployments {site}`")]
+    NotLive { site: String },
+    #[error("{} is not empty; choose another folder with --to", path.display())]
+    FolderInUse { path: PathBuf },
+    #[error(
+        "the file was deleted or replaced in the site's vault; to repair the deploy, deploy that build again"
+    )]
+    FileGone,
     #[error(
         "sensitive files would become public and permanent on Walrus, so nothing was deployed; skip them with \
-         --exclude or .wcdnignore, or pass --yes to publish them"
+         --exclude or .wcdnignore, publish one with --allow PATH, or publish all with --yes"
     )]
     Sensitive,
     #[error(

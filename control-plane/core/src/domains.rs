@@ -77,13 +77,16 @@ impl DomainManager {
 
     /// Returns the deployment's own host names, as far as it knows them.
     pub(crate) fn own_hosts(&self) -> BTreeSet<String> {
+        let mut hosts = self.edge_hosts();
+        hosts.extend(self.config.reserved_hosts.iter().cloned().chain(self.s3_host.clone()));
+        hosts
+    }
+
+    /// Returns the host names or IP addresses in the edges' public URLs.
+    fn edge_hosts(&self) -> BTreeSet<String> {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
         let urls = nodes.iter().filter_map(|node| node.who.edge_url.parse::<http::Uri>().ok());
-        let edges = urls.filter_map(|url| url.host().map(str::to_ascii_lowercase));
-        edges
-            .chain(self.config.reserved_hosts.iter().cloned())
-            .chain(self.s3_host.clone())
-            .collect()
+        urls.filter_map(|url| url.host().map(str::to_ascii_lowercase)).collect()
     }
 
     /// Returns whether a site with this name would have one of the deployment's own host names, or be a parent of one.
@@ -127,26 +130,24 @@ impl DomainManager {
         domain: &Domain,
         updater: Updater<'_>,
     ) -> Result<Option<Domain>, StoreError> {
-        let target = self.cname_target(&domain.site);
-        let (ownership, routing) = Box::pin(self.dns.check(domain, target.as_deref())).await;
+        let (target, edges) = (self.cname_target(&domain.site), self.edge_hosts());
+        let (ownership, routing) =
+            Box::pin(self.dns.check(domain, target.as_deref(), &edges)).await;
         self.update(domain, updater, |current| {
             // The token changes if the host name moves to another site during the check.
             if current.token != domain.token {
                 return;
             }
             let (status, now) = (&mut current.status, now_ms());
-            let (is_proved, is_routed) = (ownership.problem.is_empty(), routing.problem.is_empty());
-            if is_proved && !current.is_verified {
+            let is_first = status.checked_at_ms == 0;
+            status.ownership.update(ownership, is_first, now);
+            status.routing.update(routing, is_first, now);
+            if status.ownership.is_confirmed() && !current.is_verified {
                 (current.is_verified, status.verified_at_ms) = (true, now);
                 status.dns_problem_since_ms = 0;
             }
-            status.dns_problem_since_ms = match status.dns_problem_since_ms {
-                _ if is_proved && is_routed => 0,
-                0 => now,
-                since => since,
-            };
-            status.was_routed |= is_routed;
-            (status.checked_at_ms, status.ownership, status.routing) = (now, ownership, routing);
+            status.checked_at_ms = now;
+            status.summarize_dns();
         })
         .await
     }

@@ -187,6 +187,8 @@ refusals! {
     VaultEncrypted => FailedPrecondition, "VAULT_ENCRYPTED",
     /// Moving the file would expose the private files that share its quilt.
     QuiltShared => FailedPrecondition, "FILE_SHARES_QUILT",
+    /// A deploy uses the file.
+    FileDeployed { problem: String } => FailedPrecondition, "FILE_IN_DEPLOY",
     /// The file has failed, and its bytes are not in the spool.
     NotRetained { name: String } => FailedPrecondition, "FILE_NOT_RETAINED",
     /// More bytes would be there that the key uploaded than may be.

@@ -1,6 +1,6 @@
 //! REST handlers for files and their versions.
 
-use std::time::Duration;
+mod wait;
 
 use axum::{
     Json,
@@ -12,15 +12,12 @@ use http::{
     header::{ETAG, LOCATION},
 };
 use serde::Deserialize;
-use tokio::time::{Instant, timeout_at};
-use tokio_stream::StreamExt as _;
 use utoipa::IntoParams;
 use wcdn_core::{
     auth::{Caller, Operation},
     files::ops,
     refusal::Refusal,
     services::Services,
-    uploads,
 };
 use wcdn_json::{
     Page,
@@ -33,11 +30,13 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::RevisionPrecondition;
 
+use self::wait::wait_until_served;
 use crate::{
-    purge::{Wait, purged},
+    purge::{Wait, purged_with_warning},
     server::{
         error::Problem,
         etags,
+        force::ForceQuery,
         id::Id,
         paths::HOME,
         read,
@@ -134,68 +133,23 @@ pub(crate) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     Ok(file_response(file))
 }
 
-/// How long a request waits for edges to learn the name of a stored file. An edge that is down must not delay every request.
-const NAME_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Waits until every region has the file, storing fails or `wait` elapses, and returns the file's latest state.
-async fn wait_until_served(
-    call: &ApiCall,
-    caller: &Caller,
-    mut file: admin::File,
-    wait: Duration,
-) -> Result<admin::File, Problem> {
-    let deadline = Instant::now() + wait;
-    let request = admin::WatchFileRequest { file: file.id.clone() };
-    let services = &call.services;
-    let watch = call.services.run(caller, request);
-    let mut responses = watch.await?;
-    while let Ok(Some(next)) = timeout_at(deadline, responses.next()).await {
-        file = next?.file.unwrap_or(file);
-    }
-    // Edges learn the name a moment after the blob. The file's state is known by now, so an error only ends this wait.
-    let name_published = async {
-        let mut accepted = uploads::ops::AcceptedFiles::default();
-        accepted.push(
-            &services.file_view,
-            caller,
-            &ops::find(&services.records, caller, &file.id).await?,
-        );
-        uploads::ops::until_served(
-            &services.records,
-            &services.nodes,
-            &services.file_view,
-            caller,
-            &accepted,
-        )
-        .await
-    };
-    drop(
-        timeout_at(
-            deadline.min(Instant::now() + NAME_PROPAGATION_TIMEOUT),
-            Box::pin(name_published),
-        )
-        .await,
-    );
-    Ok(file)
-}
-
 /// Update a file
 ///
 /// Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). To see which edges have
 /// applied a rename, pass the response's `change.id` to `GET /changes/{id}`.
 #[utoipa::path(patch, path = "/files/{id}", tag = "files", operation_id = "updateFile",
-    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery,
         ("If-Match" = String, Header, description = "Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.")),
     request_body = FilePatch,
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::UpdateFile).await?;
+    let (caller, ForceQuery { force }) = call.admit_asking(Operation::UpdateFile).await?;
     let file = file.read()?;
     let if_match = etags::if_match(&call.head.headers)?;
     let patch: FilePatch = read::json(&call.head, body, read::BODY).await?;
     let mut attempts_left = MAX_PATCH_ATTEMPTS;
     loop {
-        match apply_patch(&call, &caller, &file, patch.clone(), &if_match).await {
+        match apply_patch(&call, &caller, &file, patch.clone(), &if_match, force).await {
             // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
             Err(Problem::Refused(Refusal::FileChanged { .. })) if attempts_left > 1 => {
                 attempts_left -= 1
@@ -215,11 +169,12 @@ async fn apply_patch(
     file: &str,
     patch: FilePatch,
     if_match: &RevisionPrecondition,
+    force: bool,
 ) -> Result<admin::UpdateFileResponse, Problem> {
     let request = patch.into_request(
         &load_file_and_check_revision(call, caller, file.to_owned(), if_match).await?,
     );
-    Ok(call.services.run(caller, request).await?)
+    Ok(call.services.run(caller, admin::UpdateFileRequest { force, ..request }).await?)
 }
 
 /// Delete a file permanently
@@ -227,19 +182,20 @@ async fn apply_patch(
 /// Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
 /// use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
 #[utoipa::path(delete, path = "/files/{id}", tag = "files", operation_id = "deleteFile",
-    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery,
         ("If-Match" = Option<String>, Header, description = "Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.")),
     responses((status = 202, body = Purged, headers(("location" = String)))))]
 pub(crate) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::DeleteFiles).await?;
+    let (caller, ForceQuery { force }) = call.admit_asking(Operation::DeleteFiles).await?;
     let file = file.read()?;
     let if_match = etags::if_match_is_sent(&call.head.headers)?;
     let file = load_file_and_check_revision(&call, &caller, file, &if_match).await?.id;
-    let request = admin::DeleteFilesRequest { files: vec![file.clone()], block: false };
+    let request = admin::DeleteFilesRequest { files: vec![file.clone()], block: false, force };
     let response = call.services.run(&caller, request).await?;
+    let warning = Some(deploy_warning(&response.results)?).filter(|text| !text.is_empty());
     // A concurrent request may have deleted the file.
     let change = response.change.ok_or(Refusal::NoFile { file })?;
-    Ok(purged(admin::PurgeResponse { change: Some(change), matched: 0 }))
+    Ok(purged_with_warning(admin::PurgeResponse { change: Some(change), matched: 0 }, warning))
 }
 
 /// List the versions of a file
@@ -261,14 +217,14 @@ pub(crate) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
 ///
 /// Rolls the file back, or forward, to one of its existing versions.
 #[utoipa::path(put, path = "/files/{id}/current", tag = "files", operation_id = "useVersion",
-    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F.")),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery),
     request_body = VersionChoice,
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::UseVersion).await?;
+    let (caller, ForceQuery { force }) = call.admit_asking(Operation::UseVersion).await?;
     let file = file.read()?;
     let VersionChoice { version } = read::json(&call.head, body, read::BODY).await?;
-    let request = admin::UseVersionRequest { file, number: version };
+    let request = admin::UseVersionRequest { file, number: version, force };
     let update = call.services.run(&caller, request);
     let admin::UseVersionResponse { file, change } = update.await?;
     Ok(changed_file_response(file.unwrap_or_default(), change))
@@ -278,14 +234,14 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
 ///
 /// The file can be restored for 30 days, and is then deleted permanently.
 #[utoipa::path(post, path = "/files/{id}/trash", tag = "files", operation_id = "trashFile",
-    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F.")),
+    params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::TrashFiles).await?;
+    let (caller, ForceQuery { force }) = call.admit_asking(Operation::TrashFiles).await?;
     let file =
         load_file_and_check_revision(&call, &caller, file.read()?, &RevisionPrecondition::Any)
             .await?;
-    let request = admin::TrashFilesRequest { files: vec![file.id.clone()] };
+    let request = admin::TrashFilesRequest { files: vec![file.id.clone()], force };
     let response = call.services.run(&caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
 }
@@ -307,12 +263,12 @@ pub(crate) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem
 /// Move multiple files to the trash
 ///
 /// Each file succeeds or fails independently.
-#[utoipa::path(post, path = "/files/trash", tag = "files", operation_id = "trashFiles",
+#[utoipa::path(post, path = "/files/trash", tag = "files", operation_id = "trashFiles", params(ForceQuery),
     request_body = FileList, responses((status = 200, body = FileResults)))]
 pub(crate) async fn trash_many(call: ApiCall, body: Body) -> Result<Json<FileResults>, Problem> {
-    let caller = call.admit(Operation::TrashFiles).await?;
+    let (caller, ForceQuery { force }) = call.admit_asking(Operation::TrashFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
-    let request = admin::TrashFilesRequest { files };
+    let request = admin::TrashFilesRequest { files, force };
     Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
@@ -338,6 +294,10 @@ pub(crate) struct DeleteQuery {
     #[serde(default)]
     #[param(required = false)]
     block: bool,
+    /// Also delete files that a site's live deploy uses. This breaks the site.
+    #[serde(default)]
+    #[param(required = false)]
+    force: bool,
 }
 
 /// Delete multiple files permanently
@@ -348,9 +308,9 @@ pub(crate) struct DeleteQuery {
     responses((status = 200, body = DeletedFiles),
         (status = 202, body = DeletedFiles, headers(("location" = String)))))]
 pub(crate) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, Problem> {
-    let (caller, DeleteQuery { block }) = call.admit_asking(Operation::DeleteFiles).await?;
+    let (caller, DeleteQuery { block, force }) = call.admit_asking(Operation::DeleteFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
-    let request = admin::DeleteFilesRequest { files, block };
+    let request = admin::DeleteFilesRequest { files, block, force };
     let deleted = call.services.run(&caller, request).await?;
     let location = deleted.change.as_ref().map(|change| format!("{HOME}/purges/{}", change.id));
     let response = Json(DeletedFiles::from(deleted));
@@ -385,16 +345,24 @@ async fn trash_response(
     results: Vec<admin::FileResult>,
     change: Option<admin::Change>,
 ) -> Result<Response, Problem> {
+    let warning = deploy_warning(&results)?;
     match results.first().map(|result| result.reason.as_str()) {
-        Some("") => Ok(changed_file_response(
-            load_file_and_check_revision(call, caller, before.id, &RevisionPrecondition::Any)
-                .await?,
-            change,
-        )),
+        Some("") => {
+            let any = RevisionPrecondition::Any;
+            let file = load_file_and_check_revision(call, caller, before.id, &any).await?;
+            Ok(changed_file_response(admin::File { warning, ..file }, change))
+        }
         Some("FILE_NAME_TAKEN") => Err(Refusal::FileNameTaken { name: before.name }.into()),
         // The file was deleted concurrently.
         _ => Err(Refusal::NoFile { file: before.id }.into()),
     }
+}
+
+/// Returns the warning for a batch of one file, or the error if a deploy protects that file.
+fn deploy_warning(results: &[admin::FileResult]) -> Result<String, Refusal> {
+    let result = results.first().cloned().unwrap_or_default();
+    let refusal = Refusal::FileDeployed { problem: result.message };
+    if result.reason == refusal.reason() { Err(refusal) } else { Ok(result.warning) }
 }
 
 /// Builds a file response with its ETag. The storage status changes without changing the ETag, so this never returns

@@ -137,12 +137,20 @@ async fn purge_these(
 
 /// A purge that was made, and where its receipt is; or how much it would remove.
 pub(crate) fn purged(done: admin::PurgeResponse) -> Response {
+    purged_with_warning(done, None)
+}
+
+pub(crate) fn purged_with_warning(done: admin::PurgeResponse, warning: Option<String>) -> Response {
     let matched = done.matched;
     let Some(purge) = done.change else { return Json(Matched { matched }).into_response() };
     let location = format!("{HOME}/purges/{}", purge.id);
     let running = purge.is_running();
-    let response =
-        Purged { purge: purge.into(), matched: Some(matched).filter(|it| *it > 0), running };
+    let response = Purged {
+        purge: purge.into(),
+        matched: Some(matched).filter(|it| *it > 0),
+        running,
+        warning,
+    };
     (StatusCode::ACCEPTED, [(LOCATION, location)], Json(response)).into_response()
 }
 

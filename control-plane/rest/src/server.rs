@@ -14,6 +14,7 @@ mod docs;
 pub(crate) mod error;
 pub(crate) mod etags;
 mod examples;
+pub(crate) mod force;
 mod grpc_calls;
 mod handler;
 pub(crate) mod id;
@@ -171,10 +172,12 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(sites, list))
         .routes(route!(sites, create))
         .routes(route!(sites, get))
+        .routes(route!(sites, update))
         .routes(route!(sites, delete))
         .routes(route!(sites::deploys, list))
         .routes(route!(sites::deploys, create))
         .routes(route!(sites::deploys, get))
+        .routes(route!(sites::deploys, list_files))
         .routes(route!(sites::deploys, publish))
         .routes(route!(sites::deploys, roll_back))
         .routes(route!(sites::deploys, delete))

@@ -11,7 +11,7 @@ use http::{StatusCode, header::LOCATION};
 use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
-    sites::{NewSite, Removal, Site},
+    sites::{ChangedSite, NewSite, Removal, Site, SiteUpdate},
 };
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -55,6 +55,32 @@ pub(crate) async fn get(call: ApiCall, site: PathParams<String>) -> Result<Json<
     let request = admin::GetSiteRequest { site: site.read()? };
     let response = call.services.run(&caller, request).await?;
     Ok(Json(response.site.unwrap_or_default().into()))
+}
+
+/// Update a site
+///
+/// Sets the primary domain, and the redirect from HTTP to HTTPS.
+#[utoipa::path(patch, path = "/sites/{site}", tag = "sites", operation_id = "updateSite",
+    params(("site" = String, Path, description = "Site name.")),
+    request_body = SiteUpdate,
+    responses((status = 200, body = ChangedSite)))]
+pub(crate) async fn update(
+    call: ApiCall,
+    site: PathParams<String>,
+    body: Body,
+) -> Result<Json<ChangedSite>, Problem> {
+    let caller = call.admit(Operation::UpdateSite).await?;
+    let site = site.read()?;
+    let SiteUpdate { primary_domain, force_https } =
+        read::json(&call.head, body, read::BODY).await?;
+    let response = call
+        .services
+        .run(&caller, admin::UpdateSiteRequest { site, primary_domain, force_https })
+        .await?;
+    Ok(Json(ChangedSite {
+        site: response.site.unwrap_or_default().into(),
+        change: response.change.map(Into::into),
+    }))
 }
 
 /// Delete a site

@@ -54,17 +54,21 @@ struct FileForm {
     file: String,
 }
 
-/// How long to wait for the URLs of uploaded files.
+/// Query parameters for uploading files.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct UploadWait {
+struct UploadQuery {
     /// Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
     /// file cannot be stored. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
     /// timeout (`limits.call_timeout`) minus one second. The response status is 201 even if the wait times out or a
     /// file cannot be stored.
     #[param(value_type = Option<String>, example = "25s")]
     wait: Option<Span>,
+    /// Allow overwriting a file that a site's live deploy uses. Ignored without the `files:write` scope.
+    #[serde(default)]
+    #[param(required = false)]
+    force: bool,
 }
 
 /// The status of a resumable upload.
@@ -88,15 +92,15 @@ pub(crate) struct Upload {
 /// Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
 /// control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
 /// request are still stored.
-#[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadWait),
+#[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadQuery),
     request_body(content = FileForm, content_type = "multipart/form-data"),
     responses((status = 201, body = UploadedFiles)))]
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
-    let (caller, UploadWait { wait }) = call.admit_asking(Operation::UploadFile).await?;
+    let (caller, UploadQuery { wait, force }) = call.admit_asking(Operation::UploadFile).await?;
     let form =
         MultipartReader::new(&call.head.headers, body, call.services.intake.stall_timeout())?;
     let (services, uploader) = (Arc::clone(&call.services), caller.clone());
-    let work = async move { receive_form(&services, &uploader, form).await };
+    let work = async move { receive_form(&services, &uploader, form, force).await };
     let files = call.services.intake.run_detached(work).await?;
     let Services { records, nodes, file_view: view, limits, lifecycle, .. } = &*call.services;
     let wait = capped_wait(wait, limits.call_timeout);
@@ -113,6 +117,7 @@ async fn receive_form(
     services: &Services,
     caller: &Caller,
     mut form: MultipartReader,
+    force: bool,
 ) -> Result<AcceptedFiles, Refusal> {
     let Services { records, intake, file_view: view, .. } = services;
     let (mut fields, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
@@ -122,7 +127,7 @@ async fn receive_form(
                 return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
             }
             let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
-            let head = admin::UploadHead { name, media_type, ..fields.clone() };
+            let head = admin::UploadHead { name, media_type, force, ..fields.clone() };
             let head = ops::read_head(records, caller, head).await?;
             fields.remaining_files = fields.remaining_files.and_then(|count| count.checked_sub(1));
             let bytes = pin!(form.stream_part());

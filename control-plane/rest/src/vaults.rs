@@ -25,7 +25,8 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::RevisionPrecondition;
 
 use crate::server::{
-    error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
+    error::Problem, etags, force::ForceQuery, id::Id, paths::HOME, read, read::list_query,
+    request::ApiCall,
 };
 
 /// Maximum number of attempts to apply a patch when concurrent updates conflict.
@@ -146,6 +147,7 @@ pub(crate) struct DeleteVaultQuery {
 
 /// Delete a vault
 ///
+/// If the vault holds a site's deploys (see `hostedSite`), the site is deleted too.
 /// Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(delete, path = "/vaults/{id}", tag = "vaults", operation_id = "deleteVault",
     params(("id" = String, Path, description = "Vault ID or name."), DeleteVaultQuery,
@@ -166,12 +168,12 @@ pub(crate) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
 ///
 /// Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(post, path = "/vaults/{id}/empty", tag = "vaults", operation_id = "emptyVault",
-    params(("id" = String, Path, description = "Vault ID or name.")),
+    params(("id" = String, Path, description = "Vault ID or name."), ForceQuery),
     responses((status = 200, body = EmptyVaultResult),
         (status = 202, body = EmptyVaultResult, headers(("location" = String)))))]
 pub(crate) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem> {
-    let caller = call.admit(Operation::EmptyVault).await?;
-    let request = admin::EmptyVaultRequest { vault: vault.read()? };
+    let (caller, ForceQuery { force }) = call.admit_asking(Operation::EmptyVault).await?;
+    let request = admin::EmptyVaultRequest { vault: vault.read()?, force };
     let response = call.services.run(&caller, request).await?;
     Ok(deletion_response(response.files, response.changes))
 }

@@ -3,6 +3,7 @@
 pub(crate) mod add;
 mod change;
 pub(crate) mod delete;
+pub mod deployed;
 mod list;
 pub mod log_change;
 pub mod media_type;
@@ -140,6 +141,7 @@ impl Row {
             changed_at_ms: number(self.changed_at_ms),
             trashed_at_ms: number(self.trashed_at_ms),
             revision: number(self.revision),
+            warning: String::new(),
         })
     }
 }

@@ -37,7 +37,7 @@ use crate::{
     now_ms, number, sql,
     tenants::inherit,
     vaults,
-    vaults::model::{Vault, VaultScope},
+    vaults::model::{Vault, VaultId, VaultScope},
 };
 
 /// The outcome of a change to a site.
@@ -55,6 +55,8 @@ from_row! {
         fallback_tag: String,
         created_at_ms: i64,
         deployed_at_ms: i64,
+        primary_domain: String,
+        force_https: i64,
     }
 }
 
@@ -62,7 +64,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT s.name, s.vault, s.live, s.content_tag, s.fallback_tag, s.created_at_ms, \
-             s.deployed_at_ms FROM sites s JOIN vaults v ON v.id = s.vault ",
+             s.deployed_at_ms, s.primary_domain, s.force_https FROM sites s JOIN vaults v ON v.id = s.vault ",
             $rest
         )
     };
@@ -78,6 +80,8 @@ impl Row {
             fallback_tag: self.fallback_tag,
             created_at_ms: number(self.created_at_ms),
             deployed_at_ms: number(self.deployed_at_ms),
+            primary_domain: self.primary_domain,
+            force_https: self.force_https != 0,
         }
     }
 }
@@ -120,7 +124,7 @@ impl Store {
                 "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
                  created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
                  ON CONFLICT (name) DO UPDATE SET vault = $2, live = '', created_at_ms = $5, \
-                 deployed_at_ms = 0 WHERE sites.owner = $3 AND sites.vault = ''",
+                 deployed_at_ms = 0, primary_domain = '', force_https = 0 WHERE sites.owner = $3 AND sites.vault = ''",
             )
             .bind(name)
             .bind(vault.id.as_str())
@@ -139,6 +143,66 @@ impl Store {
             let site = load(&mut tx, vault).await?.ok_or(StoreError::Damaged { what: "site" })?;
             inherit::from_site(&mut tx, name, Some(&site.vault.id)).await?;
             record(&mut tx, AuditAction::SITE_CREATE, &site, json!({}), author).await?;
+            Ok(Commit(tx, Ok(site)))
+        })
+        .await
+    }
+
+    /// Returns whether a vault belongs to a site.
+    pub async fn is_site_vault(&self, vault: &VaultId) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT name FROM sites WHERE vault = $1").bind(vault.as_str());
+        Ok(select.fetch_optional(&self.readers).await?.is_some())
+    }
+
+    /// Lists the verified custom domains of sites, in the order of `sites`.
+    pub async fn site_domains(&self, sites: &[Site]) -> Result<Vec<Vec<String>>, StoreError> {
+        let (mut connection, mut domains) = (self.readers.acquire().await?, Vec::new());
+        for sites in sites.chunks(crate::ROWS) {
+            let mut select = Statement::new(
+                &connection,
+                "SELECT d.vault, d.host FROM domains d JOIN verified_hosts h ON h.host = d.host \
+                 AND h.vault = d.vault WHERE d.vault IN ",
+            );
+            select
+                .list(sites.iter().map(|site| site.vault.id.to_string()))
+                .push(" ORDER BY d.host");
+            let mut rows: Vec<(String, String)> =
+                select.build_as().fetch_all(&mut *connection).await?;
+            for site in sites {
+                domains.push(
+                    rows.extract_if(.., |(vault, _)| vault == site.vault.id.as_str())
+                        .map(|(_, host)| host)
+                        .collect(),
+                );
+            }
+        }
+        Ok(domains)
+    }
+
+    /// Changes the settings that are given.
+    pub async fn update_site(
+        &self,
+        site: &Site,
+        primary_domain: Option<&str>,
+        force_https: Option<bool>,
+        author: &Author,
+    ) -> SiteResult<Site> {
+        self.transaction(None, |mut tx| async {
+            let Some(mut site) = lock(&mut tx, site).await? else {
+                return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
+            };
+            site.primary_domain = primary_domain.map_or(site.primary_domain, str::to_owned);
+            site.force_https = force_https.unwrap_or(site.force_https);
+            sqlx::query("UPDATE sites SET primary_domain = $1, force_https = $2 WHERE name = $3")
+                .bind(&site.primary_domain)
+                .bind(i64::from(site.force_https))
+                .bind(&site.name)
+                .execute(&mut *tx)
+                .await?;
+            names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
+            let detail =
+                json!({"primaryDomain": site.primary_domain, "forceHttps": site.force_https});
+            record(&mut tx, AuditAction::SITE_UPDATE, &site, detail, author).await?;
             Ok(Commit(tx, Ok(site)))
         })
         .await

@@ -204,7 +204,7 @@ async fn protobuf_with_millions_of_entries_is_rejected_before_it_is_decoded() {
     }
     let mut files = FileServiceClient::new(capped.channel().await).send_compressed(Gzip);
     let many = vec![String::new(); 200_000];
-    let trash = capped.keyed(TrashFilesRequest { files: many.clone() });
+    let trash = capped.keyed(TrashFilesRequest { files: many.clone(), force: false });
     let head = UploadHead { tags: many, ..UploadHead::default() };
     let upload = capped.keyed(stream::iter([UploadFileRequest { part: Some(Part::Head(head)) }]));
     for (status, field) in [

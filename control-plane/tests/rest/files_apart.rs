@@ -234,6 +234,8 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "PublishDeploy"
                 | "RollBackSite"
                 | "DeleteDeploy"
+                | "UpdateSite"
+                | "ListDeployFiles"
                 | "AddDomain"
                 | "ListDomains"
                 | "CheckDomain"
@@ -277,6 +279,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
         for (method, call) in methods.as_object().unwrap() {
             let body = match (method.as_str(), rest) {
                 _ if path.starts_with("/invitations") => json!({}),
+                ("patch", "") if path.starts_with("/sites") => json!({"forceHttps": true}),
                 (_, "/current") => json!({"version": 1}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
                 (_, "/invitations") => json!({"role": "viewer"}),

@@ -131,9 +131,10 @@ export class Client {
 
   /**
    * Deploys files to an existing site, and resolves once the edges serve them. Only content that the site lacks is
-   * uploaded. Hidden files are skipped, except in `.well-known/`. Needs the scopes `files:read`, `files:write` and
-   * `files:upload`.
+   * uploaded. Hidden files are skipped, except in `.well-known/`. Needs the scope `sites:deploy`, or
+   * `sites:preview` for a preview.
    *
+   * @throws {TypeError} if another host's configuration has an access rule or an unsupported ignore pattern
    * @throws {DeployFailed} if the files cannot be stored, or are not stored in time
    */
   deploy(

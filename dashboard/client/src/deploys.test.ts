@@ -79,3 +79,42 @@ it("publishes an instant deploy before it is stored, or else waits for Walrus", 
   await expect(deploy("uploading", "DEPLOY_NOT_READY")).rejects.toThrow("still being stored");
   await expect(deploy("ready", "DEPLOY_CONFLICT")).rejects.toMatchObject({ status: 409 });
 });
+
+it("skips ignored files and other hosts' configuration", async () => {
+  const { client, sent } = mock({ state: "ready" });
+  const files = Object.entries({
+    ".assetsignore": "_*\n/a/**/*.map\ntmp/",
+    "ws-resources.json": '{"ignore": ["/private/*"]}',
+    "netlify.toml": "# Basic-Auth = 'a:b'\nquery = {role = ':role'}",
+    _headers: "/*",
+    "_worker.js/a": "",
+    "a/b/c.map": "",
+    "b/tmp/c": "",
+    "private/a/b": "",
+    "b/a/c.map": "",
+    tmp: "",
+  }).map(([path, content]) => ({ path, content }));
+  expect((await client.deploy("blog", files, { allow: [] })).warnings).toHaveLength(3);
+  expect(sent.manifest).toMatchObject({
+    files: [{ path: "b/a/c.map" }, { path: "tmp" }],
+    headers: "/*",
+  });
+  expect(sent.manifest).not.toHaveProperty("allow");
+});
+
+it.each([
+  ["_headers.txt", "/*\n Basic-Auth: a:b"],
+  ["a/_redirects", "/* /a 200! Role=admin"],
+  ["netlify.toml", "signed = 'KEY'"],
+  ["vercel.json", '{"key": "Basic-Auth"}'],
+  ["ws-resources.json", '{"ignore": ['],
+  [".assetsignore", "!a"],
+])("fails if a restriction in %s would be lost", async (path, text) => {
+  const { client, sent } = mock({ state: "ready" });
+  for (const content of [text, Uint8Array.from(Buffer.from(`\ufeff${text}`, "utf16le"))]) {
+    await expect(client.deploy("blog", [{ path, content }], { allow: [path] })).rejects.toThrow(
+      path,
+    );
+  }
+  expect(sent.manifest).toBeUndefined();
+});

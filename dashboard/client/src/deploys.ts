@@ -9,6 +9,7 @@ import type {
   NewDeploy,
   Receipt,
 } from "./generated/schemas.js";
+import { ASSETS_IGNORE, applyHostConfigs, readText } from "./site-config.js";
 import { checkContent, deadlineIn, isTransient, serverWait, sleep } from "./uploads.js";
 
 /** One file of a site. */
@@ -33,6 +34,8 @@ export interface DeployOptions {
   preview?: boolean | undefined;
   /** Publish as soon as the files are uploaded. If edges do not serve pending files, the deploy still waits for Walrus. */
   instant?: boolean | undefined;
+  /** Files or folders to publish although they look like server code, such as "_worker.js". */
+  allow?: readonly string[] | undefined;
   /** Seconds to wait, after the uploads, for the files to be stored and served. The default is 600. */
   timeout?: number | undefined;
   onProgress?: ((progress: DeployProgress) => void) | undefined;
@@ -43,6 +46,8 @@ export interface DeployOptions {
 export type DeployResult = ChangedDeploy & {
   /** Number of files that had to be uploaded. */
   uploaded: number;
+  /** Descriptions of skipped files, and of rules that have no effect. */
+  warnings: string[];
   /** Shows which edges serve the deploy. Null if it was not available in time. */
   receipt: Receipt | null;
 };
@@ -84,12 +89,21 @@ export async function deploy(
   const { message = null, preview = false, timeout = 600, onProgress, signal } = options;
   // Rejects an invalid timeout before any request.
   deadlineIn(timeout);
-  const { contents, rules } = await collect(files);
+  const { contents, rules, warnings } = await collect(files);
   const { vaultId } = await client.call("getSite", { site }, { signal });
-  const body = { files: await buildManifest(contents, options), ...rules, message, preview };
+  const body: NewDeploy = {
+    files: await buildManifest(contents, options),
+    ...rules,
+    message,
+    preview,
+  };
+  // Older control planes reject `allow`, and return no warnings.
+  if (options.allow?.length) body.allow = [...options.allow];
   // A later deploy must read the files again, in case they have changed on disk.
   for (const content of contents.values()) digests.delete(content);
-  const { id, missing } = await client.call("createDeploy", { site, body }, { signal });
+  const created = await client.call("createDeploy", { site, body }, { signal });
+  const { id, missing } = created;
+  warnings.push(...(created.warnings ?? []));
   const uploads = missing.map(({ path, uploadName }) => ({
     name: uploadName,
     // The copy has no MIME type, so the control plane chooses it.
@@ -103,14 +117,14 @@ export async function deploy(
   const change = published.change?.id;
   const receipt = change ? await waitForReceipt(client, change, deadline, signal) : null;
   onProgress?.({ stage: "publishing", done: 1, total: 1 });
-  return { ...published, uploaded: missing.length, receipt };
+  return { ...published, uploaded: missing.length, receipt, warnings };
 }
 
-/** Skips hidden files, and separates the rule files from the content. */
+/** Skips hidden and ignored files, and separates the rule files from the content. */
 async function collect(files: Iterable<SiteFile>) {
   const contents = new Map<string, Blob>();
   for (const { path, content } of files) {
-    if (isHidden(path)) continue;
+    if (isHidden(path) && path !== ASSETS_IGNORE) continue;
     checkContent(content);
     if (contents.has(path)) throw new TypeError(`the path ${path} is listed twice`);
     contents.set(
@@ -118,12 +132,14 @@ async function collect(files: Iterable<SiteFile>) {
       content instanceof Blob ? content : new Blob([content as Uint8Array<ArrayBuffer> | string]),
     );
   }
+  const warnings = await applyHostConfigs(contents);
   const rules: Pick<NewDeploy, "redirects" | "headers"> = {};
   for (const name of ["redirects", "headers"] as const) {
-    rules[name] = (await contents.get(`_${name}`)?.text()) ?? null;
+    const content = contents.get(`_${name}`);
+    rules[name] = content ? await readText(content) : null;
     contents.delete(`_${name}`);
   }
-  return { contents, rules };
+  return { contents, rules, warnings };
 }
 
 /** "." and ".." are not hidden, so that the control plane rejects them instead of files being dropped silently. */

@@ -3,10 +3,11 @@
 const IMPLIED_SCOPES: Record<string, readonly string[]> = {
   "blocks:write": ["blocks:read"],
   "cache:purge_all": ["cache:purge"],
-  "files:write": ["files:read", "files:upload"],
+  "files:write": ["files:read", "files:upload", "sites:deploy", "sites:preview"],
   "nodes:admin": ["nodes:read"],
   "origins:write": ["origins:read"],
   "pins:write": ["pins:read"],
+  "sites:deploy": ["sites:preview"],
 };
 
 /** Returns the other scopes that a scope grants. */

@@ -101,6 +101,14 @@ pub struct TopEntry {
     bytes: u64,
     /// When the ranked item is a blob, the name of one file stored in that blob, as "vault/path".
     file: Option<String>,
+    /// Name of the site that the file belongs to, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    site: Option<String>,
+    /// Path of the file on that site, such as "/index.html".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    path: Option<String>,
 }
 
 /// Usage per vault for one month.
@@ -215,7 +223,7 @@ impl TopEntry {
     /// Renders CSV with one row per entry.
     pub fn to_csv(entries: &[Self]) -> String {
         let mut csv = "name,requests,bytes,file\r\n".to_owned();
-        for Self { name, requests, bytes, file } in entries {
+        for Self { name, requests, bytes, file, .. } in entries {
             push_csv_field(&mut csv, name);
             write!(csv, ",{requests},{bytes},").expect("writing to a string succeeds");
             push_csv_field(&mut csv, file.as_deref().unwrap_or_default());
@@ -270,8 +278,8 @@ impl From<admin::GetTrafficResponse> for Traffic {
 }
 
 impl From<admin::Top> for TopEntry {
-    fn from(admin::Top { name, requests, bytes, file }: admin::Top) -> Self {
-        Self { name, requests, bytes, file: some(file) }
+    fn from(admin::Top { name, requests, bytes, file, site, path }: admin::Top) -> Self {
+        Self { name, requests, bytes, file: some(file), site: some(site), path: some(path) }
     }
 }
 

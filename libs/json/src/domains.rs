@@ -41,6 +41,7 @@ pub struct Domain {
 
 /// A DNS record that a custom domain needs.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct DnsRecord {
     /// Record type: `TXT` or `CNAME`.
     #[serde(rename = "type")]
@@ -53,8 +54,15 @@ pub struct DnsRecord {
     /// Values found at the last check.
     pub found: Vec<String>,
     /// Whether the last check accepted the record. An ALIAS record that resolves to the same addresses as the expected
-    /// CNAME target is accepted.
+    /// CNAME target, or as any region, is accepted.
     pub ok: bool,
+    /// Why the last lookup failed, such as a timeout. If present, `found` and `ok` are from an earlier check. `ok`
+    /// becomes false after five minutes of failures.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lookup_error: Option<String>,
+    /// Present and true for an apex domain, which needs an ALIAS or ANAME record instead of the CNAME record.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub apex: bool,
 }
 
 /// The public details of a custom domain's TLS certificate.
@@ -109,8 +117,9 @@ impl From<admin::Domain> for Domain {
 
 impl From<admin::DnsRecord> for DnsRecord {
     fn from(record: admin::DnsRecord) -> Self {
-        let admin::DnsRecord { r#type: kind, name, expected, found, ok } = record;
-        Self { kind, name, expected, found, ok }
+        let admin::DnsRecord { r#type: kind, name, expected, found, ok, lookup_error, apex } =
+            record;
+        Self { kind, name, expected, found, ok, lookup_error: some(lookup_error), apex }
     }
 }
 

@@ -70,6 +70,10 @@ pub struct Revoked {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Purged {
     pub purge: Change,
+    /// Present if a deleted file was part of a site's deploy. It names the site and the path.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
     /// Number of blobs purged. `matched` is only present if the purge request used a file filter, such as `vault` or
     /// `prefix`.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -32,6 +32,45 @@ pub struct Site {
     /// Time when the live deploy last changed. Null before the first deploy.
     #[schema(format = DateTime)]
     pub deployed_at: Option<String>,
+    /// Verified custom domains.
+    pub domains: Vec<String>,
+    /// Domain that the site's other host names redirect to, except those of single deploys.
+    pub primary_domain: Option<String>,
+    /// Whether edges redirect HTTP requests to HTTPS.
+    pub force_https: bool,
+}
+
+/// Changes to the settings of a site. Absent fields are not changed.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct SiteUpdate {
+    /// A verified custom domain of the site. An empty string removes the setting.
+    #[serde(default)]
+    pub primary_domain: Option<String>,
+    /// Whether edges redirect HTTP requests to HTTPS.
+    #[serde(default)]
+    pub force_https: Option<bool>,
+}
+
+/// A site whose settings were changed.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChangedSite {
+    #[serde(flatten)]
+    pub site: Site,
+    /// The change that applies the settings. Null if the edges could not be notified yet (WCDN retries automatically).
+    pub change: Option<Change>,
+}
+
+/// A path of a deploy, and the file that stores its content.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct DeployedFile {
+    /// Path below the site's root.
+    pub path: String,
+    /// BLAKE3 hash of the content, as 64 hexadecimal digits.
+    pub digest: String,
+    /// Name of the file in the site's vault.
+    pub file_name: String,
 }
 
 /// Settings for a new site.
@@ -96,17 +135,17 @@ pub struct Deploy {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewDeploy {
-    /// 1 to 50,000 files, including `index.html` and excluding `_redirects` and `_headers`.
+    /// Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`.
     #[schema(example = json!([{
         "path": "index.html",
         "digest": "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f",
         "size": 5,
     }]))]
     files: Vec<DeployFile>,
-    /// Content of the `_redirects` file, up to 256 KiB. An unsupported rule is an error.
+    /// Content of the `_redirects` file, up to 256 KiB. A malformed line or an access rule is an error.
     #[serde(default)]
     redirects: Option<String>,
-    /// Content of the `_headers` file, up to 256 KiB. An unsupported rule is an error.
+    /// Content of the `_headers` file, up to 256 KiB. A malformed line or an access rule is an error.
     #[serde(default)]
     headers: Option<String>,
     /// Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters.
@@ -115,6 +154,9 @@ pub struct NewDeploy {
     /// Whether publishing serves the deploy at its own URL without making it live.
     #[serde(default)]
     preview: bool,
+    /// Files or folders to publish although they look like server code, such as `_worker.js`.
+    #[serde(default)]
+    allow: Vec<String>,
 }
 
 /// One file in the manifest of a deploy.
@@ -136,6 +178,8 @@ pub struct CreatedDeploy {
     pub deploy: Deploy,
     /// The files whose content the site does not have yet. Content that several paths share is listed once.
     pub missing: Vec<MissingFile>,
+    /// Descriptions of the rules that have no effect.
+    pub warnings: Vec<String>,
 }
 
 /// A file whose content must be uploaded before a deploy can be published.
@@ -186,6 +230,9 @@ impl From<admin::Site> for Site {
             live_deploy: some(site.live_deploy),
             created_at: time(site.created_at_ms),
             deployed_at: time(site.deployed_at_ms),
+            domains: site.domains,
+            primary_domain: some(site.primary_domain),
+            force_https: site.force_https,
         }
     }
 }
@@ -234,6 +281,7 @@ impl NewDeploy {
             headers: self.headers.unwrap_or_default().into(),
             message: self.message.unwrap_or_default(),
             preview: self.preview,
+            allow: self.allow,
         })
     }
 }
@@ -253,6 +301,17 @@ impl From<admin::CreateDeployResponse> for CreatedDeploy {
         Self {
             deploy: response.deploy.unwrap_or_default().into(),
             missing: response.missing.into_iter().map(convert).collect(),
+            warnings: response.warnings,
+        }
+    }
+}
+
+impl From<admin::DeployedFile> for DeployedFile {
+    fn from(file: admin::DeployedFile) -> Self {
+        Self {
+            path: file.path,
+            digest: HEXLOWER_PERMISSIVE.encode(&file.digest),
+            file_name: file.file_name,
         }
     }
 }

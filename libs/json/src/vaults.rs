@@ -60,6 +60,10 @@ pub struct Vault {
     /// Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
     /// apply the rules in the `_redirects` and `_headers` files.
     pub site: bool,
+    /// Name of the site whose deploys the vault holds, if any. That site is always public, and is deleted with the vault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub hosted_site: Option<String>,
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     pub compress: bool,
     /// Number of files, including those in the trash.
@@ -190,6 +194,10 @@ pub struct ChangedVault {
     /// The notification sent to the edges about the vault update. Null if the update does not affect edges, or if the
     /// edges could not be notified yet (WCDN retries automatically).
     change: Option<Change>,
+    /// Present if the request restricts access to a site's vault, because the site stays public.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    warning: Option<String>,
 }
 
 /// The result of deleting all files in a vault.
@@ -223,6 +231,7 @@ impl From<admin::Vault> for Vault {
             access: Some(word(vault.access().as_str_name(), "VAULT_ACCESS_")),
             max_age: vault.max_age_s,
             site: vault.site,
+            hosted_site: some(vault.hosted_site),
             compress: vault.compress,
             id: vault.id,
             name: vault.name,
@@ -247,7 +256,7 @@ impl From<admin::Vault> for Vault {
 impl From<admin::UpdateVaultResponse> for ChangedVault {
     fn from(response: admin::UpdateVaultResponse) -> Self {
         let vault = response.vault.unwrap_or_default().into();
-        Self { vault, change: response.change.map(Change::from) }
+        Self { vault, change: response.change.map(Change::from), warning: some(response.warning) }
     }
 }
 

@@ -59,3 +59,43 @@ class Deploys(TestCase):
         deploy({}).get_deploy.assert_not_called()
         deploy(ApiError(409, "DEPLOY_NOT_READY", ""), {}).get_deploy.assert_called_once()
         self.assertRaises(ApiError, deploy, ApiError(409, "DEPLOY_CONFLICT", ""))
+
+    def test_ignored_files_and_host_configs_are_skipped(self) -> None:
+        texts = {
+            ".assetsignore": "_*\n/a/**/*.map\ntmp/",
+            "ws-resources.json": '{"ignore": ["/private/*"]}',
+            "netlify.toml": "# Basic-Auth = 'a:b'\nquery = {role = ':role'}",
+            "_headers": "/*",
+            "_worker.js/a": "",
+            "a/b/c.map": "",
+            "b/tmp/c": "",
+            "private/a/b": "",
+            "b/a/c.map": "",
+            "tmp": "",
+        }
+        files = {path: text.encode() for path, text in texts.items()}
+        api = Mock()
+        api.get_site.return_value = {"vaultId": "v1"}
+        api.create_deploy.return_value = {"id": "d1", "missing": [], "warnings": ["line 1"]}
+        api.publish_deploy.return_value = {}
+        for allow in ([], ["server"]):
+            result = Deployment(api, "blog", None).run(files, None, False, 0, True, allow)
+            body = api.create_deploy.call_args.args[1]
+            self.assertEqual([file["path"] for file in body["files"]], ["b/a/c.map", "tmp"])
+            self.assertEqual((body["headers"], body.get("allow")), ("/*", allow or None))
+            self.assertEqual((len(result), len(result.warnings)), (3, 4))
+
+    def test_a_deploy_fails_if_a_restriction_would_be_lost(self) -> None:
+        api = Mock()
+        for path, text in [
+            ["_headers.txt", "/*\n Basic-Auth: a:b"],
+            ["a/_redirects", "/* /a 200! Role=admin"],
+            ["netlify.toml", "signed = 'KEY'"],
+            ["vercel.json", '{"key": "Basic-Auth"}'],
+            ["ws-resources.json", '{"ignore": ['],
+            [".assetsignore", "!a"],
+        ]:
+            for encoding in ("utf-8", "utf-16", "utf-16-be"):
+                with self.assertRaisesRegex(ValueError, path):
+                    Deployment(api, "blog", None).run({path: text.encode(encoding)}, None, False, 0)
+        self.assertEqual(api.mock_calls, [])

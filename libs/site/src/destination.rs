@@ -5,8 +5,6 @@ use percent_encoding::{
 };
 use wcdn_types::normalize_nfc;
 
-use super::pattern::is_placeholder_char;
-
 /// A target URL with placeholders, such as `/blog/:splat` or `https://example.com/:year`. It is either a local path
 /// with one leading slash, or has a scheme and host that no request path can change.
 #[derive(Debug)]
@@ -55,17 +53,25 @@ impl RedirectTarget {
         self.0.starts_with('/')
     }
 
-    /// Substitutes `values` for the placeholders. Returns `None` if the URL becomes too long.
-    pub(super) fn expand(&self, values: &[(&str, &str)]) -> Option<String> {
-        let (mut url, mut rest) = (String::new(), &*self.0);
+    /// Returns the target with its placeholders.
+    pub(super) fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Substitutes encoded `values` for the placeholders. Returns `None` if the URL becomes too long.
+    pub(super) fn expand(&self, values: &[(&str, String)]) -> Option<String> {
+        // A port is never a placeholder.
+        let mut delimiters = self.0.match_indices(['/', '?', '#']);
+        let path_start =
+            delimiters.nth(if self.is_local() { 0 } else { 2 }).map_or(self.0.len(), |(at, _)| at);
+        let (origin, mut rest) = self.0.split_at(path_start);
+        let mut url = origin.to_owned();
         while let Some((before, after)) = rest.split_once(':') {
-            let end = after.find(|c: char| !is_placeholder_char(c)).unwrap_or(after.len());
-            let (name, after) = after.split_at(end);
-            url.push_str(before);
-            match values.iter().find(|(placeholder, _)| *placeholder == name) {
-                Some((_, value)) => url.extend(utf8_percent_encode(value, PATH_ENCODE_SET)),
-                None => url.extend([":", name]),
-            }
+            let named = values
+                .iter()
+                .filter_map(|(name, value)| Some((value.as_str(), after.strip_prefix(name)?)));
+            let (value, after) = named.min_by_key(|(_, after)| after.len()).unwrap_or((":", after));
+            url.extend([before, value]);
             if url.len() > MAX_URL_BYTES {
                 return None;
             }
@@ -78,6 +84,12 @@ impl RedirectTarget {
             None => Some(url),
         }
     }
+}
+
+/// Encodes a capture for a target. `raw` is the same text as the client encoded it.
+pub(super) fn encode_capture(decoded: &str, raw: Option<&str>) -> String {
+    let (text, set) = raw.map_or((decoded, PATH_ENCODE_SET), |raw| (raw, QUERY_ENCODE_SET));
+    utf8_percent_encode(text, set).to_string()
 }
 
 /// Encodes a site path as a URL path.
@@ -134,7 +146,9 @@ mod tests {
             ("https://example.com:8080/:year", "https://example.com:8080/2026"),
             ("http://example.com", "http://example.com"),
         ] {
-            let address = RedirectTarget::parse(text).unwrap().expand(&VALUES);
+            let address = RedirectTarget::parse(text)
+                .unwrap()
+                .expand(&VALUES.map(|(name, value)| (name, encode_capture(value, None))));
             assert_eq!(address.as_deref(), Some(expected), "{text}");
         }
     }
@@ -163,8 +177,8 @@ mod tests {
     fn an_address_does_not_grow_without_end() {
         let many = RedirectTarget::parse(&format!("/{}", ":splat".repeat(100))).unwrap();
         let long = "x".repeat(100);
-        assert!(many.expand(&[("splat", "x")]).is_some());
-        assert!(many.expand(&[("splat", long.as_str())]).is_none());
+        assert!(many.expand(&[("splat", "x".into())]).is_some());
+        assert!(many.expand(&[("splat", long)]).is_none());
     }
 
     #[test]

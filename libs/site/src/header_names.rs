@@ -1,6 +1,38 @@
-//! The response headers that a site may set. All sites share one origin with each other and with the edge.
+//! The response headers that a site may set.
 
 use http::HeaderName;
+
+/// The kind of host name that serves a website.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HostKind {
+    /// Website vaults share one origin with each other and with the edge.
+    Shared,
+    /// A deployed site has its own origin.
+    Own,
+}
+
+/// Netlify's directive for passwords. It is never a response header.
+pub(super) const BASIC_AUTH: &str = "basic-auth";
+
+impl HostKind {
+    /// Returns whether `_headers` may set this header.
+    pub(super) fn allows(self, name: &HeaderName, value: &str) -> bool {
+        if self == Self::Shared {
+            return is_allowed_header(name);
+        }
+        let value = value.to_ascii_lowercase();
+        match name.as_str() {
+            // Cookies of the parent domain belong to other sites too.
+            "set-cookie" => {
+                !value.split(';').skip(1).any(|it| it.trim_start().starts_with("domain"))
+            }
+            "clear-site-data" => !value.contains("cookies") && !value.contains(['*', '\\']),
+            "allow" | "alt-svc" | "expect-ct" | "last-modified" | "retry-after"
+            | "www-authenticate" => true,
+            _ => is_allowed_header(name) || is_allowed_on_own_host(name),
+        }
+    }
+}
 
 /// Headers that control transfer or validation.
 const TRANSFER_HEADERS: [&str; 18] = [
@@ -69,7 +101,10 @@ pub(super) fn is_allowed_header(name: &HeaderName) -> bool {
         .iter()
         .any(|it| it.contains(&name));
     let has_reserved_prefix = RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-    !is_listed && !has_reserved_prefix && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
+    !is_listed
+        && name != BASIC_AUTH
+        && !has_reserved_prefix
+        && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
 }
 
 /// Returns whether a Walrus Site may set this header. It has an origin of its own, so it may set more than other sites,

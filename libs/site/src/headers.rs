@@ -3,15 +3,17 @@
 use http::{
     HeaderMap, HeaderName, HeaderValue,
     header::{
-        CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY_REPORT_ONLY,
-        CONTENT_TYPE, LINK, VARY,
+        ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_ORIGIN,
+        ACCESS_CONTROL_EXPOSE_HEADERS, CONTENT_ENCODING, CONTENT_SECURITY_POLICY,
+        CONTENT_SECURITY_POLICY_REPORT_ONLY, CONTENT_TYPE, LINK, VARY, X_CONTENT_TYPE_OPTIONS,
     },
 };
 
 use super::{
-    header_names::is_allowed_header,
+    RequestUrl,
+    header_names::{BASIC_AUTH, HostKind},
     ignored::{Ignored, Reason, excerpt},
-    lines::{check_count_below_limit, decode_line, numbered_lines},
+    lines::{check_count_below_limit, decode_line, normalize_blanks, numbered_lines},
     media_type::{MediaType, content_coding},
     pattern::PathPattern,
     table::RuleTable,
@@ -20,7 +22,7 @@ use super::{
 /// The blocks of a `_headers` file, in order. All blocks that match a path apply to it.
 #[derive(Debug, Default)]
 pub(super) struct HeaderRules {
-    blocks: RuleTable<HeaderBlock>,
+    pub(super) blocks: RuleTable<HeaderBlock>,
     /// Total number of lines in all blocks.
     lines: usize,
     /// Whether any block sets `Content-Encoding`.
@@ -29,7 +31,7 @@ pub(super) struct HeaderRules {
 
 /// The headers under one path line.
 #[derive(Debug, Default)]
-struct HeaderBlock {
+pub(super) struct HeaderBlock {
     /// Headers whose values from earlier blocks are discarded.
     replaced: Vec<HeaderName>,
     added: Vec<(HeaderName, HeaderValue)>,
@@ -37,13 +39,14 @@ struct HeaderBlock {
     /// Total size of the block's lines in bytes.
     bytes: usize,
     /// Line number of the block's path.
-    line: usize,
+    pub(super) line: usize,
 }
 
 /// Limits on blocks per file, lines per file and characters per line. Security policies can be long.
 const MAX_RULE_BLOCKS_PER_FILE: usize = 1_000;
 const MAX_LINES: usize = 10_000;
-const MAX_LINE_CHARS: usize = 2_000;
+const MAX_LINE_CHARS: usize = MAX_HEADER_BYTES_PER_PATH;
+const MAX_PATH_CHARS: usize = 2_000;
 
 /// Maximum size in bytes of a block, and of all blocks for one path. Many clients reject larger response headers.
 const MAX_HEADER_BYTES_PER_PATH: usize = 16 << 10;
@@ -59,23 +62,37 @@ const MULTI_VALUE_HEADERS: [HeaderName; 5] = [
     HeaderName::from_static("x-robots-tag"),
 ];
 
+/// The edge's default headers that a site on its own host can remove. Its rules then return an empty value.
+pub const REMOVABLE_HEADERS: [HeaderName; 4] = [
+    ACCESS_CONTROL_ALLOW_ORIGIN,
+    ACCESS_CONTROL_ALLOW_CREDENTIALS,
+    ACCESS_CONTROL_EXPOSE_HEADERS,
+    X_CONTENT_TYPE_OPTIONS,
+];
+
 impl HeaderRules {
     /// Parses a file, and lists the lines that it ignores.
-    pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
+    pub(super) fn parse(file: &[u8], host: HostKind) -> (Self, Vec<Ignored>) {
         let (mut headers, mut ignored) = (Self::default(), Vec::new());
         // Headers after an ignored path line must not join the block before it.
-        let mut has_path = false;
+        let mut path_error = Some(Reason::NoPath);
         for (number, line) in numbered_lines(file) {
-            let text = check_count_below_limit(headers.lines, MAX_LINES, "lines")
-                .and_then(|()| decode_line(line, MAX_LINE_CHARS));
-            let result = if is_path_pattern_line(line) {
-                let result = text.and_then(|text| headers.begin_block(number, text));
-                has_path = result.is_ok();
-                result
-            } else {
-                let block = headers.blocks.last_mut().filter(|_| has_path);
-                text.and_then(|text| block.ok_or(Reason::NoPath)?.add_line(text))
+            let is_path = is_path_pattern_line(line);
+            let text = match has_password(line) {
+                true => Err(Reason::AccessRule("Basic-Auth")),
+                false => check_count_below_limit(headers.lines, MAX_LINES, "lines"),
             };
+            let text = text.and_then(|()| {
+                decode_line(line, if is_path { MAX_PATH_CHARS } else { MAX_LINE_CHARS })
+            });
+            let result = text.and_then(|text| match (&path_error, headers.blocks.last_mut()) {
+                _ if is_path => headers.begin_block(number, text, host),
+                (None, Some(block)) => block.add_line(&normalize_blanks(text), host),
+                (error, _) => Err(error.clone().unwrap_or(Reason::NoPath)),
+            });
+            if is_path {
+                path_error = result.is_err().then_some(Reason::IgnoredPath);
+            }
             match result {
                 Ok(()) => headers.lines += 1,
                 Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
@@ -86,9 +103,19 @@ impl HeaderRules {
         (Self { has_encodings, ..headers }, ignored)
     }
 
-    fn begin_block(&mut self, line: usize, path: &str) -> Result<(), Reason> {
+    fn begin_block(&mut self, line: usize, path: &str, host: HostKind) -> Result<(), Reason> {
         check_count_below_limit(self.blocks.len(), MAX_RULE_BLOCKS_PER_FILE, "paths")?;
-        let pattern = PathPattern::parse(path).ok_or_else(|| Reason::Path(excerpt(path)))?;
+        // Other words on the line are a header or a comment, and the path would never match.
+        let visible = normalize_blanks(path);
+        let has_other_words = ["* ", ": ", "/ "].iter().any(|it| visible.contains(it));
+        let pattern = PathPattern::parse(if visible.contains(' ') { path } else { &visible });
+        let pattern =
+            pattern.filter(|it| !has_other_words && (host == HostKind::Own || it.origin.is_none()));
+        let mut pattern = pattern.ok_or_else(|| Reason::Path(excerpt(path)))?;
+        if let Some(origin) = &mut pattern.origin {
+            // As on Cloudflare Pages, the headers for an HTTPS URL apply to HTTP too.
+            origin.is_https.take_if(|is_https| *is_https);
+        }
         self.blocks.add(pattern, HeaderBlock { line, ..HeaderBlock::default() });
         Ok(())
     }
@@ -97,7 +124,8 @@ impl HeaderRules {
     pub(super) fn oversized_blocks(&self) -> impl Iterator<Item = Ignored> {
         let oversized = self.blocks.iter().filter(|(pattern, block)| {
             let path = pattern.example_path();
-            let preceding = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
+            let preceding =
+                self.blocks.matching((&path).into()).take_while(|(_, it)| it.line <= block.line);
             preceding.map(|(_, it)| it.bytes).sum::<usize>() > MAX_HEADER_BYTES_PER_PATH
         });
         oversized.map(|(_, block)| Ignored { line: Some(block.line), reason: HEADERS_TOO_LARGE })
@@ -109,9 +137,9 @@ impl HeaderRules {
     }
 
     /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.
-    pub(super) fn for_path(&self, path: &str) -> HeaderMap {
+    pub(super) fn for_path(&self, url: RequestUrl<'_>) -> HeaderMap {
         let (mut headers, mut remaining_bytes) = (HeaderMap::new(), MAX_HEADER_BYTES_PER_PATH);
-        for (_, block) in self.blocks.matching(path) {
+        for (_, block) in self.blocks.matching(url) {
             let Some(left) = remaining_bytes.checked_sub(block.bytes) else { break };
             remaining_bytes = left;
             for name in &block.replaced {
@@ -124,9 +152,9 @@ impl HeaderRules {
         headers
     }
 
-    pub(super) fn media_type(&self, path: &str) -> Option<&MediaType> {
+    pub(super) fn media_type(&self, url: RequestUrl<'_>) -> Option<&MediaType> {
         let mut media = None;
-        for (_, block) in self.blocks.matching(path) {
+        for (_, block) in self.blocks.matching(url) {
             media = block.media.as_ref().or(media);
         }
         media
@@ -135,17 +163,27 @@ impl HeaderRules {
 
 impl HeaderBlock {
     /// Adds a line of the form `Name: value` or `! Name`.
-    fn add_line(&mut self, line: &str) -> Result<(), Reason> {
+    fn add_line(&mut self, line: &str, host: HostKind) -> Result<(), Reason> {
         self.bytes = Some(self.bytes + line.len())
             .filter(|bytes| *bytes <= MAX_HEADER_BYTES_PER_PATH)
             .ok_or(HEADERS_TOO_LARGE)?;
         if let Some(name) = line.strip_prefix('!') {
-            self.replaced.push(parse_header_name(name)?);
+            let name = parse_header_name(name)?;
+            if !host.allows(&name, "") {
+                return Err(Reason::ReservedHeader(excerpt(name.as_str())));
+            }
+            if host == HostKind::Own
+                && REMOVABLE_HEADERS.contains(&name)
+                && self.added.iter().all(|(added, _)| *added != name)
+            {
+                self.added.push((name.clone(), HeaderValue::from_static("")));
+            }
+            self.replaced.push(name);
             return Ok(());
         }
         let (name, value) = line.split_once(':').ok_or_else(|| Reason::NoColon(excerpt(line)))?;
         let (name, value) = (parse_header_name(name)?, value.trim());
-        if !is_allowed_header(&name) {
+        if !host.allows(&name, value) {
             return Err(Reason::ReservedHeader(excerpt(name.as_str())));
         }
         if value.is_empty() {
@@ -170,6 +208,9 @@ impl HeaderBlock {
         if !MULTI_VALUE_HEADERS.contains(&name) {
             self.replaced.push(name.clone());
         }
+        if REMOVABLE_HEADERS.contains(&name) {
+            self.added.retain(|(added, value)| *added != name || !value.is_empty());
+        }
         self.added.push((name, value));
         Ok(())
     }
@@ -179,9 +220,18 @@ fn parse_header_name(text: &str) -> Result<HeaderName, Reason> {
     HeaderName::from_bytes(text.trim().as_bytes()).map_err(|_| Reason::HeaderName(excerpt(text)))
 }
 
-/// Returns whether a line starts a block. A full URL also does, although host-specific rules are unsupported.
+/// Returns whether a line starts a block.
 fn is_path_pattern_line(line: &[u8]) -> bool {
     [&b"/"[..], b"https://", b"http://"].into_iter().any(|prefix| line.starts_with(prefix))
+        || !line.iter().any(|byte| b": ;".contains(byte))
+            && line.iter().any(|byte| b"*/".contains(byte))
+}
+
+/// Returns whether a line has a `Basic-Auth` directive, even a malformed one.
+fn has_password(line: &[u8]) -> bool {
+    let line = normalize_blanks(&String::from_utf8_lossy(line)).to_ascii_lowercase();
+    let start = line.trim_start_matches(|c: char| !c.is_ascii_alphanumeric() && !"/!".contains(c));
+    start.split([':', '=', ' ', '"']).next() == Some(BASIC_AUTH) || line.contains(" basic-auth:")
 }
 
 #[cfg(test)]
@@ -192,9 +242,13 @@ mod tests {
 
     use super::*;
 
+    fn parse(file: &[u8]) -> (HeaderRules, Vec<Ignored>) {
+        HeaderRules::parse(file, HostKind::Shared)
+    }
+
     /// What a file says of a path, in the order of names.
     fn said(file: &str, path: &str) -> Vec<String> {
-        let headers = HeaderRules::parse(file.as_bytes()).0.for_path(path);
+        let headers = parse(file.as_bytes()).0.for_path(path.into());
         let line = |(name, value): (&HeaderName, &HeaderValue)| {
             format!("{name}: {}", value.to_str().unwrap())
         };
@@ -235,7 +289,7 @@ mod tests {
             "link: <https://example.com/a>; rel=\"canonical\"",
         ];
         assert_eq!(said(FILE, "assets/a.js"), asset);
-        assert_eq!(HeaderRules::parse(FILE.as_bytes()).1.len(), 0);
+        assert_eq!(parse(FILE.as_bytes()).1.len(), 0);
     }
 
     #[test]
@@ -260,28 +314,29 @@ mod tests {
         ] {
             let file = format!("/*\n  {line}\n  X-Last: 1");
             assert_eq!(said(&file, "a"), ["x-last: 1"], "{line}");
-            assert_eq!(HeaderRules::parse(file.as_bytes()).1.len(), 1, "{line}");
+            assert_eq!(parse(file.as_bytes()).1.len(), 1, "{line}");
         }
     }
 
     #[test]
     fn headers_after_an_invalid_path_are_ignored() {
         let long = format!("/{}", "a".repeat(MAX_LINE_CHARS));
-        for path in ["https://example.com/*", "/*/a/*", "/a?b", long.as_str()] {
+        for path in ["https://example.com/*", "/*/:a", "/a?b", long.as_str()] {
             let file = format!("X-None: 0\n/*\n  X-A: 1\n{path}\n  X-B: 2\n  ! X-A\n");
             assert_eq!(said(&file, "a"), ["x-a: 1"], "{path}");
-            assert_eq!(HeaderRules::parse(file.as_bytes()).1.len(), 4, "{path}");
+            assert_eq!(parse(file.as_bytes()).1.len(), 4, "{path}");
         }
     }
 
     #[test]
     fn content_type_rule_is_parsed_and_classified_as_active_or_not() {
         let file = b"/*\n content-type: text/plain\n/feed\n Content-Type: text/html, x/y\n/a\n Content-Type: text/html";
-        let (headers, passed_over) = HeaderRules::parse(file);
-        let media = |path| headers.media_type(path).map(|it| (it.as_str(), it.is_active()));
+        let (headers, passed_over) = parse(file);
+        let media =
+            |path: &str| headers.media_type(path.into()).map(|it| (it.as_str(), it.is_active()));
         assert_eq!(media("a"), Some(("text/html", true)));
         assert_eq!(media("feed"), Some(("text/plain", false)));
-        assert!(headers.for_path("a").is_empty());
+        assert!(headers.for_path("a".into()).is_empty());
         assert_eq!(passed_over.len(), 1);
     }
 
@@ -291,14 +346,14 @@ mod tests {
             (0..=MAX_RULE_BLOCKS_PER_FILE).map(|n| format!("/{n}\n  X-N: {n}\n")).collect();
         assert_eq!(said(&blocks, "999"), ["x-n: 999"]);
         assert_eq!(said(&blocks, "1000"), [""; 0]);
-        assert_eq!(HeaderRules::parse(blocks.as_bytes()).1.len(), 2);
+        assert_eq!(parse(blocks.as_bytes()).1.len(), 2);
         let block = |name: &str, lines: usize| -> String {
             iter::once("/*\n".to_owned())
                 .chain((0..lines).map(|n| format!("{name}{n}:a\n")))
                 .collect()
         };
-        let (full, passed_over) = HeaderRules::parse(block("x", 10_000).as_bytes());
-        assert_eq!(full.for_path("a").len() + passed_over.len(), 10_000);
+        let (full, passed_over) = parse(block("x", 10_000).as_bytes());
+        assert_eq!(full.for_path("a".into()).len() + passed_over.len(), 10_000);
         assert!(passed_over.len() > 5_000);
         let two = block("x", 2_000) + &block("y", 2_000);
         assert_eq!(said(&two, "a").len(), 2_000, "the second one has no room");
@@ -310,9 +365,9 @@ mod tests {
             lines in prop::collection::vec("(/\\*|/a| |!|(?i:set-cookie|age|link|x-a)|: ?|\\PC){0,6}", 0..12),
         ) {
             let file = format!("/*\n{}", lines.join("\n"));
-            for (name, value) in &HeaderRules::parse(file.as_bytes()).0.for_path("a") {
+            for (name, value) in &parse(file.as_bytes()).0.for_path("a".into()) {
                 let is_visible = value.as_bytes().iter().all(|byte| (32..127).contains(byte));
-                prop_assert!(is_visible && is_allowed_header(name), "{name}: {value:?}");
+                prop_assert!(is_visible && HostKind::Shared.allows(name, ""), "{name}: {value:?}");
             }
         }
     }

@@ -1,5 +1,7 @@
 //! Why a line of `_redirects` or `_headers` has no effect.
 
+use crate::words::{is_url, parse_status};
+
 /// A line, or a whole file, that edges ignore.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ignored {
@@ -26,7 +28,7 @@ pub enum Reason {
     #[error("the file exceeds the limit of {limit} {unit}")]
     TooMany { limit: usize, unit: &'static str },
     #[error(
-        "unsupported path {0:?}; a path starts with /, has at most one *, and has no host, query or fragment"
+        "unsupported path {0:?}; a path starts with / or https://HOST/, has no query or fragment, and has no placeholder beside or after a *"
     )]
     Path(String),
     #[error("the redirect rule has no target; write FROM TO [STATUS]")]
@@ -35,10 +37,12 @@ pub enum Reason {
         "unsupported target {0:?}; use a path that starts with /, or an http(s) URL with an ASCII (Punycode) host name"
     )]
     Target(String),
-    #[error("unsupported status {0:?}; use 200, 301, 302, 303, 307, 308, 404, 410 or 451")]
+    #[error(
+        "unsupported status {0:?}; use 200, 301, 302, 303, 307, 308, or an error status such as 404"
+    )]
     Status(String),
     #[error(
-        "{0:?} is not supported; a redirect rule can match only the path, not a query parameter, country or \
+        "{0:?} is not supported; a redirect rule can match only the scheme, host and path, not a query parameter, country or \
          other condition"
     )]
     Condition(String),
@@ -64,6 +68,54 @@ pub enum Reason {
     Encoding(String),
     #[error("the headers from all rules for this path exceed {limit} bytes in total")]
     HeadersTooLarge { limit: usize },
+    #[error(
+        "{0} restricts access, which WCDN cannot enforce; remove the rule and the files that it protects"
+    )]
+    AccessRule(&'static str),
+    #[error("the header belongs to an ignored path")]
+    IgnoredPath,
+    #[error("the rule has no effect until {0} is a verified domain of this site")]
+    UnknownHost(String),
+    #[error("the rule serves {0:?}, which is not a file of this deploy")]
+    MissingTarget(String),
+    #[error(
+        "the redirect has no effect, because a file exists at its path; to force it, add ! to its status, as in 301!"
+    )]
+    Shadowed,
+}
+
+/// The effect of an ignored line on a deploy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Severity {
+    /// The rule is valid on another host and protects nothing. The deploy proceeds.
+    Unsupported,
+    /// The line is malformed, or the file exceeds a limit.
+    Invalid,
+    /// Without the rule, the deploy would publish protected files.
+    RestrictsAccess,
+}
+
+impl Reason {
+    /// Returns the effect on a deploy.
+    pub fn severity(&self) -> Severity {
+        match self {
+            Self::AccessRule(_) => Severity::RestrictsAccess,
+            Self::Status(word) if parse_status(word).is_some() => Severity::Unsupported,
+            Self::Target(word) if is_url(word) => Severity::Unsupported,
+            Self::Condition(word) if word.contains('=') => Severity::Unsupported,
+            Self::Path(_)
+            | Self::Proxy
+            | Self::ReservedHeader(_)
+            | Self::NotAscii(_)
+            | Self::MediaType(_)
+            | Self::Encoding(_)
+            | Self::Shadowed
+            | Self::IgnoredPath
+            | Self::UnknownHost(_)
+            | Self::MissingTarget(_) => Severity::Unsupported,
+            _ => Severity::Invalid,
+        }
+    }
 }
 
 /// Characters of a value that a message quotes.

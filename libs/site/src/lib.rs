@@ -4,6 +4,7 @@
 //! This crate performs no I/O. The caller reads both files and reports to a [`PathResolution`] which file names exist.
 //! [`walrus`] does the same for Walrus Sites, which have their rules on chain.
 
+pub mod checks;
 pub mod deploy;
 mod destination;
 mod header_names;
@@ -11,13 +12,16 @@ mod headers;
 mod ignored;
 mod lines;
 pub mod media_type;
+mod origin;
 mod pattern;
 mod redirects;
+mod request;
 mod search;
 mod table;
 #[cfg(test)]
 mod tests;
 pub mod walrus;
+mod words;
 
 use std::borrow::Cow;
 
@@ -26,9 +30,14 @@ use wcdn_types::written;
 
 #[allow(deprecated)]
 pub use self::search::Search;
-use self::{headers::HeaderRules, media_type::MediaType, redirects::Redirects};
+use self::{
+    header_names::HostKind, headers::HeaderRules, media_type::MediaType, redirects::Redirects,
+};
 pub use self::{
-    ignored::{Ignored, Reason},
+    headers::REMOVABLE_HEADERS,
+    ignored::{Ignored, Reason, Severity},
+    lines::{is_blank, normalize_blanks},
+    request::{RequestUrl, merge_slashes},
     search::{PathResolution, Step},
 };
 
@@ -55,13 +64,22 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// Parses both files. Pass an empty slice for a missing file.
+    /// Parses both files of a website vault. Pass an empty slice for a missing file.
     pub fn parse(redirects: &[u8], headers: &[u8]) -> Self {
+        Self::parse_for(HostKind::Shared, redirects, headers)
+    }
+
+    /// Parses both files of a site on its own host, whose rules can match hosts and set more headers.
+    pub fn parse_for_site(redirects: &[u8], headers: &[u8]) -> Self {
+        Self::parse_for(HostKind::Own, redirects, headers)
+    }
+
+    fn parse_for(host: HostKind, redirects: &[u8], headers: &[u8]) -> Self {
         let too_large = [redirects, headers].iter().filter(|file| file.len() > MAX_FILE).count();
         let (redirects, headers) = (to_utf8(redirects), to_utf8(headers));
         let text_bytes = redirects.len() + headers.len();
-        let (redirects, ignored_redirects) = Redirects::parse(&redirects);
-        let (headers, ignored_headers) = HeaderRules::parse(&headers);
+        let (redirects, ignored_redirects) = Redirects::parse(&redirects, host);
+        let (headers, ignored_headers) = HeaderRules::parse(&headers, host);
         let ignored_count = too_large + ignored_redirects.len() + ignored_headers.len();
         Self { redirects, headers, ignored_count, text_bytes }
     }
@@ -88,15 +106,18 @@ impl Rules {
     ///
     /// None of them can harm other sites on the same origin. Append a `Content-Security-Policy` to the edge's policy
     /// instead of replacing it: each additional policy restricts further.
-    pub fn headers(&self, path: &str) -> HeaderMap {
-        self.headers.for_path(path)
+    pub fn headers<'u>(&self, path: impl Into<RequestUrl<'u>>) -> HeaderMap {
+        self.headers.for_path(path.into())
     }
 
     /// Returns whether a forced rule applies to a path, even if it has a file. The arguments are those of a
     /// [`PathResolution`].
-    pub fn is_forced(&self, path: &str, query: Option<&str>) -> bool {
+    pub fn is_forced<'u>(&self, path: impl Into<RequestUrl<'u>>, query: Option<&str>) -> bool {
         self.redirects.has_forced
-            && self.redirects.first_match(path, query).is_some_and(|(_, is_forced)| is_forced)
+            && self
+                .redirects
+                .first_match(path.into(), query)
+                .is_some_and(|(_, is_forced)| is_forced)
     }
 
     /// Whether any path has a `Content-Encoding`.
@@ -106,19 +127,23 @@ impl Rules {
 
     /// Returns the media type set for a path. It is separate from the headers because it determines what browsers may
     /// execute.
-    pub fn media_type(&self, path: &str) -> Option<&MediaType> {
-        self.headers.media_type(path)
+    pub fn media_type<'u>(&self, path: impl Into<RequestUrl<'u>>) -> Option<&MediaType> {
+        self.headers.media_type(path.into())
     }
 }
 
 /// Lists what an edge ignores in the vault file called `name`, in line order. Empty unless `name` is [`REDIRECTS`] or
 /// [`HEADERS`].
 pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
+    ignored_on(HostKind::Shared, name, file)
+}
+
+fn ignored_on(host: HostKind, name: &str, file: &[u8]) -> Vec<Ignored> {
     let text = to_utf8(file);
     let mut ignored = match name {
-        REDIRECTS => Redirects::parse(&text).1,
+        REDIRECTS => Redirects::parse(&text, host).1,
         HEADERS => {
-            let (headers, mut ignored) = HeaderRules::parse(&text);
+            let (headers, mut ignored) = HeaderRules::parse(&text, host);
             ignored.extend(headers.oversized_blocks());
             ignored
         }

@@ -8,8 +8,34 @@ pub(super) fn numbered_lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])
     let lines = file
         .split(|byte| *byte == b'\n')
         .flat_map(|line| line.strip_suffix(b"\r").unwrap_or(line).split(|byte| *byte == b'\r'));
-    let lines = (1..).zip(lines.map(<[u8]>::trim_ascii));
+    let lines = (1..).zip(lines.map(|line| {
+        str::from_utf8(line)
+            .map_or(line.trim_ascii(), |text| text.trim_matches(is_blank).as_bytes())
+    }));
     lines.filter(|(_, line)| !line.is_empty() && !line.starts_with(b"#"))
+}
+
+/// Returns whether a character is white space or invisible. Text that is copied from a web page often has such characters.
+pub fn is_blank(c: char) -> bool {
+    // A variation selector is part of an emoji.
+    c.is_whitespace()
+        || wcdn_types::written::is_invisible(c) && !matches!(c, '\u{fe00}'..='\u{fe0f}')
+}
+
+/// Replaces all white space with spaces, and removes invisible characters. Joiners stay after non-ASCII text, where they are part of the spelling.
+pub fn normalize_blanks(text: &str) -> String {
+    let mut normalized = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            _ if c.is_whitespace() => normalized.push(' '),
+            '\u{200c}' | '\u{200d}' if normalized.ends_with(|last: char| !last.is_ascii()) => {
+                normalized.push(c)
+            }
+            _ if is_blank(c) => {}
+            _ => normalized.push(c),
+        }
+    }
+    normalized
 }
 
 /// Decodes a line of at most `limit` characters.

@@ -1,9 +1,11 @@
 //! Path patterns of rules: `/blog`, `/blog/*`, `/:year/:month`, `/*.js`.
 
-use std::mem;
+use std::{mem, ops::Range};
 
 use percent_encoding::percent_decode_str;
 use wcdn_types::normalize_nfc;
+
+use crate::{RequestUrl, origin::OriginPattern};
 
 /// A path pattern. A trailing slash on the path does not affect matching.
 ///
@@ -12,39 +14,55 @@ use wcdn_types::normalize_nfc;
 pub(super) struct PathPattern {
     /// Literals with placeholders between them. The last piece is a literal.
     pieces: Vec<PatternToken>,
-    /// The suffix after a `*`.
+    /// The literals between several `*`.
+    infixes: Box<[Box<str>]>,
+    /// The suffix after the last `*`.
     suffix: Option<Box<str>>,
+    pub(super) origin: Option<Box<OriginPattern>>,
 }
 
 #[derive(Debug)]
 enum PatternToken {
     /// Literal text.
     Literal(Box<str>),
-    /// A named placeholder that matches one path segment.
-    Placeholder(Box<str>),
+    /// A named placeholder that matches one path segment, up to the literal text that ends the segment.
+    Placeholder { name: Box<str>, ending: Box<str> },
 }
 
-/// Placeholder name for the text that `*` matches.
+/// Placeholder name for the text that the first `*` matches.
 const SPLAT: &str = "splat";
 
 impl PathPattern {
-    /// Parses a rule's path. Returns `None` if it is invalid or unsupported, such as with a query or a second `*`.
+    /// Parses a rule's path or URL. Returns `None` if it is invalid or unsupported, such as with a query.
     pub(super) fn parse(text: &str) -> Option<Self> {
+        Self::parse_for_target(text, "")
+    }
+
+    /// Like [`Self::parse`], for a rule whose target decides where the names of placeholders end.
+    pub(super) fn parse_for_target(text: &str, target: &str) -> Option<Self> {
+        let (origin, text) = OriginPattern::split(text)
+            .map_or((None, text), |(origin, path)| (Some(Box::new(origin)), path));
         let path = text.strip_prefix('/').filter(|path| !path.contains(['?', '#']))?;
-        let (prefix, suffix): (_, Option<Box<str>>) = match path.split_once('*') {
-            Some((_, suffix)) if suffix.contains('*') || suffix.contains("/:") => return None,
-            Some((prefix, suffix)) => (prefix, Some(decode_and_normalize(suffix)?.into())),
-            None => (path.strip_suffix('/').unwrap_or(path), None),
+        let (prefix, mut infixes) = match path.split_once('*') {
+            Some((_, rest)) if rest.contains("/:") => return None,
+            Some((prefix, rest)) => {
+                let literals =
+                    rest.split('*').map(|text| decode_and_normalize(text).map(Box::from));
+                (prefix, literals.collect::<Option<Vec<Box<str>>>>()?)
+            }
+            None => (path.strip_suffix('/').unwrap_or(path), Vec::new()),
         };
+        let suffix = infixes.pop();
+        infixes.retain(|text| !text.is_empty());
         let (mut pieces, mut text) = (Vec::new(), String::new());
         for (at, part) in prefix.split('/').enumerate() {
             if at > 0 {
                 text.push('/');
             }
-            match part.strip_prefix(':').filter(|name| is_placeholder_name(name)) {
-                Some(name) => {
+            match part.strip_prefix(':').filter(|name| name.starts_with(is_placeholder_char)) {
+                Some(segment) => {
                     pieces.push(PatternToken::Literal(mem::take(&mut text).into()));
-                    pieces.push(PatternToken::Placeholder(name.into()));
+                    pieces.push(parse_placeholder(segment, target)?);
                 }
                 None => text.push_str(&decode_and_normalize(part)?),
             }
@@ -54,7 +72,14 @@ impl PathPattern {
             return None;
         }
         pieces.push(PatternToken::Literal(text.into()));
-        Some(Self { pieces, suffix })
+        Some(Self { pieces, infixes: infixes.into(), suffix, origin })
+    }
+
+    /// Returns whether the scheme and host match.
+    pub(super) fn matches_origin(&self, url: &RequestUrl<'_>) -> bool {
+        self.origin
+            .as_ref()
+            .is_none_or(|it| it.is_https != Some(!url.is_https) && it.matches_host(url.host))
     }
 
     /// Returns the path, without a trailing slash, if the pattern has no placeholder or wildcard.
@@ -67,11 +92,11 @@ impl PathPattern {
 
     /// Returns one path that matches.
     pub(super) fn example_path(&self) -> String {
-        let start = self
-            .pieces
-            .iter()
-            .map(|(PatternToken::Literal(text) | PatternToken::Placeholder(text))| &**text);
-        start.chain(self.suffix.iter().flat_map(|end| ["*", end])).collect()
+        let start = self.pieces.iter().flat_map(|piece| match piece {
+            PatternToken::Literal(text) => [&**text, ""],
+            PatternToken::Placeholder { name, ending } => [&**name, &**ending],
+        });
+        start.chain(self.infixes.iter().chain(&self.suffix).flat_map(|end| ["*", end])).collect()
     }
 
     /// Returns whether a path, given without its leading slash, matches.
@@ -79,8 +104,8 @@ impl PathPattern {
         self.match_with_captures(path, |_, _| ())
     }
 
-    /// Returns the placeholder names and values for a matching path.
-    pub(super) fn captures<'v>(&'v self, path: &'v str) -> Vec<(&'v str, &'v str)> {
+    /// Returns the placeholder names, and the positions of their values in a matching path.
+    pub(super) fn captures(&self, path: &str) -> Vec<(&str, Range<usize>)> {
         let mut values = Vec::new();
         self.match_with_captures(path, |name, value| values.push((name, value)));
         values
@@ -88,13 +113,15 @@ impl PathPattern {
 
     fn match_with_captures<'v>(
         &'v self,
-        path: &'v str,
-        mut on_capture: impl FnMut(&'v str, &'v str),
+        path: &str,
+        mut on_capture: impl FnMut(&'v str, Range<usize>),
     ) -> bool {
         let mut rest = match self.suffix {
             Some(_) => path,
             None => path.strip_suffix('/').unwrap_or(path),
         };
+        let end = rest.len();
+        let start_of = |rest: &str, length: usize| end - rest.len()..end - rest.len() + length;
         for (at, piece) in self.pieces.iter().enumerate() {
             rest = match piece {
                 PatternToken::Literal(text) => match rest.strip_prefix(&**text) {
@@ -108,19 +135,24 @@ impl PathPattern {
                     }
                     None => return false,
                 },
-                PatternToken::Placeholder(name) => {
-                    let (part, rest) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-                    if part.is_empty() {
+                PatternToken::Placeholder { name, ending } => {
+                    let (part, after) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+                    let Some(value) = part.strip_suffix(&**ending).filter(|it| !it.is_empty())
+                    else {
                         return false;
-                    }
-                    on_capture(name, part);
-                    rest
+                    };
+                    on_capture(name, start_of(rest, value.len()));
+                    after
                 }
             };
         }
         let Some(suffix) = &self.suffix else { return rest.is_empty() };
-        let Some(splat) = rest.strip_suffix(&**suffix) else { return false };
-        on_capture(SPLAT, splat);
+        let Some(mut middle) = rest.strip_suffix(&**suffix) else { return false };
+        for infix in self.infixes.iter().rev() {
+            let Some((before, _)) = middle.rsplit_once(&**infix) else { return false };
+            middle = before;
+        }
+        on_capture(SPLAT, start_of(rest, middle.len()));
         true
     }
 }
@@ -131,12 +163,28 @@ fn decode_and_normalize(text: &str) -> Option<String> {
     Some(normalize_nfc(&text).into_owned())
 }
 
-fn is_placeholder_name(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_placeholder_char)
+/// Parses a segment after its colon. As on Netlify, the whole segment is the name. If the target uses only its first word, as in
+/// `/:name.html /:name`, the rest is literal, as on Cloudflare Pages. A percent-encoded character always ends the name,
+/// and so does a dot in a header rule.
+fn parse_placeholder(segment: &str, target: &str) -> Option<PatternToken> {
+    let (word, rest) =
+        segment.split_at(segment.find(|c| !is_placeholder_char(c)).unwrap_or(segment.len()));
+    let is_used = |name| target.contains(&format!(":{name}"));
+    let has_ending = rest.starts_with('%')
+        || target.is_empty() && rest.starts_with('.')
+        || is_used(word) && !is_used(segment);
+    let (name, ending) = if has_ending { (word, rest) } else { (segment, "") };
+    if ending.contains(':') || rest.contains('(') {
+        return None;
+    }
+    Some(PatternToken::Placeholder {
+        name: name.into(),
+        ending: decode_and_normalize(ending)?.into(),
+    })
 }
 
 /// Returns whether a character is valid in a placeholder name.
-pub(super) fn is_placeholder_char(c: char) -> bool {
+fn is_placeholder_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 
@@ -149,7 +197,9 @@ mod tests {
     fn values(pattern: &str, path: &str) -> Option<String> {
         let pattern = PathPattern::parse(pattern).unwrap();
         let values = pattern.captures(path);
-        let written = values.iter().map(|(name, value)| format!("{name}={value}"));
+        let written = values
+            .iter()
+            .map(|(name, value)| format!("{name}={}", path.get(value.clone()).unwrap()));
         pattern.matches(path).then(|| written.collect::<Vec<_>>().join(" "))
     }
 
@@ -170,6 +220,7 @@ mod tests {
             ("/blog/*", "blog", "splat="),
             ("/*.js", "a/b.js", "splat=a/b"),
             ("/docs/*/old", "docs/a/b/old", "splat=a/b"),
+            ("/*/a/**.js", "x/y/a/b.js", "splat=x/y"),
             ("/:year/:month", "2026/12/", "year=2026 month=12"),
             ("/:lang/docs/*", "de/docs/a", "lang=de splat=a"),
             ("/:lang/*", "de", "lang=de splat="),
@@ -196,7 +247,9 @@ mod tests {
 
     #[test]
     fn unsupported_pattern_syntax_is_rejected() {
-        for text in ["", "a", "/a?b=c", "/a#b", "/*/a/*", "/*/:a", "/:a*", "/%ff", "https://a/*"] {
+        for text in
+            ["", "a", "/a?b=c", "/a#b", "/*/:a", "/:a*", "/%ff", "ftp://a/*", "https://a.*/"]
+        {
             assert!(PathPattern::parse(text).is_none(), "{text}");
         }
     }

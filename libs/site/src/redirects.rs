@@ -1,30 +1,37 @@
 //! Parser for `_redirects`: each line has a path, a target and a status.
 
+use std::cell::LazyCell;
+
 use http::StatusCode;
 
 use super::{
-    destination::{RedirectTarget, decode_path, with_query},
-    ignored::{Ignored, Reason, excerpt},
-    lines::{check_count_below_limit, decode_line, numbered_lines},
+    RequestUrl,
+    destination::{RedirectTarget, decode_path, encode_capture, with_query},
+    header_names::HostKind,
+    ignored::{Ignored, Reason, Severity, excerpt},
+    lines::{check_count_below_limit, decode_line, normalize_blanks, numbered_lines},
+    merge_slashes,
     pattern::PathPattern,
     table::RuleTable,
+    words::{condition_name, is_url, parse_status},
 };
 
 /// Rules in file order.
 #[derive(Debug, Default)]
 pub(super) struct Redirects {
-    rules: RuleTable<Redirect>,
+    pub(super) rules: RuleTable<Redirect>,
     /// Whether any rule is forced.
     pub(super) has_forced: bool,
 }
 
 /// A rule's target and status. With a non-redirect status, the rule rewrites to a file on the site.
 #[derive(Debug)]
-struct Redirect {
-    to: RedirectTarget,
-    status: StatusCode,
+pub(super) struct Redirect {
+    pub(super) line: usize,
+    pub(super) to: RedirectTarget,
+    pub(super) status: StatusCode,
     /// Whether the rule applies even if a file exists at the path (`301!`).
-    is_forced: bool,
+    pub(super) is_forced: bool,
 }
 
 /// The action of a rule that matches a path.
@@ -40,20 +47,41 @@ pub(super) enum RuleAction {
 const MAX_RULES: usize = 2_000;
 const MAX_LINE_CHARS: usize = 1_000;
 
-/// Statuses that rules may have.
-const ALLOWED_STATUSES: [u16; 9] = [200, 301, 302, 303, 307, 308, 404, 410, 451];
+/// Limit on the rules of a site on its own host. Those with a placeholder or wildcard are still limited to [`MAX_RULES`].
+const MAX_SITE_RULES: usize = 10_000;
 
 impl Redirects {
     /// Parses a file, and lists the lines that it ignores.
-    pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
+    pub(super) fn parse(file: &[u8], host: HostKind) -> (Self, Vec<Ignored>) {
         let (mut rules, mut ignored) = (RuleTable::default(), Vec::new());
+        let limit = if host == HostKind::Own { MAX_SITE_RULES } else { MAX_RULES };
         for (number, line) in numbered_lines(file) {
-            let parsed = check_count_below_limit(rules.len(), MAX_RULES, "rules")
-                .and_then(|()| decode_line(line, MAX_LINE_CHARS))
-                .and_then(parse_rule);
+            let parsed = check_count_below_limit(rules.len(), limit, "rules").and_then(|()| {
+                let text = decode_line(line, MAX_LINE_CHARS)?;
+                let rule = match parse_rule(&normalize_blanks(text), number, host) {
+                    // The path or the target itself may contain a non-ASCII space.
+                    Err(error)
+                        if error.severity() == Severity::Invalid && has_space_inside_word(text) =>
+                    {
+                        parse_rule(text, number, host).map_err(|_| error)
+                    }
+                    parsed => parsed,
+                }?;
+                if rule.0.exact_path().is_none() {
+                    check_count_below_limit(
+                        rules.pattern_count(),
+                        MAX_RULES,
+                        "rules with a placeholder or *",
+                    )?;
+                }
+                Ok(rule)
+            });
             match parsed {
                 Ok((from, redirect)) => rules.add(from, redirect),
-                Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
+                Err(reason) => ignored.push(Ignored {
+                    line: Some(number),
+                    reason: access_rule(line, &reason).unwrap_or(reason),
+                }),
             }
         }
         let has_forced = rules.iter().any(|(_, redirect)| redirect.is_forced);
@@ -68,63 +96,130 @@ impl Redirects {
     /// Returns the result of the first rule that matches a path, and whether that rule is forced.
     pub(super) fn first_match(
         &self,
-        path: &str,
+        url: RequestUrl<'_>,
         query: Option<&str>,
     ) -> Option<(RuleAction, bool)> {
-        self.rules.matching(path).find_map(|(from, redirect)| {
-            Some((redirect.action_for(&from.captures(path), path, query)?, redirect.is_forced))
-        })
+        let (requested, offsets) = (url, LazyCell::new(|| url.raw_offsets()));
+        let raw_part = |start: usize, end: usize| {
+            offsets.as_ref().and_then(|at| url.raw_path.get(at[start]..at[end]))
+        };
+        let find = |url: RequestUrl<'_>, is_raw: bool| {
+            self.rules.matching(url).find_map(|(from, redirect)| {
+                let values = from.captures(url.path).into_iter().map(|(name, part)| {
+                    let text = url.path.get(part.clone()).unwrap_or_default();
+                    (
+                        name,
+                        encode_capture(
+                            text,
+                            if is_raw { Some(text) } else { raw_part(part.start, part.end) },
+                        ),
+                    )
+                });
+                Some((
+                    redirect.action_for(&values.collect::<Vec<_>>(), requested, query)?,
+                    redirect,
+                ))
+            })
+        };
+        let decoded = find(url, false);
+        // A placeholder also matches `a%2Fb`, but no spelling of a path may evade a forced rule.
+        let is_forced = decoded.as_ref().is_some_and(|(_, rule)| rule.is_forced);
+        let raw = url.with_raw_segments().filter(|_| !is_forced).and_then(|url| find(url, true));
+        let (action, rule) = decoded.into_iter().chain(raw).min_by_key(|(_, rule)| rule.line)?;
+        Some((action, rule.is_forced))
     }
 }
 
 impl Redirect {
     fn action_for(
         &self,
-        values: &[(&str, &str)],
-        path: &str,
+        values: &[(&str, String)],
+        requested: RequestUrl<'_>,
         query: Option<&str>,
     ) -> Option<RuleAction> {
         let (url, status) = (self.to.expand(values)?, self.status);
-        let page = decode_path(&url);
+        let (page, path) = (decode_path(requested.strip_origin(&url)), requested.path);
         if !status.is_redirection() {
             return Some(RuleAction::Rewrite { path: page?, status });
         }
         // A redirect to the requested path would loop forever.
-        let is_other_path = page.as_deref() != Some(path);
+        let is_other_path =
+            page.is_none_or(|page| page != path && merge_slashes(page.into()) != path);
         is_other_path.then(|| RuleAction::Redirect { to: with_query(url, query), status })
     }
 }
 
 /// Parses one line. A line with any unsupported part is rejected as a whole.
-fn parse_rule(line: &str) -> Result<(PathPattern, Redirect), Reason> {
-    let mut words = line.split_ascii_whitespace().take_while(|word| !word.starts_with('#'));
+fn parse_rule(text: &str, line: usize, host: HostKind) -> Result<(PathPattern, Redirect), Reason> {
+    let mut words = words(text);
     let from = words.next().unwrap_or_default();
-    let from = PathPattern::parse(from).ok_or_else(|| Reason::Path(excerpt(from)))?;
-    let unsupported = |word: &str, otherwise: fn(String) -> Reason| {
-        let is_condition = word.contains('=') && !word.contains(['/', '?']);
-        if is_condition { Reason::Condition(excerpt(word)) } else { otherwise(excerpt(word)) }
+    let (conditions, mut words): (Vec<_>, Vec<_>) =
+        words.partition(|word| condition_name(word).is_some());
+    // Netlify reads `/app/* 200` as a rewrite to the same path.
+    let same_path = from.strip_suffix("/*").map(|folder| format!("{folder}/:splat"));
+    if let (["200" | "200!"], Some(to)) = (&words[..], &same_path) {
+        words.insert(0, to);
+    }
+    // Malformed words are reported before unsupported ones.
+    let (to, status_word) = match words[..] {
+        [] => return Err(Reason::NoTarget),
+        [to, ..] if !is_url(to) => return Err(Reason::Target(excerpt(to))),
+        [to] => (to, "301"),
+        [to, status, ..] => (to, status),
     };
-    let to = words.next().ok_or(Reason::NoTarget)?;
-    let to = RedirectTarget::parse(to).ok_or_else(|| unsupported(to, Reason::Target))?;
-    let (status, is_forced) = match words.next() {
-        Some(word) => parse_status(word).ok_or_else(|| unsupported(word, Reason::Status))?,
-        None => (StatusCode::MOVED_PERMANENTLY, false),
-    };
-    if let Some(word) = words.next() {
+    let invalid_status = || Reason::Status(excerpt(status_word));
+    let (status, is_forced) = parse_status(status_word).ok_or_else(invalid_status)?;
+    if let Some(word) = conditions.first().or(words.get(2)) {
         return Err(Reason::Condition(excerpt(word)));
     }
+    if !matches!(status.as_u16(), 200 | 301..=303 | 307 | 308 | 400..) {
+        return Err(invalid_status());
+    }
+    let pattern = PathPattern::parse_for_target(from, to)
+        .filter(|it| host == HostKind::Own || it.origin.is_none());
+    let from = pattern.ok_or_else(|| Reason::Path(excerpt(from)))?;
+    let to = RedirectTarget::parse(to).ok_or_else(|| Reason::Target(excerpt(to)))?;
     if !to.is_local() && !status.is_redirection() {
         return Err(Reason::Proxy);
     }
-    Ok((from, Redirect { to, status, is_forced }))
+    Ok((from, Redirect { line, to, status, is_forced }))
 }
 
-fn parse_status(word: &str) -> Option<(StatusCode, bool)> {
-    let digits = word.strip_suffix('!');
-    let number: u16 = digits.unwrap_or(word).parse().ok()?;
-    let status =
-        StatusCode::from_u16(number).ok().filter(|_| ALLOWED_STATUSES.contains(&number))?;
-    Some((status, digits.is_some()))
+/// Returns whether a non-ASCII space is followed by a letter, and so by neither a path nor a status.
+fn has_space_inside_word(line: &str) -> bool {
+    !line.contains('=')
+        && line
+            .split(|c: char| c.is_whitespace() && !c.is_ascii())
+            .skip(1)
+            .all(|rest| rest.starts_with(char::is_alphabetic))
+}
+
+fn words(line: &str) -> impl Iterator<Item = &str> {
+    line.split_ascii_whitespace().take_while(|word| !word.starts_with('#'))
+}
+
+/// Returns the restriction that a line expresses, given the reason why it is ignored.
+fn access_rule(line: &[u8], reason: &Reason) -> Option<Reason> {
+    let line = normalize_blanks(&String::from_utf8_lossy(line)).to_ascii_lowercase();
+    // Names in front of the target are query parameters.
+    let words: Vec<_> =
+        words(&line).skip(1).skip_while(|word| condition_name(word).is_some()).collect();
+    let by_condition = words.iter().find_map(|word| match condition_name(word).unwrap_or(word) {
+        "role" | "roles" => Some("the Role condition"),
+        "sign" | "signed" => Some("a signed proxy rule"),
+        _ => None,
+    });
+    let denies = |(status, is_forced): (StatusCode, bool)| {
+        matches!((status.as_u16(), is_forced), (401 | 403 | 451, _) | (400.., true))
+    };
+    let is_denial = words.iter().filter_map(|word| parse_status(word)).any(denies);
+    let by_status = match reason {
+        Reason::Condition(_) => Some("an error status with a condition"),
+        Reason::Path(_) => Some("an error status for an unsupported path"),
+        Reason::Proxy | Reason::Target(_) => Some("an error status without a local error page"),
+        _ => None,
+    };
+    by_condition.or(by_status.filter(|_| is_denial)).map(Reason::AccessRule)
 }
 
 #[cfg(test)]
@@ -133,8 +228,8 @@ mod tests {
 
     /// What rules say of a path.
     fn found(file: &str, path: &str) -> String {
-        let (redirects, _) = Redirects::parse(file.as_bytes());
-        match redirects.first_match(path, Some("q=1")).map(|(found, _)| found) {
+        let (redirects, _) = Redirects::parse(file.as_bytes(), HostKind::Shared);
+        match redirects.first_match(path.into(), Some("q=1")).map(|(found, _)| found) {
             Some(RuleAction::Redirect { to, status }) => format!("{} {to}", status.as_u16()),
             Some(RuleAction::Rewrite { path, status }) => format!("{} [{path}]", status.as_u16()),
             None => "nothing".into(),
@@ -176,7 +271,7 @@ mod tests {
             "[[redirects]]",
         ] {
             assert_eq!(found(&format!("{line}\n/a /last"), "a"), "301 /last?q=1", "{line}");
-            assert_eq!(Redirects::parse(line.as_bytes()).1.len(), 1, "{line}");
+            assert_eq!(Redirects::parse(line.as_bytes(), HostKind::Shared).1.len(), 1, "{line}");
         }
     }
 
@@ -195,7 +290,7 @@ mod tests {
         let long = format!("/long /{}\n", "x".repeat(MAX_LINE_CHARS));
         let rules: String = (0..MAX_RULES + 3).map(|n| format!("/{n} /to/{n}\n")).collect();
         let file = long + &rules;
-        assert_eq!(Redirects::parse(file.as_bytes()).1.len(), 4);
+        assert_eq!(Redirects::parse(file.as_bytes(), HostKind::Shared).1.len(), 4);
         assert_eq!(found(&file, "long"), "nothing");
         assert_eq!(found(&file, "1999"), "301 /to/1999?q=1");
         assert_eq!(found(&file, "2000"), "nothing");

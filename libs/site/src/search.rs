@@ -1,11 +1,11 @@
 //! Resolves a website path to the file to serve.
 
-use std::{iter, vec};
+use std::{iter, marker::PhantomData, vec};
 
 use http::StatusCode;
 
 use super::{
-    Rules,
+    RequestUrl, Rules,
     destination::{encode_path, with_query},
     redirects::RuleAction,
 };
@@ -17,7 +17,7 @@ use super::{
 /// matched against other rules, so every search ends.
 #[derive(Debug, Clone)]
 pub struct PathResolution<'r> {
-    rules: &'r Rules,
+    rules: PhantomData<&'r Rules>,
     path: String,
     query: Option<String>,
     /// The result of the first matching rule, until it is applied.
@@ -66,9 +66,8 @@ enum FileFoundAction {
 
 #[derive(Debug, Clone, Copy)]
 enum SearchStage {
-    ForcedRules,
     Files,
-    OtherRules,
+    Rule,
     NotFound,
     End,
 }
@@ -79,13 +78,15 @@ const MAX_404_PAGE_SEARCH_DEPTH: usize = 8;
 impl<'r> PathResolution<'r> {
     /// Starts a search. `path` must be decoded and [composed](wcdn_types::composed), without a leading slash. `query`
     /// is the raw query string.
-    pub fn new(rules: &'r Rules, path: &str, query: Option<&str>) -> Self {
+    pub fn new<'u>(rules: &'r Rules, path: impl Into<RequestUrl<'u>>, query: Option<&str>) -> Self {
+        let url = path.into();
+        let (rule, is_forced) = rules.redirects.first_match(url, query).unzip();
         Self {
-            rules,
-            path: path.to_owned(),
+            rules: PhantomData,
+            path: url.path.to_owned(),
             query: query.map(str::to_owned),
-            rule: None,
-            stage: SearchStage::ForcedRules,
+            rule,
+            stage: if is_forced == Some(true) { SearchStage::Rule } else { SearchStage::Files },
             candidates: Vec::new().into_iter(),
             on_match: None,
             is_fallback: false,
@@ -108,20 +109,11 @@ impl<'r> PathResolution<'r> {
                 return Step::Look(name);
             }
             match self.stage {
-                SearchStage::ForcedRules => {
-                    self.stage = SearchStage::Files;
-                    let rule = self.rules.redirects.first_match(&self.path, self.query.as_deref());
-                    let is_forced = rule.as_ref().is_some_and(|(_, is_forced)| *is_forced);
-                    self.rule = rule.map(|(found, _)| found);
-                    if is_forced && let Some(step) = self.apply_rule() {
-                        return step;
-                    }
-                }
                 SearchStage::Files => {
-                    self.stage = SearchStage::OtherRules;
+                    self.stage = SearchStage::Rule;
                     self.candidates = self.candidate_files().into_iter();
                 }
-                SearchStage::OtherRules => {
+                SearchStage::Rule => {
                     self.stage = SearchStage::NotFound;
                     if let Some(step) = self.apply_rule() {
                         return step;

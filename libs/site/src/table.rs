@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, iter};
 
-use super::pattern::PathPattern;
+use super::{RequestUrl, pattern::PathPattern};
 
 /// Rules in file order. Exact paths use a hash lookup; only patterns are scanned linearly.
 #[derive(Debug)]
@@ -25,6 +25,11 @@ impl<T> RuleTable<T> {
         self.rules.len()
     }
 
+    /// Returns the number of rules with a placeholder or wildcard.
+    pub(super) fn pattern_count(&self) -> usize {
+        self.patterns.len()
+    }
+
     pub(super) fn add(&mut self, pattern: PathPattern, rule: T) {
         let at = self.rules.len();
         match pattern.exact_path() {
@@ -44,8 +49,9 @@ impl<T> RuleTable<T> {
         self.rules.last_mut().map(|(_, rule)| rule)
     }
 
-    /// Returns a lazy iterator over the rules that match a path, in order.
-    pub(super) fn matching(&self, path: &str) -> impl Iterator<Item = &(PathPattern, T)> {
+    /// Returns a lazy iterator over the rules that match a URL, in order.
+    pub(super) fn matching(&self, url: RequestUrl<'_>) -> impl Iterator<Item = &(PathPattern, T)> {
+        let path = url.path;
         let key = path.strip_suffix('/').unwrap_or(path);
         let mut exact = self.exact.get(key).into_iter().flatten().copied().peekable();
         let mut patterns = self.patterns.as_slice();
@@ -62,6 +68,7 @@ impl<T> RuleTable<T> {
             }
             exact.next().map(|at| &self.rules[at])
         })
+        .filter(move |(pattern, _)| pattern.matches_origin(&url))
     }
 }
 
@@ -75,7 +82,8 @@ mod tests {
         for (at, path) in ["/a", "/*", "/b", "/a/", "/:x", "/c/*", "/a"].into_iter().enumerate() {
             table.add(PathPattern::parse(path).unwrap(), at);
         }
-        let places = |path| table.matching(path).map(|(_, at)| *at).collect::<Vec<_>>();
+        let places =
+            |path: &str| table.matching(path.into()).map(|(_, at)| *at).collect::<Vec<_>>();
         assert_eq!(places("a"), [0, 1, 3, 4, 6]);
         assert_eq!(places("a/"), [0, 1, 3, 4, 6]);
         assert_eq!(places("c/d"), [1, 5]);

@@ -1,3 +1,5 @@
+mod own_host;
+
 use proptest::prelude::*;
 
 use super::*;
@@ -130,7 +132,7 @@ fn each_ignored_line_is_reported_with_its_number_and_reason() {
         (HEADERS, "X A: 1", Reason::HeaderName(text("X A"))),
         (HEADERS, "Set-Cookie: a", Reason::ReservedHeader(text("set-cookie"))),
         (HEADERS, "X-A:", Reason::NoValue(text("x-a"))),
-        (HEADERS, "X-A: a\u{a0}b", Reason::NotAscii('\u{a0}')),
+        (HEADERS, "X-A: a\u{fc}b", Reason::NotAscii('\u{fc}')),
         (HEADERS, "Content-Type: html", Reason::MediaType(text("html"))),
         (HEADERS, "Content-Encoding: gzip, br", Reason::Encoding(text("gzip, br"))),
     ] {

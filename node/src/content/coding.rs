@@ -1,8 +1,13 @@
 //! Content codings that the edge produces, and their negotiation (RFC 9110 §12.5.3).
 
+use std::ops::RangeInclusive;
+
 use http::{HeaderMap, header::ACCEPT_ENCODING};
 
 use super::media_type::MediaType;
+
+/// Body lengths that are compressed, in bytes.
+pub(crate) const COMPRESSED_LENGTHS: RangeInclusive<u64> = 512..=16 << 20;
 
 /// A content coding that the edge compresses with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

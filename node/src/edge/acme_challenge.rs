@@ -6,7 +6,7 @@ use http::{HeaderValue, Method, Response, header, request::Parts};
 use super::{Edge, body::Body, error::ServeError, serve::Asked};
 
 /// The path in front of a challenge token.
-const PATH_PREFIX: &str = "/.well-known/acme-challenge/";
+pub(super) const PATH_PREFIX: &str = "/.well-known/acme-challenge/";
 
 /// Maximum length of a token in bytes. Certificate authorities use 43.
 const MAX_TOKEN_BYTES: usize = 256;

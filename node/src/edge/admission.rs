@@ -79,6 +79,13 @@ pub(super) fn pass(
         _ if asked.is_walrus_site() && !is_preflight(&head.method, &asked.headers) => {
             return Err(refusal(ServeError::walrus_site_method(&head.method)));
         }
+        // A deployed site's rules can set CORS headers.
+        _ if asked.site.is_some()
+            && !asked.is_walrus_site()
+            && is_preflight(&head.method, &asked.headers) =>
+        {
+            asked.is_preflight = true;
+        }
         Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &asked.headers).into()))),
         _ => return Err(refusal(method_not_allowed(&head.method))),
     }
@@ -129,6 +136,7 @@ fn route_to_site(edge: &Edge, asked: &mut Asked, head: &Parts) -> Result<Target,
     if asked.site.as_ref().is_some_and(SiteHost::is_unused) {
         return Err(ServeError::site_not_found());
     }
+    asked.authority = head.uri.authority().cloned();
     asked.path = Some(head.uri.path_and_query().ok_or(PathError::Unknown)?.clone());
     Ok(Target::Named)
 }
@@ -155,7 +163,7 @@ fn is_preflight(method: &Method, headers: &HeaderMap) -> bool {
         && headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD)
 }
 
-fn preflight(edge: &Edge, headers: &HeaderMap) -> Response<Body> {
+pub(super) fn preflight(edge: &Edge, headers: &HeaderMap) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
     // Of itself it invites keys only where they count for something.

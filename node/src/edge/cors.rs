@@ -70,13 +70,18 @@ impl Cors {
         headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);
     }
 
-    /// Like [`Self::allow`], but keeps the CORS headers that the response already has.
+    /// Like [`Self::allow`], but keeps the CORS headers that the response already has. An empty one removes the default.
     pub(super) fn allow_by_default(&self, headers: &mut HeaderMap, of_request: &HeaderMap) {
         let own = headers.iter().filter(|(name, _)| is_cors_header(name));
         let own: HeaderMap = own.map(|(name, value)| (name.clone(), value.clone())).collect();
         own.keys().for_each(|name| drop(headers.remove(name)));
         self.allow(headers, of_request);
         headers.extend(own);
+        for name in wcdn_site::REMOVABLE_HEADERS {
+            if headers.get(&name).is_some_and(HeaderValue::is_empty) {
+                headers.remove(name);
+            }
+        }
     }
 
     /// Lets everybody's pages read a response, if they may: a head that was made beforehand says so

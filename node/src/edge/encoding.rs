@@ -18,13 +18,10 @@ use super::{
     response_headers::Hit,
     serve::Asked,
 };
-use crate::{
-    compression::COMPRESSED_LENGTHS,
-    content::{
-        coding::{self, AcceptedCodings},
-        etag,
-        owner_headers::OwnerHeaders,
-    },
+use crate::content::{
+    coding::{self, AcceptedCodings, COMPRESSED_LENGTHS},
+    etag,
+    owner_headers::OwnerHeaders,
 };
 
 /// The `Vary` value of a response that depends on nothing else.

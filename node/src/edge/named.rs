@@ -5,6 +5,7 @@
 //! - `access`: authorization
 //! - `site`: vaults that are websites
 //! - `hosted`: sites on their own host names
+//! - `viewer_url`, `precompressed`: their canonical URLs and compressed files
 //! - `walrus`: Walrus Sites
 //! - `execute`: performs the lookups and fetches that routing asks for
 //! - `generated`: redirects and 404s
@@ -27,9 +28,11 @@ mod hosted;
 mod overrides;
 mod path;
 mod pending;
+mod precompressed;
 mod prefetch;
 mod site;
 mod stored_headers;
+mod viewer_url;
 mod walrus;
 
 use std::{ops::ControlFlow, sync::Arc};

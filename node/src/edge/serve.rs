@@ -7,7 +7,8 @@ use std::{future::Future, net::IpAddr, ops::Range, pin::Pin, sync::Arc};
 
 use http::{
     HeaderMap, HeaderName, HeaderValue, Method, Request, Response, StatusCode, header,
-    request::Parts, uri::PathAndQuery,
+    request::Parts,
+    uri::{Authority, PathAndQuery},
 };
 use tokio::time::Instant;
 use tracing::Instrument as _;
@@ -53,6 +54,9 @@ pub(super) struct Asked {
     pub(super) path: Option<PathAndQuery>,
     /// The site, if the request is for a site's host name.
     pub(super) site: Option<SiteHost>,
+    /// The URI's authority, if a request for a site has one.
+    pub(super) authority: Option<Authority>,
+    pub(super) is_preflight: bool,
     /// Who asks, as a trusted proxy says or by the connection.
     pub(super) client: IpAddr,
     pub(super) family: Family,
@@ -126,6 +130,8 @@ impl Asked {
             byte_range: None,
             path: None,
             site: None,
+            authority: None,
+            is_preflight: false,
             client: connection.peer,
             family: Family::of(head.uri.path()),
             id: connection.ids.of(&head.headers),
@@ -300,7 +306,7 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     trace::answered(status, source.as_str());
     // What is the same for everybody is among what every hit says.
     if hit.is_none() || edge.cors.depends_on_origin() {
-        match asked.is_walrus_site() {
+        match asked.site.is_some() {
             true => edge.cors.allow_by_default(response.headers_mut(), &asked.headers),
             false => edge.cors.allow(response.headers_mut(), &asked.headers),
         }
@@ -311,7 +317,7 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     let is_custom_domain = asked.site.as_ref().is_some_and(SiteHost::is_custom_domain);
     let hsts = if is_custom_domain { &edge.custom_domain_hsts } else { &edge.hsts };
     if let Some(hsts) = hsts.as_ref().filter(|_| asked.connection.is_encrypted) {
-        // The owner of a Walrus Site may have set one for a custom domain.
+        // The site's owner may have set one.
         response
             .headers_mut()
             .entry(header::STRICT_TRANSPORT_SECURITY)
@@ -349,11 +355,11 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
 
 fn failure(asked: &Asked, error: &ServeError) -> Response<Body> {
     let (id, is_walrus_site) = (asked.id.as_str(), asked.is_walrus_site());
-    let (text, media) = match is_walrus_site.then(|| error.html_page(&asked.headers, id)).flatten()
-    {
-        Some(page) => (page, "text/html; charset=utf-8"),
-        None => (error.body(asked.family, id), "application/json"),
-    };
+    let (text, media) =
+        match asked.site.is_some().then(|| error.html_page(&asked.headers, id)).flatten() {
+            Some(page) => (page, "text/html; charset=utf-8"),
+            None => (error.body(asked.family, id), "application/json"),
+        };
     let mut headers = HeaderMap::with_capacity(12);
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

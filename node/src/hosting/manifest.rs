@@ -1,12 +1,18 @@
 //! The parsed files and rules of one deploy.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use wcdn_site::Rules;
 use wcdn_types::{NamedFile, pb::edge::v1::GetManifestResponse};
 
 use super::{WalrusManifest, asset_quilts::AssetQuilts};
-use crate::names::FileVersion;
+use crate::{
+    content::coding::{COMPRESSED_LENGTHS, Coding, is_compressible},
+    names::FileVersion,
+};
 
 /// Estimated bytes per file in addition to its path and its version.
 const FILE_OVERHEAD_BYTES: usize = 32;
@@ -14,12 +20,17 @@ const FILE_OVERHEAD_BYTES: usize = 32;
 /// Estimated bytes for a manifest without files, including its cache entry.
 const MANIFEST_OVERHEAD_BYTES: usize = 512;
 
+/// Minimum size of a file whose precompressed copy is served.
+const MIN_PRECOMPRESSED_BYTES: u64 = 1 << 20;
+
 /// An immutable manifest.
 #[derive(Debug)]
 pub(crate) struct Manifest {
     /// Files by path. Each `index.html` is also listed under its folder, so that a lookup never builds a string.
     files: HashMap<Box<str>, Arc<FileVersion>, foldhash::fast::RandomState>,
     rules: Rules,
+    /// Paths of the large files that the edge does not compress, and that have a `.br` or `.gz` copy.
+    precompressed: HashSet<Box<str>>,
     /// The manifest of a Walrus Site. The fields above are then empty.
     walrus_site: Option<WalrusManifest>,
     asset_quilts: AssetQuilts,
@@ -29,7 +40,7 @@ pub(crate) struct Manifest {
 impl Manifest {
     /// Parses a whole manifest. Returns `None` if a file has no valid content ID.
     pub(super) fn parse(wire: &GetManifestResponse) -> Option<Self> {
-        let rules = Rules::parse(&wire.redirects, &wire.headers);
+        let rules = Rules::parse_for_site(&wire.redirects, &wire.headers);
         let mut files = HashMap::with_capacity_and_hasher(wire.files.len(), Default::default());
         for entry in &wire.files {
             let file = NamedFile::from_wire(entry.file.as_ref()?).ok()?;
@@ -44,6 +55,18 @@ impl Manifest {
             }
             files.insert(entry.path.as_str().into(), file);
         }
+        let large = wire.files.iter().filter(|entry| entry.size >= MIN_PRECOMPRESSED_BYTES).filter(
+            |entry| {
+                let media = files.get(entry.path.as_str()).and_then(|file| file.media.as_ref());
+                let has_copy = Coding::ALL
+                    .into_iter()
+                    .any(|it| files.contains_key(&*copy_path(&entry.path, it)));
+                has_copy
+                    && !(COMPRESSED_LENGTHS.contains(&entry.size)
+                        && media.is_some_and(is_compressible))
+            },
+        );
+        let precompressed = large.map(|entry| entry.path.as_str().into()).collect();
         let file_bytes: usize =
             files.iter().map(|(path, file)| path.len() + file.size() + FILE_OVERHEAD_BYTES).sum();
         let walrus_site = match &wire.walrus_site {
@@ -57,7 +80,7 @@ impl Manifest {
         let resources = wire.walrus_site.iter().flat_map(|site| &site.resources);
         let asset_quilts =
             AssetQuilts::rank(deployed.chain(resources.map(|it| (&*it.path, &it.content[..]))));
-        Some(Self { files, rules, walrus_site, asset_quilts, size })
+        Some(Self { files, rules, precompressed, walrus_site, asset_quilts, size })
     }
 
     /// Returns the quilts to prefetch for the site's pages.
@@ -75,6 +98,16 @@ impl Manifest {
         self.files.get(path)
     }
 
+    /// Returns whether clients get a precompressed copy of this file, if they accept one.
+    pub(crate) fn is_precompressed(&self, path: &str) -> bool {
+        self.precompressed.contains(path)
+    }
+
+    /// Returns a file's precompressed copy.
+    pub(crate) fn compressed_copy(&self, path: &str, coding: Coding) -> Option<&Arc<FileVersion>> {
+        self.file(&copy_path(path, coding))
+    }
+
     /// Returns the rules of the `_redirects` and `_headers` files.
     pub(crate) fn rules(&self) -> &Rules {
         &self.rules
@@ -84,4 +117,8 @@ impl Manifest {
     pub(super) fn size(&self) -> u64 {
         self.size
     }
+}
+
+fn copy_path(path: &str, coding: Coding) -> String {
+    format!("{path}.{}", if coding == Coding::Gzip { "gz" } else { "br" })
 }

@@ -25,6 +25,7 @@ use crate::clients::Clients;
 fn wire_manifest(paths: &[&str], redirects: &str) -> GetManifestResponse {
     let content = ContentId::Blob(BlobId::from_bytes([1; 32])).to_vec();
     let entry = |path: &&str| ManifestFile {
+        size: 0,
         path: path.to_string(),
         file: Some(NamedFile {
             content: content.clone().into(),

@@ -32,6 +32,11 @@ impl Hosting {
             .or_else(|| self.default_certificate.as_ref().and_then(Certificates::current))
     }
 
+    /// Returns whether the edge has a certificate for a host name.
+    pub(crate) fn has_certificate(&self, host: &str) -> bool {
+        self.select_certificate(Some(host)).is_some_and(|key| covers_name(&key, host))
+    }
+
     /// Returns whether the edge's own certificate covers a `Host` header.
     pub(super) fn is_own_host(&self, host: &[u8]) -> bool {
         let certificate = self.default_certificate.as_ref().and_then(Certificates::current);

@@ -109,8 +109,12 @@ impl Scene {
                 media_type: "text/html".into(),
                 ..NamedFile::default()
             };
-            let files =
-                vec![ManifestFile { path: path.to_string(), file: Some(file), details: None }];
+            let files = vec![ManifestFile {
+                path: path.to_string(),
+                file: Some(file),
+                details: None,
+                size: 0,
+            }];
             GetManifestResponse { files, ..GetManifestResponse::default() }
         };
         let mut pages: Vec<_> = paths.iter().map(page).collect();

@@ -48,6 +48,10 @@ pub enum Scope {
     PinsRead,
     /// Pin and unpin.
     PinsWrite,
+    /// Deploy and roll back existing sites.
+    SitesDeploy,
+    /// Deploy previews of existing sites.
+    SitesPreview,
 }
 
 /// Any number of scopes.
@@ -72,7 +76,7 @@ fn list() -> String {
 
 impl Scope {
     /// Each, in the order of their names.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 22] = [
         Self::AnalyticsRead,
         Self::AuditRead,
         Self::BlocksRead,
@@ -93,6 +97,8 @@ impl Scope {
         Self::OriginsWrite,
         Self::PinsRead,
         Self::PinsWrite,
+        Self::SitesDeploy,
+        Self::SitesPreview,
     ];
 
     /// As text.
@@ -118,6 +124,8 @@ impl Scope {
             Self::OriginsWrite => "origins:write",
             Self::PinsRead => "pins:read",
             Self::PinsWrite => "pins:write",
+            Self::SitesDeploy => "sites:deploy",
+            Self::SitesPreview => "sites:preview",
         }
     }
 
@@ -126,7 +134,10 @@ impl Scope {
         match self {
             Self::BlocksWrite => &[Self::BlocksRead],
             Self::CachePurgeAll => &[Self::CachePurge],
-            Self::FilesWrite => &[Self::FilesRead, Self::FilesUpload],
+            Self::FilesWrite => {
+                &[Self::FilesRead, Self::FilesUpload, Self::SitesDeploy, Self::SitesPreview]
+            }
+            Self::SitesDeploy => &[Self::SitesPreview],
             Self::NodesAdmin => &[Self::NodesRead],
             Self::OriginsWrite => &[Self::OriginsRead],
             Self::PinsWrite => &[Self::PinsRead],

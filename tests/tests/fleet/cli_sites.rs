@@ -206,4 +206,11 @@ async fn a_domain_is_added_verified_given_a_certificate_and_removed() {
     assert_eq!(cleared["certificate"], Value::Null);
     user.succeed(&format!("domains rm {domain} --wait")).await;
     assert_eq!(run_json(&user, "domains").await, json!({"domains": []}));
+
+    user.succeed("domains add example.com --site blog").await;
+    dns.fail(true);
+    fail(&user, "domains check example.com --site blog", 5).await;
+    let (list, _) = user.succeed("domains").await;
+    assert!(list.contains("ALIAS  example.com"), "{list}");
+    assert!(list.contains("lookup failed") && !list.contains("missing"), "{list}");
 }

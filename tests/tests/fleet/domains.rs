@@ -1,6 +1,8 @@
 //! Custom domains: proof of ownership, automatic and uploaded certificates, and failures of DNS, the certificate
 //! authority and the control plane.
 
+#[path = "domains/checks.rs"]
+mod checks;
 #[path = "domains/outage.rs"]
 mod outage;
 
@@ -254,15 +256,6 @@ async fn only_a_txt_record_gives_a_host_name_to_a_tenant() {
     assert_eq!(wrong_name.code(), "INVALID_REQUEST");
     assert_eq!(api.upload(HOST, HOST, &root).await.0.json()["state"], "active");
     wait_for_https(&fleet, HOST, &root).await;
-
-    // A DNS outage is reported, and the site stays up.
-    dns.fail(true);
-    let failing = api.check("blog", HOST).await;
-    assert!(failing["state"] == "failing" && problem(&failing).contains("DNS lookup"), "{failing}");
-    assert_eq!(api.audit_count("domain.fail").await, 1);
-    assert_eq!(curl(&fleet, 0, HOST, &root).await.unwrap(), "blog");
-    dns.fail(false);
-    assert_eq!(api.check("blog", HOST).await["state"], "active");
 
     // A new proof moves the host name without the uploaded certificate. The old record cannot move it back.
     dns.txt(&format!("_wcdn.{HOST}"), &[token(&own), token(&claim)]);

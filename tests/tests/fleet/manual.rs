@@ -170,6 +170,8 @@ pages! {
     uploads: "docs/guides/uploads.md",
     files: "docs/guides/files.md",
     websites: "docs/guides/websites.md",
+    custom_domains: "docs/guides/custom-domains.md",
+    move_a_site: "docs/guides/move-a-site.md",
     walrus_sites: "docs/guides/walrus-sites.md",
     private_files: "docs/guides/private-files.md",
     caching: "docs/guides/caching.md",

@@ -184,7 +184,7 @@ async fn every_edge_serves_the_new_state_once_a_receipt_is_complete() {
         assert_serves(&fleet, host, "/app-1.js", "first script").await;
     }
 
-    let file = format!("/files/{}", script["id"].as_str().unwrap());
+    let file = format!("/files/{}?force=true", script["id"].as_str().unwrap());
     changed(&fleet, &api, (Method::DELETE, &file), &Value::Null).await;
     for host in [HOST, &first_host] {
         assert_status(&fleet, host, "/app-1.js", 404).await;

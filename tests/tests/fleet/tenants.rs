@@ -23,10 +23,14 @@ macro_rules! on_both_databases {
 mod account;
 #[path = "tenants/batches.rs"]
 mod batches;
+#[path = "tenants/immutable_deploys.rs"]
+mod immutable_deploys;
 #[path = "tenants/limits.rs"]
 mod limits;
 #[path = "tenants/matrix.rs"]
 mod matrix;
+#[path = "tenants/moved_sites.rs"]
+mod moved_sites;
 #[path = "tenants/network.rs"]
 mod network;
 #[path = "tenants/pending.rs"]

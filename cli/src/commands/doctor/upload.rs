@@ -99,7 +99,7 @@ fn evaluate_upload(version: &Version, time_limit: Span) -> (CheckStatus, String,
 }
 
 async fn delete_test_file(client: &mut Client, path: &str) -> Result<bool, Failure> {
-    let request = DeleteFilesRequest { files: vec![path.to_owned()], block: false };
+    let request = DeleteFilesRequest { files: vec![path.to_owned()], ..Default::default() };
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
     let response = client.call(CALL_LABEL, request, rpc).await?;
     Ok(response.results.iter().all(|result| result.reason.is_empty()))

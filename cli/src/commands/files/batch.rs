@@ -15,7 +15,7 @@ use crate::{
     commands::{confirm::confirm, propagation},
     failure::Failure,
     outcome::CommandOutcome,
-    output::{Output, complain},
+    output::{Output, complain, print_warning},
     receipt::{self, ChangeDocument},
     text::{self, count},
 };
@@ -47,14 +47,15 @@ pub(super) async fn move_to_trash(
     client: &mut Client,
     output: &Output,
     files: Vec<String>,
+    force: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
-    let response = client.call(CALL_LABEL, TrashFilesRequest { files }, rpc).await?;
+    let response = client.call(CALL_LABEL, TrashFilesRequest { files, force }, rpc).await?;
     let action = "moved to the trash; to undo, run `wcdn files restore`";
     let show = |change: Option<&Change>| print_results(output, &response.results, action, change);
     let outcome = propagation::report_change(client, output, response.change, wait, show).await?;
-    print_failures(&response.results);
+    print_problems(&response.results);
     require_all_succeeded(&response.results, "files could not be moved to the trash")
         .map(|_done| outcome)
 }
@@ -70,7 +71,7 @@ pub(super) async fn restore_from_trash(
     let show =
         |change: Option<&Change>| print_results(output, &response.results, "restored", change);
     let outcome = propagation::report_change(client, output, response.change, wait, show).await?;
-    print_failures(&response.results);
+    print_problems(&response.results);
     require_all_succeeded(&response.results, "files could not be restored").map(|_done| outcome)
 }
 
@@ -80,6 +81,7 @@ pub(super) async fn remove_files(
     files: Vec<String>,
     block: bool,
     yes: bool,
+    force: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
     if !yes {
@@ -88,7 +90,7 @@ pub(super) async fn remove_files(
         confirm(&question, "cancelled; nothing was deleted")?;
     }
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
-    let response = client.call(CALL_LABEL, DeleteFilesRequest { files, block }, rpc).await?;
+    let response = client.call(CALL_LABEL, DeleteFilesRequest { files, block, force }, rpc).await?;
     let is_printed = output.is_json() && (response.change.is_none() || !wait.wait);
     if is_printed {
         let change = response.change.as_ref().map(ChangeDocument::from);
@@ -99,7 +101,7 @@ pub(super) async fn remove_files(
             remaining,
         })?;
     }
-    print_failures(&response.results);
+    print_problems(&response.results);
     let outcome = match response.change {
         Some(change) if !is_printed => receipt::committed(client, output, change, wait).await?,
         _ => CommandOutcome::Done,
@@ -158,7 +160,10 @@ fn results_to_json(results: &[FileResult]) -> Vec<FileResultJson<'_>> {
     results.iter().map(FileResultJson::from).collect()
 }
 
-fn print_failures(results: &[FileResult]) {
+fn print_problems(results: &[FileResult]) {
+    for result in results {
+        print_warning(&result.warning);
+    }
     for result in results.iter().filter(|result| !succeeded(result)) {
         complain(&format!("{}: {}", result.file, result.message));
     }

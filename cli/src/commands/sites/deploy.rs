@@ -1,12 +1,16 @@
 //! `wcdn deploy`: sends the manifest, uploads the missing content, waits until it is stored, and publishes it.
 
+mod advice;
+mod convert;
 mod dry_run;
 mod manifest;
+mod preflight;
+mod report;
+mod rules;
 
 use std::{
     collections::{HashMap, HashSet},
     ffi::OsStr,
-    io::{self, IsTerminal as _},
     time::Duration,
 };
 
@@ -18,7 +22,7 @@ use wcdn_proto::pb::admin::v1::{
     MissingFile, PublishDeployRequest, PublishDeployResponse, Site,
 };
 
-use self::manifest::{Manifest, find_build_folder};
+use self::manifest::Manifest;
 use super::{
     create_site, fetch_site,
     published::{Published, UploadSummary},
@@ -26,11 +30,8 @@ use super::{
 use crate::{
     args::sites::DeployArgs,
     client::{Admin, Client},
-    commands::{
-        confirm::confirm,
-        upload::{LocalFile, site_files},
-    },
-    failure::{Failure, SiteError, UploadError},
+    commands::upload::{LocalFile, site_files},
+    failure::{Failure, SiteError},
     outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
@@ -48,9 +49,6 @@ const PUBLISH_RETRY_TIME: Duration = Duration::from_secs(60);
 /// First and longest interval between two polls of the deploy.
 const POLL_INTERVALS: [Duration; 2] = [Duration::from_millis(50), Duration::from_secs(1)];
 
-/// Skipped paths that the notice lists.
-const MAX_LISTED_SKIPPED_PATHS: usize = 10;
-
 /// A deploy whose folder was validated and hashed.
 #[derive(Debug)]
 pub(super) struct PreparedDeploy {
@@ -60,31 +58,6 @@ pub(super) struct PreparedDeploy {
 }
 
 impl PreparedDeploy {
-    /// Reads the folder, and prints the paths that were skipped.
-    pub(super) fn prepare(args: DeployArgs, output: &Output) -> Result<Self, Failure> {
-        let manifest = Manifest::read(&args.folder, &args.exclude).map_err(reword_changed_file)?;
-        if let Some(marker) = manifest.source_code_marker().filter(|_| !args.yes) {
-            let (path, suggestion) = (args.folder.clone(), find_build_folder(&args.folder));
-            let error = SiteError::SourceCode { path, marker, suggestion };
-            if !can_prompt() {
-                return Err(error.into());
-            }
-            complain(&format!("warning: {error}"));
-            confirm_publication()?;
-        }
-        let skipped = &manifest.skipped;
-        if !skipped.is_empty() && !output.is_quiet() {
-            let listed = skipped.iter().take(MAX_LISTED_SKIPPED_PATHS);
-            let mut names: Vec<String> = listed.map(|path| path.display().to_string()).collect();
-            if skipped.len() > names.len() {
-                names.push(format!("and {} more", skipped.len() - names.len()));
-            }
-            let paths = count(skipped.len() as u64, "hidden or excluded path");
-            complain(&format!("skipped {paths}: {}", names.join(", ")));
-        }
-        Ok(Self { args, manifest, progress: Progress::new(output.is_quiet()) })
-    }
-
     /// Uploads and publishes the deploy, and prints the result.
     pub(super) async fn execute(
         &self,
@@ -105,6 +78,8 @@ impl PreparedDeploy {
             }
             site => (site?, false),
         };
+        self.check_rule_targets(&site)?;
+        self.note_excluded_live_assets(client, &site).await;
         client.raise_call_timeout(MIN_CALL_TIMEOUT);
         let created = self.create_deploy(client).await?;
         let mut deploy = client.present(DEPLOY_LABEL, created.deploy, "no deploy")?;
@@ -190,20 +165,6 @@ impl PreparedDeploy {
         published.report(client, output, &self.args.wait).await
     }
 
-    /// Succeeds if no file looks sensitive, or if the user agrees to publish those that do.
-    fn confirm_sensitive_files<'a>(
-        &self,
-        files: impl Iterator<Item = &'a LocalFile>,
-    ) -> Result<(), Failure> {
-        if !site_files::print_warnings(files) || self.args.yes {
-            return Ok(());
-        }
-        if !can_prompt() {
-            return Err(SiteError::Sensitive.into());
-        }
-        confirm_publication()
-    }
-
     /// Creates the site, or returns it if a concurrent deploy has just created it.
     async fn create_site(&self, client: &mut Client, output: &Output) -> Result<Site, Failure> {
         match create_site(client, self.args.site.clone(), String::new()).await {
@@ -219,17 +180,21 @@ impl PreparedDeploy {
     }
 
     async fn create_deploy(&self, client: &mut Client) -> Result<CreateDeployResponse, Failure> {
-        let Manifest { files, redirects, headers, .. } = &self.manifest;
+        let Manifest { files, rules, .. } = &self.manifest;
         let entries = files.iter().map(|(path, (file, hash))| DeployFile {
             path: path.clone(),
             digest: hash.as_bytes().to_vec().into(),
             size: file.size(),
         });
+        // The user has already allowed these.
+        let bundles: HashSet<_> =
+            files.keys().filter_map(|name| wcdn_site::checks::server_bundle(name)).collect();
         let request = CreateDeployRequest {
+            allow: bundles.into_iter().map(str::to_owned).collect(),
             site: self.args.site.clone(),
             files: entries.collect(),
-            redirects: redirects.clone().into(),
-            headers: headers.clone().into(),
+            redirects: rules.redirects.content.clone().into(),
+            headers: rules.headers.content.clone().into(),
             message: self.args.message.clone(),
             preview: self.args.preview,
         };
@@ -346,27 +311,8 @@ async fn publish(
     result
 }
 
-fn can_prompt() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
-}
-
-fn confirm_publication() -> Result<(), Failure> {
-    confirm(
-        "These files will be public, and cannot be removed from Walrus.",
-        "cancelled; nothing was deployed",
-    )
-}
-
 fn storing_status(deploy: &Deploy) -> String {
     let files = count(u64::from(deploy.storing_files) + u64::from(deploy.missing_files), "file");
     let separator = if deploy.problem.is_empty() { "" } else { ": " };
     format!("waiting for {files} to be stored{separator}{}", deploy.problem)
-}
-
-/// Replaces the upload command's error for a changed file with the one for a deploy.
-fn reword_changed_file(failure: Failure) -> Failure {
-    match failure {
-        Failure::Upload(UploadError::Changed { path }) => SiteError::Changed { path }.into(),
-        failure => failure,
-    }
 }

@@ -131,7 +131,7 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
     }
     print_tables(output, std::slice::from_ref(&domain))?;
     let Domain { host, site, records, .. } = domain;
-    if records.iter().all(|record| record.ok) {
+    if records.iter().all(|record| record.ok || !record.lookup_error.is_empty()) {
         return Ok(());
     }
     let option = site_option(&site);
@@ -139,10 +139,10 @@ fn print_domain(output: &Output, domain: Domain) -> io::Result<()> {
     output.remark(&format!(
         "create these records at your DNS provider, then run: wcdn domains check {host} {option}"
     ))?;
-    if records.iter().any(|record| !record.ok && record.r#type == "CNAME") {
-        output.remark(
-            "an apex domain, such as example.com, cannot have a CNAME record; use ALIAS or ANAME instead",
-        )?;
+    if records.iter().any(|record| !record.ok && record.apex) {
+        output.remark("your DNS provider may call an ALIAS record ANAME or CNAME flattening")?;
+    } else if records.iter().any(|record| !record.ok && record.r#type == "CNAME") {
+        output.remark("if this name has other records, such as MX, use ALIAS instead of CNAME")?;
     }
     Ok(())
 }
@@ -170,13 +170,17 @@ fn print_tables(output: &Output, domains: &[Domain]) -> io::Result<()> {
         ]);
         for record in &domain.records {
             let status = match record.ok {
+                _ if !record.lookup_error.is_empty() => {
+                    Cell::toned("lookup failed", Tone::Doubtful)
+                }
                 true => Cell::toned("ok", Tone::Good),
                 false if domain.checked_at_ms == 0 => Cell::toned("unchecked", Tone::Doubtful),
                 false if record.found.is_empty() => Cell::toned("missing", Tone::Bad),
                 false => Cell::toned("mismatch", Tone::Bad),
             };
+            let kind = if record.apex { "ALIAS" } else { record.r#type.as_str() };
             records.row([
-                (&record.r#type).into(),
+                kind.to_owned().into(),
                 (&record.name).into(),
                 (&record.expected).into(),
                 status,

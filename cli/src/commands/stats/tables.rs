@@ -83,7 +83,13 @@ pub(super) fn print_top_list(
             let mut table = Table::new(["REQUESTS", "BYTES", "NAME", "FILE"]);
             for it in entries {
                 let (requests, bytes) = (format_count(it.requests), bytes(it.bytes));
-                table.row([requests.into(), bytes.into(), (&it.name).into(), (&it.file).into()]);
+                let on_site = format!("{}{}", it.site, it.path);
+                let (name, file) = match (on_site.is_empty(), it.file.is_empty()) {
+                    (true, _) => (&it.name, &it.file),
+                    (false, true) => (&on_site, &it.file),
+                    (false, false) => (&it.name, &on_site),
+                };
+                table.row([requests.into(), bytes.into(), name.into(), file.into()]);
             }
             output.table(&table)?;
             if entries.is_empty() { output.remark("no requests in this period") } else { Ok(()) }

@@ -6,8 +6,12 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use ignore::gitignore::{Gitignore, GitignoreBuilder};
+use ignore::{
+    Match,
+    gitignore::{Gitignore, GitignoreBuilder, Glob},
+};
 use wcdn_proto::normalize_nfc;
+use wcdn_site::{is_blank, normalize_blanks};
 
 use crate::{failure::UploadError, files};
 
@@ -28,6 +32,8 @@ pub(super) struct ExclusionRules {
     files: HashMap<PathBuf, Gitignore>,
     /// The working directory's `.wcdnignore`, if the folder is not below it. It has the lowest precedence.
     outer: Option<Gitignore>,
+    /// For a deploy, the files that the site's previous host kept private. A deploy also skips hidden files by default.
+    private: Option<Gitignore>,
 }
 
 impl ExclusionRules {
@@ -52,6 +58,7 @@ impl ExclusionRules {
             base,
             files: HashMap::new(),
             outer: None,
+            private: None,
         };
         if relative_folder.is_none() {
             rules.load_ignore_file(Path::new(""), PathBuf::new())?;
@@ -66,6 +73,25 @@ impl ExclusionRules {
         Ok(rules)
     }
 
+    /// Returns the rules of a deploy, which also skip the `private` patterns and those in `.assetsignore`.
+    pub(super) fn for_deploy(
+        folder: &Path,
+        patterns: &[String],
+        private: &[String],
+    ) -> Result<Self, UploadError> {
+        let mut builder = read_patterns(&folder.join(".assetsignore"))?
+            .unwrap_or_else(|| GitignoreBuilder::new("."));
+        // Adapters list the rule files there, because they are not assets.
+        let rule_files = wcdn_site::checks::RULE_FILES.map(|name| format!("!/{name}"));
+        for pattern in private.iter().chain(&rule_files) {
+            add_pattern(&mut builder, &normalize_nfc(pattern), "ws-resources.json")?;
+        }
+        Ok(Self {
+            private: Some(build_matcher(&builder, ".assetsignore")?),
+            ..Self::new(folder, patterns)?
+        })
+    }
+
     /// Reads the `.wcdnignore` of a subfolder, if it has one.
     pub(super) fn enter_folder(
         &mut self,
@@ -77,18 +103,36 @@ impl ExclusionRules {
 
     /// Whether the patterns exclude this entry. Its parent folders are not checked.
     pub(super) fn excludes(&self, relative: &str, is_folder: bool) -> bool {
+        self.verdict(relative, is_folder).unwrap_or_else(|| self.hides(relative))
+    }
+
+    /// Whether an entry is skipped unless a pattern includes it.
+    fn hides(&self, relative: &str) -> bool {
+        self.private.is_some() && has_hidden_name(relative) && relative != ".well-known"
+    }
+
+    /// Returns whether the deciding pattern excludes an entry, or `None` if no pattern matches.
+    pub(super) fn verdict(&self, relative: &str, is_folder: bool) -> Option<bool> {
         let relative = normalize_nfc(relative);
+        if self.private.as_ref().is_some_and(|it| it.matched(&*relative, is_folder).is_ignore()) {
+            return Some(true);
+        }
         let path = self.base.join(&*relative);
         let by_files = path.ancestors().skip(1).filter_map(|folder| {
             Some(self.files.get(folder)?.matched(path.strip_prefix(folder).ok()?, is_folder))
         });
         let by_outer = self.outer.iter().map(|outer| outer.matched(&*relative, is_folder));
-        let mut verdicts =
-            [self.flags.matched(&*relative, is_folder)].into_iter().chain(by_files).chain(by_outer);
-        match verdicts.find(|verdict| !verdict.is_none()) {
-            Some(verdict) => verdict.is_ignore(),
-            None => false,
-        }
+        // A general pattern such as `!*/` must not publish `.git`.
+        let applies = |verdict: &Match<&Glob>| match verdict {
+            Match::Whitelist(glob) if self.hides(&relative) => {
+                has_hidden_name(glob.original().trim_start_matches('!'))
+            }
+            _ => true,
+        };
+        let mut verdicts = [self.flags.matched(&*relative, is_folder)]
+            .into_iter()
+            .chain(by_files.chain(by_outer).filter(applies));
+        verdicts.find(|verdict| !verdict.is_none()).map(|verdict| verdict.is_ignore())
     }
 
     /// Whether a file would be excluded if it existed, by itself or with one of its folders.
@@ -99,26 +143,37 @@ impl ExclusionRules {
 
     fn load_ignore_file(&mut self, folder: &Path, key: PathBuf) -> Result<(), UploadError> {
         let path = folder.join(IGNORE_FILE);
-        if path.symlink_metadata().is_err() {
-            return Ok(());
+        if let Some(builder) = read_patterns(&path)? {
+            self.files.insert(key, build_matcher(&builder, &path.display().to_string())?);
         }
-        let unreadable = |cause| UploadError::Unreadable { path: path.clone(), cause };
-        let metadata = path.metadata().map_err(unreadable)?;
-        if !metadata.is_file() || metadata.len() > MAX_IGNORE_FILE_BYTES {
-            return Err(unreadable(io::Error::other("it must be a text file of at most 1 MiB")));
-        }
-        let text = files::read_text(&path, MAX_IGNORE_FILE_BYTES).map_err(unreadable)?;
-        let mut builder = GitignoreBuilder::new(".");
-        for (line, number) in text.lines().zip(1..) {
-            add_pattern(
-                &mut builder,
-                &normalize_nfc(line),
-                &format!("{} line {number}", path.display()),
-            )?;
-        }
-        self.files.insert(key, build_matcher(&builder, &path.display().to_string())?);
         Ok(())
     }
+}
+
+fn has_hidden_name(path: &str) -> bool {
+    path.trim_end_matches('/').rsplit('/').next().is_some_and(|name| name.starts_with('.'))
+}
+
+/// Reads a file of patterns, if it exists.
+fn read_patterns(path: &Path) -> Result<Option<GitignoreBuilder>, UploadError> {
+    if path.symlink_metadata().is_err() {
+        return Ok(None);
+    }
+    let unreadable = |cause| UploadError::Unreadable { path: path.to_owned(), cause };
+    let metadata = path.metadata().map_err(unreadable)?;
+    if !metadata.is_file() || metadata.len() > MAX_IGNORE_FILE_BYTES {
+        return Err(unreadable(io::Error::other("it must be a text file of at most 1 MiB")));
+    }
+    let text = files::read_text(path, MAX_IGNORE_FILE_BYTES).map_err(unreadable)?;
+    let mut builder = GitignoreBuilder::new(".");
+    for (line, number) in text.lines().zip(1..) {
+        add_pattern(
+            &mut builder,
+            &normalize_nfc(line),
+            &format!("{} line {number}", path.display()),
+        )?;
+    }
+    Ok(Some(builder))
 }
 
 /// Adds a pattern. One that can never match is an error, because the files it was meant for would be published.
@@ -131,11 +186,18 @@ fn add_pattern(
         place: location.to_owned(),
         problem: format!("{pattern:?}: {problem}"),
     };
-    if pattern.starts_with('#') && location != "--exclude" {
+    if pattern.trim_start_matches(is_blank).starts_with('#') && location != "--exclude" {
         return Ok(());
     }
     if pattern.contains(|c: char| c.is_control() && c != '\t' || c == '\u{feff}') {
         return Err(invalid("it has a control character; save the patterns as UTF-8"));
+    }
+    // Stray white space is more likely than a file name that has it, so both forms match.
+    let visible = normalize_blanks(pattern);
+    let visible =
+        if visible.trim_end().ends_with('\\') { visible.trim_start() } else { visible.trim() };
+    if visible != pattern {
+        add_pattern(builder, visible, location)?;
     }
     let unescaped = pattern.replace("\\\\", "");
     let mut escaped = unescaped.split('\\').skip(1);

@@ -36,6 +36,14 @@ pub(super) fn inspect_files<'a>(
             inspection.ignored_rules.push(format!("{}: {problem}", local_file.name));
         }
         inspection.sensitive.extend(sensitive_file_warning(local_file, &head));
+        if wcdn_site::ignored(&local_file.name, &head)
+            .iter()
+            .any(|it| it.reason.severity() == wcdn_site::Severity::RestrictsAccess)
+        {
+            inspection
+                .sensitive
+                .insert(format!("{} (access rules that edges ignore)", local_file.path.display()));
+        }
         match is_html_page(&local_file.name, &head) {
             true => inspection.pages.push(local_file.clone()),
             false => inspection.assets.push(local_file.clone()),

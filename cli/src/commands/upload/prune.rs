@@ -6,7 +6,7 @@ use super::{exclude::IGNORE_FILE, scan::FileSelection};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
-    output::complain,
+    output::{complain, print_warning},
 };
 
 /// Files in one page of the list.
@@ -55,14 +55,17 @@ pub(super) async fn find_stale_files(
 pub(super) async fn move_to_trash(
     client: &mut Client,
     stale: &[RemoteOnlyFile],
+    force: bool,
     trashed: &mut Vec<RemoteOnlyFile>,
 ) -> Result<(), Failure> {
     let mut failed = 0;
     for batch in stale.chunks(TRASH_BATCH_SIZE) {
-        let request = TrashFilesRequest { files: batch.iter().map(|it| it.id.clone()).collect() };
+        let request =
+            TrashFilesRequest { files: batch.iter().map(|it| it.id.clone()).collect(), force };
         let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
         let results = client.call("--delete", request, rpc).await?.results;
         for (file, result) in batch.iter().zip(results) {
+            print_warning(&result.warning);
             match result.reason.as_str() {
                 "" => trashed.push(file.clone()),
                 // Another client has deleted it.

@@ -52,7 +52,7 @@ pub(super) struct FileSelection {
     /// The sources that are folders.
     pub(super) folders: Vec<SourceFolder>,
     /// Entries that are neither regular files nor links to them.
-    unsupported: Vec<PathBuf>,
+    pub(super) unsupported: Vec<PathBuf>,
 }
 
 /// A source folder.
@@ -100,7 +100,7 @@ pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadEr
             let files = selection.walk_folder(
                 path,
                 &join_folder_and_name(folder, &inner),
-                &args.exclude,
+                ExclusionRules::new(path, &args.exclude)?,
             )?;
             if files == 0 && args.delete {
                 return Err(UploadError::EmptySource { path: path.clone() });
@@ -169,13 +169,13 @@ fn refers_to_folder_contents(folder: &Path) -> bool {
 impl FileSelection {
     /// Adds the files in a folder, and returns their number without placeholders. Links to folders are not followed, because
     /// they could form a cycle.
-    fn walk_folder(
+    pub(super) fn walk_folder(
         &mut self,
         root: &Path,
         name: &str,
-        patterns: &[String],
+        mut rules: ExclusionRules,
     ) -> Result<usize, UploadError> {
-        let (mut rules, mut files) = (ExclusionRules::new(root, patterns)?, 0);
+        let mut files = 0;
         let mut folders = vec![(root.to_owned(), String::new())];
         while let Some((folder, subfolder)) = folders.pop() {
             let unreadable = |cause| UploadError::Unreadable { path: folder.clone(), cause };

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     client::{Admin, Client, RateLimitRetries},
     failure::{Failure, UploadError},
+    output::print_warning,
 };
 
 const CALL_LABEL: &str = "the upload";
@@ -141,6 +142,7 @@ impl UploadWorker<'_> {
             size: source.size(),
             tags: self.settings.args.tags.clone(),
             epochs: self.settings.args.epochs,
+            force: self.settings.args.force,
             token: source.token.clone(),
             offset,
             ..UploadHead::default()
@@ -182,6 +184,7 @@ impl UploadWorker<'_> {
             address,
             wrong: "no file",
         })?;
+        print_warning(&file.warning);
         Ok(AcceptedUpload { file, terms: response.terms, token: source.token.clone() })
     }
 }

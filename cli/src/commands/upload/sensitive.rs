@@ -99,6 +99,9 @@ pub(super) fn detect_by_name<'a>(path: &'a str, head: &[u8]) -> Option<(&'a str,
         .or(name.ends_with(".pem").then_some(PRIVATE_KEY_REASON))?
     {
         PRIVATE_KEY_REASON if is_public => None,
+        // A Keynote presentation is a ZIP archive.
+        PRIVATE_KEY_REASON if name.ends_with(".key") && head.starts_with(b"PK\x03\x04") => None,
+        _ if name.ends_with(".html") => None,
         reason => Some((path, reason)),
     }
 }
@@ -120,7 +123,9 @@ pub(super) fn detect_by_content(head: &[u8]) -> Option<&'static str> {
     let has_value = |rest: &str, length: usize| {
         let value = rest.trim_start_matches([' ', '=', ':', '"', '\'']);
         let is_digit = |c: &char| c.is_ascii_alphanumeric() || "/+".contains(*c);
-        value.chars().take(length).take_while(is_digit).count() == length
+        // Documentation quotes AWS's example key.
+        let value: String = value.chars().take(64).take_while(is_digit).collect();
+        value.len() >= length && !value.ends_with("EXAMPLEKEY")
     };
     let marked = SECRET_MARKERS.into_iter().find(|(marker, length, _)| {
         text.split(marker).skip(1).any(|rest| has_value(rest, *length))
@@ -158,9 +163,15 @@ mod tests {
         ] {
             assert!(detect_by_name(name, b"").is_some(), "{name}");
         }
-        for name in
-            [".well-known/a", ".gitignore", "env.js", "id_rsa.pub", "monkey", "credentials.html"]
-        {
+        for name in [
+            ".well-known/a",
+            ".gitignore",
+            "env.js",
+            "id_rsa.pub",
+            "monkey",
+            "credentials.html",
+            "client_secrets.html",
+        ] {
             assert_eq!(detect_by_name(name, b""), None, "{name}");
         }
         assert_eq!(detect_by_name("ca.pem", b"-----BEGIN CERTIFICATE-----\nMIIB"), None);
@@ -185,6 +196,7 @@ mod tests {
             format!("const header = \"{}\\n\" + body;", begin("RSA PRIVATE KEY")),
             format!("{}\nMIIB", begin("PUBLIC KEY")),
             "key.startsWith('suiprivkey1')".to_owned(),
+            "aws_secret_access_key = abc/defEXAMPLEKEY".to_owned(),
         ] {
             assert_eq!(detect_by_content(text.as_bytes()), None, "{text}");
         }

@@ -1,52 +1,20 @@
-//! The parts of an upload that `wcdn deploy` uses: the scanner, the check for sensitive files and the transfer.
-
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-};
+//! The parts of an upload that `wcdn deploy` uses: the check for sensitive files and the transfer.
 
 use wcdn_proto::Span;
 
 use super::{
-    LocalFile, UploadResults, exclude::ExclusionRules, inspect, pool::UploadPool,
-    print_sensitive_files, source::UploadSettings,
+    LocalFile, UploadResults, inspect, pool::UploadPool, print_sensitive_files,
+    source::UploadSettings,
 };
-use crate::{
-    args::UploadArgs,
-    client::Client,
-    failure::{Failure, UploadError},
-    output::complain,
-    progress::Progress,
-};
+use crate::{args::UploadArgs, client::Client, failure::Failure, progress::Progress};
 
 /// Small files are limited by round trips, and share commits. Many large ones would time out on a slow link.
 const DEFAULT_JOBS: u16 = 32;
 const DEFAULT_LARGE_JOBS: u16 = 8;
 
-/// Returns a folder's files by their names in NFC, and the skipped paths. Hidden files are skipped, except for the
-/// `.well-known` folder.
-pub(crate) fn scan(
-    folder: &Path,
-    exclude: &[String],
-) -> Result<(BTreeMap<String, LocalFile>, Vec<PathBuf>), UploadError> {
-    let mut patterns = vec![".*".to_owned()];
-    // These patterns take precedence over `.wcdnignore`, which must still be able to exclude the folder.
-    if !ExclusionRules::new(folder, exclude)?.excludes(".well-known", true) {
-        patterns.push("!/.well-known/".to_owned());
-    }
-    patterns.extend_from_slice(exclude);
-    // The trailing slash leaves the folder's name out of the file names.
-    let args = UploadArgs { paths: vec![folder.join("")], exclude: patterns, ..default_args() };
-    let selection = super::scan::collect_files(&args)?;
-    Ok((selection.files, selection.excluded))
-}
-
-/// Warns of sensitive files and misplaced rule files, and returns whether any file looks sensitive.
+/// Warns of sensitive files, and returns whether any file looks sensitive.
 pub(crate) fn print_warnings<'a>(files: impl Iterator<Item = &'a LocalFile>) -> bool {
     let inspection = inspect::inspect_files(files);
-    for warning in &inspection.ignored_rules {
-        complain(&format!("warning: {warning}"));
-    }
     print_sensitive_files(&inspection.sensitive);
     !inspection.sensitive.is_empty()
 }
@@ -85,6 +53,7 @@ fn default_args() -> UploadArgs {
         max_cost: None,
         headers: Vec::new(),
         yes: false,
+        force: false,
         tags: Vec::new(),
         epochs: 0,
         jobs: 1,

@@ -223,7 +223,7 @@ impl FileService for Service {
         asked: Request<UseVersionRequest>,
     ) -> Result<Response<UseVersionResponse>, Status> {
         let change = Some(self.change(&asked, "names", 0)?);
-        let UseVersionRequest { file, number } = asked.into_inner();
+        let UseVersionRequest { file, number, .. } = asked.into_inner();
         let file = self.changed(&file, |file| {
             file.current = file.current.take().map(|current| Version { number, ..current });
         })?;

@@ -59,6 +59,7 @@ impl VaultService for Service {
             max_age_s: asked.max_age_s,
             site: asked.site,
             compress: asked.compress,
+            hosted_site: String::new(),
         };
         state.vaults.push(vault.clone());
         Ok(Response::new(CreateVaultResponse { vault: Some(vault) }))
@@ -112,7 +113,11 @@ impl VaultService for Service {
         vault.max_age_s = asked.max_age_s.unwrap_or(vault.max_age_s);
         vault.site = asked.site.unwrap_or(vault.site);
         vault.compress = asked.compress.unwrap_or(vault.compress);
-        Ok(Response::new(UpdateVaultResponse { vault: Some(vault.clone()), change }))
+        Ok(Response::new(UpdateVaultResponse {
+            vault: Some(vault.clone()),
+            change,
+            warning: String::new(),
+        }))
     }
 
     async fn empty_vault(

@@ -209,7 +209,7 @@ impl Kind {
     fn summary(&self, counted: &mut Counted) -> Option<AuditDraft> {
         let address = counted.address.take()?;
         let (key_id, name) = (self.key_id.clone(), self.key_name.clone());
-        let author = Author { key_id, name, address, request_id: String::new() };
+        let author = Author { key_id, name, address, ..Author::default() };
         let done = AuditDraft::new_successful(self.class, self.action, author);
         let (outcome, target) = (self.outcome, self.target.clone());
         Some(AuditDraft { outcome, target, count: counted.count, ..done })

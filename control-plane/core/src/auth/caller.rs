@@ -78,6 +78,7 @@ impl Caller {
             name: self.key.name.clone(),
             address: self.address.map(|address| address.to_string()).unwrap_or_default(),
             request_id: self.request_id.clone(),
+            deploy_access: self.key.settings.scopes.into(),
         }
     }
 }

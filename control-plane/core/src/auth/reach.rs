@@ -1,12 +1,13 @@
 //! The vaults that a caller can access: those of its key, and those shared with it.
 
+use wcdn_proto::Scope;
 use wcdn_store::{
     Store,
     members::model::{Membership, Role},
     vaults::model::{Vault, VaultScope},
 };
 
-use super::Caller;
+use super::{Caller, Operation};
 use crate::refusal::Refusal;
 
 impl Caller {
@@ -32,6 +33,19 @@ impl Caller {
     /// # Errors
     /// [`Refusal::RoleMissing`] if the caller is a member whose role is too low, and database errors.
     pub(crate) async fn can_access(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
+        // The scopes for deploys allow uploads only to the vaults of sites.
+        let is_upload = |operation| {
+            matches!(
+                operation,
+                Operation::UploadFile | Operation::GetUpload | Operation::EstimateCost
+            )
+        };
+        if self.grant.is_some_and(|grant| is_upload(grant.operation))
+            && !self.key.settings.scopes.has(Scope::FilesUpload)
+            && !store.in_time(store.is_site_vault(&vault.id)).await?
+        {
+            return Ok(false);
+        }
         if self.has_full_access(vault) {
             return Ok(true);
         }

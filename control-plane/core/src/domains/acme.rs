@@ -70,6 +70,10 @@ impl AcmeClient {
         let replaced = domain.certificate.as_ref().filter(|_| names_replaced).and_then(ari_id);
         let begin = |current: &mut Domain| {
             update_backoff(current, |tries| tries.begun(SystemTime::now()));
+            if is_trial(domain) {
+                // A growing backoff would delay HTTPS for hours after the tenant switches DNS.
+                update_backoff(current, Tries::succeeded);
+            }
         };
         if self.update(domain, begin).await?.is_none() {
             return Ok(());
@@ -103,7 +107,14 @@ impl AcmeClient {
                 return;
             }
             match outcome {
-                Ok(certificate) => replace_certificate(current, Some(certificate)),
+                Ok(certificate) => {
+                    replace_certificate(current, Some(certificate));
+                    let routing = &domain.status.routing;
+                    current.status.validated_routes =
+                        if routing.is_unrecognized { routing.found.clone() } else { Vec::new() };
+                    current.status.summarize_dns();
+                }
+                Err(problem) if is_trial(domain) => current.status.trial_problem = problem,
                 Err(problem) => current.status.certificate_problem = problem,
             }
             if let Some(wait) = retry_after.take() {
@@ -119,9 +130,10 @@ impl AcmeClient {
         const PROBLEM: &str = "too many certificates were ordered in the last 3 hours (sites.acme.max_orders); \
                                the order is retried automatically";
         let DomainManager { store, config, .. } = &self.manager;
-        // A tenth is left for the renewals that become due later.
+        // A tenth is left for the renewals that become due later. Trials leave half for other orders.
         let orders = config.acme.max_orders as usize;
         let limit = match (&domain.certificate, domain.certificate_failure()) {
+            _ if is_trial(domain) => orders.div_ceil(2),
             (None, _) => orders - orders / 10,
             (Some(_), Some(_)) => orders,
             (Some(_), None) => 0,
@@ -131,7 +143,9 @@ impl AcmeClient {
             return Ok(true);
         }
         let postpone = |current: &mut Domain| {
-            PROBLEM.clone_into(&mut current.status.certificate_problem);
+            if !is_trial(domain) {
+                PROBLEM.clone_into(&mut current.status.certificate_problem);
+            }
             update_backoff(current, |tries| {
                 tries.asked_to_wait(SystemTime::now(), config.acme.retry.duration())
             });
@@ -247,6 +261,12 @@ pub(super) fn replace_certificate(domain: &mut Domain, certificate: Option<Certi
     domain.certificate = certificate;
     domain.status.certificate_problem.clear();
     (domain.status.suggested_renewal_at_ms, domain.status.next_renewal_poll_at_ms) = (None, 0);
+}
+
+/// Returns whether an order is a first one despite a DNS problem. Its failure is not reported to the tenant, who may
+/// not have moved the domain's traffic yet.
+fn is_trial(domain: &Domain) -> bool {
+    domain.certificate.is_none() && domain.status.dns_problem_since_ms != 0
 }
 
 fn ari_id(certificate: &Certificate) -> Option<CertificateIdentifier<'static>> {

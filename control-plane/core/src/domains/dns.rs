@@ -1,10 +1,12 @@
 //! DNS checks of a custom domain. The control plane never connects to a host that a tenant names.
 
 use std::{
+    collections::BTreeSet,
     net::{IpAddr, SocketAddr},
     time::Duration,
 };
 
+use futures_util::future::join_all;
 use hickory_resolver::{
     TokioResolver,
     config::{ConnectionConfig, NameServerConfig, ResolveHosts, ResolverConfig},
@@ -40,25 +42,26 @@ impl DnsChecker {
         Self { resolver: resolver.ok() }
     }
 
-    /// Checks the TXT record, and whether the host name points to `target`. Returns the results in that order.
+    /// Checks the TXT record, and whether the host name points to `target` or to `edge_hosts`. Returns the results in
+    /// that order. An error is a failed lookup, which says nothing about the record.
     pub(super) async fn check(
         &self,
         domain: &Domain,
         target: Option<&str>,
-    ) -> (RecordCheck, RecordCheck) {
-        let routing = async {
-            match target {
-                Some(target) => self.check_routing(&domain.host, target).await,
-                None => Ok(RecordCheck::default()),
-            }
-        };
-        let (ownership, routing) = join!(self.check_ownership(domain), routing);
-        let failed = |problem| RecordCheck { found: Vec::new(), problem };
+        edge_hosts: &BTreeSet<String>,
+    ) -> (Result<RecordCheck, String>, Result<RecordCheck, String>) {
+        let ownership = self.check_ownership(domain);
+        let Some(target) = target else { return (ownership.await, Ok(RecordCheck::default())) };
         let (ownership, mut routing) =
-            (ownership.unwrap_or_else(failed), routing.unwrap_or_else(failed));
+            join!(ownership, self.check_routing(&domain.host, target, edge_hosts));
+        let is_owner =
+            domain.is_verified || ownership.as_ref().is_ok_and(RecordCheck::is_confirmed);
         // The resolver may know the operator's internal names, whose records tenants must not see.
-        if !ownership.problem.is_empty() && !domain.is_verified {
-            routing.found.retain(|value| Some(value.as_str()) == target);
+        if !is_owner && let Ok(routing) = &mut routing {
+            routing.found.retain(|value| value == target);
+            if !routing.problem.is_empty() {
+                routing.problem = not_routed(&domain.host, target);
+            }
         }
         (ownership, routing)
     }
@@ -75,10 +78,15 @@ impl DnsChecker {
             true => String::new(),
             false => format!("{name} has no TXT record with the value {}", domain.token),
         };
-        Ok(RecordCheck { found: printable(values), problem })
+        Ok(RecordCheck { found: printable(values), problem, ..RecordCheck::default() })
     }
 
-    async fn check_routing(&self, host: &str, target: &str) -> Result<RecordCheck, String> {
+    async fn check_routing(
+        &self,
+        host: &str,
+        target: &str,
+        edge_hosts: &BTreeSet<String>,
+    ) -> Result<RecordCheck, String> {
         let (aliases, addresses, expected) = join!(
             self.lookup(host, RecordType::CNAME),
             self.addresses(host),
@@ -92,23 +100,53 @@ impl DnsChecker {
             })
             .map(|alias| alias.trim_end_matches('.').to_owned())
             .collect();
-        let mut problem = String::new();
+        let mut check = RecordCheck::default();
         if !found.iter().any(|alias| alias == target) {
             let addresses = addresses?;
-            if !shares_addresses(&addresses, &expected?) {
-                problem = format!(
-                    "{host} does not point to {target}; create a CNAME record, or an ALIAS record at an apex, and \
-                     delete other A and AAAA records"
+            let unknown = self.unknown_addresses(&addresses, &expected?, edge_hosts).await?;
+            if unknown.len() == addresses.len() {
+                check.problem = not_routed(host, target);
+                check.is_unrecognized = !unknown.is_empty();
+            } else if !unknown.is_empty() {
+                let stale = printable(unknown).join(", ");
+                check.problem = format!(
+                    "{host} also resolves to {stale}, so some viewers may not reach the CDN; delete the stale A or \
+                     AAAA records"
                 );
             }
             if found.is_empty() {
                 found = addresses.iter().map(ToString::to_string).collect();
             }
         }
-        Ok(RecordCheck { found: printable(found), problem })
+        Ok(RecordCheck { found: printable(found), ..check })
+    }
+
+    /// Returns the addresses that are neither expected nor those of an edge. With GeoDNS, `expected` covers only the
+    /// region nearest to this control plane.
+    async fn unknown_addresses(
+        &self,
+        addresses: &[IpAddr],
+        expected: &[IpAddr],
+        edge_hosts: &BTreeSet<String>,
+    ) -> Result<Vec<String>, String> {
+        let mut unknown = addresses.to_vec();
+        unknown.retain(|address| !expected.contains(address));
+        if unknown.is_empty() {
+            return Ok(Vec::new());
+        }
+        let lookups: Vec<_> = edge_hosts.iter().map(|host| self.addresses(host)).collect();
+        let edges = join_all(lookups).await;
+        unknown.retain(|address| !edges.iter().flatten().any(|known| known.contains(address)));
+        match edges.into_iter().find_map(Result::err) {
+            Some(error) if !unknown.is_empty() => Err(error),
+            _ => Ok(unknown.iter().map(ToString::to_string).collect()),
+        }
     }
 
     async fn addresses(&self, name: &str) -> Result<Vec<IpAddr>, String> {
+        if let Ok(address) = name.trim_matches(['[', ']']).parse::<IpAddr>() {
+            return Ok(vec![address]);
+        }
         let (v4, v6) = join!(self.lookup(name, RecordType::A), self.lookup(name, RecordType::AAAA));
         Ok(v4?.iter().chain(&v6?).filter_map(RData::ip_addr).collect())
     }
@@ -147,12 +185,17 @@ fn build_resolver(servers: &[SocketAddr]) -> Result<TokioResolver, NetError> {
     builder.build()
 }
 
-/// Returns whether each address family in `found` has an expected address. A stale AAAA record fails the check,
-/// because browsers and certificate authorities prefer IPv6.
-fn shares_addresses(found: &[IpAddr], expected: &[IpAddr]) -> bool {
-    let has_match =
-        |is_v4: bool| found.iter().any(|ip| ip.is_ipv4() == is_v4 && expected.contains(ip));
-    !found.is_empty() && found.iter().all(|ip| has_match(ip.is_ipv4()))
+/// Returns whether `host` is a registered domain, such as `example.com`, which cannot have a CNAME record.
+pub(super) fn is_apex(host: &str) -> bool {
+    psl::domain_str(host) == Some(host)
+}
+
+fn not_routed(host: &str, target: &str) -> String {
+    let record = if is_apex(host) { "an ALIAS or ANAME" } else { "a CNAME" };
+    format!(
+        "{host} does not point to {target} or to a known edge; it needs {record} record, and no other A or AAAA \
+         records"
+    )
 }
 
 fn printable(values: Vec<String>) -> Vec<String> {

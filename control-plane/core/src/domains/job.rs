@@ -20,9 +20,10 @@ use super::{
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Interval between searches for old ciphertexts. Other control planes may write them during a rotation.
-const RESEAL_INTERVAL: Duration = Duration::from_secs(60 * 60);
-const RESEAL_BATCH_SIZE: usize = 50;
+/// Interval between searches for old ciphertexts and schedules. Other control planes may write them during a rollout.
+const RECONCILE_INTERVAL: Duration = Duration::from_secs(60 * 60);
+const RECONCILE_RETRY: Duration = Duration::from_secs(10);
+const RECONCILE_BATCH_SIZE: usize = 50;
 
 /// Domains that are processed at once.
 const DOMAIN_SLOTS: Capacity = Capacity { shared: 32, reserved: 16 };
@@ -44,13 +45,13 @@ impl DomainJob {
     pub(super) fn run(self) -> BoxFuture<'static, ()> {
         let job = Arc::new(self);
         Box::pin(async move {
-            let reseal = async {
+            let reconcile = async {
                 loop {
-                    log_failure(job.reseal().await);
-                    sleep(RESEAL_INTERVAL).await;
+                    let done = log_failure(job.reconcile().await);
+                    sleep(done.map_or(RECONCILE_RETRY, |()| RECONCILE_INTERVAL)).await;
                 }
             };
-            tokio::join!(job.process_due_domains(), reseal);
+            tokio::join!(job.process_due_domains(), reconcile);
         })
     }
 
@@ -96,8 +97,9 @@ impl DomainJob {
         }
     }
 
-    /// Re-encrypts the account and the private keys after a cluster key rotation.
-    async fn reseal(&self) -> Result<(), StoreError> {
+    /// Applies configuration changes to stored domains: re-encrypts the account and the private keys after a cluster
+    /// key rotation, and schedules orders after ACME is enabled.
+    async fn reconcile(&self) -> Result<(), StoreError> {
         self.acme.reseal_account().await?;
         let DomainManager { store, sealer, .. } = &self.manager;
         let stale_key = |domain: &Domain| {
@@ -111,9 +113,12 @@ impl DomainJob {
         };
         let hosts = store.in_time(store.verified_hosts()).await?;
         let hosts: Vec<String> = hosts.into_iter().map(|custom| custom.host).collect();
-        for batch in hosts.chunks(RESEAL_BATCH_SIZE) {
+        for batch in hosts.chunks(RECONCILE_BATCH_SIZE) {
             for domain in store.in_time(store.verified_domains(batch)).await? {
-                if stale_key(&domain).is_some() {
+                let order_at = self.manager.schedule().order_at(&domain);
+                let is_late = order_at.is_some_and(|time| time < domain.next_check_at_ms);
+                // Every update also reschedules the domain.
+                if is_late || stale_key(&domain).is_some() {
                     self.manager.update(&domain, Updater::Job(self.fence), reseal_key).await?;
                 }
             }

@@ -15,7 +15,7 @@ use super::{
     DomainManager,
     acme::replace_certificate,
     certificate::{self, InvalidCertificate},
-    dns::OWNERSHIP_PREFIX,
+    dns::{OWNERSHIP_PREFIX, is_apex},
     host,
     schedule::MIN_RECHECK_MS,
 };
@@ -179,22 +179,28 @@ fn to_wire(domains: &DomainManager, domain: &Domain) -> admin::Domain {
     let Domain { host, status, certificate, .. } = domain;
     let record = |kind: &str, name: String, expected: String, check: &RecordCheck| {
         let ok = status.checked_at_ms > 0 && check.problem.is_empty();
-        admin::DnsRecord { r#type: kind.to_owned(), name, expected, found: check.found.clone(), ok }
+        let (found, lookup_error) = (check.found.clone(), check.lookup_error.clone());
+        let apex = kind == "CNAME" && is_apex(host);
+        admin::DnsRecord { r#type: kind.to_owned(), name, expected, found, ok, lookup_error, apex }
     };
     let txt_name = format!("{OWNERSHIP_PREFIX}{host}");
     let mut records = vec![record("TXT", txt_name, domain.token.clone(), &status.ownership)];
     let target = domains.cname_target(&domain.site);
     records.extend(target.map(|target| record("CNAME", host.clone(), target, &status.routing)));
 
-    let failure = domain.certificate_failure().or(domain.dns_failure());
-    let state = match (domain.is_verified, failure, certificate) {
+    let state = match (domain.is_verified, domain.failure(), certificate) {
         (false, ..) => DomainState::Pending,
         (true, Some(_), _) => DomainState::Failing,
         (true, None, Some(_)) => DomainState::Active,
         (true, None, None) => DomainState::Verified,
     };
-    let mut problems = vec![&*status.certificate_problem, &status.ownership.problem];
-    problems.push(&status.routing.problem);
+    let mut problems = vec![&*status.certificate_problem];
+    for RecordCheck { problem, lookup_error, .. } in [&status.ownership, &status.routing] {
+        problems.push(if lookup_error.is_empty() { problem.as_str() } else { lookup_error });
+    }
+    if certificate.is_none() && !status.routing.problem.is_empty() {
+        problems.push(&status.trial_problem);
+    }
     if state == DomainState::Verified && !domains.config.acme.agree_to_terms {
         problems
             .push("automatic certificates are not enabled; upload a certificate to serve HTTPS");

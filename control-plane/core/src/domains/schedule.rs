@@ -22,6 +22,11 @@ pub(super) const MIN_RECHECK_MS: u64 = 10_000;
 /// Time for edges to learn a newly verified host name before the certificate authority requests it.
 const PROPAGATION_MS: u64 = 3_000;
 
+/// Bounds of the delay between orders for a host name that may not reach the edges. The minimum is a multiple of
+/// `sites.acme.retry`.
+const SLOW_RETRY_FACTOR: u32 = 12;
+const MAX_SLOW_RETRY: Duration = Duration::from_secs(86_400);
+
 /// How long before it expires a certificate that is not renewed automatically is reported.
 const EXPIRY_WARNING_MS: u64 = 14 * 86_400_000;
 
@@ -58,13 +63,22 @@ impl Schedule<'_> {
 
     /// Returns when to order a certificate, or `None` if no order is planned.
     pub(super) fn order_at(self, domain: &Domain) -> Option<u64> {
-        // A renewal ignores DNS problems, so that they cannot take HTTPS down. A first order would fail, and count
-        // against the certificate authority's rate limits.
-        let can_order = domain.status.dns_problem_since_ms == 0 || self.has_unexpired(domain);
-        if !self.uses_acme(domain) || !can_order {
+        if !self.uses_acme(domain) {
             return None;
         }
-        let retry = self.config.acme.retry.duration();
+        let (status, mut retry) = (&domain.status, self.config.acme.retry.duration());
+        // A renewal ignores DNS problems, so that they cannot take HTTPS down.
+        if status.dns_problem_since_ms != 0 && !self.has_unexpired(domain) {
+            let resolves =
+                status.routing.lookup_error.is_empty() && !status.routing.found.is_empty();
+            if !resolves || !status.ownership.is_confirmed() {
+                return None;
+            }
+            // Only an order shows whether unknown addresses reach the edges, but failures count against rate limits.
+            let age_ms = status.checked_at_ms.saturating_sub(status.dns_problem_since_ms);
+            let delay = Duration::from_millis(age_ms / 2).min(MAX_SLOW_RETRY);
+            retry = delay.max(retry * SLOW_RETRY_FACTOR);
+        }
         let backoff_ends = backoff(domain).next(retry, MAX_RETRY_AFTER, to_time(self.now_ms));
         let propagated_at = domain.status.verified_at_ms + PROPAGATION_MS;
         Some(self.renewal_at(domain).max(to_ms(backoff_ends)).max(propagated_at))
@@ -97,11 +111,13 @@ impl Schedule<'_> {
         self.config.acme.agree_to_terms && domain.is_verified && !is_uploaded
     }
 
-    /// Returns when to check DNS. While there is a problem, the interval is a tenth of the problem's age.
+    /// Returns when to check DNS. While there is a problem, the interval is a tenth of the newest problem's age.
     fn dns_check_at(self, domain: &Domain) -> u64 {
         let (status, interval) = (&domain.status, self.config.check_interval.duration());
         let interval = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
-        let delay = match status.dns_problem_since_ms {
+        let lookup_error_since_ms =
+            status.ownership.lookup_error_since_ms.max(status.routing.lookup_error_since_ms);
+        let delay = match status.dns_problem_since_ms.max(lookup_error_since_ms) {
             0 if domain.is_verified => interval,
             0 => MIN_RECHECK_MS,
             since => (status.checked_at_ms.saturating_sub(since) / 10).max(MIN_RECHECK_MS),
@@ -146,6 +162,21 @@ mod tests {
     use super::{super::certificate::seal_key, *};
 
     const DAY: u64 = 86_400_000;
+
+    #[test]
+    fn orders_for_unknown_addresses_slow_from_hourly_to_daily_until_dns_is_correct() {
+        let (mut config, sealer) = (Sites::default(), Sealer::new([&[1; 32]]));
+        config.acme.agree_to_terms = true;
+        let schedule = Schedule { config: &config, sealer: &sealer, now_ms: 9 * DAY };
+        let mut domain = Domain { is_verified: true, ..Domain::default() };
+        domain.status.routing.found = vec!["192.0.2.1".to_owned()];
+        domain.status.checked_at_ms = 9 * DAY;
+        update_backoff(&mut domain, |tries| tries.begun(to_time(9 * DAY)));
+        for (since, delay) in [(9 * DAY, DAY / 24), (DAY, DAY), (0, 300_000)] {
+            domain.status.dns_problem_since_ms = since;
+            assert_eq!(schedule.order_at(&domain), Some(9 * DAY + delay + 1_000));
+        }
+    }
 
     #[test]
     fn renewal_ignores_dns_problems_until_expiry_and_uploads_get_a_warning() {

@@ -15,8 +15,9 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     StoreError,
+    audit::author::Author,
     files::{
-        FileChange, FileRefused,
+        FileChange, FileRefused, deployed,
         model::{File, FileId, FileName},
     },
     members::model::Role,
@@ -112,7 +113,7 @@ pub async fn update(
     let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
     let change =
         FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
-    let author = caller.author();
+    let author = caller.author().with_force(request.force);
     let file = records.store.update_file(&before.id, request.revision, change, &author).await??;
     let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name)
         || had_concurrent_write(&before, &file);
@@ -211,7 +212,7 @@ pub async fn set_current_version(
     request: admin::UseVersionRequest,
 ) -> Result<admin::UseVersionResponse, Refusal> {
     let before = find(records, caller, &request.file).await?;
-    let author = caller.author();
+    let author = caller.author().with_force(request.force);
     let file = records.store.set_current_version(&before.id, request.number, &author).await??;
     let is_moved =
         file.current.number != before.current.number || had_concurrent_write(&before, &file);
@@ -225,7 +226,8 @@ pub async fn trash(
     caller: &Caller,
     request: admin::TrashFilesRequest,
 ) -> Result<admin::TrashFilesResponse, Refusal> {
-    let (results, change) = trash_or_restore_files(records, caller, request.files, true).await?;
+    let (results, change) =
+        trash_or_restore_files(records, caller, request.files, true, request.force).await?;
     Ok(admin::TrashFilesResponse { results, change })
 }
 
@@ -234,7 +236,8 @@ pub async fn restore(
     caller: &Caller,
     request: admin::RestoreFilesRequest,
 ) -> Result<admin::RestoreFilesResponse, Refusal> {
-    let (results, change) = trash_or_restore_files(records, caller, request.files, false).await?;
+    let (results, change) =
+        trash_or_restore_files(records, caller, request.files, false, false).await?;
     Ok(admin::RestoreFilesResponse { results, change })
 }
 
@@ -288,12 +291,18 @@ async fn trash_or_restore_files(
     caller: &Caller,
     files: Vec<String>,
     is_trashed: bool,
+    force: bool,
 ) -> Result<(Vec<admin::FileResult>, Option<admin::Change>), Refusal> {
     check_file_count(&files)?;
-    let (mut results, mut is_moved, author) = (Vec::new(), false, caller.author());
+    let (mut results, mut is_moved, author) =
+        (Vec::new(), false, caller.author().with_force(force));
     for id_or_path in files {
-        let outcome = match find(records, caller, &id_or_path).await {
-            Ok(file) => {
+        let found = match is_trashed {
+            true => find_removable(records, caller, &author, &id_or_path).await,
+            false => find(records, caller, &id_or_path).await.map(|file| (file, String::new())),
+        };
+        let outcome = match found {
+            Ok((file, warning)) => {
                 let update = records.store.set_trashed(&file.id, is_trashed, &author);
                 let set: Result<_, StoreError> = update.await;
                 let set = set?.map_err(|error: FileRefused| error.into());
@@ -303,7 +312,7 @@ async fn trash_or_restore_files(
                     let after = find(records, caller, file.id.as_str()).await;
                     is_moved = !after.is_ok_and(|after| after.revision == file.revision);
                 }
-                set.map(|()| file.id)
+                set.map(|()| (file.id, warning))
             }
             Err(refusal) => Err(refusal),
         };
@@ -311,6 +320,18 @@ async fn trash_or_restore_files(
     }
     let change = notify_edges_if_name_changed(records, caller, is_moved).await;
     Ok((results, change))
+}
+
+/// Finds a file that no deploy protects from `author`, and the warning for its removal. The store checks again when it writes.
+async fn find_removable(
+    records: &Records,
+    caller: &Caller,
+    author: &Author,
+    id_or_path: &str,
+) -> Result<(File, String), Refusal> {
+    let file = find(records, caller, id_or_path).await?;
+    let site_file = records.store.in_time(records.store.site_file(&file)).await?;
+    Ok((file, deployed::check(site_file.as_ref(), author)?))
 }
 
 /// Parses the IDs that a list is limited to.
@@ -337,17 +358,16 @@ fn check_file_count(files: &[String]) -> Result<(), Refusal> {
 /// Builds the result for one file of a batch. A database failure fails the whole batch.
 fn batch_file_result(
     file: String,
-    outcome: Result<FileId, Refusal>,
+    outcome: Result<(FileId, String), Refusal>,
 ) -> Result<admin::FileResult, Refusal> {
-    let build_result = |id: String, reason: &str, message| admin::FileResult {
-        file,
-        id,
-        reason: reason.to_owned(),
-        message,
-    };
+    let result = admin::FileResult { file, ..admin::FileResult::default() };
     match outcome {
-        Ok(id) => Ok(build_result(id.to_string(), "", String::new())),
+        Ok((id, warning)) => Ok(admin::FileResult { id: id.to_string(), warning, ..result }),
         Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
-        Err(refusal) => Ok(build_result(String::new(), refusal.reason(), refusal.message())),
+        Err(refusal) => Ok(admin::FileResult {
+            reason: refusal.reason().to_owned(),
+            message: refusal.message(),
+            ..result
+        }),
     }
 }

@@ -67,7 +67,9 @@ pub async fn estimate_cost(
         (&records.store, files.iter().all(|file| file.name.is_empty()), HashMap::new());
     // A key that cannot read files must not learn which content the vault has.
     if let Some(vault) = &vault
-        && caller.needs(Scope::FilesRead).is_ok()
+        && (caller.needs(Scope::FilesRead).is_ok()
+            || caller.needs(Scope::SitesPreview).is_ok()
+                && store.in_time(store.is_site_vault(&vault.id)).await?)
         && files.iter().any(|file| !file.digest.is_empty())
     {
         let names: Vec<_> =

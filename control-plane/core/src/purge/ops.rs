@@ -110,7 +110,16 @@ pub async fn append(
     caller: &Caller,
     token: Option<String>,
 ) -> Result<admin::Change, Refusal> {
-    let (audit_action, by) = (action.audit_action(), caller.author());
+    append_as(records, action, caller.author(), token).await
+}
+
+async fn append_as(
+    records: &Records,
+    action: Action,
+    by: Author,
+    token: Option<String>,
+) -> Result<admin::Change, Refusal> {
+    let audit_action = action.audit_action();
     let request = model::Request { action, by: by.clone(), token };
     match records.log.append(request).await.map_err(Refusal::from) {
         Ok(recorded) => Ok(recorded.to_wire()),

@@ -196,6 +196,7 @@ impl Refusal {
             }
             Self::NoWalrusSite { problem }
             | Self::WalrusSiteRejected { problem }
+            | Self::FileDeployed { problem }
             | Self::SuiUnavailable { problem } => problem.clone(),
             Self::NoDomain { host } => {
                 format!("the site has no domain {host:?}; `wcdn domains` lists your domains")

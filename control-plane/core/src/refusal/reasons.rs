@@ -31,6 +31,7 @@ impl From<LogError> for Refusal {
                 Self::PoolChanged { revision }
             }
             LogError::Refused(LogRequestRefused::Key(refused)) => refused.into(),
+            LogError::Refused(LogRequestRefused::File(refused)) => refused.into(),
             LogError::Refused(LogRequestRefused::TooManyJobs) => {
                 Self::Full { what: "purges and deletions running for this API key" }
             }
@@ -94,6 +95,7 @@ impl From<FileRefused> for Refusal {
             FileRefused::VaultQuotaExceeded { max_bytes: most } => Self::VaultFull { most },
             FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },
             FileRefused::QuiltShared => Self::QuiltShared,
+            FileRefused::Deployed(problem) => Self::FileDeployed { problem },
             FileRefused::TooMany { field, limit: most } => {
                 let problem = format!(
                     "would have more than {most} entries, including the file's existing ones; upload without \

@@ -36,6 +36,13 @@ pub struct Bucket {
 /// `NoSuchBucket`, or `AccessDenied` for another tenant's bucket.
 pub async fn find(s3: &S3Api, caller: &Caller, bucket: &str) -> S3Result<Vault> {
     let vault = lookup(s3, bucket).await?.ok_or_else(|| not_found(bucket))?;
+    // The scopes for deploys do not cover S3.
+    if caller
+        .grant
+        .is_some_and(|grant| grant.operation.scopes().contains(&wcdn_proto::Scope::SitesPreview))
+    {
+        caller.needs(wcdn_proto::Scope::FilesUpload)?;
+    }
     match caller.can_access(&s3.records.store, &vault).await? {
         true => Ok(vault),
         false => Err(S3Code::AccessDenied

@@ -85,6 +85,7 @@ impl From<Refusal> for S3Error {
             }
             Refusal::VaultNotEmpty { .. } => S3Code::BucketNotEmpty,
             Refusal::FileTooLarge { .. } | Refusal::TooLargeToScan { .. } => S3Code::EntityTooLarge,
+            Refusal::FileDeployed { .. } => S3Code::AccessDenied,
             Refusal::UploadBroken => S3Code::IncompleteBody,
             // Clients retry `SlowDown`, which does not help with these.
             Refusal::VaultFull { .. }

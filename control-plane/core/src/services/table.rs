@@ -141,10 +141,12 @@ handlers! {
     CreateSite              => sites::ops::create(records, sites, domains).await;
     GetSite                 => sites::ops::get(records, sites).await;
     ListSites               => sites::ops::list(records, sites).await;
+    UpdateSite              => sites::ops::update(records, sites).await;
     DeleteSite              => sites::ops::delete(records, sites).await;
     CreateDeploy            => deploys::create(records, sites).await;
     GetDeploy               => deploys::get(records, sites).await;
     ListDeploys             => deploys::list(records, sites).await;
+    ListDeployFiles         => deploys::list_files(records).await;
     PublishDeploy           => deploys::publish(records, sites).await;
     RollBackSite            => deploys::roll_back(records, sites).await;
     DeleteDeploy            => deploys::delete(records, sites).await;

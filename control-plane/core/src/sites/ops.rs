@@ -1,4 +1,4 @@
-//! Site operations: create, get, list and delete.
+//! Site operations: create, get, list, update and delete.
 
 pub mod deploys;
 mod manifest;
@@ -77,7 +77,7 @@ pub async fn create(
         vault.name = format!("site-{name}-{}", base32::encode(&rand::random::<[u8; 5]>()));
         added = store.in_time(store.add_site(&name, &vault, &author)).await?;
     }
-    Ok(admin::CreateSiteResponse { site: Some(to_wire(sites, &added?)) })
+    Ok(admin::CreateSiteResponse { site: Some(to_wire(sites, &added?, Vec::new())) })
 }
 
 pub async fn get(
@@ -87,7 +87,8 @@ pub async fn get(
     request: admin::GetSiteRequest,
 ) -> Result<admin::GetSiteResponse, Refusal> {
     let site = find(records, caller, &request.site).await?;
-    Ok(admin::GetSiteResponse { site: Some(to_wire(sites, &site)) })
+    let domains = verified_domains(records, &site).await?;
+    Ok(admin::GetSiteResponse { site: Some(to_wire(sites, &site, domains)) })
 }
 
 pub async fn list(
@@ -101,12 +102,38 @@ pub async fn list(
     while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
         let batch = records.store.in_time(records.store.list_sites(&scope, &after, rows)).await?;
-        page.extend(
-            batch.iter().map(|site| (site.name.clone().into_bytes(), to_wire(sites, site))),
-        );
+        let domains = records.store.in_time(records.store.site_domains(&batch)).await?;
+        page.extend(batch.iter().zip(domains).map(|(site, domains)| {
+            (site.name.clone().into_bytes(), to_wire(sites, site, domains))
+        }));
     }
     let (sites, next_page_token) = page.finish();
     Ok(admin::ListSitesResponse { sites, next_page_token })
+}
+
+pub async fn update(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::UpdateSiteRequest,
+) -> Result<admin::UpdateSiteResponse, Refusal> {
+    let (site, store) = (find(records, caller, &request.site).await?, &records.store);
+    let (mut primary, domains) = (request.primary_domain, verified_domains(records, &site).await?);
+    if let Some(host) = primary.as_mut().filter(|host| !host.is_empty()) {
+        let given: String = host.trim().trim_end_matches('.').chars().take(254).collect();
+        *host = url::Host::parse(&given).map_or(given, |parsed| parsed.to_string());
+        if !domains.contains(host) {
+            let problem = format!(
+                "is {host:?}, which is not a verified domain of this site; check it with `wcdn domains`"
+            );
+            return Err(Refusal::invalid("primary_domain", problem));
+        }
+    }
+    let site = store
+        .update_site(&site, primary.as_deref(), request.force_https, &caller.author())
+        .await??;
+    let change = try_notify_edges(records, caller).await;
+    Ok(admin::UpdateSiteResponse { site: Some(to_wire(sites, &site, domains)), change })
 }
 
 pub async fn delete(
@@ -148,7 +175,15 @@ pub async fn reserve_name(
     }
 }
 
-fn to_wire(sites: &SiteHosting, site: &Site) -> admin::Site {
+async fn verified_domains(records: &Records, site: &Site) -> Result<Vec<String>, Refusal> {
+    Ok(records
+        .store
+        .in_time(records.store.site_domains(std::slice::from_ref(site)))
+        .await?
+        .concat())
+}
+
+fn to_wire(sites: &SiteHosting, site: &Site, domains: Vec<String>) -> admin::Site {
     admin::Site {
         name: site.name.clone(),
         owner: site.vault.settings.owner.clone(),
@@ -157,6 +192,13 @@ fn to_wire(sites: &SiteHosting, site: &Site) -> admin::Site {
         live_deploy: site.live.clone(),
         created_at_ms: site.created_at_ms,
         deployed_at_ms: site.deployed_at_ms,
+        primary_domain: domains
+            .iter()
+            .find(|it| **it == site.primary_domain)
+            .cloned()
+            .unwrap_or_default(),
+        force_https: site.force_https,
+        domains,
     }
 }
 

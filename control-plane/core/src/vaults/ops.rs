@@ -112,7 +112,14 @@ pub async fn get(
     request: admin::GetVaultRequest,
 ) -> Result<admin::GetVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    Ok(admin::GetVaultResponse { vault: Some(vault.to_wire()) })
+    let hosted_site = hosted_site(records, &vault).await?;
+    Ok(admin::GetVaultResponse { vault: Some(admin::Vault { hosted_site, ..vault.to_wire() }) })
+}
+
+/// Returns the name of the site whose deploys the vault holds, or an empty string.
+async fn hosted_site(records: &Records, vault: &Vault) -> Result<String, Refusal> {
+    let sites = records.store.in_time(records.store.hosted_sites(&[vault.id.to_string()])).await?;
+    Ok(sites.into_values().next().unwrap_or_default())
 }
 
 pub async fn list(
@@ -137,7 +144,12 @@ pub async fn list(
         let vaults = records.store.in_time(records.store.list_vaults(&query, &after, rows)).await?;
         page.extend(vaults.iter().map(|vault| (vault.name.clone().into_bytes(), vault.to_wire())));
     }
-    let (vaults, next_page_token) = page.finish();
+    let (mut vaults, next_page_token): (Vec<admin::Vault>, _) = page.finish();
+    let ids = Vec::from_iter(vaults.iter().map(|vault| vault.id.clone()));
+    let mut sites = records.store.in_time(records.store.hosted_sites(&ids)).await?;
+    for vault in &mut vaults {
+        vault.hosted_site = sites.remove(&vault.id).unwrap_or_default();
+    }
     Ok(admin::ListVaultsResponse { vaults, next_page_token })
 }
 
@@ -197,13 +209,23 @@ pub(crate) async fn apply_change(
     change: VaultChange,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
     let author = caller.author();
+    let hosted_site = hosted_site(records, before).await?;
+    let restricts = change.access.is_some_and(|access| access != VaultAccessPolicy::Public);
+    let warning = match restricts && !hosted_site.is_empty() {
+        true => format!(
+            "site {hosted_site:?} stays public, because a vault's access setting does not apply to its site; \
+             to take the site offline, run `wcdn sites delete {hosted_site}`"
+        ),
+        false => String::new(),
+    };
     let update = records.store.update_vault(&before.id, revision, change, &author);
     let vault = records.store.in_time(update).await??;
     let change = match vault.needs_edge_update(before) {
         true => try_notify_edges(records, caller).await,
         false => None,
     };
-    Ok(admin::UpdateVaultResponse { vault: Some(vault.to_wire()), change })
+    let vault = Some(admin::Vault { hosted_site, ..vault.to_wire() });
+    Ok(admin::UpdateVaultResponse { vault, change, warning })
 }
 
 /// Notifies edges of name changes that were just committed. A failure does not fail the request: edges are notified
@@ -227,7 +249,7 @@ pub async fn empty_vault_contents(
     request: admin::EmptyVaultRequest,
 ) -> Result<admin::EmptyVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let changes = delete_all_files(records, caller, &vault, false).await?;
+    let changes = delete_all_files(records, caller, &vault, false, request.force).await?;
     Ok(admin::EmptyVaultResponse { files: vault.files, changes })
 }
 
@@ -238,7 +260,8 @@ pub async fn delete(
 ) -> Result<admin::DeleteVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let changes = match request.files {
-        true => delete_all_files(records, caller, &vault, true).await?,
+        // A site is deleted with its vault, so its deploys need no protection.
+        true => delete_all_files(records, caller, &vault, true, true).await?,
         false => Vec::new(),
     };
     let (store, running) = (&records.store, changes.iter().any(admin::Change::is_running));
@@ -259,13 +282,14 @@ async fn delete_all_files(
     caller: &Caller,
     vault: &Vault,
     removes_vault: bool,
+    force: bool,
 ) -> Result<Vec<admin::Change>, Refusal> {
     if vault.files == 0 {
         return Ok(Vec::new());
     }
     let (deletion, vault_to_delete) =
         (FileDeletion::OfVault(vault.id.clone()), removes_vault.then(|| vault.id.clone()));
-    Ok(vec![bulk::delete_files(records, caller, deletion, vault_to_delete).await?])
+    Ok(vec![bulk::delete_files(records, caller, deletion, vault_to_delete, force).await?])
 }
 
 /// Checks a backend name. An empty name selects Walrus publishers.

@@ -11,7 +11,9 @@ use utoipa::IntoParams;
 use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
-    sites::{ChangedDeploy, CreatedDeploy, Deploy, NewDeploy, Removal, RollbackTarget},
+    sites::{
+        ChangedDeploy, CreatedDeploy, Deploy, DeployedFile, NewDeploy, Removal, RollbackTarget,
+    },
 };
 use wcdn_proto::pb::admin::v1 as admin;
 
@@ -75,6 +77,28 @@ pub(crate) async fn get(
     let (site, deploy) = path.read()?;
     let response = call.services.run(&caller, admin::GetDeployRequest { site, deploy }).await?;
     Ok(Json(response.deploy.unwrap_or_default().into()))
+}
+
+/// List the files of a deploy
+///
+/// Returns the deploy's manifest, sorted by path.
+#[utoipa::path(get, path = "/sites/{site}/deploys/{deploy}/files", tag = "sites", operation_id = "listDeployFiles",
+    params(("site" = String, Path, description = "Site name."), ("deploy" = String, Path, description = "Deploy ID."), Cursor),
+    responses((status = 200, body = Page<DeployedFile>)))]
+pub(crate) async fn list_files(
+    call: ApiCall,
+    path: PathParams<(String, String)>,
+) -> Result<Json<Page<DeployedFile>>, Problem> {
+    let (caller, query) = call.admit_asking::<Cursor>(Operation::ListDeployFiles).await?;
+    let (site, deploy) = path.read()?;
+    let request = admin::ListDeployFilesRequest {
+        site,
+        deploy,
+        page_size: query.limit.0,
+        page_token: query.cursor,
+    };
+    let list = call.services.run(&caller, request).await?;
+    Ok(Json(Page::new(list.files, list.next_page_token)))
 }
 
 /// Options for publishing a deploy.

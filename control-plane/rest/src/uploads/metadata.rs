@@ -26,6 +26,7 @@ const MEDIA_TYPE_KEYS: [&str; 3] = ["filetype", "contentType", "type"];
 const TAG_KEYS: [&str; 2] = ["tags", "tag"];
 const EPOCHS_KEYS: [&str; 1] = ["epochs"];
 const REMAINING_FILES_KEYS: [&str; 1] = ["wcdn-remaining-files"];
+const FORCE_KEYS: [&str; 1] = ["wcdn-force"];
 
 /// Prefix of the names that set a response header.
 const HEADER_PREFIX: &str = "wcdn-header-";
@@ -67,6 +68,7 @@ pub(super) fn parse_upload_metadata(header: &str) -> Result<admin::UploadHead, R
             .collect(),
         epochs,
         remaining_files,
+        force: first(&FORCE_KEYS).is_some_and(|value| value == "true"),
         headers: fields
             .extract_if(.., |name, _| name.starts_with(HEADER_PREFIX))
             .map(|(name, value)| (name.replacen(HEADER_PREFIX, "", 1), value))

@@ -1,5 +1,7 @@
 //! The actor behind an operation.
 
+use wcdn_proto::{Scope, Scopes};
+
 /// Names of internal components that act as authors. API keys cannot use these names.
 pub(crate) const INTERNAL_AUTHORS: [&str; 7] = [
     "command line",
@@ -21,9 +23,34 @@ pub struct Author {
     /// Client address; empty for an internal component.
     pub address: String,
     pub request_id: String,
+    pub deploy_access: DeployAccess,
+}
+
+/// The deploys whose files an operation may change. Each level includes the ones before it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum DeployAccess {
+    #[default]
+    Unpublished,
+    Retained,
+    Live,
+}
+
+impl From<Scopes> for DeployAccess {
+    fn from(scopes: Scopes) -> Self {
+        if scopes.has(Scope::FilesWrite) { Self::Retained } else { Self::Unpublished }
+    }
 }
 
 impl Author {
+    /// Applies a request's `force` option, which has no effect without the `files:write` scope.
+    #[must_use]
+    pub fn with_force(mut self, force: bool) -> Self {
+        if force && self.deploy_access == DeployAccess::Retained {
+            self.deploy_access = DeployAccess::Live;
+        }
+        self
+    }
+
     /// Creates the author for an internal component.
     pub fn internal(name: &str) -> Self {
         debug_assert!(

@@ -55,6 +55,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0039_tenant_limits"
     "0040_pending_files"
     "0041_bucket_rules"
+    "0042_site_settings"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -117,13 +117,16 @@ impl Store {
                 entries.push(certificate_entry(&after, updater));
             }
             if !entries.is_empty() {
-                notify_edges(&mut tx, host).await?;
+                notify_edges(&mut tx, vault, host).await?;
             }
             let failures = [
                 after.dns_failure().filter(|_| before.dns_failure().is_none()),
                 after.certificate_failure().filter(|_| before.certificate_failure().is_none()),
             ];
             entries.extend(failures.into_iter().flatten().map(|why| failure_entry(&after, why)));
+            if before.failure().is_some() && after.failure().is_none() {
+                entries.push(audit_entry(AuditAction::DOMAIN_RECOVER, &after, updater));
+            }
             save(&mut tx, &after).await?;
             if !entries.is_empty() {
                 audit::append(&mut tx, &entries).await?;
@@ -182,7 +185,7 @@ async fn delete(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> 
     claim.bind(host).bind(vault).execute(&mut **tx).await?;
     let verified = sqlx::query("DELETE FROM verified_hosts WHERE host = $1 AND vault = $2");
     if verified.bind(host).bind(vault).execute(&mut **tx).await?.rows_affected() > 0 {
-        return notify_edges(tx, host).await;
+        return notify_edges(tx, vault, host).await;
     }
     names::enqueue_vault(tx, &[site::HOSTS_LOOKUP_NAME]).await
 }
@@ -243,6 +246,7 @@ async fn revoke_other_claim(
     former.status = DomainStatus::default();
     PROBLEM.clone_into(&mut former.status.ownership.problem);
     save(tx, &former).await?;
+    names::enqueue_vault(tx, &[former.vault.as_str()]).await?;
     Ok(Some(failure_entry(&former, PROBLEM)))
 }
 
@@ -282,8 +286,9 @@ async fn save(tx: &mut Tx, domain: &Domain) -> Result<(), StoreError> {
     Ok(())
 }
 
-async fn notify_edges(tx: &mut Tx, host: &str) -> Result<(), StoreError> {
-    names::enqueue_vault(tx, &[&site::lookup_name(host), site::HOSTS_LOOKUP_NAME]).await
+/// Queues a change to `host`, and to its site, because the routes of the site's other hosts depend on it.
+async fn notify_edges(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> {
+    names::enqueue_vault(tx, &[vault, &site::lookup_name(host), site::HOSTS_LOOKUP_NAME]).await
 }
 
 fn audit_entry(action: AuditAction, domain: &Domain, updater: Updater<'_>) -> AuditDraft {

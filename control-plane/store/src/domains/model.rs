@@ -10,6 +10,9 @@ use crate::{base32, vaults::model::VaultId};
 /// Length of an object ID with all of its digits. Site names and vault IDs are shorter.
 const FULL_OBJECT_ID_LENGTH: usize = 66;
 
+/// How long a record keeps its previous result while its lookups fail.
+const LOOKUP_GRACE_MS: u64 = 5 * 60_000;
+
 /// The site that claims a host name. It prints as the value of [`Domain::vault`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DomainSite {
@@ -53,10 +56,14 @@ pub struct DomainStatus {
     pub routing: RecordCheck,
     /// Whether the host name has ever pointed to the edges. Until it has, missing records are not a failure.
     pub was_routed: bool,
+    /// The unrecognized values that `routing` had when the certificate authority last reached the edges.
+    pub validated_routes: Vec<String>,
     /// Start of the current series of checks that found a problem. 0 if the last check found none.
     pub dns_problem_since_ms: u64,
     /// Why the last order failed, or a warning that the certificate expires. Empty if there is no problem.
     pub certificate_problem: String,
+    /// Why the last order for unrecognized addresses failed. It does not change the state.
+    pub trial_problem: String,
     /// The ACME client's backoff state.
     pub order_backoff: serde_json::Value,
     /// The renewal time that the certificate authority suggests for the current certificate.
@@ -71,6 +78,12 @@ pub struct RecordCheck {
     pub found: Vec<String>,
     /// Why the record was not accepted. Empty if it was, or if it has not been checked.
     pub problem: String,
+    /// Whether the host name has addresses, but none that is known to reach the edges. With GeoDNS, they still may.
+    pub is_unrecognized: bool,
+    /// Why the last lookup failed. Empty if it succeeded.
+    pub lookup_error: String,
+    /// Start of the current series of failed lookups. 0 if the last lookup succeeded.
+    pub lookup_error_since_ms: u64,
 }
 
 /// A certificate chain and its encrypted private key.
@@ -104,11 +117,61 @@ impl fmt::Display for DomainSite {
     }
 }
 
+impl RecordCheck {
+    /// Returns whether the last lookup succeeded and found the right record.
+    pub fn is_confirmed(&self) -> bool {
+        self.problem.is_empty() && self.lookup_error.is_empty()
+    }
+
+    /// Stores the result of a lookup. An error keeps the previous result, if there is one, for five minutes.
+    pub fn update(&mut self, result: Result<Self, String>, is_first: bool, now_ms: u64) {
+        match result {
+            Ok(check) => *self = check,
+            Err(error) => {
+                if self.lookup_error.is_empty() {
+                    self.lookup_error_since_ms = now_ms;
+                }
+                if is_first || now_ms >= self.lookup_error_since_ms + LOOKUP_GRACE_MS {
+                    self.problem.clone_from(&error);
+                    self.is_unrecognized = false;
+                }
+                self.lookup_error = error;
+            }
+        }
+    }
+}
+
+impl DomainStatus {
+    /// Accepts validated routes, and updates the fields that summarize both record checks.
+    pub fn summarize_dns(&mut self) {
+        let Self { routing, validated_routes, .. } = self;
+        if routing.is_unrecognized
+            && !validated_routes.is_empty()
+            && routing.found.iter().all(|value| validated_routes.contains(value))
+        {
+            routing.problem.clear();
+        }
+        self.was_routed |= self.routing.is_confirmed();
+        self.dns_problem_since_ms = match self.dns_problem_since_ms {
+            _ if self.ownership.is_confirmed() && self.routing.is_confirmed() => 0,
+            0 => self.checked_at_ms,
+            since => since,
+        };
+    }
+}
+
 impl Domain {
+    /// Returns why the domain is in the failing state.
+    pub fn failure(&self) -> Option<&str> {
+        self.certificate_failure().or(self.dns_failure())
+    }
+
     /// Returns why a verified domain's DNS records no longer work.
     pub fn dns_failure(&self) -> Option<&str> {
-        let DomainStatus { ownership, routing, was_routed, .. } = &self.status;
-        let checks = [Some(ownership), was_routed.then_some(routing)];
+        let DomainStatus { ownership, routing, was_routed, validated_routes, .. } = &self.status;
+        // Once an unrecognized address has worked, a different one may be just another region.
+        let may_work = routing.is_unrecognized && !validated_routes.is_empty();
+        let checks = [Some(ownership), (*was_routed && !may_work).then_some(routing)];
         let mut problems = checks.into_iter().flatten().map(|check| check.problem.as_str());
         problems.find(|problem| self.is_verified && !problem.is_empty())
     }

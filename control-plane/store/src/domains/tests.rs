@@ -5,7 +5,7 @@ use wcdn_proto::ObjectId;
 
 use super::{
     change::{DomainRefused, Updater},
-    model::{Domain, DomainSite, parse_walrus_site_id},
+    model::{Domain, DomainSite, RecordCheck, parse_walrus_site_id},
 };
 use crate::{
     Store,
@@ -114,5 +114,14 @@ fn only_a_full_object_id_identifies_a_walrus_site() {
     assert_eq!(parse_walrus_site_id(&format!("0x{}", "A1".repeat(32))), Some(ID));
     for site in ["blog", "0x2a", &format!("0x{}", "a".repeat(63)), &"a".repeat(66)] {
         assert_eq!(parse_walrus_site_id(site), None, "{site}");
+    }
+}
+
+#[test]
+fn failed_lookups_replace_the_previous_result_only_after_five_minutes() {
+    let mut check = RecordCheck::default();
+    for (now_ms, problem) in [(1, ""), (300_000, ""), (300_001, "timed out")] {
+        check.update(Err("timed out".to_owned()), false, now_ms);
+        assert_eq!((check.problem.as_str(), check.is_confirmed()), (problem, false));
     }
 }

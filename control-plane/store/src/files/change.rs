@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{
-    FileRefused, bump_revision, load_existing_file,
+    FileRefused, bump_revision,
+    deployed::{self, SiteFile},
+    load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
 };
@@ -52,6 +54,12 @@ impl Store {
             let change = change.clone();
             let name = change.name.unwrap_or_else(|| before.name.clone());
             let vault = change.vault.unwrap_or_else(|| before.vault.clone());
+            let site_file = deployed::find_one(&mut tx, &before).await?;
+            let is_moved = (&vault, &name) != (&before.vault, &before.name);
+            let warning = match deployed::check(site_file.as_ref().filter(|_| is_moved), author) {
+                Ok(warning) => warning,
+                Err(refused) => return Ok(Rollback(Err(refused))),
+            };
             if vault != before.vault
                 && let Err(refused) =
                     transfer_usage_to_vault(&mut tx, id, &before.vault, &vault).await?
@@ -88,7 +96,7 @@ impl Store {
             tags::replace_tags(&mut tx, id.as_str(), &tags).await?;
             bump_revision(&mut tx, id, now_ms()).await?;
             let after = load_existing_file(&mut tx, id).await?;
-            if (&before.vault, &before.name) != (&after.vault, &after.name) {
+            if is_moved {
                 queue_name_change(&mut tx, &before).await?;
                 queue_name_change(&mut tx, &after).await?;
             }
@@ -96,9 +104,12 @@ impl Store {
                 "before": file_snapshot_for_audit(&before),
                 "after": file_snapshot_for_audit(&after),
             });
-            audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPDATE, id, detail, author)])
-                .await?;
-            Ok(Commit(tx, Ok(after)))
+            audit::append(
+                &mut tx,
+                &[audit_draft(AuditAction::FILE_UPDATE, id, site_file, detail, author)],
+            )
+            .await?;
+            Ok(Commit(tx, Ok(File { warning, ..after })))
         })
         .await
     }
@@ -131,14 +142,27 @@ impl Store {
             protect_current_version(&mut tx, id).await?;
             bump_revision(&mut tx, id, now_ms()).await?;
             let after = load_existing_file(&mut tx, id).await?;
+            let site_file = deployed::find_one(&mut tx, &before).await?;
+            // Returning to the deployed bytes is a repair.
+            let digest = after.current.digest.unwrap_or_default();
+            let warning = match deployed::check(
+                site_file.as_ref().filter(|it| it.digest != digest),
+                author,
+            ) {
+                Ok(warning) => warning,
+                Err(refused) => return Ok(Rollback(Err(refused))),
+            };
             if before.current.number != number {
                 queue_name_change(&mut tx, &after).await?;
             }
             let (name, before) = (after.name.as_str(), before.current.number);
             let detail = json!({"name": name, "before": before, "after": number});
-            audit::append(&mut tx, &[audit_draft(AuditAction::FILE_USE, id, detail, author)])
-                .await?;
-            Ok(Commit(tx, Ok(after)))
+            audit::append(
+                &mut tx,
+                &[audit_draft(AuditAction::FILE_USE, id, site_file, detail, author)],
+            )
+            .await?;
+            Ok(Commit(tx, Ok(File { warning, ..after })))
         })
         .await
     }
@@ -161,6 +185,10 @@ impl Store {
             if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
                 return Ok(Rollback(Err(FileRefused::NameTaken(file.name.to_string()))));
             }
+            let site_file = deployed::find_one(&mut tx, &file).await?;
+            if let Err(refused) = deployed::check(site_file.as_ref(), author) {
+                return Ok(Rollback(Err(refused)));
+            }
             let now = now_ms();
             sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
                 .bind(if is_trashed { sql(now) } else { 0 })
@@ -182,7 +210,7 @@ impl Store {
             let action =
                 if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
             let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
-            audit::append(&mut tx, &[audit_draft(action, id, detail, author)]).await?;
+            audit::append(&mut tx, &[audit_draft(action, id, site_file, detail, author)]).await?;
             Ok(Commit(tx, Ok(())))
         })
         .await
@@ -270,7 +298,16 @@ fn file_snapshot_for_audit(file: &File) -> Value {
     })
 }
 
-fn audit_draft(action: AuditAction, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
+fn audit_draft(
+    action: AuditAction,
+    id: &FileId,
+    site_file: Option<SiteFile>,
+    mut detail: Value,
+    author: &Author,
+) -> AuditDraft {
+    if let Some(site_file) = site_file {
+        site_file.annotate(&mut detail);
+    }
     let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

@@ -40,6 +40,8 @@ pub struct File {
     pub changed_at_ms: u64,
     pub trashed_at_ms: u64,
     pub revision: u64,
+    /// The effect on a deploy of the write that returned this record, if any.
+    pub warning: String,
 }
 
 /// One immutable version of a file.
@@ -162,6 +164,8 @@ pub enum FileRefused {
     KeyQuotaExceeded { max_bytes: u64 },
     /// The move would expose other private files.
     QuiltShared,
+    /// A deploy uses the file. The message names the site and the path.
+    Deployed(String),
     /// The upload would add tags or metadata fields beyond the limit.
     TooMany { field: &'static str, limit: usize },
     /// Another writer has taken over the upload.

@@ -81,6 +81,10 @@ pub(crate) fn pending_id(key: &[u8], digest: &[u8], cid: &str) -> Option<Removal
 }
 
 impl ServedRow {
+    pub(crate) fn size(&self) -> u64 {
+        number(self.length)
+    }
+
     /// Returns the vault ID and the name.
     pub(crate) fn key(&self) -> (String, Vec<u8>) {
         (self.vault.clone(), self.name.clone())

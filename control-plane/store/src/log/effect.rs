@@ -16,7 +16,7 @@ use crate::{
     StoreError,
     audit::model::detail::Before,
     files::{
-        delete, names,
+        delete, deployed, names,
         names::{NAME_BATCH_SIZE, NameChangeCause},
     },
     fleet::{pins, pins::Spared},
@@ -209,6 +209,9 @@ impl Batch {
                 }
             }
             Action::DeleteFiles(deletion) => {
+                if let Err(refused) = deployed::check_deletion(tx, deletion, &request.by).await? {
+                    return Ok(Err(LogRequestRefused::File(refused)));
+                }
                 let deleted = delete::delete_first_batch(tx, deletion).await?;
                 let unresolved = |(vault, name): &(String, String)| {
                     names::name_event_without_target(vault, name.as_bytes())

@@ -1,6 +1,6 @@
 //! Reasons for rejecting a request to the event log.
 
-use crate::{fleet::pins::Spared, keys::KeyRefused};
+use crate::{files::model::FileRefused, fleet::pins::Spared, keys::KeyRefused};
 
 /// Why one request of a transaction was not done; the others were.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub enum LogRequestRefused {
     Pinned(Spared),
     /// The key is not as it was thought to be.
     Key(KeyRefused),
+    /// A file cannot be deleted.
+    File(FileRefused),
     /// The pool that should be replaced is not the present one.
     PoolChanged {
         /// Of the present one.

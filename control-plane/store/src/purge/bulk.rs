@@ -10,13 +10,13 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::BlobId;
 
-use self::model::{BulkJob, BulkJobLease};
+use self::model::{BulkJob, BulkJobLease, RemainingWork};
 use super::receipts::Found;
 use crate::{
     Commit, ROWS, Rollback, Store, StoreError, Tx, audit,
     audit::model::{AuditCategory, AuditDraft},
     db::statement::Statement,
-    files::{delete, model::FileId},
+    files::{delete, deployed, model::FileId},
     log::{model::CommittedChange, refused::LogRequestRefused},
     number,
 };
@@ -78,6 +78,11 @@ impl Store {
             .bind(&job.lease.holder)
             .fetch_one(&mut *tx)
             .await?;
+            if let RemainingWork::Delete { deletion, trashed_in: None, .. } = &job.task
+                && let Err(refused) = deployed::check_deletion(&mut tx, deletion, &job.by).await?
+            {
+                return Ok(Rollback(Err(LogRequestRefused::File(refused))));
+            }
             if row.0 == job.lease.job {
                 let count =
                     sqlx::query_scalar("SELECT COUNT(*) FROM bulk_jobs WHERE asked_by = $1");

@@ -20,7 +20,7 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::{statement::Statement, states::with_states},
-    files::{FileRefused, model::FileId, names},
+    files::{FileRefused, deployed, model::FileId, names},
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultId},
     webhooks::model::AffectedFile,
@@ -120,6 +120,8 @@ impl Store {
             };
             let names: BTreeSet<_> = keys.iter().map(|(key, _)| key.name()).collect();
             let mut files = load_live_files(&mut tx, &vault.id, &Vec::from_iter(names)).await?;
+            let names = Vec::from_iter(files.keys().map(String::as_str));
+            let on_site = deployed::find(&mut tx, vault.id.as_str(), names).await?;
             let (mut removal, mut results, mut drafts) =
                 (Removal::default(), Vec::new(), Vec::new());
             for (key, conditions) in keys {
@@ -132,11 +134,20 @@ impl Store {
                         }
                     }
                 } else if let Some(file) = files.get(name) {
-                    result = conditions.evaluate(Some(file.validators()));
-                    if result.is_ok() {
-                        drafts.push(removal.add(&vault, file, author));
+                    let site_file = on_site.get(name);
+                    let checked = conditions.evaluate(Some(file.validators())).and_then(|()| {
+                        deployed::check(site_file, author).map_err(ObjectRefused::File)
+                    });
+                    if let Ok(warning) = &checked {
+                        let mut draft = removal.add(&vault, file, author);
+                        if let Some(site_file) = site_file {
+                            site_file.annotate(&mut draft.detail);
+                            deployed::record_warning(&mut draft.detail, warning);
+                        }
+                        drafts.push(draft);
                         files.remove(name);
                     }
+                    result = checked.map(drop);
                 }
                 results.push(result);
             }

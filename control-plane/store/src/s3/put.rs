@@ -5,6 +5,7 @@ mod fields;
 mod known_ids;
 mod queue;
 mod rows;
+mod site_files;
 
 use std::collections::BTreeMap;
 
@@ -23,6 +24,7 @@ use crate::{
     files::{
         FileRefused,
         add::rules,
+        deployed::{self, SiteFile},
         model::{File, FileId, NameChange, NewVersion},
         names,
         serve_pending::serves_pending,
@@ -78,6 +80,8 @@ struct AcceptedPut<'a> {
     reused: Option<&'a StoredVersion>,
     pruned: Vec<&'a StoredVersion>,
     fields: Fields,
+    /// The effect on a deploy, if any.
+    warning: String,
 }
 
 impl<'a> AcceptedPut<'a> {
@@ -98,7 +102,7 @@ impl<'a> AcceptedPut<'a> {
             .map(|file| file.superseded_versions(number, vault))
             .unwrap_or_default();
         let fields = Fields::new(put, existing, reused.is_some())?;
-        Ok(Self { put, file, number, existing, reused, pruned, fields })
+        Ok(Self { put, file, number, existing, reused, pruned, fields, warning: String::new() })
     }
 
     fn added_bytes(&self) -> u64 {
@@ -151,20 +155,33 @@ pub(super) async fn write_objects(
             .into_iter()
             .map(|file| (file.name.clone(), file)),
     );
-    let puts = &known_ids::substitute(tx, vault, puts, &files).await?;
+    let all_names = Vec::from_iter(puts.iter().map(|put| put.new.name.as_str()));
+    let on_site = deployed::find(tx, vault.id.as_str(), all_names).await?;
+    let mut puts = known_ids::substitute(tx, vault, puts, &files).await?;
     let (mut accepted, mut decisions, mut vault_bytes) = (Vec::new(), Vec::new(), vault.bytes);
-    for put in puts {
+    for put in &mut puts {
         let existing = files.get(put.new.name.as_str());
+        let checked = match on_site.get(put.new.name.as_str()) {
+            Some(site_file) => site_files::check(tx, put, site_file, existing).await?,
+            None => Ok(String::new()),
+        };
+        let warning = match checked {
+            Ok(warning) => warning,
+            Err(refused) => {
+                decisions.push(Err(ObjectRefused::File(refused)));
+                continue;
+            }
+        };
         let decision = accept(tx, vault, &mut vault_bytes, put, existing).await?;
         decisions.push(decision.map(|put| {
             let file = put.file.clone();
-            accepted.push(put);
+            accepted.push(AcceptedPut { warning, ..put });
             file
         }));
     }
     let mut written = BTreeMap::new();
     if !accepted.is_empty() {
-        match apply(tx, vault, &accepted).await? {
+        match apply(tx, vault, &accepted, &on_site).await? {
             Ok(objects) => written = objects,
             Err(refused) => return Ok(Err(refused)),
         }
@@ -217,6 +234,7 @@ async fn apply(
     tx: &mut Tx,
     vault: &Vault,
     puts: &[AcceptedPut<'_>],
+    on_site: &BTreeMap<String, SiteFile>,
 ) -> Result<Result<BTreeMap<FileId, (File, WrittenObject)>, FileRefused>, StoreError> {
     let blobs = rows::write_blobs(tx, vault, puts).await?;
     rows::inherit_batch_deadlines(tx, puts, &blobs).await?;
@@ -240,7 +258,7 @@ async fn apply(
     let mut moved = Vec::new();
     for (put, blob) in puts.iter().zip(blobs) {
         let position = objects.iter().position(|(file, _)| file.id == put.file);
-        let (file, object) = objects.swap_remove(position.ok_or(CORRUPT_OBJECT_ERROR)?);
+        let (mut file, object) = objects.swap_remove(position.ok_or(CORRUPT_OBJECT_ERROR)?);
         let (Put { new, source, .. }, state) = (put.put, file.current.stored.state);
         if let Source::Resumable(lease) = source
             && !lease.complete(tx, &file).await?
@@ -255,7 +273,13 @@ async fn apply(
             None => NameChange::Created,
         };
         let link = if let Source::Linked(link) = source { Some(link) } else { None };
-        drafts.push(rules::audit_draft(vault, &put.file, file.current.number, new, link));
+        let mut draft = rules::audit_draft(vault, &put.file, file.current.number, new, link);
+        if let Some(site_file) = on_site.get(new.name.as_str()) {
+            site_file.annotate(&mut draft.detail);
+            deployed::record_warning(&mut draft.detail, &put.warning);
+            file.warning.clone_from(&put.warning);
+        }
+        drafts.push(draft);
         let (released_spool, needs_spool) = (std::mem::take(&mut released_spool), blob.needs_spool);
         written.insert(
             put.file.clone(),

@@ -113,7 +113,8 @@ impl Store {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let row: ProgressRow = sqlx::query_as(with_states!(concat!(
             "SELECT COALESCE((SELECT files FROM deploys WHERE id = $1), 0) \
-             - COUNT(CASE WHEN b.state < {blob.expired} THEN 1 END) AS missing, \
+             - COUNT(CASE WHEN b.state < {blob.expired} AND (r.number = f.current \
+               OR (SELECT published_at_ms FROM deploys WHERE id = $1) > 0) THEN 1 END) AS missing, \
              COUNT(CASE WHEN b.state < {blob.certified} THEN 1 END) AS storing, \
              COUNT(CASE WHEN b.state = {blob.certified} AND r.served_at_ms = 0 \
              AND b.certified_at_ms > $3 THEN 1 END) AS warming, \

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use sqlx::AnyConnection;
-use wcdn_proto::site::is_asset_path;
+use wcdn_proto::{pb::admin::v1::DeployedFile, site::is_asset_path};
 
 use super::{
     DELETED, SiteResult, invalidate, lock,
@@ -16,6 +16,7 @@ use crate::{
     db::{row::from_row, statement::Statement},
     files::{names, quota},
     now_ms, number, sql,
+    vaults::model::Vault,
 };
 
 /// How long a deploy that is never published is kept.
@@ -95,6 +96,53 @@ impl Store {
                 .fetch_all(&self.readers)
                 .await?;
         Ok(rows.into_iter().map(Deploy::from).collect())
+    }
+
+    /// Lists the manifest entries whose paths sort after `after`.
+    pub async fn list_deploy_files(
+        &self,
+        deploy: &Deploy,
+        after: &[u8],
+        limit: u32,
+    ) -> Result<Vec<DeployedFile>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT path, digest, name FROM deploy_files WHERE deploy = $1 AND path > $2 ORDER BY path LIMIT $3",
+        );
+        let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> = select
+            .bind(&deploy.id)
+            .bind(after)
+            .bind(i64::from(limit))
+            .fetch_all(&self.readers)
+            .await?;
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        Ok(rows
+            .into_iter()
+            .map(|(path, digest, name)| DeployedFile {
+                path: text(&path),
+                digest: digest.into(),
+                file_name: text(&name),
+            })
+            .collect())
+    }
+
+    /// Returns whether a deploy uses the file with this name.
+    pub async fn is_deploy_file(&self, vault: &Vault, name: &str) -> Result<bool, StoreError> {
+        let select = sqlx::query(
+            "SELECT p.id FROM deploy_files d CROSS JOIN deploys p WHERE d.name = $1 AND p.id = d.deploy \
+             AND p.vault = $2 LIMIT 1",
+        );
+        Ok(select
+            .bind(name.as_bytes())
+            .bind(vault.id.as_str())
+            .fetch_optional(&self.readers)
+            .await?
+            .is_some())
+    }
+
+    /// Returns the content of a deploy's `_redirects` and `_headers`.
+    pub async fn deploy_rules(&self, deploy: &Deploy) -> Result<(Vec<u8>, Vec<u8>), StoreError> {
+        let select = sqlx::query_as("SELECT redirects, headers FROM deploys WHERE id = $1");
+        Ok(select.bind(&deploy.id).fetch_optional(&self.readers).await?.unwrap_or_default())
     }
 
     /// Stores the manifest of a new deploy. Edges are not affected.
@@ -188,7 +236,7 @@ impl Store {
             .bind(sql(charged))
             .execute(&mut *tx)
             .await?;
-            retention::limit_unpublished(&mut tx, &site).await?;
+            retention::limit_unpublished(&mut tx, &site, new.is_preview).await?;
             let deploy =
                 load(&mut tx, &site, &id).await?.ok_or(StoreError::Damaged { what: "deploy" })?;
             Ok(Commit(tx, Ok(deploy)))

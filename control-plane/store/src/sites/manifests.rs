@@ -62,6 +62,7 @@ impl Manifest {
                 path: String::from_utf8(row.key().1).ok()?,
                 file: Some(row.file()?.to_wire()),
                 details,
+                size: row.size(),
             })
         };
         let pending = rows
@@ -90,7 +91,11 @@ impl Site {
 
     /// Returns the route of one deploy's host name.
     pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
-        SiteRoute { noindex: true, ..route(deploy, &self.content_tag, None) }
+        SiteRoute {
+            noindex: true,
+            force_https: self.force_https,
+            ..route(deploy, &self.content_tag, None)
+        }
     }
 
     /// Returns the settings with which edges serve one deploy's host name.

@@ -26,6 +26,9 @@ pub struct Site {
     pub fallback_tag: String,
     pub created_at_ms: u64,
     pub deployed_at_ms: u64,
+    /// Applies only while it is a verified domain of the site.
+    pub primary_domain: String,
+    pub force_https: bool,
 }
 
 /// An immutable version of a site.

@@ -21,15 +21,19 @@ const MAX_UNPUBLISHED: i64 = 20;
 /// Manifest entries removed in one transaction.
 const BATCH_ROWS: i64 = 500;
 
-/// Deletes the oldest unpublished deploys beyond the limit.
-pub(super) async fn limit_unpublished(tx: &mut Tx, site: &Site) -> Result<(), StoreError> {
+/// Deletes the oldest unpublished deploys beyond the limit. A preview never displaces another kind of deploy.
+pub(super) async fn limit_unpublished(
+    tx: &mut Tx,
+    site: &Site,
+    is_preview: bool,
+) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE deploys SET remove_at_ms = $1 WHERE vault = $2 AND remove_at_ms > $1 AND id NOT IN \
+        "UPDATE deploys SET remove_at_ms = $1 WHERE vault = $2 AND remove_at_ms > $1 AND preview >= $4 AND id NOT IN \
          (SELECT id FROM deploys WHERE vault = $2 AND remove_at_ms > $1 ORDER BY number DESC LIMIT $3)",
     )
     .bind(DELETED)
     .bind(site.vault.id.as_str())
-    .bind(MAX_UNPUBLISHED)
+    .bind(MAX_UNPUBLISHED).bind(i64::from(is_preview))
     .execute(&mut **tx)
     .await?;
     Ok(())

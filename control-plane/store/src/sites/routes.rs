@@ -30,6 +30,8 @@ from_row! {
         max_age_s: i64,
         fallback_deploys: i64,
         restriction: i64,
+        primary_domain: String,
+        force_https: i64,
     }
 }
 
@@ -42,7 +44,8 @@ macro_rules! select {
                 $host,
                 " AS host, s.vault, v.owner, s.live, s.content_tag, s.fallback_tag, v.max_age_s, \
                  (SELECT COUNT(*) FROM deploys p WHERE p.vault = s.vault AND p.fallback_until_ms <> 0) \
-                 AS fallback_deploys, ",
+                 AS fallback_deploys, s.force_https, COALESCE((SELECT m.host FROM verified_hosts m \
+                 WHERE m.host = s.primary_domain AND m.vault = s.vault), '') AS primary_domain, ",
                 restriction_of_vault!(),
                 " AS restriction FROM ",
                 $from,
@@ -120,7 +123,15 @@ async fn select_routes(
         let rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
         for row in rows {
             let fallback_tag = (row.fallback_deploys > 0).then_some(&*row.fallback_tag);
-            let route = route(&row.live, &row.content_tag, fallback_tag);
+            let route = SiteRoute {
+                redirect_host: if row.primary_domain == row.host {
+                    String::new()
+                } else {
+                    row.primary_domain
+                },
+                force_https: row.force_https != 0,
+                ..route(&row.live, &row.content_tag, fallback_tag)
+            };
             let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();
             let vault = settings(row.vault, &row.owner, max_age_s, route);
             routes.insert(

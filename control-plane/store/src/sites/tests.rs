@@ -182,7 +182,9 @@ async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
     scene.publish(&scene.upload(&[("index.html", 1), ("a.js", 2)]).await.0).await;
     let before = scene.site().await.live_route().unwrap();
     let deletion = FileDeletion::Files(vec![scene.files().await[1].0.parse().unwrap()]);
-    let request = Request { action: Action::DeleteFiles(deletion), by: author(), token: None };
+    let mut by = author();
+    by.deploy_access = crate::audit::author::DeployAccess::Live;
+    let request = Request { action: Action::DeleteFiles(deletion), by, token: None };
     let (key, most) =
         (Arc::new(SigningKey::from_seed(&[7; 32])), Most { blocks: 1, pins: 1, keys: 1 });
     scene.store.append(&key, most, &[request]).await.unwrap();

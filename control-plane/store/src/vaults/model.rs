@@ -248,6 +248,7 @@ impl Vault {
             max_age_s,
             site: is_site,
             compress: compresses,
+            hosted_site: String::new(),
         }
     }
 

@@ -35,6 +35,7 @@ pub(crate) async fn enqueue_for_audit(
         }
     }
     events.retain(|event_draft| is_subscribed(&event_draft.event.kind));
+    files::add_site_paths(tx, &mut events).await?;
     let events = events.into_iter().map(|event_draft| event_draft.into_event(number(at_ms)));
     append_events(tx, &events.collect::<Result<Vec<_>, _>>()?).await
 }

@@ -337,7 +337,7 @@ export interface Operations {
    *
    * Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
    *
-   * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
+   * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
    */
   getReceipt: { takes: {
     /** Change ID. */
@@ -400,7 +400,7 @@ export interface Operations {
    *
    * Nothing is stored or bought. The estimate assumes full batches and covers one storage period, without gas.
    *
-   * Requires an API key with the scope `files:upload`.
+   * Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
    */
   estimateCost: { takes: {
     body: Api.PlannedUpload;
@@ -461,7 +461,7 @@ export interface Operations {
    * control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
    * request are still stored.
    *
-   * Requires an API key with the scope `files:upload`.
+   * Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
    */
   uploadFiles: { takes: {
     /**
@@ -471,6 +471,8 @@ export interface Operations {
      * file cannot be stored.
      */
     wait?: string;
+    /** Allow overwriting a file that a site's live deploy uses. Ignored without the `files:write` scope. */
+    force?: boolean;
     body: FormData;
   }; gives: Api.UploadedFiles };
   /**
@@ -486,6 +488,8 @@ export interface Operations {
      * restricted to specific vaults or owners.
      */
     block?: boolean;
+    /** Also delete files that a site's live deploy uses. This breaks the site. */
+    force?: boolean;
     body: Api.FileList;
   }; gives: Api.DeletedFiles };
   /**
@@ -506,6 +510,8 @@ export interface Operations {
    * Requires an API key with the scope `files:write`.
    */
   trashFiles: { takes: {
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
     body: Api.FileList;
   }; gives: Api.FileResults };
   /**
@@ -519,6 +525,8 @@ export interface Operations {
   deleteFile: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
     /** Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch?: string;
   }; gives: Api.Purged };
@@ -550,6 +558,8 @@ export interface Operations {
   updateFile: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
     /** Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag. */
     ifMatch: string;
     body: Api.FilePatch;
@@ -564,6 +574,8 @@ export interface Operations {
   useVersion: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
     body: Api.VersionChoice;
   }; gives: Api.ChangedFile };
   /**
@@ -597,6 +609,8 @@ export interface Operations {
   trashFile: { takes: {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
   }; gives: Api.ChangedFile };
   /**
    * List the versions of a file
@@ -1090,7 +1104,7 @@ export interface Operations {
    *
    * Shows which nodes have applied the purge.
    *
-   * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
+   * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
    */
   getPurge: { takes: {
     /** Purge ID. */
@@ -1182,7 +1196,7 @@ export interface Operations {
    *
    * Returns the sites that the API key can access, sorted by name.
    *
-   * Requires an API key with the scope `files:read`.
+   * Requires an API key with one of these scopes: `files:read`, `sites:preview`.
    */
   listSites: { takes: {
     /** Pagination cursor: the `next` value of the previous page. */
@@ -1216,18 +1230,30 @@ export interface Operations {
   /**
    * Get a site
    *
-   * Requires an API key with the scope `files:read`.
+   * Requires an API key with one of these scopes: `files:read`, `sites:preview`.
    */
   getSite: { takes: {
     /** Site name. */
     site: string;
   }; gives: Api.Site };
   /**
+   * Update a site
+   *
+   * Sets the primary domain, and the redirect from HTTP to HTTPS.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  updateSite: { takes: {
+    /** Site name. */
+    site: string;
+    body: Api.SiteUpdate;
+  }; gives: Api.ChangedSite };
+  /**
    * List deploys
    *
    * Returns the deploys of a site, newest first.
    *
-   * Requires an API key with the scope `files:read`.
+   * Requires an API key with one of these scopes: `files:read`, `sites:preview`.
    */
   listDeploys: { takes: {
     /** Site name. */
@@ -1244,7 +1270,7 @@ export interface Operations {
    * missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
    * and publish it. A deploy that is not published within 24 hours is deleted.
    *
-   * Requires an API key with the scope `files:write`.
+   * Requires an API key with one of these scopes: `files:write`, `sites:preview`.
    */
   createDeploy: { takes: {
     /** Site name. */
@@ -1267,7 +1293,7 @@ export interface Operations {
   /**
    * Get a deploy
    *
-   * Requires an API key with the scope `files:read`.
+   * Requires an API key with one of these scopes: `files:read`, `sites:preview`.
    */
   getDeploy: { takes: {
     /** Site name. */
@@ -1276,13 +1302,30 @@ export interface Operations {
     deploy: string;
   }; gives: Api.Deploy };
   /**
+   * List the files of a deploy
+   *
+   * Returns the deploy's manifest, sorted by path.
+   *
+   * Requires an API key with one of these scopes: `files:read`, `sites:deploy`.
+   */
+  listDeployFiles: { takes: {
+    /** Site name. */
+    site: string;
+    /** Deploy ID. */
+    deploy: string;
+    /** Pagination cursor: the `next` value of the previous page. */
+    cursor?: string;
+    /** Maximum number of items per page, up to 1,000. Default: 100. */
+    limit?: number;
+  }; gives: Api.Page<Api.DeployedFile> };
+  /**
    * Publish a deploy
    *
    * Makes a ready deploy live, or serves a preview at its own URL. Fails with `DEPLOY_CONFLICT` if the site's live deploy
    * has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
    * serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
    *
-   * Requires an API key with the scope `files:write`.
+   * Requires an API key with one of these scopes: `files:write`, `sites:preview`.
    */
   publishDeploy: { takes: {
     /**
@@ -1370,7 +1413,7 @@ export interface Operations {
    * Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
    * pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
    *
-   * Requires an API key with the scope `files:write`.
+   * Requires an API key with one of these scopes: `files:write`, `sites:deploy`.
    */
   rollBackSite: { takes: {
     /** Site name. */
@@ -1386,7 +1429,7 @@ export interface Operations {
   /**
    * Get the progress of a resumable upload
    *
-   * Requires an API key with the scope `files:upload`.
+   * Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
    */
   getUpload: { takes: {
     /** Upload ID: the last path segment of the upload's URL. */
@@ -1431,6 +1474,7 @@ export interface Operations {
   /**
    * Delete a vault
    *
+   * If the vault holds a site's deploys (see `hostedSite`), the site is deleted too.
    * Returns 202 if the vault contained files, and 200 if it was empty.
    *
    * Requires an API key with the scope `files:write`.
@@ -1477,6 +1521,8 @@ export interface Operations {
   emptyVault: { takes: {
     /** Vault ID or name. */
     id: string;
+    /** Apply the request even to files that a site's live deploy uses. This can break the site. */
+    force?: boolean;
   }; gives: Api.Emptied };
   /**
    * Revoke a vault invitation
@@ -1808,15 +1854,15 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   unblock: ["DELETE", "/blocks/{id}", ["blocks:write"]],
   block: ["PUT", "/blocks/{id}", ["blocks:write"]],
   purgeOne: ["DELETE", "/cache/{id}", ["cache:purge"]],
-  getReceipt: ["GET", "/changes/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin"]],
+  getReceipt: ["GET", "/changes/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin","sites:preview"]],
   sendEvent: ["POST", "/custom-events", ["hooks:admin"]],
   resendDelivery: ["POST", "/deliveries/{id}/resend", ["hooks:admin"]],
   diagnose: ["POST", "/doctor", ["nodes:admin"]],
   listDomains: ["GET", "/domains", ["files:read"]],
-  estimateCost: ["POST", "/estimates", ["files:upload"]],
+  estimateCost: ["POST", "/estimates", ["files:upload","sites:preview"]],
   listEvents: ["GET", "/events", ["events:read"]],
   listFiles: ["GET", "/files", ["files:read"]],
-  uploadFiles: ["POST", "/files", ["files:upload"]],
+  uploadFiles: ["POST", "/files", ["files:upload","sites:preview"]],
   deleteFiles: ["POST", "/files/delete", ["files:write"]],
   restoreFiles: ["POST", "/files/restore", ["files:write"]],
   trashFiles: ["POST", "/files/trash", ["files:write"]],
@@ -1868,7 +1914,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   pin: ["PUT", "/pins/{id}", ["pins:write"]],
   preload: ["POST", "/preload", ["cache:preload"]],
   getPreload: ["GET", "/preload/{id}", ["cache:preload","cache:read"]],
-  getPurge: ["GET", "/purges/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin"]],
+  getPurge: ["GET", "/purges/{id}", ["cache:read","cache:purge","blocks:write","pins:write","origins:write","files:write","keys:admin","nodes:admin","sites:preview"]],
   listReservedNames: ["GET", "/reserved-names", ["files:read"]],
   reserveName: ["POST", "/reserved-names", ["files:write"]],
   releaseReservedName: ["DELETE", "/reserved-names/{id}", ["files:write"]],
@@ -1876,23 +1922,25 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listSilences: ["GET", "/silences", ["analytics:read"]],
   createSilence: ["POST", "/silences", ["nodes:admin"]],
   deleteSilence: ["DELETE", "/silences/{id}", ["nodes:admin"]],
-  listSites: ["GET", "/sites", ["files:read"]],
+  listSites: ["GET", "/sites", ["files:read","sites:preview"]],
   createSite: ["POST", "/sites", ["files:write"]],
   deleteSite: ["DELETE", "/sites/{site}", ["files:write"]],
-  getSite: ["GET", "/sites/{site}", ["files:read"]],
-  listDeploys: ["GET", "/sites/{site}/deploys", ["files:read"]],
-  createDeploy: ["POST", "/sites/{site}/deploys", ["files:write"]],
+  getSite: ["GET", "/sites/{site}", ["files:read","sites:preview"]],
+  updateSite: ["PATCH", "/sites/{site}", ["files:write"]],
+  listDeploys: ["GET", "/sites/{site}/deploys", ["files:read","sites:preview"]],
+  createDeploy: ["POST", "/sites/{site}/deploys", ["files:write","sites:preview"]],
   deleteDeploy: ["DELETE", "/sites/{site}/deploys/{deploy}", ["files:write"]],
-  getDeploy: ["GET", "/sites/{site}/deploys/{deploy}", ["files:read"]],
-  publishDeploy: ["POST", "/sites/{site}/deploys/{deploy}/publish", ["files:write"]],
+  getDeploy: ["GET", "/sites/{site}/deploys/{deploy}", ["files:read","sites:preview"]],
+  listDeployFiles: ["GET", "/sites/{site}/deploys/{deploy}/files", ["files:read","sites:deploy"]],
+  publishDeploy: ["POST", "/sites/{site}/deploys/{deploy}/publish", ["files:write","sites:preview"]],
   addDomain: ["POST", "/sites/{site}/domains", ["files:write"]],
   removeDomain: ["DELETE", "/sites/{site}/domains/{host}", ["files:write"]],
   deleteDomainCertificate: ["DELETE", "/sites/{site}/domains/{host}/certificate", ["files:write"]],
   setDomainCertificate: ["PUT", "/sites/{site}/domains/{host}/certificate", ["files:write"]],
   checkDomain: ["POST", "/sites/{site}/domains/{host}/check", ["files:write"]],
-  rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write"]],
+  rollBackSite: ["POST", "/sites/{site}/rollback", ["files:write","sites:deploy"]],
   getStatus: ["GET", "/status", ["nodes:read"]],
-  getUpload: ["GET", "/uploads/{id}", ["files:upload"]],
+  getUpload: ["GET", "/uploads/{id}", ["files:upload","sites:preview"]],
   getUsageSummary: ["GET", "/usage", ["analytics:read"]],
   listVaults: ["GET", "/vaults", ["files:read"]],
   createVault: ["POST", "/vaults", ["files:write"]],

@@ -225,9 +225,16 @@ export type ChangedLimits = {
   limits: TenantLimits;
 };
 
+/** A site whose settings were changed. */
+export type ChangedSite = Site & {
+  change?: Change | null;
+};
+
 /** An updated vault. */
 export type ChangedVault = Vault & {
   change?: Change | null;
+  /** Present if the request restricts access to a site's vault, because the site stays public. */
+  warning?: string;
 };
 
 /** The result of one check. */
@@ -289,6 +296,8 @@ export type CostEstimate = {
 export type CreatedDeploy = Deploy & {
   /** The files whose content the site does not have yet. Content that several paths share is listed once. */
   missing: MissingFile[];
+  /** Descriptions of the rules that have no effect. */
+  warnings: string[];
 };
 
 /** A summary of one day's traffic. */
@@ -411,6 +420,16 @@ export type DeployFile = {
   size: number;
 };
 
+/** A path of a deploy, and the file that stores its content. */
+export type DeployedFile = {
+  /** BLAKE3 hash of the content, as 64 hexadecimal digits. */
+  digest: string;
+  /** Name of the file in the site's vault. */
+  fileName: string;
+  /** Path below the site's root. */
+  path: string;
+};
+
 /** Options for the deployment checks. */
 export type DiagnoseRequest = {
   /**
@@ -447,15 +466,22 @@ export type DiskCache = {
 
 /** A DNS record that a custom domain needs. */
 export type DnsRecord = {
+  /** Present and true for an apex domain, which needs an ALIAS or ANAME record instead of the CNAME record. */
+  apex?: boolean;
   /** Value that the record must have. */
   expected: string;
   /** Values found at the last check. */
   found: string[];
+  /**
+   * Why the last lookup failed, such as a timeout. If present, `found` and `ok` are from an earlier check. `ok`
+   * becomes false after five minutes of failures.
+   */
+  lookupError?: string | null;
   /** Fully qualified record name. */
   name: string;
   /**
    * Whether the last check accepted the record. An ALIAS record that resolves to the same addresses as the expected
-   * CNAME target is accepted.
+   * CNAME target, or as any region, is accepted.
    */
   ok: boolean;
   /** Record type: `TXT` or `CNAME`. */
@@ -606,6 +632,8 @@ export type File = Version & {
   vaultId: string;
   /** Number of versions of the file. */
   versions: number;
+  /** Present only in the response to a change that affects a site's deploy. It names the site and the path. */
+  warning?: string;
 };
 
 /** The reason why an operation failed for one file. */
@@ -657,6 +685,8 @@ export type FileResult = {
   /** The file ID or "vault/name" that the request used for this file. */
   file: string;
   id?: string | null;
+  /** Present only in the response to a change that affects a site's deploy. It names the site and the path. */
+  warning?: string;
 };
 
 /** The result of a bulk operation for each file. */
@@ -1127,15 +1157,17 @@ export type NewCertificate = {
 
 /** The manifest and settings of a new deploy. */
 export type NewDeploy = {
-  /** 1 to 50,000 files, including `index.html` and excluding `_redirects` and `_headers`. */
+  /** Files or folders to publish although they look like server code, such as `_worker.js`. */
+  allow?: string[];
+  /** Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`. */
   files: DeployFile[];
-  /** Content of the `_headers` file, up to 256 KiB. An unsupported rule is an error. */
+  /** Content of the `_headers` file, up to 256 KiB. A malformed line or an access rule is an error. */
   headers?: string | null;
   /** Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters. */
   message?: string | null;
   /** Whether publishing serves the deploy at its own URL without making it live. */
   preview?: boolean;
-  /** Content of the `_redirects` file, up to 256 KiB. An unsupported rule is an error. */
+  /** Content of the `_redirects` file, up to 256 KiB. A malformed line or an access rule is an error. */
   redirects?: string | null;
 };
 
@@ -1770,6 +1802,8 @@ export type Purged = {
    * receipt) shows "pending".
    */
   running?: boolean;
+  /** Present if a deleted file was part of a site's deploy. It names the site and the path. */
+  warning?: string;
 };
 
 /** A receipt, which shows which nodes have applied a change. */
@@ -1989,16 +2023,30 @@ export type Site = {
   createdAt?: string | null;
   /** Time when the live deploy last changed. Null before the first deploy. */
   deployedAt?: string | null;
+  /** Verified custom domains. */
+  domains: string[];
+  /** Whether edges redirect HTTP requests to HTTPS. */
+  forceHttps: boolean;
   /** ID of the live deploy. Null before the first deploy. */
   liveDeploy?: string | null;
   /** Name of the site, which is the first label of its host name. */
   name: string;
   /** Owner (tenant) of the site. */
   owner: string;
+  /** Domain that the site's other host names redirect to, except those of single deploys. */
+  primaryDomain?: string | null;
   /** URL of the site. Null if the operator has not set `sites.domain`. */
   url?: string | null;
   /** ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys. */
   vaultId: string;
+};
+
+/** Changes to the settings of a site. Absent fields are not changed. */
+export type SiteUpdate = {
+  /** Whether edges redirect HTTP requests to HTTPS. */
+  forceHttps?: boolean | null;
+  /** A verified custom domain of the site. An empty string removes the setting. */
+  primaryDomain?: string | null;
 };
 
 /** The status of a pin. */
@@ -2098,7 +2146,11 @@ export type Top = {
   file?: string | null;
   /** Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status. */
   name: string;
+  /** Path of the file on that site, such as "/index.html". */
+  path?: string;
   requests: number;
+  /** Name of the site that the file belongs to, if any. */
+  site?: string;
 };
 
 /** Traffic statistics for a time range. */
@@ -2217,6 +2269,8 @@ export type Vault = {
   epochs?: number | null;
   /** Number of files, including those in the trash. */
   files: number;
+  /** Name of the site whose deploys the vault holds, if any. That site is always public, and is deleted with the vault. */
+  hostedSite?: string;
   id: string;
   /** How long browsers can cache a file requested by name before revalidating it, in seconds. */
   maxAge: number;

@@ -16,6 +16,8 @@ const mockSite = (name: string, overrides: Partial<Site> = {}): Site => ({
   vaultId: `vlt_${name}`,
   url: `https://${name}.sites.example.com`,
   createdAt: isoTimeAgo(30 * DAY_MS),
+  domains: [],
+  forceHttps: false,
   ...overrides,
 });
 
@@ -67,7 +69,11 @@ const store = createMockState(() => {
     { ...mockDeploy("blog", "4f8k2m9q1r7t", "live", 1), message: "Add the December post" },
     mockDeploy("blog", "7b1n3p5s8v0w", "superseded", 9),
   ];
-  const blog = mockSite("blog", { liveDeploy: "4f8k2m9q1r7t", deployedAt: isoTimeAgo(DAY_MS) });
+  const blog = mockSite("blog", {
+    domains: [domain.host],
+    liveDeploy: "4f8k2m9q1r7t",
+    deployedAt: isoTimeAgo(DAY_MS),
+  });
   return { sites: [blog, mockSite("shop")], deploys, domains: [failing] };
 });
 
@@ -111,6 +117,12 @@ export const handlers: MockHandlers = {
     store.value.sites.push(mockSite(name));
     return findSite(name);
   },
+  updateSite: ({ site: name, body }) => {
+    const site = findSite(name);
+    site.primaryDomain = (body.primaryDomain ?? site.primaryDomain) || null;
+    site.forceHttps = body.forceHttps ?? site.forceHttps;
+    return { ...site, change: recordCacheChange("names", 1) };
+  },
   deleteSite: ({ site }) => {
     store.value.sites = store.value.sites.filter(({ name }) => name !== site);
     store.value.domains = store.value.domains.filter((domain) => domain.site !== site);
@@ -122,7 +134,7 @@ export const handlers: MockHandlers = {
     const deploy = { ...mockDeploy(site, id, "ready", 0), files: files.length, message };
     store.value.deploys.unshift(deploy);
     if (preview) previews.value.add(id);
-    return { ...deploy, missing: [] };
+    return { ...deploy, missing: [], warnings: [] };
   },
   getDeploy: ({ deploy }) => findDeploy(deploy),
   publishDeploy: ({ deploy }) =>

@@ -6,7 +6,7 @@ import { FileSearch } from "lucide-react";
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { countQuantity, percentQuantity } from "@/format/numbers";
-import { TopFileVersionLabel } from "@/pages/overview/top-version";
+import { TopFileVersionLabel, topItemLabel } from "@/pages/overview/top-version";
 import { buttonVariants } from "@/ui/button";
 import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
@@ -139,7 +139,8 @@ function TopItemName({
   item: Item;
   items: readonly Item[] | undefined;
 }) {
-  const { name, file } = item;
+  const { name } = item;
+  const label = topItemLabel(item);
   if (kind === "country") return countryName(name) ?? (name || words.none);
   if (isSampledDimension(kind) || name === "") {
     return <UntrustedText text={name} placeholder={words.none} />;
@@ -148,7 +149,7 @@ function TopItemName({
     const [vault = "", ...path] = name.split("/");
     return (
       <Link to="/files" search={{ vault, q: path.join("/") }} className="link break-all">
-        <UntrustedText truncate="lines" text={name} />
+        <UntrustedText truncate="lines" text={label} />
       </Link>
     );
   }
@@ -160,14 +161,14 @@ function TopItemName({
         className="link min-w-0 break-all"
         title={name}
       >
-        <UntrustedText truncate="lines" text={file || name} />
+        <UntrustedText truncate="lines" text={label} />
       </Link>
       <TopFileVersionLabel item={item} items={items} />
       {kind === "content" && (
         <Link
           to="/explorer"
           search={{ id: name }}
-          aria-label={words.explore(file || name)}
+          aria-label={words.explore(label)}
           className={buttonVariants({ kind: "ghost", size: "icon", className: "min-h-6" })}
         >
           <FileSearch />

@@ -40,6 +40,8 @@ export function recordedTargetName({ action, detail }: AuditEntry): string | und
     const [site, host] = [stringOrEmpty(fields.site), stringOrEmpty(fields.host)];
     return (host ? `${host} (${site})` : site) || undefined;
   }
+  const onSite = stringOrEmpty(fields.site) + stringOrEmpty(fields.path);
+  if (action.startsWith("file.") && onSite) return onSite;
   const [vault, name] = [stringOrEmpty(fields.vault), stringOrEmpty(fields.name)];
   if (action.startsWith("file.") && vault && name) return `${vault}/${name}`;
   return name || undefined;

@@ -47,6 +47,7 @@ export async function runBulkOperation(
   if (rejected.length > 0) {
     toast.error(words.partialFailure(rejected.length), new Error(rejected[0]?.error?.message));
   }
+  showDeployWarning(results);
   if (done.length === 0) return;
   if (name === "trashFiles") {
     const undo = () => void runBulkOperation("restoreFiles", done, showReceipt);
@@ -59,6 +60,11 @@ export async function runBulkOperation(
   }
 }
 
+function showDeployWarning(results: readonly Pick<File, "warning">[]): void {
+  const warning = results.find((result) => result.warning)?.warning;
+  if (warning) toast.error(words.deployAffected, new Error(warning));
+}
+
 /** Updates a file. Throws if it was modified since it was displayed. */
 export async function updateFile(snapshot: File, body: FilePatch): Promise<void> {
   const { client } = useSession.getState();
@@ -66,7 +72,7 @@ export async function updateFile(snapshot: File, body: FilePatch): Promise<void>
   const latest = (await response.json()) as File;
   if (latest.changedAt !== snapshot.changedAt) throw new Error(words.editConflict);
   const ifMatch = response.headers.get("etag") ?? "*";
-  await callApi("updateFile", { id: snapshot.id, ifMatch, body });
+  showDeployWarning([await callApi("updateFile", { id: snapshot.id, ifMatch, body })]);
   await invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
 }
 
@@ -76,11 +82,14 @@ export async function moveFiles(
   to: (file: File) => FilePatch,
 ): Promise<void> {
   const problems: unknown[] = [];
+  const moved: Pick<File, "warning">[] = [];
   for (const file of files) {
-    await callApi("updateFile", { id: file.id, ifMatch: "*", body: to(file) }).catch((error) =>
-      problems.push(error),
+    await callApi("updateFile", { id: file.id, ifMatch: "*", body: to(file) }).then(
+      (result) => moved.push(result),
+      (error) => problems.push(error),
     );
   }
+  showDeployWarning(moved);
   void invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
   if (problems.length > 0) toast.error(words.partialFailure(problems.length), problems[0]);
   if (problems.length < files.length) toast.success(words.moved(files.length - problems.length));

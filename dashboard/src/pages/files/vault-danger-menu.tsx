@@ -85,7 +85,7 @@ function RevokeSignedUrlsDialog({ vault: { id, name }, close }: Props) {
   );
 }
 
-function DeleteVaultDialog({ vault: { id, name, files, bytes: size }, close }: Props) {
+function DeleteVaultDialog({ vault: { id, name, files, bytes: size, hostedSite }, close }: Props) {
   const showReceiptToast = useReceiptToast();
   const updateSearch = useUpdateSearchParams();
   const remove = useApiMutation("deleteVault", {
@@ -125,6 +125,7 @@ function DeleteVaultDialog({ vault: { id, name, files, bytes: size }, close }: P
       ]}
       command={wcdnCommand("vaults delete", [name], { files: true, wait: true })}
     >
+      {hostedSite && <strong className="block">{words.deletesSite(hostedSite)}</strong>}
       {words.deleteDetail}
     </ConfirmDialog>
   );

@@ -50,6 +50,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     ...(!vault?.backend && { renew, batch, epochs: epochs.trim() ? Number(epochs) : null }),
     ...(batch && { batchDelay: Number(batchDelay) || null }),
   };
+  const accessHint = vault?.hostedSite ? words.siteStaysPublic(vault.hostedSite) : words.accessHint;
   const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values);
 
   const submit = () => {
@@ -91,7 +92,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
           />
         )}
       </Field>
-      <Field label={words.access} hint={words.accessHint}>
+      <Field label={words.access} hint={accessHint}>
         {(control) => (
           <Select
             {...control}

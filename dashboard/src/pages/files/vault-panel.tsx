@@ -23,6 +23,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
   const canWrite = useCanCall("updateVault");
   const close = () => setDialog(undefined);
   const { access, site, compress, epochs, tags, owner } = vault;
+  const website = site ? words.yes : words.no;
   const batching = vault.batchDelay ? words.batchDelay(vault.batchDelay) : words.yes;
   return (
     <>
@@ -32,7 +33,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
             items={[
               [words.size, <VaultUsage key="size" vault={vault} />],
               [words.access, words.accessLevels[access] ?? access],
-              [words.website, site ? words.yes : words.no],
+              [words.website, vault.hostedSite ? words.hostedSite(vault.hostedSite) : website],
               [words.siteUrl, site ? <SiteAddress key="site" vault={vault} /> : undefined],
               [words.compression, compress ? words.yes : words.no],
               [

@@ -53,6 +53,7 @@ describe("what a key may do", () => {
   it("is told without what is in it anyway", () => {
     expect(minimalScopes(["pins:read", "pins:write"])).toEqual(["pins:write"]);
     expect(minimalScopes(["later:scope"])).toEqual(["later:scope"]);
+    expect(minimalScopes(["sites:deploy", "sites:preview"])).toEqual(["sites:deploy"]);
     expect(hasScope(["files:write"], "files:upload")).toBe(true);
     expect(hasScope(["pins:read"], "pins:write")).toBe(false);
   });

@@ -10,6 +10,8 @@ export const words = selectTranslation({
       "files:read": "View files and vaults",
       "files:upload": "Upload files, without viewing other files",
       "files:write": "Upload, edit and delete files; share vaults",
+      "sites:preview": "Deploy previews of existing sites",
+      "sites:deploy": "Deploy and roll back existing sites",
       "cache:read": "View a blob's cache status on each node",
       "cache:preload": "Preload blobs into edge caches",
       "cache:purge": "Purge blobs from every edge",

@@ -26,3 +26,8 @@ export function TopFileVersionLabel({
     </small>
   );
 }
+
+/** Returns the most readable name of an item. A site's file is shown by its path on the site. */
+export function topItemLabel({ name, file, site, path }: Top): string {
+  return site && path ? `${site}${path}` : file || name;
+}

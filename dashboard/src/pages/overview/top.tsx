@@ -11,7 +11,7 @@ import { QueryStateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize, QuantityValue } from "@/ui/value";
-import { TopFileVersionLabel } from "./top-version";
+import { TopFileVersionLabel, topItemLabel } from "./top-version";
 import { words } from "./words";
 
 const MINUTE_MS = 60_000;
@@ -36,7 +36,7 @@ export const TopFiles = memo(function TopFiles() {
               className="link break-all"
               title={item.name}
             >
-              <UntrustedText text={item.file ?? item.name} />
+              <UntrustedText text={topItemLabel(item)} />
             </Link>
             <TopFileVersionLabel item={item} items={top.data?.items} />
           </span>

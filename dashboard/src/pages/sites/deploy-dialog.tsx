@@ -46,7 +46,12 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
 
   const site = existingSite || newName.trim();
   const files = folder.files.filter(({ finding }) => !finding || included.includes(finding.path));
-  const hasIndex = files.some(({ path }) => path === "index.html");
+  const input = [...files, ...folder.ignoreFiles];
+  const allow = included.filter((path) =>
+    files.some(({ finding }) => finding?.reason === "serverCode" && finding.path === path),
+  );
+  // The control plane checks whether a rule covers "/".
+  const mayHaveHome = files.some(({ path }) => path === "index.html" || path === "_redirects");
   const bytes = files.reduce((sum, { content }) => sum + content.size, 0);
   const selected = sites.find(({ name }) => name === existingSite);
   const deploy = useMutation<DeployResult>({
@@ -59,8 +64,8 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
         await callApi("createSite", { body: { name: site } });
         setExistingSite(site);
       }
-      const options = { message, preview, signal, onProgress: setProgress };
-      return useSession.getState().client.deploy(site, files, options);
+      const options = { message, preview, allow, signal, onProgress: setProgress };
+      return useSession.getState().client.deploy(site, input, options);
     },
     onSettled: () => invalidateOperations(INVALIDATED_BY_SITE_CHANGE),
   });
@@ -68,7 +73,7 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
   const estimate = useCostEstimate(
     [existingSite, included],
     (signal) =>
-      useSession.getState().client.estimateDeploy(existingSite || null, files, { signal }),
+      useSession.getState().client.estimateDeploy(existingSite || null, input, { signal }),
     !deploy.isPending && !deploy.isSuccess,
   );
 
@@ -89,11 +94,12 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
       close={close}
       onSubmit={() => deploy.mutate(undefined, { onSuccess: () => onDeployed(site) })}
       mutation={{ isPending: false, error: isCancelled ? null : deploy.error }}
-      isReady={hasIndex && isFolderConfirmed && site !== "" && !estimate.isPending}
+      isReady={mayHaveHome && isFolderConfirmed && site !== "" && !estimate.isPending}
       command={wcdnCommand("deploy", [folder.name ?? "DIR"], {
         site: site || "NAME",
         message: message || undefined,
         preview,
+        allow,
       })}
     >
       <p>
@@ -105,11 +111,11 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
           </small>
         )}
       </p>
-      {hasIndex && <EstimatedCost estimate={estimate} />}
-      {!hasIndex && (
+      {mayHaveHome && <EstimatedCost estimate={estimate} />}
+      {!mayHaveHome && (
         <Notice tone="bad">{folder.files.length > 0 ? text.noIndex : text.empty}</Notice>
       )}
-      {hasIndex && folder.isProjectRoot && (
+      {mayHaveHome && folder.isProjectRoot && (
         <Notice tone="warn">
           {text.projectRoot}
           <LabeledCheckbox checked={isFolderConfirmed} onCheckedChange={setFolderConfirmed}>

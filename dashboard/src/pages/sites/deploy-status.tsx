@@ -4,6 +4,7 @@ import { Link } from "@tanstack/react-router";
 import type { DeployProgress, DeployResult } from "@wcdn/client";
 import { useEffect } from "react";
 import { formatWal } from "@/format/cost";
+import { escapeInvisible } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { VisitSiteLink } from "@/pages/files/site";
 import { useReceipt } from "@/pages/purges/receipt";
@@ -84,6 +85,15 @@ export function DeployResultDialog({ result, siteUrl, close }: ResultProps) {
           [words.deploys.expires, <Expiry key="expiry" at={expiresAt} />],
         ]}
       />
+      {result.warnings.length > 0 && (
+        <Notice tone="warn">
+          <ul aria-label={text.warnings} className="grid gap-1 wrap-anywhere">
+            {[...new Set(result.warnings)].map((warning) => (
+              <li key={warning}>{escapeInvisible(warning)}</li>
+            ))}
+          </ul>
+        </Notice>
+      )}
       {change ? <ReceiptNotice id={change.id} /> : <Notice>{words.receipt.delayed}</Notice>}
     </Dialog>
   );

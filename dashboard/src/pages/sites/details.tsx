@@ -15,6 +15,7 @@ import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
 import { INVALIDATED_BY_SITE_CHANGE, useChangeToast } from "./change";
+import { SiteSettingsDialog } from "./settings-dialog";
 import { SiteUrl } from "./url";
 import { words } from "./words";
 
@@ -23,11 +24,12 @@ interface Props {
   close: () => void;
 }
 
-const { deleteDialog } = words;
+const { deleteDialog, settings } = words;
 
 export function SiteDetails({ site, close }: Props) {
   const { name, url, liveDeploy, vaultId } = site;
   const [isDeleting, setDeleting] = useState(false);
+  const [isEditing, setEditing] = useState(false);
   const showChange = useChangeToast();
   const deletion = useApiMutation("deleteSite", {
     invalidates: INVALIDATED_BY_SITE_CHANGE,
@@ -60,6 +62,11 @@ export function SiteDetails({ site, close }: Props) {
               liveDeploy ? <CopyableId key="live" value={liveDeploy} /> : words.notDeployed,
             ],
             [words.deployed, <FormattedTimestamp key="deployed" at={site.deployedAt} relative />],
+            [
+              settings.primaryDomain,
+              <UntrustedText key="primary" text={site.primaryDomain ?? settings.none} />,
+            ],
+            [settings.httpsRedirect, site.forceHttps ? settings.on : settings.off],
             [words.owner, <UntrustedText key="owner" text={site.owner} />],
             [words.created, <FormattedTimestamp key="created" at={site.createdAt} />],
           ]}
@@ -71,6 +78,9 @@ export function SiteDetails({ site, close }: Props) {
               <ChartLine /> {words.analytics}
             </Link>
           )}
+          {useCanCall("updateSite") && (
+            <Button onClick={() => setEditing(true)}>{settings.open}</Button>
+          )}
           {useCanCall("deleteSite") && (
             <Button kind="danger" onClick={() => setDeleting(true)}>
               {deleteDialog.open}
@@ -78,6 +88,7 @@ export function SiteDetails({ site, close }: Props) {
           )}
         </div>
       </PanelBody>
+      {isEditing && <SiteSettingsDialog site={site} close={() => setEditing(false)} />}
       <ConfirmDialog
         isOpen={isDeleting}
         close={() => setDeleting(false)}

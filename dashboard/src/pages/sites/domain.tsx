@@ -42,7 +42,7 @@ export function DomainItem({ domain }: { domain: Domain }) {
             <UntrustedText text={problem} />
           </Notice>
         )}
-        {records.some(({ ok }) => !ok) && <p>{text.instructions}</p>}
+        {records.some(({ ok, lookupError }) => !ok && !lookupError) && <p>{text.instructions}</p>}
         <ul aria-label={text.records(host)} className="divide-y rounded-sm border">
           {records.map((record) => (
             <DnsRecordItem
@@ -76,7 +76,7 @@ function describeCertificate({ certificate }: Domain): string | undefined {
 }
 
 function DnsRecordItem({ record, isChecked }: { record: DnsRecord; isChecked: boolean }) {
-  const { type, name, expected, found, ok } = record;
+  const { type, name, expected, found, ok, apex, lookupError } = record;
   const copyable = (value: string, label: string) => (
     <span className="flex items-start gap-1">
       <UntrustedText text={value} className="font-mono text-xs leading-5" />
@@ -98,9 +98,9 @@ function DnsRecordItem({ record, isChecked }: { record: DnsRecord; isChecked: bo
     <li className="px-3 py-2">
       <DescriptionList
         items={[
-          [text.recordName(type), copyable(name, text.copyName)],
+          [text.recordName(apex ? "ALIAS" : type), copyable(name, text.copyName)],
           [text.expected, copyable(expected, text.copyValue)],
-          [text.found, result],
+          [text.found, lookupError ? <UntrustedText key="error" text={lookupError} /> : result],
         ]}
       />
     </li>

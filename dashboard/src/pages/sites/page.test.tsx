@@ -3,7 +3,7 @@ import userEvent from "@testing-library/user-event";
 import type { CreatedDeploy } from "@wcdn/client";
 import { expect, it, vi } from "vitest";
 // The mock control plane loads the handler modules, so it must be imported before them.
-import "@/demo/control-plane";
+import { MockApiError } from "@/demo/control-plane";
 import { handlers } from "@/demo/handlers/sites";
 import { getPageStatusText, visitPage } from "@/demo/visit";
 
@@ -132,4 +132,42 @@ it("deletes a site only after its name is typed", async () => {
   expect(
     within(await screen.findByRole("table", { name: "Sites" })).queryByText("blog"),
   ).toBeNull();
+});
+
+it("deploys only selected server code, and shows refusals and warnings", async () => {
+  const createDeploy = await visitWithSpy("/sites?site=blog");
+  createDeploy.mockImplementationOnce(() => {
+    throw new MockApiError(400, "INVALID_REQUEST", "line 2: Basic-Auth");
+  });
+  const dialog = await dropFolder(
+    "_redirects",
+    "vercel.json",
+    "_worker.js",
+    "server/entry.mjs",
+    "server/a.mjs",
+  );
+  await userEvent.click(dialog.getByLabelText(/^_worker/));
+  await dialog.findByText(/^Stores 1 file/);
+  await press("Deploy 3 files");
+  await screen.findByText("line 2: Basic-Auth");
+  await press("Deploy 3 files");
+  await screen.findByText(/^vercel.json is not published/);
+  expect(createDeploy.mock.lastCall?.[0].body).toMatchObject({
+    allow: ["_worker.js"],
+    files: [{ path: "_worker.js" }],
+  });
+});
+
+it("edits the primary domain and the HTTPS redirect", async () => {
+  const updateSite = vi.fn(handlers.updateSite);
+  await visitPage("/sites?site=blog", { updateSite });
+  await press("Edit settings…");
+  await userEvent.selectOptions(screen.getByLabelText("Primary domain"), "blog.example.org");
+  await userEvent.click(screen.getByLabelText(/^Redirect HTTP/));
+  await press("Save settings");
+  await screen.findByText("On");
+  expect(updateSite.mock.lastCall?.[0].body).toEqual({
+    primaryDomain: "blog.example.org",
+    forceHttps: true,
+  });
 });

@@ -10,7 +10,7 @@ export const words = selectTranslation({
     sitesNoun: "sites",
     none: "No deployed sites yet",
     noneDetail:
-      "A site is served at its own host name. To create one, drop your build folder on this page. The folder must contain index.html.",
+      "A site is served at its own host name. To create one, drop your build folder on this page. The folder must contain index.html or _redirects.",
     noneReadOnly: "A site is served at its own host name. Your API key cannot create one.",
     dropNote: "Drop a folder anywhere on this page to deploy it",
     dropHere: "Drop the folder to review it before you deploy",
@@ -42,13 +42,13 @@ export const words = selectTranslation({
       hidden: (count: number) =>
         `Skipped: ${plural(count, "1 hidden file", "# hidden files")}. Only .well-known/ is deployed from hidden paths.`,
       sensitive:
-        "These files may contain secrets, and are skipped unless you select them. The check looks only at names, not contents.",
+        "These files may contain secrets or server code, and are skipped unless you select them. The check looks only at names, not contents.",
       projectRoot:
         "This folder looks like a project root, so deploying it would publish your source code. Choose your build folder, such as dist.",
       projectRootConfirm: "Deploy this folder anyway",
       empty: "The folder has no files to deploy. Choose your build folder, such as dist.",
       noIndex:
-        "The files to deploy have no index.html at the top level. Choose your build folder, such as dist.",
+        "The files to deploy have no index.html at the top level, and no _redirects. Choose your build folder, such as dist.",
       site: "Site",
       newSite: "New site",
       name: "Site name",
@@ -71,6 +71,7 @@ export const words = selectTranslation({
       keepOpen: "Keep this tab open. The live site does not change until every file is stored.",
       cancel: "Cancel deploy",
       cancelled: "The deploy was cancelled. The live site is unchanged.",
+      warnings: "Warnings",
       uploaded: "New files",
       close: "Close",
     },
@@ -154,6 +155,20 @@ export const words = selectTranslation({
       removeAction: "Remove domain",
       removed: (host: string) => `Domain ${host} removed`,
       removeFailed: "Could not remove the domain",
+    },
+    settings: {
+      open: "Edit settings…",
+      title: (site: string) => `Settings of ${site}`,
+      primaryDomain: "Primary domain",
+      primaryDomainHint:
+        "The site's other host names redirect to this domain, except deploy URLs. Only verified custom domains are listed.",
+      none: "None",
+      httpsRedirect: "HTTPS redirect",
+      forceHttps: "Redirect HTTP requests to HTTPS",
+      on: "On",
+      off: "Off",
+      save: "Save settings",
+      saved: "Site settings saved",
     },
     deleteDialog: {
       open: "Delete site…",

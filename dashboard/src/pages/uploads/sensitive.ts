@@ -29,7 +29,7 @@ export const SENSITIVE_FILES: NamePatterns = [
 export interface SensitivePath {
   /** The sensitive folder, ending in "/", or else the file's whole path. */
   path: string;
-  reason: SensitiveCategory;
+  reason: SensitiveCategory | "serverCode";
 }
 
 export function matchSensitivePath(path: string): SensitivePath | undefined {

@@ -49,6 +49,7 @@ export const words = selectTranslation({
         key: "private key",
         credentials: "credentials",
         history: "local history",
+        serverCode: "server code",
       },
     },
     confirm: {

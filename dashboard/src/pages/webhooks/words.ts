@@ -104,7 +104,7 @@ export const words = selectTranslation({
       "file.*": "File uploaded, certified, updated or expiring",
       "vault.*": "Vault created, updated or deleted",
       "site.*": "Site created, deployed, previewed, rolled back or deleted",
-      "domain.*": "Domain verified, failing or removed, or its certificate issued",
+      "domain.*": "Domain verified, failing, recovered or removed, or its certificate issued",
       "cache.*": "Blob purged, pinned or blocked",
       "key.*": "API key created, rotated, revoked or expiring",
       "system.*": "Node, origin and alert events",

@@ -154,7 +154,13 @@ fn the_longest_routes_are_split_into_frames_that_fit_and_keep_their_order() {
         pb::edge::v1::{NamedVault, SiteRoute},
     };
     let id = || "m".repeat(64);
-    let route = Some(SiteRoute { manifest: id(), fallback_manifest: id(), ..SiteRoute::default() });
+    let route = Some(SiteRoute {
+        manifest: id(),
+        fallback_manifest: id(),
+        redirect_host: "h".repeat(253),
+        force_https: true,
+        ..SiteRoute::default()
+    });
     let vault = NamedVault {
         id: id(),
         max_age_s: u32::MAX,

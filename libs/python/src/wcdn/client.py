@@ -3,7 +3,7 @@
 import math
 import os
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from io import SEEK_END, BytesIO, TextIOBase
 from typing import BinaryIO
@@ -129,25 +129,29 @@ class Client(Operations):
         message: str | None = None,
         preview: bool = False,
         instant: bool = False,
+        allow: Sequence[str] = (),
         progress: Callable[[DeployProgress], object] | None = None,
         timeout: float = 600,
     ) -> DeployResult:
         """Deploys files to an existing site, and waits until the edges serve them.
 
         Only content that the site lacks is uploaded. Hidden files are skipped, except in
-        `.well-known/`. Needs the `blake3` package, and the scopes `files:read`, `files:write` and
-        `files:upload`. Raises `DeployFailed` if the files are not stored.
+        `.well-known/`. Needs the `blake3` package, and the scope `sites:deploy`, or
+        `sites:preview` for a preview. Raises `DeployFailed` if the files are not stored.
 
         - `files`: a folder, or a mapping from paths in the site to bytes or `Path` objects
         - `message`: description of the deploy, such as a commit message
         - `preview`: serve the deploy at its own URL without making it live
         - `instant`: publish as soon as the files are uploaded; if edges do not serve pending files,
           the deploy still waits for Walrus
+        - `allow`: files or folders to publish although they look like server code
         - `progress`: callback that receives a `DeployProgress`
         - `timeout`: seconds to wait, after the uploads, for the files to be stored and served
         """
         check_seconds(timeout)
-        return Deployment(self, site, progress).run(files, message, preview, timeout, instant)
+        return Deployment(self, site, progress).run(
+            files, message, preview, timeout, instant, allow
+        )
 
 
 def is_served(file: File) -> bool:

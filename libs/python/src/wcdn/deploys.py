@@ -2,7 +2,7 @@
 
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -12,6 +12,7 @@ from .errors import ApiError, DeployFailed, Unreachable
 from .forms import CHUNK_BYTES, Form, FormFile
 from .generated.operations import Operations
 from .generated.schemas import ChangedDeploy, DeployFile, NewDeploy, Receipt
+from .site_config import ASSETS_IGNORE, apply_host_configs, decode
 from .uploads import RETRY_DELAYS_S, Upload, is_transient
 
 BATCH_FILES = 50
@@ -37,14 +38,19 @@ class DeployProgress(NamedTuple):
     total: int
 
 
-class DeployResult(NamedTuple):
-    """The result of `Client.deploy`."""
-
+class _DeployTuple(NamedTuple):
     deploy: ChangedDeploy
     uploaded: int
     """Number of files that had to be uploaded."""
     receipt: Receipt | None
     """Shows which edges serve the deploy. None if it was not available in time."""
+
+
+class DeployResult(_DeployTuple):
+    """The result of `Client.deploy`. It unpacks as `(deploy, uploaded, receipt)`."""
+
+    warnings: Sequence[str] = ()
+    """Descriptions of skipped files, and of rules that have no effect."""
 
 
 class Deployment:
@@ -64,11 +70,13 @@ class Deployment:
         preview: bool,
         timeout: float,
         instant: bool = False,
+        allow: Sequence[str] = (),
     ) -> DeployResult:
         contents = collect(files)
+        warnings = apply_host_configs(contents, read)
         vault = self._api.get_site(self._site)["vaultId"]
-        redirects = read(contents.pop("_redirects", b"")).decode("utf-8-sig")
-        headers = read(contents.pop("_headers", b"")).decode("utf-8-sig")
+        redirects = decode(read(contents.pop("_redirects", b"")))
+        headers = decode(read(contents.pop("_headers", b"")))
         body = NewDeploy(
             files=self._build_manifest(contents),
             redirects=redirects,
@@ -76,6 +84,9 @@ class Deployment:
             message=message,
             preview=preview,
         )
+        # Older control planes reject `allow`, and return no warnings.
+        if allow:
+            body["allow"] = [allow] if isinstance(allow, str) else list(allow)
         created = self._api.create_deploy(self._site, body)
         missing = {file["uploadName"]: contents[file["path"]] for file in created["missing"]}
         self._upload(vault, missing)
@@ -85,7 +96,9 @@ class Deployment:
         change = published.get("change")
         receipt = self._wait_for_receipt(change["id"], deadline) if change else None
         self._report(DeployProgress("publishing", 1, 1))
-        return DeployResult(published, len(missing), receipt)
+        result = DeployResult(published, len(missing), receipt)
+        result.warnings = warnings + created.get("warnings", [])
+        return result
 
     def _build_manifest(self, contents: dict[str, Content]) -> list[DeployFile]:
         try:
@@ -161,7 +174,7 @@ class Deployment:
 
 
 def collect(files: SiteFiles) -> dict[str, Content]:
-    """Returns the content of each path in the site, without hidden files."""
+    """Returns the content of each path, without hidden files except `.assetsignore`."""
     if not isinstance(files, Mapping):
         root = Path(files).resolve(strict=True)
         return dict(walk(root, root))
@@ -192,6 +205,8 @@ def walk(root: Path, folder: Path) -> Iterator[tuple[str, Content]]:
 
 def is_hidden(path: str) -> bool:
     """Returns whether to skip a path. The control plane rejects "." and "..", so they are kept."""
+    if path == ASSETS_IGNORE:
+        return False
     segments = path.removeprefix(".well-known/").split("/")
     return any(segment.startswith(".") and segment not in (".", "..") for segment in segments)
 

@@ -13,6 +13,7 @@ use crate::{
 pub(super) enum GeneratedResponse {
     Redirect { to: HeaderValue, status: StatusCode, cache_control: HeaderValue },
     NotFound(ServeError),
+    Preflight(Box<Response<Body>>),
 }
 
 impl GeneratedResponse {
@@ -27,6 +28,7 @@ impl GeneratedResponse {
         }
         match self {
             Self::NotFound(error) => Err(error),
+            Self::Preflight(response) => Ok((*response).into()),
             Self::Redirect { to, status, cache_control } => {
                 let mut response = Response::new(Body::empty());
                 *response.status_mut() = status;

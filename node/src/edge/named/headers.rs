@@ -21,7 +21,7 @@ use crate::{
     edge::response_headers::SANDBOX,
     hosting::WalrusFile,
     names::{FileVersion, NameCache, VaultSettings},
-    site::Rules,
+    site::{RequestUrl, Rules},
 };
 
 /// The file that a name resolves to, and the audience it is served to.
@@ -204,7 +204,11 @@ fn fingerprint(headers: &HeaderMap) -> u32 {
 
 impl HeaderOverrides {
     /// Returns the overrides that the rules set for `path`, if any.
-    pub(super) fn for_path(rules: &Rules, path: &str) -> Option<Box<Self>> {
+    pub(super) fn for_path<'u>(
+        rules: &Rules,
+        path: impl Into<RequestUrl<'u>>,
+    ) -> Option<Box<Self>> {
+        let path = path.into();
         let (mut headers, media) = (rules.headers(path), rules.media_type(path).cloned());
         if media.is_none() && headers.is_empty() {
             return None;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::{
     StatusCode,
-    header::{CACHE_CONTROL, VARY},
+    header::{CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, VARY},
 };
 
 use super::{ResolvedFile, pending};
@@ -18,6 +18,7 @@ use crate::{
         respond::{Found, Reply, respond},
         serve::Asked,
     },
+    hosting::is_cors_header,
 };
 
 /// Responds if the file is in memory or the viewer's copy is current. Otherwise returns `resolved`.
@@ -45,10 +46,10 @@ pub(super) fn respond_from_memory(
         let mut response = lookup::unchanged(is_verified, etag);
         let cache_control = resolved.cache_control(&edge.names, is_verified);
         response.headers_mut().insert(CACHE_CONTROL, cache_control);
-        // A 304's `Vary` replaces the cached one, so it must repeat the site's own values.
-        if let Some(overrides) = resolved.overrides.as_ref().filter(|_| varies_by_encoding) {
-            for value in overrides.headers.get_all(VARY) {
-                response.headers_mut().append(VARY, value.clone());
+        // A 304's headers replace the cached ones, so it must repeat the site's values for those that the edge adds.
+        for (name, value) in resolved.overrides.iter().flat_map(|overrides| &overrides.headers) {
+            if name == VARY || name == STRICT_TRANSPORT_SECURITY || is_cors_header(name) {
+                response.headers_mut().append(name, value.clone());
             }
         }
         let reply = Reply::about(edge, content, response);

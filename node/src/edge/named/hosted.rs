@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 
-use http::{HeaderName, HeaderValue};
-use wcdn_site::deploy;
+use http::{HeaderName, HeaderValue, StatusCode};
+use wcdn_site::{RequestUrl, deploy};
 use wcdn_types::pb::edge::v1::SiteRoute;
 
-use super::{AuthorizedRequest, ResolutionStep, is_file_name, site::header_overrides};
+use super::{
+    AuthorizedRequest, ResolutionStep, generated::GeneratedResponse, is_file_name, precompressed,
+    site::header_overrides, viewer_url,
+};
 use crate::{
-    edge::{Edge, error::ServeError},
-    hosting::{Manifest, ManifestError},
+    edge::{Edge, admission, error::ServeError},
+    hosting::{Manifest, ManifestError, is_cors_header},
     names::FileVersion,
 };
 
@@ -27,18 +30,37 @@ pub(super) fn route_hosted_request(
     let request = authorized.named_request;
     let (path, query) = (request.path.name(), request.query_string());
     let route = authorized.vault.route().filter(|route| !route.manifest.is_empty());
-    let SiteRoute { manifest, fallback_manifest, noindex, .. } =
-        route.ok_or_else(ServeError::site_not_found)?;
+    let route = route.ok_or_else(ServeError::site_not_found)?;
+    let (url, is_preflight) = (viewer_url::parse(request), request.request.is_preflight);
+    let SiteRoute { manifest, fallback_manifest, noindex, .. } = route;
     let owner = authorized.vault.owner();
     let find = |id: &str| find_manifest(request.edge, &request.manifests, id);
     let Some(loaded) = find(manifest) else {
         return Ok(ResolutionStep::LoadManifest(manifest.clone(), owner));
     };
     let manifest = loaded.map_err(|_| ServeError::manifest_unavailable())?;
-    let mut selection = select_own_file(&manifest, path, query);
+    if is_preflight {
+        let mut response = admission::preflight(request.edge, &request.request.headers);
+        let headers = manifest.rules().headers(url);
+        let cors = headers.iter().filter(|(name, _)| is_cors_header(name));
+        let cors: http::HeaderMap =
+            cors.map(|(name, value)| (name.clone(), value.clone())).collect();
+        response.headers_mut().extend(cors);
+        return Ok(ResolutionStep::Generated(GeneratedResponse::Preflight(response.into()), None));
+    }
+    // A rule that redirects the primary domain to this host wins, because both together would loop.
+    let redirects_back = !route.redirect_host.is_empty() && [false, true].into_iter().any(|is_https| {
+    let selection = select_by_rules(&manifest, RequestUrl { host: &route.redirect_host, is_https, ..url }, query);
+    matches!(selection, Selection::Redirect { to, .. } if to.split(['/', ':', '?']).nth(3) == Some(url.host) && !to.starts_with('/'))
+});
+    let primary = if redirects_back { "" } else { &route.redirect_host };
+    if let Some(location) = viewer_url::canonical(request, primary, route.force_https, url) {
+        return authorized.redirect(&location, StatusCode::MOVED_PERMANENTLY);
+    }
+    let mut selection = select_own_file(&manifest, url, query);
     if selection.is_none()
         && !fallback_manifest.is_empty()
-        && is_missing_asset(&manifest, path, query)
+        && is_missing_asset(&manifest, url, query)
     {
         selection = match find(fallback_manifest) {
             None => return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone(), owner)),
@@ -47,11 +69,12 @@ pub(super) fn route_hosted_request(
             Some(Err(_)) => return Err(ServeError::manifest_unavailable()),
         };
     }
-    match selection.unwrap_or_else(|| select_by_rules(&manifest, path, query)) {
+    match selection.unwrap_or_else(|| select_by_rules(&manifest, url, query)) {
         Selection::File { file, name, status, is_substitute } => {
             let (rules, name) = (manifest.rules(), name.as_deref().unwrap_or(path));
             let mut overrides =
-                header_overrides(rules, &authorized.vault, path, name, is_substitute);
+                header_overrides(rules, &authorized.vault, url, name, is_substitute);
+            let file = precompressed::select(request, &manifest, name, file, &mut overrides);
             if *noindex {
                 let headers = &mut overrides.get_or_insert_default().headers;
                 headers.insert(X_ROBOTS_TAG, HeaderValue::from_static("noindex"));
@@ -74,19 +97,23 @@ pub(super) fn find_manifest(
 }
 
 /// Selects the path's own file or folder index without allocating, where [`select_by_rules`] would select the same.
-fn select_own_file(manifest: &Manifest, path: &str, query: Option<&str>) -> Option<Selection> {
-    let (file, rules) = (manifest.file(path)?, manifest.rules());
+fn select_own_file(
+    manifest: &Manifest,
+    url: RequestUrl<'_>,
+    query: Option<&str>,
+) -> Option<Selection> {
+    let (file, rules) = (manifest.file(url.path)?, manifest.rules());
     // An encoding can be set for the name of the index file, which only the full search builds.
-    let needs_name = rules.has_encodings() && !is_file_name(path);
-    (!needs_name && !rules.is_forced(path, query)).then(|| Selection::own_file(Arc::clone(file)))
+    let needs_name = rules.has_encodings() && !is_file_name(url.path);
+    (!needs_name && !rules.is_forced(url, query)).then(|| Selection::own_file(Arc::clone(file)))
 }
 
-fn is_missing_asset(manifest: &Manifest, path: &str, query: Option<&str>) -> bool {
-    deploy::is_missing_asset(manifest.rules(), path, query, |name| manifest.file(name))
+fn is_missing_asset(manifest: &Manifest, url: RequestUrl<'_>, query: Option<&str>) -> bool {
+    deploy::is_missing_asset(manifest.rules(), url, query, |name| manifest.file(name))
 }
 
-fn select_by_rules(manifest: &Manifest, path: &str, query: Option<&str>) -> Selection {
-    deploy::select(manifest.rules(), path, query, |name| manifest.file(name).cloned())
+fn select_by_rules(manifest: &Manifest, url: RequestUrl<'_>, query: Option<&str>) -> Selection {
+    deploy::select(manifest.rules(), url, query, |name| manifest.file(name).cloned())
 }
 
 #[cfg(test)]
@@ -126,8 +153,8 @@ mod tests {
             ("my", false, "200 index.html"),
             ("cdn/n/vault/file", false, "200 index.html"),
         ] {
-            assert_eq!(describe(select_by_rules(&manifest, path, None)), expected, "{path}");
-            let fast = select_own_file(&manifest, path, None).map(describe);
+            assert_eq!(describe(select_by_rules(&manifest, path.into(), None)), expected, "{path}");
+            let fast = select_own_file(&manifest, path.into(), None).map(describe);
             assert_eq!(fast.as_deref(), is_fast.then_some(expected), "{path}");
         }
     }
@@ -135,9 +162,9 @@ mod tests {
     #[test]
     fn other_deploys_supply_only_assets_without_a_file_or_forced_rule() {
         let manifest = Manifest::for_test(&FILES, REDIRECTS);
-        assert!(is_missing_asset(&manifest, "assets/chunk-1.js", None));
+        assert!(is_missing_asset(&manifest, "assets/chunk-1.js".into(), None));
         for path in ["app.js", "gone.js", "v1.2", "v2.0", "about", "about.html"] {
-            assert!(!is_missing_asset(&manifest, path, None), "{path}");
+            assert!(!is_missing_asset(&manifest, path.into(), None), "{path}");
         }
     }
 
@@ -145,7 +172,7 @@ mod tests {
     fn a_request_path_cannot_redirect_to_another_host() {
         let manifest = Manifest::for_test(&["index.html"], "/go/* /:splat 302");
         for path in ["go//other.test", "go/\\other.test", "/other.test"] {
-            if let Selection::Redirect { to, .. } = select_by_rules(&manifest, path, None) {
+            if let Selection::Redirect { to, .. } = select_by_rules(&manifest, path.into(), None) {
                 assert!(!to.starts_with("//") && !to.contains('\\'), "{path}: {to}");
             }
         }

@@ -12,20 +12,20 @@ use crate::{
         owner_headers::OwnerHeaders,
     },
     edge::{download::DownloadOptions, response::About},
-    site::Rules,
+    site::{RequestUrl, Rules},
 };
 
 /// Extensions that mark a precompressed file.
 const PRECOMPRESSED_EXTENSIONS: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
 
-/// Sets `Content-Encoding` for the file `name` that answers a request for `path`.
+/// Sets `Content-Encoding` for the file `name` that answers a request for `url`.
 ///
-/// An encoding describes stored bytes, so the rules for `name` apply. The rules for `path` apply too, except to a
+/// An encoding describes stored bytes, so the rules for `name` apply. The rules for `url` apply too, except to a
 /// fallback page that is not named as compressed: a missing `a.js.gz` must not mark `404.html` as gzip.
 pub(super) fn with_content_encoding(
     overrides: Option<Box<HeaderOverrides>>,
     rules: &Rules,
-    path: &str,
+    url: RequestUrl<'_>,
     name: &str,
     is_fallback: bool,
 ) -> Option<Box<HeaderOverrides>> {
@@ -34,8 +34,8 @@ pub(super) fn with_content_encoding(
     }
     let inner_name =
         PRECOMPRESSED_EXTENSIONS.iter().find_map(|extension| name.strip_suffix(extension));
-    let encoding_of = |path| rules.headers(path).remove(CONTENT_ENCODING);
-    let path_encoding = encoding_of(path).filter(|_| !is_fallback || inner_name.is_some());
+    let encoding_of = |path| rules.headers(RequestUrl { path, ..url }).remove(CONTENT_ENCODING);
+    let path_encoding = encoding_of(url.path).filter(|_| !is_fallback || inner_name.is_some());
     let Some(encoding) = encoding_of(name).or(path_encoding) else {
         let mut overrides = overrides?;
         overrides.headers.remove(CONTENT_ENCODING);

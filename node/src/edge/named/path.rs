@@ -62,6 +62,7 @@ impl<'a> NamedUrlPath<'a> {
     pub(super) fn on_site_host(lookup_name: &'a str, path: &'a str) -> Result<Self, PathError> {
         let name = percent_decode_segment(path.strip_prefix('/').ok_or(PathError::Unknown)?)?;
         validate_name(&name)?;
+        let name = wcdn_site::merge_slashes(name);
         Ok(Self { link: None, vault: lookup_name.into(), name: Some(name), base: "" })
     }
 

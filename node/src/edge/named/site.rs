@@ -20,7 +20,7 @@ use crate::{
     names::{FileVersion, NameResolution, VaultSettings},
     pending::PendingError,
     quilt,
-    site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, Rules, Step},
+    site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, RequestUrl, Rules, Step},
 };
 
 /// Names of the rule files, which are parsed but never served.
@@ -105,8 +105,13 @@ pub(super) fn route_site_request(
             }
             Step::Serve(status) => {
                 let (file, name) = last.ok_or_else(ServeError::nameless)?;
-                let overrides =
-                    header_overrides(&rules, &authorized.vault, path, &name, search.is_fallback());
+                let overrides = header_overrides(
+                    &rules,
+                    &authorized.vault,
+                    path.into(),
+                    &name,
+                    search.is_fallback(),
+                );
                 return authorized.serve(file, status, overrides, search.is_fallback());
             }
             Step::Redirect { to, status } => return authorized.redirect(&to, status),
@@ -119,7 +124,7 @@ pub(super) fn route_site_request(
 pub(super) fn header_overrides(
     rules: &Rules,
     vault: &VaultSettings,
-    path: &str,
+    path: RequestUrl<'_>,
     name: &str,
     is_fallback: bool,
 ) -> Option<Box<HeaderOverrides>> {

@@ -2,15 +2,12 @@
 
 use serde_json::json;
 use wcdn_json::estimates::CostEstimate;
-use wcdn_proto::pb::admin::v1::PlannedFile;
+use wcdn_proto::pb::admin::v1::{PlannedFile, Site};
 
 use super::PreparedDeploy;
 use crate::{
     client::Client,
-    commands::{
-        sites::fetch_site,
-        upload::{estimate, site_files},
-    },
+    commands::{sites::fetch_site, upload::estimate},
     failure::Failure,
     output::Output,
     text::count,
@@ -23,9 +20,9 @@ impl PreparedDeploy {
         client: &mut Client,
         output: &Output,
     ) -> Result<(), Failure> {
-        let vault = match fetch_site(client, &self.args.site).await {
-            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => String::new(),
-            site => site?.vault_id,
+        let site = match fetch_site(client, &self.args.site).await {
+            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => Site::default(),
+            site => site?,
         };
         let files = self.manifest.files.values().map(|(file, hash)| PlannedFile {
             name: String::new(),
@@ -33,9 +30,10 @@ impl PreparedDeploy {
             digest: hash.as_bytes().to_vec().into(),
         });
         let files: Vec<_> = files.collect();
-        let cost = estimate::request(client, &vault, 0, &files).await?;
+        let cost = estimate::request(client, &site.vault_id, 0, &files).await?;
         if self.args.dry_run {
-            site_files::print_warnings(self.manifest.files.values().map(|(file, _)| file));
+            self.check_rule_targets(&site)?;
+            self.print_sensitive_files(self.manifest.files.values().map(|(file, _)| file));
             if output.is_json() {
                 output.document(&json!({"dryRun": true, "files": files.len(), "estimate": CostEstimate::from(cost)}))?;
             } else {

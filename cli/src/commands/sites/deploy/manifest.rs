@@ -1,7 +1,7 @@
 //! Scans, validates and hashes the folder of a deploy, without contacting the control plane.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::Read as _,
     num::NonZeroUsize,
     path::{Path, PathBuf},
@@ -13,19 +13,21 @@ use std::{
 };
 
 use blake3::{Hash, Hasher};
-use wcdn_site::{HEADERS, Ignored, REDIRECTS};
+use wcdn_site::checks;
 
-use crate::{
-    commands::upload::{LocalFile, site_files},
-    failure::{Failure, SiteError, UploadError},
-    output::complain,
+use super::{
+    advice,
+    report::Report,
+    rules::{SiteRules, read_host_configs},
 };
-
-/// Maximum number of rule errors that are printed.
-const MAX_PRINTED_ERRORS: usize = 20;
-
-/// The API's limit on the files in a deploy.
-const MAX_FILES: usize = 50_000;
+use crate::{
+    args::sites::DeployArgs,
+    commands::upload::{
+        LocalFile,
+        site_scan::{self, MAX_FILES, SiteScan},
+    },
+    failure::{Failure, SiteError, UploadError},
+};
 
 const INDEX: &str = "index.html";
 
@@ -37,16 +39,17 @@ const BUILD_FOLDERS: [&str; 5] = ["dist", "build", "out", "_site", "public"];
 pub(super) struct Manifest {
     /// The files and their hashes, by path in the site. The rule files are not included.
     pub(super) files: BTreeMap<String, (LocalFile, Hash)>,
-    pub(super) redirects: Vec<u8>,
-    pub(super) headers: Vec<u8>,
+    pub(super) rules: SiteRules,
     /// Hidden and excluded paths. Those of folders end with a slash.
     pub(super) skipped: Vec<PathBuf>,
-    rule_files: Vec<LocalFile>,
+    /// Paths that the site's previous host did not serve, each with the reason.
+    pub(super) private: BTreeSet<String>,
 }
 
 impl Manifest {
-    /// Reads a folder, and prints every invalid rule line.
-    pub(super) fn read(folder: &Path, exclude: &[String]) -> Result<Self, Failure> {
+    /// Reads a folder, and prints its warnings and errors.
+    pub(super) fn read(args: &DeployArgs) -> Result<Self, Failure> {
+        let folder = args.folder.as_path();
         let path = folder.to_owned();
         let metadata = folder.metadata();
         if !metadata
@@ -55,54 +58,62 @@ impl Manifest {
         {
             return Err(SiteError::NotFolder { path }.into());
         }
-        let (mut files, skipped) = match site_files::scan(folder, exclude) {
-            Err(error @ (UploadError::NoFiles | UploadError::AllExcluded)) => {
-                let all_skipped = matches!(error, UploadError::AllExcluded);
-                return Err(SiteError::EmptyFolder { path, all_skipped }.into());
-            }
-            scanned => scanned?,
-        };
-        let rule_files = [REDIRECTS, HEADERS].map(|name| files.remove(name));
-        if !files.contains_key(INDEX) {
-            return Err(SiteError::NoIndex { path, suggestion: find_build_folder(folder) }.into());
+        let configs = read_host_configs(args)?;
+        let private: Vec<_> =
+            configs.iter().flat_map(|(_, config)| config.private.clone()).collect();
+        let in_folder = configs.iter().filter(|(path, _)| path.parent() == Some(folder));
+        let functions: Vec<_> =
+            in_folder.flat_map(|(_, config)| config.function_folders.clone()).collect();
+        let SiteScan { mut files, skipped, warnings } =
+            site_scan::scan(folder, &args.exclude, &private)?;
+        if files.is_empty() {
+            return Err(SiteError::EmptyFolder { path, all_skipped: !skipped.is_empty() }.into());
         }
+        let mut report = Report::default();
+        for warning in warnings {
+            report.warn(warning);
+        }
+        let mut rules = SiteRules::collect(args, configs, &mut files, &mut report)?;
         if files.len() > MAX_FILES {
             return Err(
                 SiteError::TooManyFiles { path, files: files.len(), limit: MAX_FILES }.into()
             );
         }
-        let mut errors = 0;
-        let [redirects, headers] = rule_files.each_ref().map(|file| match file {
-            Some(file) => read_rules(file, &mut errors),
-            None => Ok(Vec::new()),
-        });
-        let (redirects, headers) = (redirects?, headers?);
-        if errors > MAX_PRINTED_ERRORS {
-            complain(&format!("and {} more", errors - MAX_PRINTED_ERRORS));
+        let parsed = rules.parse();
+        let private = advice::private_paths(&files, &parsed, &functions, &args.allow, &mut report);
+        report.print(args.strict)?;
+        // The configuration in a project's root may cover `/` too.
+        let suggestion = find_build_folder(folder).filter(|_| !files.contains_key(INDEX));
+        if suggestion.is_some() && !args.yes
+            || !checks::has_home_page(&parsed, |name| files.contains_key(name))
+        {
+            return Err(SiteError::NoIndex { path, suggestion }.into());
         }
-        if errors > 0 {
-            return Err(SiteError::InvalidRules { errors }.into());
-        }
+        rules.notices.extend(advice::hints(&files, &parsed));
         let hashes = hash_in_parallel(&files.values().collect::<Vec<_>>())?;
         let files = files.into_iter().zip(hashes).map(|((name, file), hash)| (name, (file, hash)));
-        let rule_files = rule_files.into_iter().flatten().collect();
-        Ok(Self { files: files.collect(), redirects, headers, skipped, rule_files })
+        Ok(Self { files: files.collect(), rules, skipped, private })
     }
 
     /// Returns the entry that marks the folder as a project's source code instead of its build output.
-    pub(super) fn source_code_marker(&self) -> Option<&'static str> {
-        let has_folder = |prefix: &str| self.files.keys().any(|path| path.starts_with(prefix));
+    pub(super) fn source_code_marker(&self, allowed: &[String]) -> Option<&'static str> {
+        let has_folder = |prefix: &str| {
+            self.files
+                .keys()
+                .any(|path| path.starts_with(prefix) && !checks::is_allowed(path, allowed))
+        };
         if has_folder("node_modules/") {
             return Some("node_modules/");
         }
-        let has_package = self.files.contains_key("package.json");
+        let has_package =
+            self.files.contains_key("package.json") && !checks::is_allowed("package.json", allowed);
         (has_package && ["src/", "dist/", "build/"].into_iter().any(has_folder))
             .then_some("package.json")
     }
 
     /// Checks that no file has changed since the scan, so that a deploy never mixes two builds.
     pub(super) fn check_unchanged(&self) -> Result<(), SiteError> {
-        let mut files = self.files.values().map(|(file, _)| file).chain(&self.rule_files);
+        let mut files = self.files.values().map(|(file, _)| file).chain(&self.rules.sources);
         match files.find(|file| file.check_unchanged().is_err()) {
             Some(file) => Err(SiteError::Changed { path: file.path.clone() }),
             None => Ok(()),
@@ -114,27 +125,6 @@ impl Manifest {
 pub(super) fn find_build_folder(folder: &Path) -> Option<PathBuf> {
     let mut candidates = BUILD_FOLDERS.iter().map(|name| folder.join(name));
     candidates.find(|candidate| candidate.join(INDEX).is_file())
-}
-
-/// Reads a rule file. Counts the lines that edges would ignore in `errors`, and prints the first ones.
-fn read_rules(file: &LocalFile, errors: &mut usize) -> Result<Vec<u8>, UploadError> {
-    let (mut bytes, path) = (Vec::new(), file.path.display());
-    if file.size() > wcdn_site::MAX_FILE as u64 {
-        let (size, limit) = (file.size(), wcdn_site::MAX_FILE);
-        complain(&format!("{path}: the file has {size} bytes, and the limit is {limit}"));
-        *errors += 1;
-        return Ok(bytes);
-    }
-    let read = file.open(0)?.take(file.size()).read_to_end(&mut bytes);
-    read.map_err(|cause| file.to_upload_read_error(cause))?;
-    for Ignored { line, reason } in wcdn_site::ignored(&file.name, &bytes) {
-        let line = line.map(|number| format!(" line {number}")).unwrap_or_default();
-        if *errors < MAX_PRINTED_ERRORS {
-            complain(&format!("{path}{line}: {reason}"));
-        }
-        *errors += 1;
-    }
-    Ok(bytes)
 }
 
 /// Hashes the files with one thread per core, and returns the hashes in the same order.
@@ -168,7 +158,19 @@ fn hash(file: &LocalFile) -> Result<Hash, UploadError> {
 mod tests {
     use std::fs;
 
+    use clap::{Args as _, Command, FromArgMatches as _};
+    use wcdn_site::REDIRECTS;
+
     use super::*;
+
+    fn read(folder: &Path) -> Manifest {
+        let matches = DeployArgs::augment_args(Command::new("deploy")).get_matches_from([
+            "deploy",
+            "--site=a",
+            folder.to_str().unwrap(),
+        ]);
+        Manifest::read(&DeployArgs::from_arg_matches(&matches).unwrap()).unwrap()
+    }
 
     #[test]
     fn files_are_hashed_by_normalized_path_and_later_changes_are_detected() {
@@ -180,7 +182,7 @@ mod tests {
             fs::write(path, name).unwrap();
         }
         fs::write(folder.path().join(REDIRECTS), "/a /b").unwrap();
-        let manifest = Manifest::read(folder.path(), &[]).unwrap();
+        let manifest = read(folder.path());
         assert_eq!(
             Vec::from_iter(manifest.files.keys()),
             [".well-known/a", "caf\u{e9}.txt", INDEX]
@@ -188,13 +190,16 @@ mod tests {
         assert!(
             manifest.files.values().all(|(file, hash)| *hash == blake3::hash(file.name.as_bytes()))
         );
-        assert_eq!((manifest.skipped.len(), &manifest.redirects[..]), (3, &b"/a /b"[..]));
+        assert_eq!(
+            (manifest.skipped.len(), &manifest.rules.redirects.content[..]),
+            (3, &b"/a /b"[..])
+        );
 
         manifest.check_unchanged().unwrap();
         fs::write(folder.path().join(REDIRECTS), "/a /other").unwrap();
         assert!(matches!(manifest.check_unchanged(), Err(SiteError::Changed { .. })));
 
         fs::write(folder.path().join(".wcdnignore"), ".well-known/").unwrap();
-        assert_eq!(Manifest::read(folder.path(), &[]).unwrap().files.len(), 2);
+        assert_eq!(read(folder.path()).files.len(), 2);
     }
 }

@@ -60,7 +60,7 @@ pub async fn list(
         if kind == TopKind::Content {
             traffic.truncate(limit);
             let top = attach_files_to_content_ids(records, traffic, &filter.scope).await?;
-            return Ok(admin::ListTopResponse { top });
+            return with_site_paths(records, top, |entry| &entry.file).await;
         }
         traffic.truncate(MAX_FILE_NAME_LOOKUPS);
         sum_by_file_name(records, traffic, &filter.scope).await?
@@ -73,10 +73,34 @@ pub async fn list(
         let rows = store.in_time(store.traffic_rows(&query)).await?;
         if is_sampled(kind) { sum_samples(rows, kind) } else { sum_by_label(rows) }
     };
-    let top = |(name, (requests, bytes))| admin::Top { name, requests, bytes, file: String::new() };
+    let top =
+        |(name, (requests, bytes))| admin::Top { name, requests, bytes, ..Default::default() };
     let mut top: Vec<admin::Top> = sums.into_iter().map(top).collect();
     top.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
     top.truncate(limit);
+    match kind {
+        TopKind::Name => with_site_paths(records, top, |entry| &entry.name).await,
+        _ => Ok(admin::ListTopResponse { top }),
+    }
+}
+
+/// Adds the site and the path to the entries for files of a site. `file` returns an entry's "vault/name".
+async fn with_site_paths(
+    records: &Records,
+    mut top: Vec<admin::Top>,
+    file: fn(&admin::Top) -> &String,
+) -> Result<admin::ListTopResponse, Refusal> {
+    let files = Vec::from_iter(top.iter().map(|entry| {
+        let (vault, name) = file(entry).split_once('/').unwrap_or_default();
+        (vault.to_owned(), name.to_owned())
+    }));
+    let found = records.store.in_time(records.store.site_files(&files)).await?;
+    for (entry, key) in top.iter_mut().zip(&files) {
+        if let Some(site_file) = found.get(key) {
+            entry.site.clone_from(&site_file.site);
+            entry.path.clone_from(&site_file.path);
+        }
+    }
     Ok(admin::ListTopResponse { top })
 }
 
@@ -178,7 +202,7 @@ async fn attach_files_to_content_ids(
             .and_then(|attribution| file_path_if_in_scope(scope, &attribution))
             .unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
-        top.push(admin::Top { name, requests, bytes, file });
+        top.push(admin::Top { name, requests, bytes, file, ..Default::default() });
     }
     Ok(top)
 }

@@ -23,11 +23,13 @@ operations! {
     GetReceipt          [CacheRead, CachePurge,
                          BlocksWrite, PinsWrite,
                          OriginsWrite, FilesWrite,
-                         KeysAdmin, NodesAdmin]      Owner       -                    [getReceipt(404), getPurge(404)];
+                         KeysAdmin, NodesAdmin,
+                         SitesPreview]               Owner       -                    [getReceipt(404), getPurge(404)];
     WatchReceipt        [CacheRead, CachePurge,
                          BlocksWrite, PinsWrite,
                          OriginsWrite, FilesWrite,
-                         KeysAdmin, NodesAdmin]      Owner       -                    [];
+                         KeysAdmin, NodesAdmin,
+                         SitesPreview]               Owner       -                    [];
     Barrier             [NodesAdmin]                 -           BARRIER              [barrier];
     Block               [BlocksWrite]                -           BLOCK                [block(409) + idempotent];
     Unblock             [BlocksWrite]                -           UNBLOCK              [unblock(409) + idempotent];
@@ -117,17 +119,17 @@ operations! {
     GetVault            [FilesRead]                  Viewer      -                    [getVault(404)];
     ListVaults          [FilesRead]                  Viewer      -                    [listVaults];
     UpdateVault         [FilesWrite]                 Owner       VAULT_UPDATE         [updateVault(404, 409, 412, 428)];
-    EmptyVault          [FilesWrite]                 Owner       FILE_DELETE          [emptyVault(404)];
+    EmptyVault          [FilesWrite]                 Owner       FILE_DELETE          [emptyVault(404, 409)];
     DeleteVault         [FilesWrite]                 Owner       VAULT_DELETE         [deleteVault(404, 409, 412)];
     ListReservedNames   [FilesRead]                  -           -                    [listReservedNames];
     ReleaseReservedName [FilesWrite]                 -           VAULT_RELEASE_NAME   [releaseReservedName(404)];
 
     // Uploads
-    UploadFile          [FilesUpload]                Contributor FILE_UPLOAD          [uploadFiles(404, 409, 422, 507)];
-    GetUpload           [FilesUpload]                Contributor -                    [getUpload(404, 410, 422, 423)];
+    UploadFile          [FilesUpload, SitesPreview]  Contributor FILE_UPLOAD          [uploadFiles(404, 409, 422, 507)];
+    GetUpload           [FilesUpload, SitesPreview]  Contributor -                    [getUpload(404, 409, 410, 422, 423)];
 
     // Publishing
-    EstimateCost        [FilesUpload]                Contributor -                    [estimateCost(404)];
+    EstimateCost        [FilesUpload, SitesPreview]  Contributor -                    [estimateCost(404)];
     RetryUploads        [FilesWrite]                 Contributor FILE_RETRY           [retryUploads(404),
                                                                                        retryFile(404, 409)];
 
@@ -136,23 +138,25 @@ operations! {
     ListFiles           [FilesRead]                  Viewer      -                    [listFiles(404)];
     UpdateFile          [FilesWrite]                 Contributor FILE_UPDATE          [updateFile(404, 409, 412, 428)];
     ListVersions        [FilesRead]                  Viewer      -                    [listVersions(404)];
-    UseVersion          [FilesWrite]                 Contributor FILE_USE             [useVersion(404)];
-    TrashFiles          [FilesWrite]                 Contributor FILE_TRASH           [trashFiles, trashFile(404)];
+    UseVersion          [FilesWrite]                 Contributor FILE_USE             [useVersion(404, 409)];
+    TrashFiles          [FilesWrite]                 Contributor FILE_TRASH           [trashFiles, trashFile(404, 409)];
     RestoreFiles        [FilesWrite]                 Contributor FILE_RESTORE         [restoreFiles, restoreFile(404, 409)];
-    DeleteFiles         [FilesWrite]                 Owner       FILE_DELETE          [deleteFiles(409), deleteFile(404, 412)];
+    DeleteFiles         [FilesWrite]                 Owner       FILE_DELETE          [deleteFiles(409), deleteFile(404, 409, 412)];
     WatchFile           [FilesRead]                  Viewer      -                    [];
 
     // Sites
     CreateSite          [FilesWrite]                 Owner       SITE_CREATE          [createSite(409)];
-    GetSite             [FilesRead]                  Viewer      -                    [getSite(404)];
-    ListSites           [FilesRead]                  Viewer      -                    [listSites];
+    GetSite             [FilesRead, SitesPreview]    Viewer      -                    [getSite(404)];
+    ListSites           [FilesRead, SitesPreview]    Viewer      -                    [listSites];
+    UpdateSite          [FilesWrite]                 Owner       SITE_UPDATE          [updateSite(404)];
     DeleteSite          [FilesWrite]                 Owner       SITE_DELETE          [deleteSite(404, 409)];
-    CreateDeploy        [FilesWrite]                 Contributor -                    [createDeploy(404, 409)];
-    GetDeploy           [FilesRead]                  Viewer      -                    [getDeploy(404)];
-    ListDeploys         [FilesRead]                  Viewer      -                    [listDeploys(404)];
+    CreateDeploy        [FilesWrite, SitesPreview]   Contributor -                    [createDeploy(404, 409)];
+    GetDeploy           [FilesRead, SitesPreview]    Viewer      -                    [getDeploy(404)];
+    ListDeploys         [FilesRead, SitesPreview]    Viewer      -                    [listDeploys(404)];
+    ListDeployFiles     [FilesRead, SitesDeploy]     Viewer      -                    [listDeployFiles(404)];
     // A preview is recorded as `SITE_PREVIEW`.
-    PublishDeploy       [FilesWrite]                 Contributor SITE_DEPLOY          [publishDeploy(404, 409)];
-    RollBackSite        [FilesWrite]                 Contributor SITE_ROLLBACK        [rollBackSite(404, 409)];
+    PublishDeploy       [FilesWrite, SitesPreview]   Contributor SITE_DEPLOY          [publishDeploy(404, 409)];
+    RollBackSite        [FilesWrite, SitesDeploy]    Contributor SITE_ROLLBACK        [rollBackSite(404, 409)];
     DeleteDeploy        [FilesWrite]                 Owner       SITE_DEPLOY_DELETE   [deleteDeploy(404, 409)];
 
     // Tenants

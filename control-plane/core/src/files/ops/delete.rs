@@ -14,7 +14,7 @@ use wcdn_store::{
     log::model::Action,
 };
 
-use super::{FileView, batch_file_result, check_file_count, find};
+use super::{FileView, batch_file_result, check_file_count, find_removable};
 use crate::{
     auth::{Caller, Operation},
     ops::parse::MAX_BLOCKED,
@@ -32,19 +32,21 @@ pub async fn delete(
     caller: &Caller,
     request: admin::DeleteFilesRequest,
 ) -> Result<admin::DeleteFilesResponse, Refusal> {
-    let admin::DeleteFilesRequest { files: requested, block } = request;
+    let admin::DeleteFilesRequest { files: requested, block, force } = request;
+    let author = caller.author().with_force(force);
     check_file_count(&requested)?;
     if block {
         caller.may(Operation::Block)?;
     }
     let (mut results, mut files) = (Vec::new(), Vec::<File>::new());
     for id_or_path in requested {
-        let found = find(records, caller, &id_or_path).await.map(|file| {
+        let found = find_removable(records, caller, &author, &id_or_path).await;
+        let found = found.map(|(file, warning)| {
             let id = file.id.clone();
             if files.iter().all(|other| other.id != id) {
                 files.push(file);
             }
-            id
+            (id, warning)
         });
         results.push(batch_file_result(id_or_path, found)?);
     }
@@ -57,7 +59,9 @@ pub async fn delete(
     let ids = Vec::from_iter(files.into_iter().map(|file| file.id));
     let change = match ids.is_empty() {
         true => None,
-        false => Some(bulk::delete_files(records, caller, FileDeletion::Files(ids), None).await?),
+        false => {
+            Some(bulk::delete_files(records, caller, FileDeletion::Files(ids), None, force).await?)
+        }
     };
     // An ID gives access to the bytes.
     let listed = if caller.needs(Scope::FilesRead).is_ok() { MAX_LISTED } else { 0 };

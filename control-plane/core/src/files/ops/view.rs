@@ -112,6 +112,7 @@ impl FileView {
             changed_at_ms: file.changed_at_ms,
             trashed_at_ms: file.trashed_at_ms,
             revision: file.revision,
+            warning: file.warning.clone(),
             // The name of a trashed file does not resolve.
             urls: regions.iter().filter(|_| file.trashed_at_ms == 0).map(url).collect(),
         }
@@ -244,6 +245,7 @@ mod tests {
             created_at_ms: 1,
             changed_at_ms: 1,
             trashed_at_ms: 0,
+            warning: String::new(),
             revision: 1,
         }
     }

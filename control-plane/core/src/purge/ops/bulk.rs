@@ -12,7 +12,7 @@ use wcdn_store::{
     vaults::model::VaultId,
 };
 
-use super::{append, note_refused};
+use super::{append_as, note_refused};
 use crate::{auth::Caller, records::Records, refusal::Refusal};
 
 /// How long a request waits for its job. It is below the default `limits.call_timeout`.
@@ -30,17 +30,16 @@ pub async fn delete_files(
     caller: &Caller,
     deletion: FileDeletion,
     vault_to_delete: Option<VaultId>,
+    force: bool,
 ) -> Result<admin::Change, Refusal> {
+    let author = caller.author().with_force(force);
     if records.store.in_time(records.store.is_small_deletion(&deletion)).await? {
-        return append(records, Action::DeleteFiles(deletion), caller, None).await;
+        return append_as(records, Action::DeleteFiles(deletion), author, None).await;
     }
     submit_and_wait(
         records,
         caller,
-        BulkJob {
-            removes: vault_to_delete,
-            ..BulkJob::for_deletion(caller.author(), deletion, now_ms())
-        },
+        BulkJob { removes: vault_to_delete, ..BulkJob::for_deletion(author, deletion, now_ms()) },
     )
     .await
 }

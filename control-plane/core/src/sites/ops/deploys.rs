@@ -1,6 +1,9 @@
 //! Deploy operations: create, get, list, publish, roll back and delete.
 
-use wcdn_proto::pb::admin::v1::{self as admin, DeployState};
+use wcdn_proto::{
+    Scope,
+    pb::admin::v1::{self as admin, DeployState},
+};
 use wcdn_store::{
     now_ms,
     publishing::batch_hints::BatchHint,
@@ -25,7 +28,12 @@ pub async fn create(
     request: admin::CreateDeployRequest,
 ) -> Result<admin::CreateDeployResponse, Refusal> {
     let (site, store) = (find_site(records, caller, &request.site).await?, &records.store);
-    let new = manifest::parse(request)?;
+    if !request.preview {
+        caller.needs(Scope::SitesDeploy)?;
+    }
+    let mut hosts = super::verified_domains(records, &site).await?;
+    hosts.push(format!("{}.{}", site.name, sites.config.domain));
+    let (new, warnings) = manifest::parse(request, &hosts)?;
     let mut deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
     let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id));
     let missing = store.in_turn(site.vault.owner_key(), missing).await?;
@@ -33,6 +41,7 @@ pub async fn create(
     Ok(admin::CreateDeployResponse {
         deploy: Some(to_wire(sites, &site, deploy, progress)),
         missing,
+        warnings,
     })
 }
 
@@ -80,6 +89,31 @@ pub async fn list(
     Ok(admin::ListDeploysResponse { deploys, next_page_token })
 }
 
+pub async fn list_files(
+    records: &Records,
+    caller: &Caller,
+    request: admin::ListDeployFilesRequest,
+) -> Result<admin::ListDeployFilesResponse, Refusal> {
+    let (site, store) = (find_site(records, caller, &request.site).await?, &records.store);
+    let deploy = find(records, &site, &request.deploy).await?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch_size() {
+        let batch = store.in_time(store.list_deploy_files(&deploy, page.cursor(), rows)).await?;
+        page.extend(batch.into_iter().map(|file| (file.path.clone().into_bytes(), file)));
+    }
+    let (redirects, headers) = match request.page_token.is_empty() {
+        true => store.in_time(store.deploy_rules(&deploy)).await?,
+        false => Default::default(),
+    };
+    let (files, next_page_token) = page.finish();
+    Ok(admin::ListDeployFilesResponse {
+        files,
+        next_page_token,
+        redirects: redirects.into(),
+        headers: headers.into(),
+    })
+}
+
 pub async fn publish(
     records: &Records,
     sites: &SiteHosting,
@@ -88,6 +122,9 @@ pub async fn publish(
 ) -> Result<admin::PublishDeployResponse, Refusal> {
     let mut site = find_site(records, caller, &request.site).await?;
     let mut deploy = find(records, &site, &request.deploy).await?;
+    if !deploy.is_preview {
+        caller.needs(Scope::SitesDeploy)?;
+    }
     let progress = progress(records, sites, &site, &mut deploy).await?;
     if !deploy.is_published {
         if !(is_stored(&progress) || (request.instant && is_servable(sites, &progress))) {

@@ -1,9 +1,9 @@
 //! Validation of the manifest and rules of a new deploy.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_site::{HEADERS, REDIRECTS};
+use wcdn_site::{HEADERS, Ignored, REDIRECTS, Rules, Severity, checks};
 use wcdn_store::{
     files::model::FileName,
     sites::model::{MAX_DEPLOY_FILES, NewDeploy, NewDeployFile},
@@ -17,16 +17,22 @@ use crate::{
 /// Maximum number of problems in one error.
 const MAX_VIOLATIONS: usize = 20;
 
-const INDEX_PAGE: &str = "index.html";
+/// Maximum number of warnings in a response, and of allowed paths in a request.
+const MAX_WARNINGS: usize = 100;
+const MAX_ALLOWED_PATHS: usize = 1_000;
 
-pub(super) fn parse(request: admin::CreateDeployRequest) -> Result<NewDeploy, Refusal> {
-    let count = request.files.len();
-    if count == 0 {
+/// Returns the deploy of a site with these hosts, and its warnings.
+pub(super) fn parse(
+    request: admin::CreateDeployRequest,
+    hosts: &[String],
+) -> Result<(NewDeploy, Vec<String>), Refusal> {
+    if request.allow.len() > MAX_ALLOWED_PATHS {
         return Err(Refusal::invalid(
-            "files",
-            "is empty; deploy the folder that contains index.html",
+            "allow",
+            format!("has more than {MAX_ALLOWED_PATHS} entries"),
         ));
     }
+    let count = request.files.len();
     if count > MAX_DEPLOY_FILES {
         let problem = format!("has {count} entries; the maximum is {MAX_DEPLOY_FILES}");
         return Err(Refusal::invalid("files", problem));
@@ -39,18 +45,53 @@ pub(super) fn parse(request: admin::CreateDeployRequest) -> Result<NewDeploy, Re
             Err((field, problem)) => report(format!("files[{index}].{field}"), problem),
         }
     }
-    if !request.files.iter().any(|file| file.path == INDEX_PAGE) {
-        let problem =
-            "has no index.html at its root; deploy the build output, such as dist or public";
+    let names: HashSet<&str> = paths.iter().map(FileName::as_str).collect();
+    let has_file = |name: &str| names.contains(name);
+    if !checks::has_home_page(&Rules::parse_for_site(&request.redirects, b""), has_file) {
+        let problem = match count {
+            0 => "is empty; deploy the folder that contains index.html",
+            _ => {
+                "has no index.html at its root, and no rule covers /; deploy the build output, such as dist or public"
+            }
+        };
         report("files".to_owned(), problem.to_owned());
     }
+    let bundles = names.iter().filter_map(|name| {
+        checks::server_bundle(name).filter(|_| !checks::is_allowed(name, &request.allow))
+    });
+    for bundle in bundles.collect::<BTreeSet<_>>() {
+        report(
+            "files".to_owned(),
+            format!(
+                "has server code in {bundle:?}, which would become public; omit it, or list it in `allow`"
+            ),
+        );
+    }
+    let configs = checks::HOST_CONFIG_FILES.into_iter().filter(|name| has_file(name));
+    let mut warnings: Vec<_> = configs
+        .map(|name| format!("{name} is published as a file; to apply its rules, use `wcdn deploy`"))
+        .collect();
     let rule_files =
         [("redirects", REDIRECTS, &request.redirects), ("headers", HEADERS, &request.headers)];
     for (field, name, text) in rule_files {
-        for ignored in wcdn_site::ignored(name, text) {
-            let line = ignored.line.map_or_else(String::new, |line| format!(" in line {line}"));
-            report(field.to_owned(), format!("has an error{line}: {}", ignored.reason));
+        let ineffective = checks::ineffective_rules(name, text, hosts, has_file);
+        for Ignored { line, reason } in
+            checks::ignored_rules(name, text).into_iter().chain(ineffective)
+        {
+            match (reason.severity(), line) {
+                (Severity::Unsupported, Some(line)) => {
+                    warnings.push(format!("{name} line {line}: {reason}"))
+                }
+                (_, Some(line)) => {
+                    report(field.to_owned(), format!("has an error in line {line}: {reason}"))
+                }
+                (_, None) => report(field.to_owned(), format!("has an error: {reason}")),
+            }
         }
+    }
+    if warnings.len() > MAX_WARNINGS {
+        let omitted = warnings.split_off(MAX_WARNINGS).len();
+        warnings.push(format!("and {omitted} more"));
     }
     if !violations.is_empty() {
         violations.truncate(MAX_VIOLATIONS);
@@ -58,13 +99,14 @@ pub(super) fn parse(request: admin::CreateDeployRequest) -> Result<NewDeploy, Re
     }
     // A commit message may have a body.
     let subject = request.message.trim().lines().next().unwrap_or_default();
-    Ok(NewDeploy {
+    let deploy = NewDeploy {
         files,
         redirects: request.redirects.to_vec(),
         headers: request.headers.to_vec(),
         message: parse::text("message", subject.to_owned())?,
         is_preview: request.preview,
-    })
+    };
+    Ok((deploy, warnings))
 }
 
 /// Parses one entry, and adds its path to `paths`. An error names the field and its problem.

@@ -87,7 +87,8 @@ impl AcceptedFileReader {
                 return snapshot.map(Ok);
             }
             match (load_uploaded_file(&self.records, &self.caller, &version).await, snapshot) {
-                (Ok(Some(file)), _) => {
+                (Ok(Some(mut file)), snapshot) => {
+                    file.warning = snapshot.map(|it| it.warning).unwrap_or_default();
                     return Some(Ok(file_visible_to_uploader(&self.view, &self.caller, &file)));
                 }
                 (Ok(None), None) => {}

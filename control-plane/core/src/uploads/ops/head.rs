@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use wcdn_proto::{pb::admin::v1 as admin, stored_headers::STORED_HEADERS};
+use wcdn_proto::{Scope, pb::admin::v1 as admin, stored_headers::STORED_HEADERS};
 use wcdn_site::media_type::content_coding;
 use wcdn_store::vaults::model::Vault;
 
@@ -20,15 +20,23 @@ const MAX_HEADER_BYTES: usize = 8 << 10;
 pub async fn parse_upload_spec(
     records: &Records,
     caller: &Caller,
-    head: admin::UploadHead,
+    mut head: admin::UploadHead,
 ) -> Result<UploadSpec, Refusal> {
     if head.vault.is_empty() {
         return Err(Refusal::invalid("vault", "is missing; specify a vault ID or name"));
     }
     let (name, tags) = (parse::file_name(&head.name)?, parse::tags(head.tags)?);
-    let (metadata, epochs) = (parse::metadata(head.metadata)?, parse::epochs(head.epochs)?);
+    let (metadata, mut epochs) = (parse::metadata(head.metadata)?, parse::epochs(head.epochs)?);
+    let vault = ops::find(records, caller, &head.vault).await?;
+    // A key for deploys supplies only the bytes of a manifest's files, because later deploys reuse them.
+    if let Err(refusal) = caller.needs(Scope::FilesUpload) {
+        if !records.store.in_time(records.store.is_deploy_file(&vault, name.as_str())).await? {
+            return Err(refusal);
+        }
+        (head.media_type, head.headers, epochs) = Default::default();
+    }
     Ok(UploadSpec {
-        vault: ops::find(records, caller, &head.vault).await?,
+        vault,
         name,
         tags,
         metadata,
@@ -36,7 +44,7 @@ pub async fn parse_upload_spec(
         max_file: caller.key.settings.max_file,
         media_type: head.media_type,
         size: head.size,
-        author: caller.author(),
+        author: caller.author().with_force(head.force),
         fence: None,
         is_type_final: false,
         headers: parse_headers(head.headers)?,

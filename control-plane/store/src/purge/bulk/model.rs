@@ -10,7 +10,7 @@ pub(crate) use super::batch::FilePath;
 pub use super::batch::{BulkBatch, BulkJobLease, BulkSummary};
 use crate::{
     audit::{
-        author::Author,
+        author::{Author, DeployAccess},
         model::{detail, detail::Before},
     },
     files::{
@@ -103,6 +103,9 @@ struct StoredAuthor {
     name: String,
     address: String,
     request_id: String,
+    /// Checked when the job is submitted.
+    #[serde(skip)]
+    deploy_access: DeployAccess,
 }
 
 impl BulkSummary {

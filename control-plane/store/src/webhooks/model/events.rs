@@ -16,6 +16,7 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::CONTROL_PLANE_STOP, &["system.control_plane_stopped"]),
     (AuditAction::DOMAIN_CERTIFICATE, &["domain.certificate_issued"]),
     (AuditAction::DOMAIN_FAIL, &["domain.failing"]),
+    (AuditAction::DOMAIN_RECOVER, &["domain.recovered"]),
     (AuditAction::DOMAIN_REMOVE, &["domain.removed"]),
     (AuditAction::DOMAIN_VERIFY, &["domain.verified"]),
     (AuditAction::FILE_DELAY, &["file.delayed"]),

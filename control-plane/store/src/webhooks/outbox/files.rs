@@ -10,7 +10,7 @@ use crate::{
     ROWS, StoreError, Tx,
     audit::model::AuditDraft,
     db::{row::from_row, statement::Statement},
-    files::media_type::served_type,
+    files::{deployed, media_type::served_type},
     webhooks::model::AffectedFile,
 };
 
@@ -165,6 +165,25 @@ pub(super) async fn deletion_events(
         file_event("file.deleted", id, vault, &owner, data)
     };
     Ok(deleted.into_iter().map(to_event).collect())
+}
+
+/// Adds `site` and `path` to the events about files of a site.
+pub(super) async fn add_site_paths(
+    tx: &mut Tx,
+    events: &mut [EventDraft],
+) -> Result<(), StoreError> {
+    let key = |draft: &EventDraft| {
+        let name = draft.data["name"].as_str().filter(|_| draft.event.kind.starts_with("file."));
+        name.map(|name| (draft.event.vault.clone(), name.to_owned()))
+    };
+    let files = Vec::from_iter(events.iter().filter_map(key));
+    let found = deployed::find_in_vaults(tx, &files).await?;
+    for draft in events {
+        if let Some(site_file) = key(draft).and_then(|key| found.get(&key)) {
+            site_file.annotate(&mut draft.data);
+        }
+    }
+    Ok(())
 }
 
 fn file_event(kind: &str, id: &str, vault: &str, owner: &str, data: Value) -> EventDraft {

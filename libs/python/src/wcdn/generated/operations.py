@@ -532,7 +532,7 @@ class Operations(BaseClient):
 
         Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
 
-        Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
+        Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
 
         - `id`: Change ID.
         - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
@@ -602,7 +602,7 @@ class Operations(BaseClient):
 
         Nothing is stored or bought. The estimate assumes full batches and covers one storage period, without gas.
 
-        Requires an API key with the scope `files:upload`.
+        Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
         """
         result: api.CostEstimate = self._call("POST", "/estimates", body=body)
         return result
@@ -666,24 +666,42 @@ class Operations(BaseClient):
             query={"cursor": cursor, "limit": limit, "vault": vault, "prefix": prefix, "delimiter": delimiter, "q": q, "tag": tag, "blobId": blob_id, "trashed": trashed},
         )
 
-    def upload_files(self, body: Form, *, wait: str | None = None) -> api.UploadedFiles:
+    def upload_files(
+        self,
+        body: Form,
+        *,
+        wait: str | None = None,
+        force: bool | None = None,
+    ) -> api.UploadedFiles:
         """Upload files
 
         Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
         control plane's disk, and is served at its named URL. If one file is rejected, the files that came earlier in the
         request are still stored.
 
-        Requires an API key with the scope `files:upload`.
+        Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
 
         - `wait`: Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
         file cannot be stored. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
         timeout (`limits.call_timeout`) minus one second. The response status is 201 even if the wait times out or a
         file cannot be stored.
+        - `force`: Allow overwriting a file that a site's live deploy uses. Ignored without the `files:write` scope.
         """
-        result: api.UploadedFiles = self._call("POST", "/files", query={"wait": wait}, body=body)
+        result: api.UploadedFiles = self._call(
+            "POST",
+            "/files",
+            query={"wait": wait, "force": force},
+            body=body,
+        )
         return result
 
-    def delete_files(self, body: api.FileList, *, block: bool | None = None) -> api.DeletedFiles:
+    def delete_files(
+        self,
+        body: api.FileList,
+        *,
+        block: bool | None = None,
+        force: bool | None = None,
+    ) -> api.DeletedFiles:
         """Delete multiple files permanently
 
         Deletes all versions of the files. Returns 202 if any file was deleted, and 200 otherwise.
@@ -692,11 +710,12 @@ class Operations(BaseClient):
 
         - `block`: Also block the content of all versions, for every tenant. Requires the `blocks:write` scope and an API key that is not
         restricted to specific vaults or owners.
+        - `force`: Also delete files that a site's live deploy uses. This breaks the site.
         """
         result: api.DeletedFiles = self._call(
             "POST",
             "/files/delete",
-            query={"block": block},
+            query={"block": block, "force": force},
             body=body,
         )
         return result
@@ -711,17 +730,30 @@ class Operations(BaseClient):
         result: api.FileResults = self._call("POST", "/files/restore", body=body)
         return result
 
-    def trash_files(self, body: api.FileList) -> api.FileResults:
+    def trash_files(self, body: api.FileList, *, force: bool | None = None) -> api.FileResults:
         """Move multiple files to the trash
 
         Each file succeeds or fails independently.
 
         Requires an API key with the scope `files:write`.
+
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
         """
-        result: api.FileResults = self._call("POST", "/files/trash", body=body)
+        result: api.FileResults = self._call(
+            "POST",
+            "/files/trash",
+            query={"force": force},
+            body=body,
+        )
         return result
 
-    def delete_file(self, id: str, *, if_match: str | None = None) -> api.Purged:
+    def delete_file(
+        self,
+        id: str,
+        *,
+        force: bool | None = None,
+        if_match: str | None = None,
+    ) -> api.Purged:
         """Delete a file permanently
 
         Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
@@ -730,11 +762,13 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
         - `if_match`: Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.
         """
         result: api.Purged = self._call(
             "DELETE",
             f"/files/{quote_segment(id)}",
+            query={"force": force},
             headers={"If-Match": if_match},
         )
         return result
@@ -754,7 +788,14 @@ class Operations(BaseClient):
         result: api.File = self._call("GET", f"/files/{quote_segment(id)}", query={"wait": wait})
         return result
 
-    def update_file(self, id: str, body: api.FilePatch, *, if_match: str) -> api.ChangedFile:
+    def update_file(
+        self,
+        id: str,
+        body: api.FilePatch,
+        *,
+        force: bool | None = None,
+        if_match: str,
+    ) -> api.ChangedFile:
         """Update a file
 
         Changes the file's name, vault, tags or metadata. Omitted fields are unchanged (RFC 7396). To see which edges have
@@ -763,17 +804,25 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
         - `if_match`: Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.
         """
         result: api.ChangedFile = self._call(
             "PATCH",
             f"/files/{quote_segment(id)}",
+            query={"force": force},
             headers={"If-Match": if_match},
             body=body,
         )
         return result
 
-    def use_version(self, id: str, body: api.VersionChoice) -> api.ChangedFile:
+    def use_version(
+        self,
+        id: str,
+        body: api.VersionChoice,
+        *,
+        force: bool | None = None,
+    ) -> api.ChangedFile:
         """Set the current version of a file
 
         Rolls the file back, or forward, to one of its existing versions.
@@ -781,10 +830,12 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
         """
         result: api.ChangedFile = self._call(
             "PUT",
             f"/files/{quote_segment(id)}/current",
+            query={"force": force},
             body=body,
         )
         return result
@@ -812,7 +863,7 @@ class Operations(BaseClient):
         result: api.File = self._call("POST", f"/files/{quote_segment(id)}/retry")
         return result
 
-    def trash_file(self, id: str) -> api.ChangedFile:
+    def trash_file(self, id: str, *, force: bool | None = None) -> api.ChangedFile:
         """Move a file to the trash
 
         The file can be restored for 30 days, and is then deleted permanently.
@@ -820,8 +871,13 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
         """
-        result: api.ChangedFile = self._call("POST", f"/files/{quote_segment(id)}/trash")
+        result: api.ChangedFile = self._call(
+            "POST",
+            f"/files/{quote_segment(id)}/trash",
+            query={"force": force},
+        )
         return result
 
     def list_versions(
@@ -1416,7 +1472,7 @@ class Operations(BaseClient):
 
         Shows which nodes have applied the purge.
 
-        Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`.
+        Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
 
         - `id`: Purge ID.
         - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
@@ -1524,7 +1580,7 @@ class Operations(BaseClient):
 
         Returns the sites that the API key can access, sorted by name.
 
-        Requires an API key with the scope `files:read`.
+        Requires an API key with one of these scopes: `files:read`, `sites:preview`.
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
@@ -1558,11 +1614,23 @@ class Operations(BaseClient):
     def get_site(self, site: str) -> api.Site:
         """Get a site
 
-        Requires an API key with the scope `files:read`.
+        Requires an API key with one of these scopes: `files:read`, `sites:preview`.
 
         - `site`: Site name.
         """
         result: api.Site = self._call("GET", f"/sites/{quote_segment(site)}")
+        return result
+
+    def update_site(self, site: str, body: api.SiteUpdate) -> api.ChangedSite:
+        """Update a site
+
+        Sets the primary domain, and the redirect from HTTP to HTTPS.
+
+        Requires an API key with the scope `files:write`.
+
+        - `site`: Site name.
+        """
+        result: api.ChangedSite = self._call("PATCH", f"/sites/{quote_segment(site)}", body=body)
         return result
 
     def list_deploys(
@@ -1576,7 +1644,7 @@ class Operations(BaseClient):
 
         Returns the deploys of a site, newest first.
 
-        Requires an API key with the scope `files:read`.
+        Requires an API key with one of these scopes: `files:read`, `sites:preview`.
 
         - `site`: Site name.
         - `cursor`: Pagination cursor: the `next` value of the previous page.
@@ -1595,7 +1663,7 @@ class Operations(BaseClient):
         missing file to the site's vault (`vaultId`) under its `uploadName`. Then get the deploy until its state is `ready`,
         and publish it. A deploy that is not published within 24 hours is deleted.
 
-        Requires an API key with the scope `files:write`.
+        Requires an API key with one of these scopes: `files:write`, `sites:preview`.
 
         - `site`: Site name.
         """
@@ -1625,7 +1693,7 @@ class Operations(BaseClient):
     def get_deploy(self, site: str, deploy: str) -> api.Deploy:
         """Get a deploy
 
-        Requires an API key with the scope `files:read`.
+        Requires an API key with one of these scopes: `files:read`, `sites:preview`.
 
         - `site`: Site name.
         - `deploy`: Deploy ID.
@@ -1635,6 +1703,31 @@ class Operations(BaseClient):
             f"/sites/{quote_segment(site)}/deploys/{quote_segment(deploy)}",
         )
         return result
+
+    def list_deploy_files(
+        self,
+        site: str,
+        deploy: str,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Pages[api.DeployedFile]:
+        """List the files of a deploy
+
+        Returns the deploy's manifest, sorted by path.
+
+        Requires an API key with one of these scopes: `files:read`, `sites:deploy`.
+
+        - `site`: Site name.
+        - `deploy`: Deploy ID.
+        - `cursor`: Pagination cursor: the `next` value of the previous page.
+        - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        """
+        return self._list(
+            "GET",
+            f"/sites/{quote_segment(site)}/deploys/{quote_segment(deploy)}/files",
+            query={"cursor": cursor, "limit": limit},
+        )
 
     def publish_deploy(
         self,
@@ -1649,7 +1742,7 @@ class Operations(BaseClient):
         has changed since this deploy was created. Repeating the request has no further effect. To wait until every edge
         serves the deploy, pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 
-        Requires an API key with the scope `files:write`.
+        Requires an API key with one of these scopes: `files:write`, `sites:preview`.
 
         - `instant`: Publish as soon as the files are uploaded, without waiting for Walrus. The request still fails with
         `DEPLOY_NOT_READY` if edges do not serve pending files.
@@ -1754,7 +1847,7 @@ class Operations(BaseClient):
         Makes an earlier deploy or a preview live, without uploading anything. To wait until every edge serves the deploy,
         pass the response's `change.id` to `GET /changes/{id}` with the `wait` parameter.
 
-        Requires an API key with the scope `files:write`.
+        Requires an API key with one of these scopes: `files:write`, `sites:deploy`.
 
         - `site`: Site name.
         """
@@ -1776,7 +1869,7 @@ class Operations(BaseClient):
     def get_upload(self, id: str) -> api.Upload:
         """Get the progress of a resumable upload
 
-        Requires an API key with the scope `files:upload`.
+        Requires an API key with one of these scopes: `files:upload`, `sites:preview`.
 
         - `id`: Upload ID: the last path segment of the upload's URL.
         """
@@ -1837,6 +1930,7 @@ class Operations(BaseClient):
     ) -> api.Emptied:
         """Delete a vault
 
+        If the vault holds a site's deploys (see `hostedSite`), the site is deleted too.
         Returns 202 if the vault contained files, and 200 if it was empty.
 
         Requires an API key with the scope `files:write`.
@@ -1882,7 +1976,7 @@ class Operations(BaseClient):
         )
         return result
 
-    def empty_vault(self, id: str) -> api.Emptied:
+    def empty_vault(self, id: str, *, force: bool | None = None) -> api.Emptied:
         """Delete all files in a vault
 
         Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
@@ -1890,8 +1984,13 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:write`.
 
         - `id`: Vault ID or name.
+        - `force`: Apply the request even to files that a site's live deploy uses. This can break the site.
         """
-        result: api.Emptied = self._call("POST", f"/vaults/{quote_segment(id)}/empty")
+        result: api.Emptied = self._call(
+            "POST",
+            f"/vaults/{quote_segment(id)}/empty",
+            query={"force": force},
+        )
         return result
 
     def delete_invitation(self, id: str, *, invitation: str | None = None) -> None:

@@ -359,6 +359,8 @@ class File(Version):
     vaultId: str
     versions: int
     """Number of versions of the file."""
+    warning: NotRequired[str]
+    """Present only in the response to a change that affects a site's deploy. It names the site and the path."""
 
 
 class ChangedFile(File):
@@ -372,6 +374,36 @@ class ChangedLimits(TypedDict):
 
     change: Change
     limits: TenantLimits
+
+
+class Site(TypedDict):
+    """A website that is served at the root of its own host name."""
+
+    createdAt: NotRequired[str | None]
+    deployedAt: NotRequired[str | None]
+    """Time when the live deploy last changed. Null before the first deploy."""
+    domains: list[str]
+    """Verified custom domains."""
+    forceHttps: bool
+    """Whether edges redirect HTTP requests to HTTPS."""
+    liveDeploy: NotRequired[str | None]
+    """ID of the live deploy. Null before the first deploy."""
+    name: str
+    """Name of the site, which is the first label of its host name."""
+    owner: str
+    """Owner (tenant) of the site."""
+    primaryDomain: NotRequired[str | None]
+    """Domain that the site's other host names redirect to, except those of single deploys."""
+    url: NotRequired[str | None]
+    """URL of the site. Null if the operator has not set `sites.domain`."""
+    vaultId: str
+    """ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys."""
+
+
+class ChangedSite(Site):
+    """A site whose settings were changed."""
+
+    change: NotRequired[Change | None]
 
 
 class Vault(TypedDict):
@@ -408,6 +440,8 @@ class Vault(TypedDict):
     """
     files: int
     """Number of files, including those in the trash."""
+    hostedSite: NotRequired[str]
+    """Name of the site whose deploys the vault holds, if any. That site is always public, and is deleted with the vault."""
     id: str
     maxAge: int
     """How long browsers can cache a file requested by name before revalidating it, in seconds."""
@@ -432,6 +466,8 @@ class ChangedVault(Vault):
     """An updated vault."""
 
     change: NotRequired[Change | None]
+    warning: NotRequired[str]
+    """Present if the request restricts access to a site's vault, because the site stays public."""
 
 
 class Check(TypedDict):
@@ -499,6 +535,8 @@ class CreatedDeploy(Deploy):
 
     missing: list[MissingFile]
     """The files whose content the site does not have yet. Content that several paths share is listed once."""
+    warnings: list[str]
+    """Descriptions of the rules that have no effect."""
 
 
 class DailyReport(TypedDict):
@@ -579,6 +617,17 @@ class DeployFile(TypedDict):
     """Size of the content, in bytes."""
 
 
+class DeployedFile(TypedDict):
+    """A path of a deploy, and the file that stores its content."""
+
+    digest: str
+    """BLAKE3 hash of the content, as 64 hexadecimal digits."""
+    fileName: str
+    """Name of the file in the site's vault."""
+    path: str
+    """Path below the site's root."""
+
+
 class DiagnoseRequest(TypedDict):
     """Options for the deployment checks."""
 
@@ -617,15 +666,21 @@ class DiskCache(TypedDict):
 class DnsRecord(TypedDict):
     """A DNS record that a custom domain needs."""
 
+    apex: NotRequired[bool]
+    """Present and true for an apex domain, which needs an ALIAS or ANAME record instead of the CNAME record."""
     expected: str
     """Value that the record must have."""
     found: list[str]
     """Values found at the last check."""
+    lookupError: NotRequired[str | None]
+    """Why the last lookup failed, such as a timeout. If present, `found` and `ok` are from an earlier check. `ok`
+    becomes false after five minutes of failures.
+    """
     name: str
     """Fully qualified record name."""
     ok: bool
     """Whether the last check accepted the record. An ALIAS record that resolves to the same addresses as the expected
-    CNAME target is accepted.
+    CNAME target, or as any region, is accepted.
     """
     type: str
     """Record type: `TXT` or `CNAME`."""
@@ -811,6 +866,8 @@ class FileResult(TypedDict):
     file: str
     """The file ID or "vault/name" that the request used for this file."""
     id: NotRequired[str | None]
+    warning: NotRequired[str]
+    """Present only in the response to a change that affects a site's deploy. It names the site and the path."""
 
 
 class FileResults(TypedDict):
@@ -1295,16 +1352,18 @@ class NewCertificate(TypedDict):
 class NewDeploy(TypedDict):
     """The manifest and settings of a new deploy."""
 
+    allow: NotRequired[list[str]]
+    """Files or folders to publish although they look like server code, such as `_worker.js`."""
     files: list[DeployFile]
-    """1 to 50,000 files, including `index.html` and excluding `_redirects` and `_headers`."""
+    """Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`."""
     headers: NotRequired[str | None]
-    """Content of the `_headers` file, up to 256 KiB. An unsupported rule is an error."""
+    """Content of the `_headers` file, up to 256 KiB. A malformed line or an access rule is an error."""
     message: NotRequired[str | None]
     """Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters."""
     preview: NotRequired[bool]
     """Whether publishing serves the deploy at its own URL without making it live."""
     redirects: NotRequired[str | None]
-    """Content of the `_redirects` file, up to 256 KiB. An unsupported rule is an error."""
+    """Content of the `_redirects` file, up to 256 KiB. A malformed line or an access rule is an error."""
 
 
 class NewDomain(TypedDict):
@@ -1948,6 +2007,8 @@ class Purged(TypedDict):
     """True if the operation continues in the background. While `running` is true, the purge's status report (its
     receipt) shows "pending".
     """
+    warning: NotRequired[str]
+    """Present if a deleted file was part of a site's deploy. It names the site and the path."""
 
 
 class Receipt(TypedDict):
@@ -2176,22 +2237,13 @@ class Silence(TypedDict):
     until: NotRequired[str | None]
 
 
-class Site(TypedDict):
-    """A website that is served at the root of its own host name."""
+class SiteUpdate(TypedDict):
+    """Changes to the settings of a site. Absent fields are not changed."""
 
-    createdAt: NotRequired[str | None]
-    deployedAt: NotRequired[str | None]
-    """Time when the live deploy last changed. Null before the first deploy."""
-    liveDeploy: NotRequired[str | None]
-    """ID of the live deploy. Null before the first deploy."""
-    name: str
-    """Name of the site, which is the first label of its host name."""
-    owner: str
-    """Owner (tenant) of the site."""
-    url: NotRequired[str | None]
-    """URL of the site. Null if the operator has not set `sites.domain`."""
-    vaultId: str
-    """ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys."""
+    forceHttps: NotRequired[bool | None]
+    """Whether edges redirect HTTP requests to HTTPS."""
+    primaryDomain: NotRequired[str | None]
+    """A verified custom domain of the site. An empty string removes the setting."""
 
 
 class Standing(TypedDict):
@@ -2297,7 +2349,11 @@ class Top(TypedDict):
     """When the ranked item is a blob, the name of one file stored in that blob, as "vault/path"."""
     name: str
     """Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status."""
+    path: NotRequired[str]
+    """Path of the file on that site, such as "/index.html"."""
     requests: int
+    site: NotRequired[str]
+    """Name of the site that the file belongs to, if any."""
 
 
 class Traffic(TypedDict):

@@ -5,8 +5,9 @@ use std::collections::HashMap;
 use url::Url;
 use wcdn_proto::{ContentId, RemovalTarget, pb::edge::v1::SiteRoute};
 use wcdn_site::{
-    Rules,
+    RequestUrl, Rules,
     deploy::{self, Selection},
+    merge_slashes,
 };
 use wcdn_store::{Store, StoreError, sites::manifests::Manifest, vaults::model::Vault};
 
@@ -15,6 +16,7 @@ use super::address::{self, MAX_REDIRECTS, TOO_MANY_REDIRECTS};
 /// The files and rules that one host serves.
 pub(super) struct DeployFiles {
     rules: Rules,
+    route: SiteRoute,
     files: HashMap<String, RemovalTarget>,
     /// The assets of recent deploys.
     fallback: HashMap<String, RemovalTarget>,
@@ -29,22 +31,40 @@ impl DeployFiles {
         let load = |id| store.in_turn(vault.owner_key(), store.in_time(store.manifest(id)));
         let manifest = load(&route.manifest).await?.unwrap_or_default();
         let fallback = load(&route.fallback_manifest).await?.unwrap_or_default();
-        let rules = Rules::parse(&manifest.redirects, b"");
-        Ok(Self { rules, files: by_path(manifest), fallback: by_path(fallback) })
+        let rules = Rules::parse_for_site(&manifest.redirects, b"");
+        Ok(Self {
+            rules,
+            route: route.clone(),
+            files: by_path(manifest),
+            fallback: by_path(fallback),
+        })
     }
 
     /// Returns the content that a viewer gets after rewrites and redirects, or what is wrong with the URL. An error page does not
     /// count: a takedown of a missing page must not block the site's `404.html`.
     pub(super) fn find_content(&self, mut url: Url) -> Result<RemovalTarget, &'static str> {
         let find = |name: &str| self.files.get(name).cloned();
+        // The primary domain serves the same deploy.
+        if !self.route.redirect_host.is_empty() {
+            url.set_host(Some(&self.route.redirect_host))
+                .map_err(|_| address::REDIRECTS_ELSEWHERE)?;
+        }
         for _ in 0..=MAX_REDIRECTS {
-            let (path, query) = (address::decoded_path(&url)?, url.query());
+            let (path, query) =
+                (merge_slashes(address::decoded_path(&url)?.into()).into_owned(), url.query());
+            let is_https = self.route.force_https || url.scheme() == "https";
+            let requested = RequestUrl {
+                path: &path,
+                raw_path: url.path(),
+                host: address::host(&url),
+                is_https,
+            };
             if let Some(asset) = self.fallback.get(&path)
-                && deploy::is_missing_asset(&self.rules, &path, query, find)
+                && deploy::is_missing_asset(&self.rules, requested, query, find)
             {
                 return Ok(asset.clone());
             }
-            match deploy::select(&self.rules, &path, query, find) {
+            match deploy::select(&self.rules, requested, query, find) {
                 Selection::File { file, status, name, .. }
                     if status.is_success() || name.as_ref() == Some(&path) =>
                 {

@@ -1,7 +1,9 @@
-//! A name server that says whatever a test makes it say, or nothing.
+//! A simulated recursive DNS server with fault injection. [`api`] adds an HTTP API and persistence.
+
+pub mod api;
 
 use std::{
-    collections::HashMap,
+    collections::BTreeMap,
     net::{IpAddr, SocketAddr},
     sync::{
         Arc, Mutex, PoisonError,
@@ -9,11 +11,11 @@ use std::{
     },
 };
 
+use serde::{Deserialize, Serialize};
 use tokio::net::UdpSocket;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// Answers questions for A, AAAA and TXT over UDP; of names it does not know it says that there are
-/// none. While it is silent it reads questions and answers nothing.
+/// A DNS server for A, AAAA, CNAME and TXT queries over UDP. Unknown names return NXDOMAIN.
 #[derive(Debug)]
 pub struct NameServer {
     address: SocketAddr,
@@ -29,8 +31,17 @@ struct State {
     ignored_suffixes: Vec<String>,
     /// Overrides [`TTL`].
     ttl: Option<u32>,
-    names: HashMap<String, Vec<IpAddr>>,
-    texts: HashMap<String, Vec<String>>,
+    names: BTreeMap<String, Records>,
+}
+
+/// The records of one name.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Records {
+    addresses: Vec<IpAddr>,
+    txt: Vec<String>,
+    cname: Option<String>,
+    alias: Option<String>,
 }
 
 /// Seconds that answers hold; the edge keeps them for 5 s at least.
@@ -41,6 +52,7 @@ const HEAD: usize = 12;
 const TYPE_AND_CLASS: usize = 4;
 
 const A: u16 = 1;
+const CNAME: u16 = 5;
 const TXT: u16 = 16;
 const AAAA: u16 = 28;
 
@@ -91,14 +103,13 @@ impl NameServer {
     /// Gives a name these addresses.
     pub fn name(&self, name: &str, addresses: &[&str]) {
         let addresses = addresses.iter().map(|ip| ip.parse().expect("an address"));
-        self.state().names.insert(name.to_owned(), addresses.collect());
+        self.state().names.entry(name.to_owned()).or_default().addresses = addresses.collect();
     }
 
     /// Replaces the TXT records of a name.
     pub fn txt(&self, name: &str, values: &[&str]) {
-        self.state()
-            .texts
-            .insert(name.to_owned(), values.iter().map(|&it| it.to_owned()).collect());
+        self.state().names.entry(name.to_owned()).or_default().txt =
+            values.iter().map(|&it| it.to_owned()).collect();
     }
 
     /// Sets whether every query returns SERVFAIL.
@@ -155,17 +166,21 @@ impl State {
         let kind = question.get(end..end + TYPE_AND_CLASS)?;
         let kind = u16::from_be_bytes([kind[0], kind[1]]);
         let (known, ttl) = (self.names.get(&name), self.ttl.unwrap_or(TTL));
-        let texts = self.texts.get(&name);
-        let addresses = known.into_iter().flatten().map(|address| match address {
+        let addresses = known.into_iter().flat_map(|records| self.addresses(records));
+        let addresses = addresses.map(|address| match address {
             IpAddr::V4(ip) => (A, ip.octets().to_vec()),
             IpAddr::V6(ip) => (AAAA, ip.octets().to_vec()),
         });
-        let strings = texts.into_iter().flatten().filter_map(|text| {
-            Some((TXT, [&[u8::try_from(text.len()).ok()?], text.as_bytes()].concat()))
+        let texts = known.into_iter().flat_map(|records| &records.txt);
+        let texts = texts.filter_map(|text| Some((TXT, length_prefixed(text)?)));
+        let cname = known.and_then(|records| records.cname.as_deref()).map(|target| {
+            let labels = target.split('.').chain([""]).filter_map(length_prefixed);
+            (CNAME, labels.flatten().collect::<Vec<u8>>())
         });
-        let matching = addresses.chain(strings).filter(|(own, _)| *own == kind && !self.is_failing);
+        let all = addresses.chain(texts).chain(cname);
+        let matching = all.filter(|(own, _)| *own == kind && !self.is_failing);
         let records: Vec<_> = matching.filter_map(|(_, data)| record(kind, ttl, data)).collect();
-        let flags = match known.is_some() || texts.is_some() {
+        let flags = match known.is_some() {
             _ if self.is_failing => SERVFAIL,
             true => FOUND,
             false => NO_SUCH_NAME,
@@ -176,6 +191,23 @@ impl State {
         records.iter().for_each(|record| answer.extend_from_slice(record));
         Some(answer)
     }
+
+    /// Returns a name's own addresses and those of its CNAME or ALIAS target. Chains are not followed.
+    fn addresses(&self, records: &Records) -> Vec<IpAddr> {
+        let mut addresses = records.addresses.clone();
+        for target in records.cname.iter().chain(&records.alias) {
+            if target.ends_with(".localhost") {
+                addresses.push(IpAddr::from([127, 0, 0, 1]));
+            } else if let Some(target) = self.names.get(target) {
+                addresses.extend(&target.addresses);
+            }
+        }
+        addresses
+    }
+}
+
+fn length_prefixed(text: &str) -> Option<Vec<u8>> {
+    Some([&[u8::try_from(text.len()).ok()?], text.as_bytes()].concat())
 }
 
 /// The name asked for, without its last dot, and where it ends.

@@ -1,0 +1,80 @@
+//! Netlify's `netlify.toml`.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::{Conversion, plain, rooted, string};
+
+pub(super) fn convert(config: &Value, out: &mut Conversion) {
+    out.for_each(config, "redirects", |out, _, rule| convert_redirect(rule, out));
+    out.for_each(config, "headers", |out, _, rule| {
+        report_other_fields(rule, "for values", out);
+        out.headers(&rooted(string(rule, &["for"])?), &rule["values"])
+    });
+    out.for_each(config, "edge_functions", |_, _, _| Err("WCDN runs no functions".into()));
+    for (name, section) in
+        config["context"].as_object().into_iter().chain(config.as_object()).flatten()
+    {
+        let is_misspelled =
+            ["redirect", "header", "rewrites", "Redirects", "Headers"].contains(&name.as_str());
+        for rules in [&section["redirects"], &section["headers"]]
+            .into_iter()
+            .chain(is_misspelled.then_some(section))
+        {
+            if !rules.is_null() {
+                let reason = format!(
+                    "the rules under {name:?}; only top-level [[redirects]] and [[headers]] apply"
+                );
+                out.skip_text(&rules.to_string(), &reason);
+            }
+        }
+    }
+    let build = &config["build"];
+    let functions =
+        [&build["functions"], &build["edge_functions"], &config["functions"]["directory"]];
+    out.function_folders = functions
+        .iter()
+        .filter_map(|it| Some(rooted(it.as_str()?).trim_matches('/').to_owned()))
+        .collect();
+    out.output_folder = build["publish"]
+        .as_str()
+        .map(|it| Path::new(&plain(&build["base"])).join(it.trim_start_matches('/')));
+}
+
+fn convert_redirect(rule: &Value, out: &mut Conversion) -> Result<(), String> {
+    if ["conditions", "query"].iter().any(|field| rule.get(field).is_some_and(|it| !it.is_object()))
+    {
+        return Err("its conditions or query are not a table".into());
+    }
+    let pairs = |fields: &[&str]| -> Vec<String> {
+        let entries = fields.iter().filter_map(|field| rule[field].as_object()).flatten();
+        entries.map(|(name, value)| format!("{name}={}", plain(value).replace(' ', ""))).collect()
+    };
+    let mut words = vec![rooted(string(rule, &["from", "origin"])?)];
+    words.extend(pairs(&["query", "params", "parameters"]));
+    words.extend(string(rule, &["to", "destination"]).map(rooted));
+    let status = rule.get("status").map_or_else(|| "301".to_owned(), plain);
+    words.push(if plain(&rule["force"]) == "true" {
+        format!("{}!", status.trim_end_matches('!'))
+    } else {
+        status
+    });
+    words.extend(pairs(&["conditions"]));
+    words.extend(string(rule, &["signed", "signing", "sign"]).map(|_| "Sign=".to_owned()));
+    out.redirect(words.iter().map(String::as_str));
+    report_other_fields(
+        rule,
+        "from origin query params parameters to destination status force conditions signed",
+        out,
+    );
+    Ok(())
+}
+
+fn report_other_fields(rule: &Value, known: &str, out: &mut Conversion) {
+    for (name, value) in rule.as_object().into_iter().flatten() {
+        if !known.split(' ').any(|it| it == name) {
+            out.skip_text(&format!("{name}={value}"), &format!("the field {name:?}"));
+        }
+    }
+}

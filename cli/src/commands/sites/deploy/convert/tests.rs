@@ -1,0 +1,94 @@
+use proptest::prelude::*;
+use serde_json::json;
+
+use super::*;
+
+fn converted(file: &str, text: &str) -> (String, Vec<Severity>) {
+    let Conversion { rules, problems, .. } = Conversion::new(file, text);
+    let rules: Vec<_> = rules.iter().map(|rule| rule.text.replace("\n ", "")).collect();
+    (rules.join("; "), problems.into_iter().map(|(severity, _)| severity).collect())
+}
+
+#[test]
+fn vercel_patterns_are_converted_or_reported() {
+    for (source, destination, expected) in [
+        ("/a/(.*)", "/a", "/a/:page/* /a 308!"),
+        ("/a", "b c", "/a /b%20c 308!"),
+        ("/a/:id/:rest*", "/b/:rest*?id=:id", "/a/:p3/* /b/:splat?id=:p3 308!"),
+        ("/a/:rest+", "/:rest+", "/a/:p3 /:p3 308!; /a/:p3/* /:p3/:splat 308!"),
+        ("/:page.html", "/p/:page.html", "/:p1%2Ehtml /p/:p1.html 308!"),
+        ("/(.*)\\.(jpe?g)", "/$2/$1", "/*.jpeg /jpeg/:splat 308!; /*.jpg /jpg/:splat 308!"),
+        (
+            "/:lang(de|fr)/a",
+            "https://a.test/:lang",
+            "/de/a https://a.test/de 308!; /fr/a https://a.test/fr 308!",
+        ),
+        ("/a(/.*)?", "/b$1", "/a/* /b/:splat 308!; /a /b 308!"),
+        ("/:id(\\d+)", "/b", ""),
+        ("/((?!b).*)", "/b", ""),
+        ("/(.*)/a/(.*)", "/$2", ""),
+        ("/(.*)/", "/$1", ""),
+    ] {
+        let config = json!({"redirects": [{"source": source, "destination": destination}]});
+        let (rules, problems) = converted("vercel.json", &config.to_string());
+        assert_eq!(
+            (&*rules, problems.len()),
+            (expected, usize::from(expected.is_empty())),
+            "{source}"
+        );
+    }
+}
+
+#[test]
+fn each_format_keeps_its_order_and_statuses() {
+    for (file, text, expected) in [
+        (
+            "netlify.toml",
+            "[[redirects]]\r\u{a0}from='a/*'\rto='/b'\rforce=true\r[[headers]]\rfor='*.js'\rvalues={A='''\r x,\r y''', B=[1,2]}",
+            "/a/* /b 301!; /*.js A: x, y; /*.js B: 1, 2",
+        ),
+        (
+            "vercel.json",
+            r#"{"routes": [{"src": "^/a/(?<x>[^/]+)$", "status": 302, "headers": {"Location": "/$x"}}, {"handle": "filesystem"},
+                {"src": "/.*", "dest": "index.html", "has": [{"type": "host", "value": "a.test"}]}]}"#,
+            "/a/:p3 /:p3 302!; https://a.test/* /index.html 200; http://a.test/* /index.html 200",
+        ),
+        (
+            "renamed.json",
+            r#"{"routes": {"/*": "/a.html", "/b/*": "/b.html"}, "redirects": {"/c/*": {"location": "/d", "status_code": 307}},
+                "headers": {"/index.html": {"A": "1", "Content-Encoding": "identity"}}}"#,
+            "/c/:any /d 307; /b/* /b.html 200; /* /a.html 200; / A: 1; /index.html A: 1",
+        ),
+    ] {
+        assert_eq!(converted(file, text), (expected.to_owned(), vec![]));
+    }
+}
+
+#[test]
+fn a_restriction_is_found_in_what_cannot_be_converted() {
+    for (file, text) in [
+        ("netlify.toml", "[[headers]\n\"Basic-Auth\" = 'a:b'"),
+        ("netlify.toml", "[headers]\nfor='/*'\nvalues={Basic-Auth='a:b'}"),
+        ("netlify.toml", "[[context.production.redirects]]\nconditions={Role=['a']}"),
+        ("vercel.json", r#"{"routes": [{"src": "/[a-z]", "status": 403}]}"#),
+        (
+            "vercel.json",
+            r#"{"redirects": [{"source": "/a", "destination": "/login", "missing": [{"type": "cookie", "key": "s"}]}]}"#,
+        ),
+    ] {
+        assert!(converted(file, text).1.contains(&Severity::RestrictsAccess), "{text}");
+    }
+    assert_eq!(
+        converted("netlify.toml", "[[headers]\n# Basic-Auth = 'a:b'").1,
+        [Severity::Unsupported]
+    );
+}
+
+proptest! {
+    #[test]
+    fn an_entry_never_disappears_or_adds_lines(source in "([/:a()|?*+\\\\$\n#]|\\.\\*|\\PC){0,12}", destination in "(\\$1|:a|\r|\\PC){0,5}") {
+        let config = json!({"rewrites": [{"source": source, "destination": destination}]});
+        let (rules, problems) = converted("vercel.json", &config.to_string());
+        prop_assert!(!rules.contains(['\n', '\r']) && rules.len() + problems.len() > 0);
+    }
+}

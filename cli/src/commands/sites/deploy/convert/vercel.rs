@@ -1,0 +1,166 @@
+//! Vercel's `vercel.json`.
+
+use serde_json::Value;
+
+use super::{
+    Conversion, list, plain, rooted, string,
+    vercel_pattern::{Pattern, Syntax, expand},
+};
+
+pub(super) fn convert(config: &Value, out: &mut Conversion) {
+    // Vercel applies redirects before it looks for a file, and rewrites afterwards.
+    out.for_each(config, "redirects", |out, _, rule| {
+        let status = rule["statusCode"].as_u64().unwrap_or(if rule["permanent"] == false {
+            307
+        } else {
+            308
+        });
+        add_redirect(rule, string(rule, &["destination"])?, &format!("{status}!"), out)
+    });
+    out.for_each(config, "rewrites", |out, _, rule| {
+        let status = rule["statusCode"].as_u64().unwrap_or(200).to_string();
+        add_redirect(rule, string(rule, &["destination"])?, &status, out)
+    });
+    out.for_each(config, "headers", |out, _, rule| {
+        // Header rules for HTTPS apply to both schemes.
+        for (from, _) in sources(rule, &["https"], false)? {
+            for header in rule["headers"].as_array().ok_or("it has no list of headers")? {
+                out.header(&from, string(header, &["key"])?, &header["value"]);
+            }
+        }
+        Ok(())
+    });
+    let mut is_after_files = false;
+    out.for_each(config, "routes", |out, _, route| match route["handle"].as_str() {
+        Some(phase) => {
+            is_after_files = true;
+            if phase == "filesystem" {
+                Ok(())
+            } else {
+                Err(format!("the phase {phase:?} is not supported"))
+            }
+        }
+        None => convert_route(route, is_after_files, out),
+    });
+    for (field, reason) in [
+        ("cleanUrls", "pages are served both with and without .html"),
+        ("trailingSlash", "URLs of folders end with a slash, and other URLs do not"),
+        ("functions", "WCDN runs no functions"),
+        ("crons", "WCDN runs no functions"),
+        ("services", "WCDN runs no services"),
+        ("bulkRedirectsPath", "move those redirects to _redirects"),
+    ] {
+        if !config[field].is_null() {
+            out.warn(&format!(
+                "not converted: {field}; {reason}; remove the field to silence this warning"
+            ));
+        }
+    }
+    out.function_folders = ["api", "middleware.js", "middleware.ts"].map(str::to_owned).into();
+    out.output_folder = config["outputDirectory"].as_str().map(Into::into);
+}
+
+/// Converts an entry of the older `routes` list.
+fn convert_route(route: &Value, is_after_files: bool, out: &mut Conversion) -> Result<(), String> {
+    if route["methods"].is_array() && !list(&route["methods"]).contains(&"GET".into()) {
+        out.warn("not converted: sites accept only GET, HEAD and OPTIONS");
+        return Ok(());
+    }
+    let status = route["status"].as_u64().unwrap_or(200);
+    let location = string(&route["headers"], &["Location", "location"]).ok();
+    let target = location
+        .or(string(route, &["dest", "destination"]).ok())
+        .or((status >= 400).then_some("/404.html"));
+    if let Some(target) = target {
+        // The target of a rewrite is often a path in the project, so it must not hide the files of the build.
+        let is_catch_all = ["/(.*)", "/.*"].contains(&string(route, &["src"]).unwrap_or_default());
+        let is_forced = !is_after_files && status >= 300 && (status != 404 || !is_catch_all);
+        add_redirect(route, target, &format!("{status}{}", if is_forced { "!" } else { "" }), out)?;
+    }
+    if location.is_none() && (target.is_none() || !route["headers"].is_null()) {
+        for (from, _) in sources(route, &["https"], false)? {
+            out.headers(&from, &route["headers"])?;
+        }
+    }
+    Ok(())
+}
+
+fn add_redirect(
+    rule: &Value,
+    target: &str,
+    status: &str,
+    out: &mut Conversion,
+) -> Result<(), String> {
+    let mentions = |text: &str, words: &str| {
+        words.split(' ').any(|word| text.to_ascii_lowercase().contains(word))
+    };
+    let is_gate = mentions(
+        target,
+        "login signin sign-in auth. auth/ password denied forbidden /401 /403 /404",
+    );
+    let is_credential = |condition: &Value| {
+        is_gate
+            || mentions(
+                &plain(&condition["key"]),
+                "auth session token jwt pass logged login access secret",
+            )
+    };
+    let sources = sources(rule, &["https", "http"], status == "200");
+    if list(&rule["missing"]).iter().any(is_credential)
+        || sources.is_err() && ["404!", "410!"].contains(&status)
+    {
+        out.refuse("a rule that denies requests");
+    }
+    for (mut from, pattern) in sources? {
+        let to = rooted(&pattern.target(target)?);
+        if status.starts_with('3')
+            && from.trim_end_matches('/') == to.replace(":splat", "*").trim_end_matches('/')
+        {
+            return Err("edges add or remove a trailing slash according to the files".into());
+        }
+        if is_gate
+            && !rule["src"].is_null()
+            && from != "/*"
+            && !to.starts_with(from.trim_end_matches('*'))
+        {
+            out.guarded.push(from.clone());
+        }
+        // The folder itself must not match, because its two spellings would redirect to each other.
+        if status.starts_with('3') && from == format!("{to}/*") {
+            from = format!("{to}/:page/*");
+        }
+        if pattern.widens_parameter() {
+            out.warn("a parameter inside a segment became *, which also matches slashes");
+        }
+        if pattern.ignores_exceptions {
+            out.warn("the pattern's exceptions are not converted, so the rewrite applies to them too if they have no file");
+        }
+        out.redirect([&*from, &to, status]);
+    }
+    Ok(())
+}
+
+/// Returns the paths or URLs that a rule matches. If `may_widen` is set, they may match more than the rule does.
+fn sources(
+    rule: &Value,
+    schemes: &[&str],
+    may_widen: bool,
+) -> Result<Vec<(String, Pattern)>, String> {
+    let origins = match (list(&rule["has"]), list(&rule["missing"])) {
+        ([], []) => vec![String::new()],
+        ([has], []) if has["type"] == "host" => {
+            let host = string(has, &["value"])?.replace(['\\', '^', '$'], "");
+            schemes.iter().map(|scheme| format!("{scheme}://{host}")).collect()
+        }
+        _ => return Err("rules cannot match headers, cookies or query parameters".into()),
+    };
+    let syntax = if rule["src"].is_null() { Syntax::Path } else { Syntax::Regex };
+    let patterns = expand(string(rule, &["source", "src"])?, syntax)
+        .filter(|all| may_widen || all.iter().all(|it| !it.ignores_exceptions));
+    let patterns =
+        patterns.ok_or("its regular expression has no equivalent with placeholders and *")?;
+    let on_origin = |origin| {
+        patterns.iter().map(move |it| (format!("{origin}{}", rooted(&it.path())), it.clone()))
+    };
+    Ok(origins.iter().flat_map(on_origin).collect())
+}
