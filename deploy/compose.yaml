@@ -58,12 +58,15 @@ x-control-plane: &control-plane
     WCDN_CONFIG: /etc/wcdn/control-plane.toml
     # Passed through from .env. With the "scanner" profile, set it to tcp://10.77.4.4:3310.
     WCDN_UPLOADS__SCANNER:
+    # Passed through from .env; see docs/operations/master-key.md.
+    WCDN_ENCRYPTION__MASTER_KEY_FILE:
+    WCDN_ENCRYPTION__PREVIOUS_MASTER_KEY_FILE:
     # Both control planes keep pending uploads in one volume, instead of in PostgreSQL.
     WCDN_UPLOADS__SPOOL_DIR: /var/spool/wcdn/uploads
     # Temporary space for computing the blob IDs of uploads.
     TMPDIR: /var/lib/wcdn
   configs: [{source: control-plane.toml, target: /etc/wcdn/control-plane.toml}]
-  secrets: [api.key, cluster.key, postgres.password, publisher.jwt, signing.key]
+  secrets: [api.key, cluster.key, master.key, postgres.password, previous-master.key, publisher.jwt, signing.key]
   depends_on:
     postgres:
       condition: service_healthy
@@ -396,8 +399,13 @@ secrets:
     file: ./secrets/api.key
   cluster.key:
     file: ./secrets/cluster.key
+  # The master keys are optional. deploy/keys sets the first path in .env.
+  master.key:
+    file: ${WCDN_MASTER_KEY_PATH:-/dev/null}
   postgres.password:
     file: ./secrets/postgres.password
+  previous-master.key:
+    file: ${WCDN_PREVIOUS_MASTER_KEY_PATH:-/dev/null}
   publisher.jwt:
     file: ./secrets/publisher.jwt
   signing.key:

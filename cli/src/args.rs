@@ -153,7 +153,8 @@ pub(crate) enum Command {
     /// Uploading to an existing file name creates a new version, unless the content is unchanged. To resume an
     /// interrupted upload, run the same command again; any control plane of the network can resume it.
     ///
-    /// Anyone can read data on Walrus. Files for an encrypted vault are encrypted locally before upload. Uploading
+    /// Anyone can read data on Walrus. Files for an end-to-end encrypted vault are encrypted locally before upload.
+    /// In a vault with server-side encryption, the control plane encrypts them. Uploading
     /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal. In a script,
     /// sensitive files such as .env are uploaded with a warning instead of a prompt.
     ///

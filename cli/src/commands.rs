@@ -38,6 +38,7 @@ mod propagation;
 mod purge;
 mod reserved_names;
 mod secrets;
+mod server_side_encryption;
 mod sites;
 mod stats;
 mod status;

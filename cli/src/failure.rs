@@ -186,8 +186,10 @@ impl Failure {
         match self {
             Self::Unreachable { .. } => true,
             Self::Refused { status, .. } => {
-                // The control plane is reachable when it reports that Sui is not.
-                (status.code() == Code::Unavailable && !self.is_refused_for("SUI_UNAVAILABLE"))
+                // The control plane is reachable when it reports that Sui or its master key is unavailable.
+                (status.code() == Code::Unavailable
+                    && !self.is_refused_for("SUI_UNAVAILABLE")
+                    && !self.is_refused_for("MASTER_KEY_UNAVAILABLE"))
                     || status.source().is_some()
             }
             _ => false,

@@ -102,7 +102,11 @@ impl FileDownloader {
         let mut urls = self.urls_nearest_first(&current.urls);
         // Edges serve a version that has never been on Walrus only by name.
         let mut is_only_named = false;
-        if is_pending
+        if current.server_side_encryption {
+            // Its blob URLs return ciphertext.
+            let signed = self.signer.urls(client, file).await?;
+            (urls, is_only_named) = (self.urls_nearest_first(&signed), true);
+        } else if is_pending
             && current.end_epoch == 0
             && let Ok(signed) = self.signer.urls(client, file).await
         {
@@ -152,6 +156,11 @@ impl FileDownloader {
         self.needs_signing |= is_signed && !is_only_named && result.is_ok();
         result.map(|()| writer).map_err(|attempt_error| match attempt_error {
             DownloadAttemptError::Unwritable(cause) => Failure::Output(cause),
+            DownloadAttemptError::Transfer(cause)
+                if is_pending && current.server_side_encryption =>
+            {
+                FetchError::NotServed { file: name, problem: format!("{cause}; {problem}") }.into()
+            }
             // For a file that is not stored yet, edges report only that the blob does not exist.
             DownloadAttemptError::Transfer(_) if is_pending => {
                 FetchError::NotServed { file: name, problem }.into()

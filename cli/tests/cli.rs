@@ -17,6 +17,7 @@ mod cli {
     mod preload;
     mod program;
     mod secrecy;
+    mod server_side_encryption;
     mod sites;
     mod syncing;
     mod terminal;

@@ -12,6 +12,8 @@ mod analytics;
 mod calls;
 #[path = "rest/cors.rs"]
 mod cors;
+#[path = "rest/encryption.rs"]
+mod encryption;
 #[path = "rest/files.rs"]
 mod files;
 #[path = "rest/files_apart.rs"]
@@ -36,6 +38,8 @@ mod members;
 mod pages;
 #[path = "rest/s3_credentials.rs"]
 mod s3_credentials;
+#[path = "rest/s3_encryption.rs"]
+mod s3_encryption;
 #[path = "rest/s3_limits.rs"]
 mod s3_limits;
 #[path = "rest/sign_in.rs"]

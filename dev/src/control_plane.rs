@@ -164,6 +164,7 @@ impl ControlPlaneFiles {
         config.store.path = self.home.join("control-plane.db");
         config.cluster.key_file.clone_from(&self.cluster_key);
         config.cluster.signing_key_file = self.shared_dir.join("signing.key");
+        config.encryption.master_key_file = Some(self.shared_dir.join("master.key"));
         config.keys.fixed_key_file = Some(key_file);
         config.limits.drain_delay = Span::secs(0);
         Ok(key)

@@ -70,6 +70,14 @@ keys:
   # you run several regions or deploy with Argo CD.
   existingSecret: ""
 
+encryption:
+  # -- Name of a Secret that contains `master.key`, the master key of server-side encryption (64 hex digits). If empty, the chart
+  # uses the Secret `wcdn-master-key` (for the release `wcdn`), and generates it unless `keys.existingSecret` is set. Argo CD and
+  # `helm template` never generate it, so create the Secret and set this value.
+  existingSecret: ""
+  # -- Name of a Secret with a second `master.key`, which control planes only decrypt with. Set it during a key rotation.
+  previousSecret: ""
+
 edge:
   # -- Workload type of the edges: `StatefulSet` (stable names and volumes), `DaemonSet` (one edge per selected node) or
   # `Deployment` (for trials).

@@ -15,6 +15,9 @@ use wcdn_daemon::gcra::{Rate, Spent};
 
 pub(crate) use self::table::{Admitted, Clients};
 
+/// Incorrect passwords that one client may send in a minute.
+pub(crate) const PASSWORD_FAILURES_PER_MINUTE: u32 = 20;
+
 /// One client: what it has open, and what it has spent.
 #[derive(Debug, Default)]
 struct Client {
@@ -22,6 +25,7 @@ struct Client {
     streams: AtomicU32,
     requests: Spent,
     misses: Spent,
+    password_failures: Spent,
     fills: AtomicU32,
     read_ahead_bytes: AtomicU64,
 }
@@ -109,6 +113,25 @@ impl Account {
             Some(rate) => self.client.requests.take(rate, self.clients.nanos(now)),
             None => Ok(()),
         }
+    }
+
+    /// Counts a password attempt as a failure.
+    ///
+    /// # Errors
+    /// The delay until the client may try again.
+    pub(crate) fn charge_password_attempt(&self) -> Result<(), Duration> {
+        self.client.password_failures.take(password_rate(), self.clients.nanos(Instant::now()))
+    }
+
+    /// Reverses the charge for an attempt that succeeded.
+    pub(crate) fn refund_password_attempt(&self) {
+        self.client.password_failures.refund(password_rate());
+    }
+
+    /// Returns the delay until the client may try a password, if it has reached its limit.
+    pub(crate) fn password_delay(&self) -> Option<Duration> {
+        let ahead = self.client.password_failures.ahead(self.clients.nanos(Instant::now()));
+        Some(password_rate().wait(ahead)).filter(|wait| !wait.is_zero())
     }
 
     /// Whether this client may pay for a fill now.
@@ -209,6 +232,10 @@ impl Drop for InFlight {
     fn drop(&mut self) {
         self.0.streams.fetch_sub(1, Relaxed);
     }
+}
+
+fn password_rate() -> Rate {
+    Rate::per_minute(PASSWORD_FAILURES_PER_MINUTE).expect("the limit is not zero")
 }
 
 /// Raises a count that stays at `most`.

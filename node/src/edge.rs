@@ -82,6 +82,7 @@ use crate::{
     ipfs::IpfsClient,
     names::NameCache,
     object::Objects,
+    passwords::PasswordChecker,
     peer::view::View,
     pending::PendingFiles,
     quilt::Quilts,
@@ -109,6 +110,8 @@ pub struct Edge {
     pub(crate) sites: SiteRulesCache,
     /// Sites on their own host names.
     pub(crate) hosting: Arc<Hosting>,
+    /// Password checks for protected sites.
+    pub(crate) passwords: PasswordChecker,
     /// SHA-256 checks for the files of Walrus Sites.
     pub(crate) hash_checker: HashChecker,
     pub(crate) metrics: Arc<EdgeMetrics>,

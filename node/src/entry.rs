@@ -142,6 +142,7 @@ pub struct Entry {
     /// Compressed variants, each with its own reservation.
     variants: OnceLock<Box<Variants>>,
     is_from_disk: bool,
+    is_memory_only: bool,
 }
 
 /// How long bytes that were not checked are served, here and by caches downstream.
@@ -180,7 +181,18 @@ impl Entry {
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
             is_from_disk: false,
+            is_memory_only: false,
         }
+    }
+
+    /// Marks decrypted bytes. Neither they nor their variants are written to disk or to a `sendfile` copy.
+    pub(crate) fn memory_only(self) -> Self {
+        Self { is_memory_only: true, sendfile: None, ..self }
+    }
+
+    /// Returns whether the bytes must stay in this process's memory.
+    pub(crate) fn is_memory_only(&self) -> bool {
+        self.is_memory_only
     }
 
     /// Sets whether the bytes were read from the disk tier.
@@ -208,11 +220,12 @@ impl Entry {
             owner_headers: self.owner_headers.clone(),
             slices: self.slices.clone(),
             encoding: self.encoding,
-            sendfile: SendFile::of(self.record.length),
+            sendfile: SendFile::of(self.record.length).filter(|_| !self.is_memory_only),
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
             is_from_disk: self.is_from_disk,
+            is_memory_only: self.is_memory_only,
         }
     }
 
@@ -230,6 +243,7 @@ impl Entry {
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
             is_from_disk: self.is_from_disk,
+            is_memory_only: self.is_memory_only,
         }
     }
 
@@ -246,6 +260,7 @@ impl Entry {
             tally: EntryTrafficCounters::default(),
             variants: OnceLock::new(),
             is_from_disk: self.is_from_disk,
+            is_memory_only: self.is_memory_only,
         }
     }
 

@@ -20,6 +20,7 @@
 //! - [`event_log`]: what the control plane's log removed, withholds or pins
 //! - `traffic`: what viewers ask for, counted for control planes
 //! - `clients`: viewers told apart, and what each may take
+//! - `passwords`: password checks for protected sites
 //! - [`names`]: what names in vaults lead to
 //! - `hosting`: host names, certificates and manifests of sites
 //! - [`entry`]: a blob, or a part of it, as it is kept in memory
@@ -31,6 +32,7 @@
 //! - [`peer`]: reading through the node of the region that owns a blob
 //! - [`cache`]: memory under a byte budget, the region's Redis, and fills that many readers share
 //! - `pending`: reads of uploads that are not on Walrus yet
+//! - `decryption`: decrypting streams, and decrypted copies in memory
 //! - `compression`: Brotli and gzip variants of cached entries, computed on background threads
 //! - [`quilt`], [`object`]: names that lead to a blob
 //! - [`pins`], [`preload`]: what is pinned is kept ready, and what is to be asked for soon is fetched
@@ -52,6 +54,7 @@ mod compression;
 pub mod config;
 pub mod content;
 pub mod control;
+mod decryption;
 pub mod edge;
 pub mod entry;
 pub mod event_log;
@@ -68,6 +71,7 @@ mod node;
 pub mod object;
 pub mod origin;
 pub mod overload;
+mod passwords;
 pub mod peer;
 mod peer_server;
 mod pending;

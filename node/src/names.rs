@@ -5,6 +5,7 @@
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
+//! - `content_keys`: the keys of encrypted versions
 //! - `problems`: the reasons that host names serve no Walrus Site
 //! - `routes`: the routes of all sites, which are never evicted
 //! - `peers`: lookups between edges while no control plane responds
@@ -23,6 +24,7 @@
 //! never used again.
 
 mod clock;
+mod content_keys;
 mod disk;
 mod files;
 mod lookups;
@@ -48,6 +50,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use tokio::sync::Notify;
+use wcdn_crypto::content::KeyTransport;
 use wcdn_types::{
     KeyId, Liveness, Name, NameKey, NameTarget, Position,
     site::{HOSTS_LOOKUP_NAME, is_replicated},
@@ -63,6 +66,7 @@ use self::{
     routes::RouteTable,
 };
 pub(crate) use self::{
+    content_keys::{ContentKeyError, DecryptedData, DecryptionKey},
     files::NameEntry,
     lookups::{LookupUnavailable, attempt_timeout},
     response::LookupResponse,
@@ -86,6 +90,10 @@ pub struct NameCache {
     vaults: RecentlyUsedCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
     read_permissions: RecentlyUsedCache<NameKey, ReadPermission>,
+    /// Content keys, by the key of the event that drops them.
+    content_keys: RecentlyUsedCache<NameKey, Arc<DecryptionKey>>,
+    /// Opens the content keys in lookup results; `None` without a cluster key.
+    pub(crate) key_transport: Option<KeyTransport>,
     /// Problems of Walrus Sites, by lookup name.
     problems: RecentlyUsedCache<Box<str>, CachedProblem>,
     /// Entries that are valid only up to an earlier position are stale.
@@ -139,6 +147,9 @@ const MAX_HEADER_SETS: usize = 256;
 /// Generous estimate of the bytes for one vault and one permission.
 const BYTES_PER_VAULT: u64 = 1 << 10;
 
+/// One content key, of about 1 KiB, is cached for every this many bytes of `names.memory`.
+const MEMORY_PER_CONTENT_KEY: u64 = 4 << 10;
+
 impl NameCache {
     /// Creates an empty cache that starts at the log's applied position.
     pub fn new(
@@ -159,6 +170,11 @@ impl NameCache {
             headers: RecentlyUsedCache::new(MAX_HEADER_SETS),
             vaults: RecentlyUsedCache::new(vaults),
             read_permissions: RecentlyUsedCache::new(vaults),
+            content_keys: RecentlyUsedCache::new(
+                usize::try_from(config.memory.bytes() / MEMORY_PER_CONTENT_KEY)
+                    .unwrap_or(usize::MAX),
+            ),
+            key_transport: None,
             problems: RecentlyUsedCache::new(MAX_PROBLEMS),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
@@ -208,6 +224,7 @@ impl NameCache {
                 }
             };
             self.files.apply_event(*key, NameEntry { at, leads_to });
+            self.discard_content_key(key);
         }
         if !changed.is_empty() {
             if changed.contains(&NameKey::of_vault(HOSTS_LOOKUP_NAME)) {
@@ -233,6 +250,7 @@ impl NameCache {
     pub fn mark_stale_before(&self, at: Position) {
         self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
         self.routes.remove_before(at);
+        self.discard_all_content_keys();
         self.site_hosts_changed.notify_one();
     }
 
@@ -300,7 +318,8 @@ impl NameCache {
             .map(|(key, _)| key)
             .filter(|key| !is_exempt(key))
             .chain(keys_of_vault)
-            .chain(key_of_problem);
+            .chain(key_of_problem)
+            .chain(request.content_keys.iter().map(|id| NameKey::of_content_key(id)));
         *at >= self.fresh_from()
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
             && keys.all(|key| self.files.is_unchanged_since(&key, *at))
@@ -369,6 +388,7 @@ impl NameCache {
             return self.cache_problem(&request.vault, problem, *at);
         }
         self.is_dirty.store(true, Relaxed);
+        self.cache_content_keys(response);
         // No event announces that a version now exists, so missing versions are not cached.
         let version = NameKey::of_version(&request.file, request.version);
         for (key, entry) in response.entries() {

@@ -93,6 +93,7 @@ impl Seat {
             .env("WCDN_STORE__PATH", self.store())
             .env("WCDN_CLUSTER__KEY_FILE", self.data.join("cluster.key"))
             .env("WCDN_CLUSTER__SIGNING_KEY_FILE", home.join("signing.key"))
+            .env("WCDN_ENCRYPTION__MASTER_KEY_FILE", home.join("master.key"))
             .env("WCDN_KEYS__FIXED_KEY_FILE", home.join("api.key"))
             // Tests ask as fast as they can.
             .env("WCDN_LIMITS__KEY_PER_MINUTE", "0")

@@ -8,6 +8,8 @@ mod dashboard;
 mod dashboard_images;
 #[path = "clients/desk.rs"]
 mod desk;
+#[path = "clients/encrypted_video.rs"]
+mod encrypted_video;
 #[path = "clients/grpc.rs"]
 mod grpc;
 #[path = "clients/linters.rs"]

@@ -38,6 +38,8 @@ mod configs;
 mod images;
 #[path = "deploy/lab.rs"]
 mod lab;
+#[path = "deploy/master_key.rs"]
+mod master_key;
 #[path = "deploy/monitoring.rs"]
 mod monitoring;
 #[path = "deploy/monitoring_rules.rs"]

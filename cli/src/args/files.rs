@@ -77,6 +77,19 @@ pub(crate) enum FilesCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Print the key of a file that has server-side encryption; for owners of the vault
+    ///
+    /// The output is an identity file, with which `age --decrypt --identity` decrypts the file's blob from any Walrus
+    /// aggregator. An exported key cannot be revoked, and still works after the file is deleted. Each export is
+    /// recorded in the audit log.
+    #[command(after_long_help = examples(&["wcdn files export-key invoices/2026.pdf > key.txt"]))]
+    ExportKey {
+        /// File ID or VAULT/NAME
+        file: String,
+        /// Version number, from `wcdn files versions` [default: the current version]
+        #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+        version: Option<u32>,
+    },
     /// Rename a file, or move it to another vault
     #[command(after_long_help = examples(&["wcdn files mv photos/cat.jpg archive/2026/cat.jpg --wait"]))]
     Mv {
@@ -140,6 +153,8 @@ pub(crate) enum FilesCommand {
     ///
     /// A deleted file's content stays on Walrus until its storage expires. The command prints the URL that still
     /// serves it, and the expiry date. Pins that no other file needs are removed.
+    ///
+    /// With server-side encryption, only ciphertext stays on Walrus. The file's key is destroyed, unless a copy uses it.
     #[command(after_long_help = examples(&["wcdn files rm photos/cat.jpg --wait"]))]
     Rm {
         /// File IDs or VAULT/NAME paths

@@ -49,9 +49,10 @@ JSON output:
 
 const SITES_HELP: &str = "\
 JSON output:
-  A site: {name, owner, vaultId, url, liveDeploy, createdAt, deployedAt, domains, primaryDomain, forceHttps}
+  A site: {name, owner, vaultId, url, liveDeploy, createdAt, deployedAt, domains, primaryDomain, forceHttps, \
+  protection, plainTextFiles}
   No subcommand: {sites: [SITE]}
-  update: SITE; with --wait, the same as for `wcdn receipt`
+  update, protect, unprotect: SITE; with --wait, the same as for `wcdn receipt`
   download: {deploy, folder, files}
   delete: {change}; with --wait, the same as for `wcdn receipt`";
 
@@ -68,7 +69,8 @@ pub(crate) enum HostingCommand {
     /// access. Hidden files are skipped, except for the .well-known folder. Symbolic links to files, and to folders inside
     /// DIR, are followed.
     ///
-    /// Deployed files are public and cannot be removed from Walrus. Source code, server code and new files that look
+    /// Deployed files are public and cannot be removed from Walrus, unless a Basic-Auth rule or `wcdn sites protect` has
+    /// enabled encryption for the site. Source code, server code and new files that look
     /// sensitive need confirmation on a terminal, and --allow or --yes in a script.
     ///
     /// The exit code is 5 if the files are not stored before --timeout expires, or if an edge has not confirmed the
@@ -87,7 +89,7 @@ pub(crate) enum HostingCommand {
     /// ID is printed.
     #[command(after_long_help = examples(&["wcdn rollback blog", "wcdn rollback blog k3v9q2m7x4ab"]) + ROLLBACK_HELP)]
     Rollback(RollbackArgs),
-    /// List, create, update, download, delete, suspend and limit sites
+    /// List, create, update, protect, download, delete, suspend and limit sites
     ///
     /// Without a subcommand, lists sites.
     #[command(after_long_help = examples(&["wcdn sites"]) + SITES_HELP)]
@@ -239,6 +241,26 @@ pub(crate) enum SitesCommand {
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Require a password for a site or its previews, or change the password
+    ///
+    /// Viewers log in with HTTP Basic authentication and any user name. Later deploys are stored encrypted. Files that
+    /// earlier deploys published remain readable on Walrus.
+    #[command(after_long_help = examples(&[
+        "wcdn sites protect blog --wait",
+        "wcdn sites protect blog --previews-only --password-file password.txt",
+    ]))]
+    Protect(ProtectSiteArgs),
+    /// Remove a site's password, and make its live deploy public
+    ///
+    /// Protected previews and earlier protected deploys do not become public: their URLs return 404. Basic-Auth rules in
+    /// _headers still apply.
+    #[command(after_long_help = examples(&["wcdn sites unprotect blog --wait"]))]
+    Unprotect {
+        /// Name of the site
+        name: String,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
     /// Write a deploy's files and rules to a folder
     ///
     /// Every file is verified. Rules that were converted from another format are written to _redirects and _headers.
@@ -288,6 +310,20 @@ pub(crate) enum SitesCommand {
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
     },
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ProtectSiteArgs {
+    /// Name of the site
+    pub(crate) name: String,
+    /// Protect only the URLs of previews and other single deploys; the live site is public
+    #[arg(long)]
+    pub(crate) previews_only: bool,
+    /// File that contains the password, or - for standard input [default: prompt for it]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) password_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
 }
 
 #[derive(Debug, ClapArgs)]

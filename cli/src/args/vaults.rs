@@ -46,6 +46,7 @@ pub(crate) enum VaultsCommand {
     #[command(after_long_help = examples(&[
         "wcdn vaults create photos --owner shop --epochs 10 --renew",
         "wcdn vaults create site --site --batch",
+        "wcdn vaults create invoices --server-side-encryption",
         "wcdn vaults create backups --encrypted --recovery-file recovery-code.txt",
     ]))]
     Create {
@@ -57,7 +58,7 @@ pub(crate) enum VaultsCommand {
         owner: String,
         /// Encrypt files locally before upload, so that only the vault's members can read them. Encryption cannot be
         /// turned on or off after the vault is created
-        #[arg(long)]
+        #[arg(long, conflicts_with = "server_side_encryption")]
         encrypted: bool,
         /// Write the encrypted vault's recovery code to this new file instead of showing it on the terminal. Scripts
         /// that create an encrypted vault must pass --recovery-file
@@ -203,9 +204,14 @@ pub(crate) struct VaultSettingsArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) backend: Option<String>,
     /// Who can fetch the vault's files by name. Even in a private vault, anyone who knows a file's Walrus ID can read
-    /// the file, unless the vault is encrypted [default for a new vault: public]
+    /// the file, unless you use --server-side-encryption or --encrypted [default for a new vault: public, or private with
+    /// --server-side-encryption]
     #[arg(long, value_name = "MODE")]
     pub(crate) access: Option<AccessArg>,
+    /// Encrypt new files on the control plane, so that Walrus holds only ciphertext. Edges decrypt them for named and
+    /// signed URLs. Existing files stay in plain text. This setting cannot be turned off
+    #[arg(long)]
+    pub(crate) server_side_encryption: bool,
     /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate
     /// on every request
     #[arg(long, value_name = "DURATION")]

@@ -10,7 +10,7 @@ use wcdn_proto::pb::admin::v1::{
     UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::{blocks, propagation};
+use super::{blocks, propagation, server_side_encryption};
 use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, WaitArgs},
     client::{Admin, Client},
@@ -55,11 +55,23 @@ pub(super) async fn run(
             let response = client.call(FILE_LABEL, req, rpc).await?;
             report_update(client, output, response.file, response.change, &wait).await
         }
+        C::ExportKey { file, version } => {
+            server_side_encryption::export_key(client, output, file, version).await
+        }
         C::Mv { file, to: Destination { vault, name }, force, wait } => {
             let vault = Some(vault);
             let req =
                 UpdateFileRequest { file, name, vault, force, ..UpdateFileRequest::default() };
             let response = send_update(client, req).await?;
+            if let Some(file) = &response.file
+                && file.current.as_ref().is_some_and(|it| !it.server_side_encryption)
+                && let Ok(vault) = signed::vault(client, &file.vault_id).await
+                && vault.server_side_encryption
+            {
+                print_warning(
+                    "moving a file does not encrypt it; it stays in plain text on Walrus",
+                );
+            }
             report_update(client, output, response.file, response.change, &wait).await
         }
         C::Tag { file, add, remove } => {

@@ -111,7 +111,7 @@ async fn read_api_key(
         (None, None, Some(text)) => ApiKey::parse(&text, "WCDN_API_KEY".to_owned()),
         (None, None, None) => {
             let line = if io::stdin().is_terminal() {
-                prompt_without_echo().await
+                prompt_without_echo("API key").await
             } else {
                 read_line().map(Some)
             };
@@ -125,14 +125,14 @@ async fn read_api_key(
 }
 
 /// Reads a line from the terminal without echo, and restores the terminal, also after Ctrl-C.
-async fn prompt_without_echo() -> io::Result<Option<String>> {
+pub(super) async fn prompt_without_echo(label: &str) -> io::Result<Option<String>> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let original = tcgetattr(io::stdin())?;
     let mut no_echo = original.clone();
     no_echo.local_modes.remove(LocalModes::ECHO);
     tcsetattr(io::stdin(), OptionalActions::Now, &no_echo)?;
     let line = async {
-        write!(io::stderr(), "API key: ")?;
+        write!(io::stderr(), "{label}: ")?;
         tokio::select! {
             line = tokio::task::spawn_blocking(read_line) => line?.map(Some),
             _ = interrupt.recv() => Ok(None),

@@ -4,6 +4,7 @@ mod deploy;
 mod deployments;
 mod domains;
 mod download;
+mod protection;
 mod published;
 mod walrus_sites;
 
@@ -97,10 +98,19 @@ async fn run_sites(
             update(
                 client,
                 output,
-                UpdateSiteRequest { site: name, primary_domain, force_https },
+                UpdateSiteRequest {
+                    site: name,
+                    primary_domain,
+                    force_https,
+                    ..UpdateSiteRequest::default()
+                },
                 &wait,
             )
             .await
+        }
+        C::Protect(args) => Box::pin(protection::protect(client, output, args)).await,
+        C::Unprotect { name, wait } => {
+            Box::pin(protection::unprotect(client, output, name, &wait)).await
         }
         C::Download(args) => Box::pin(download::run(client, output, args)).await,
         C::Rm { name, deletion } => delete(client, output, &name, &deletion).await,
@@ -137,8 +147,13 @@ async fn update(
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.sites.update_site(request).await;
+    let sets_password = request.password.is_some();
     let response = client.call(SITE_LABEL, request, rpc).await?;
     let site = client.present(SITE_LABEL, response.site, "no site")?;
+    if sets_password {
+        protection::check_support(&site)?;
+        protection::warn_about_plain_text(&site);
+    }
     propagation::report_change(client, output, response.change, wait, |_| print_site(output, site))
         .await
 }
@@ -158,7 +173,8 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
         output.document(&SiteListJson { sites: sites.into_iter().map(Into::into).collect() })?;
         return Ok(CommandOutcome::Done);
     }
-    let mut table = Table::new(["NAME", "OWNER", "LIVE DEPLOY", "DEPLOYED", "VAULT", "URL"]);
+    let mut table =
+        Table::new(["NAME", "OWNER", "LIVE DEPLOY", "DEPLOYED", "VAULT", "URL", "PROTECTION"]);
     for site in &sites {
         table.row([
             (&site.name).into(),
@@ -167,6 +183,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
             time_or_dash(site.deployed_at_ms).into(),
             (&site.vault_id).into(),
             or_dash(&site.url).into(),
+            or_dash(protection::label(site)).into(),
         ]);
     }
     output.table(&table)?;
@@ -189,6 +206,7 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
     if output.is_quiet() {
         return output.line(&text::plain(&site.name));
     }
+    let scope = protection::label(&site);
     let Site { name, owner, vault_id, url, primary_domain, force_https, .. } = site;
     let http = if force_https {
         "redirects to HTTPS on port 443, except on custom domains without a certificate"
@@ -204,6 +222,7 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
             ("URL", url),
             ("primary", primary_domain),
             ("HTTP", http.to_owned()),
+            ("protection", scope.to_owned()),
         ],
     )
 }
@@ -266,8 +285,10 @@ fn print_fields(
     output: &Output,
     fields: impl IntoIterator<Item = (&'static str, String)>,
 ) -> io::Result<()> {
+    let fields: Vec<_> = fields.into_iter().collect();
+    let width = fields.iter().map(|(label, _)| label.len()).fold(8, usize::max);
     for (label, value) in fields {
-        output.line(&text::plain(&format!("{label:<8} {}", or_dash(&value))))?;
+        output.line(&text::plain(&format!("{label:<width$} {}", or_dash(&value))))?;
     }
     Ok(())
 }

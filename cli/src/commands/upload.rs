@@ -78,6 +78,7 @@ struct UploadResults {
     /// Upload tokens by file ID.
     tokens: HashMap<String, String>,
     terms: Option<UploadTerms>,
+    is_end_to_end_encrypted: bool,
     /// The signed URL to offer, if the vault is not public.
     signed_url: Option<String>,
     /// Bytes of the files that were sent or rejected.
@@ -114,10 +115,11 @@ impl PreparedUpload {
             estimate::check(&self.estimate(client, keys.is_some()).await?, self.args.max_cost)?;
         }
         if self.print_warnings(keys.is_some(), vault.as_ref()) && !self.args.yes {
-            confirm(
-                "These files will be public, and cannot be removed from Walrus.",
-                "cancelled; nothing was uploaded",
-            )?;
+            let prompt = match vault.as_ref().is_some_and(|vault| vault.server_side_encryption) {
+                true => "These files will be public.",
+                false => "These files will be public, and cannot be removed from Walrus.",
+            };
+            confirm(prompt, "cancelled; nothing was uploaded")?;
         }
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
@@ -132,7 +134,12 @@ impl PreparedUpload {
         };
         let (terms, trashed) =
             (vault.as_ref().map(upload_terms_from_vault), self.args.delete.then(Vec::new));
-        let mut results = UploadResults { terms, trashed, ..UploadResults::default() };
+        let mut results = UploadResults {
+            terms,
+            trashed,
+            is_end_to_end_encrypted: keys.is_some(),
+            ..UploadResults::default()
+        };
         let work = Box::pin(async {
             let outcome = self.run(client, pool, &mut results).await;
             if !output.is_quiet() && results.terms.is_some_and(|it| signed::is_needed(it.access()))
@@ -184,11 +191,19 @@ impl PreparedUpload {
         for warning in ignored_rules.iter().filter(|_| vault.is_none_or(|vault| vault.site)) {
             complain(&format!("warning: {warning}"));
         }
+        let exposure = match vault.map(|it| (it.server_side_encryption, it.access())) {
+            Some((true, access)) if signed::is_needed(access) => return false,
+            Some((true, _)) => "is public, so edges decrypt its files for anyone",
+            Some(_) => "is not encrypted, so its files are public and permanent on Walrus",
+            None => {
+                "keeps files public and permanent on Walrus, unless it has server-side encryption"
+            }
+        };
         print_sensitive_files(sensitive);
         if !sensitive.is_empty() {
             complain(&format!(
-                "warning: {} is not encrypted, so its files are public and permanent on Walrus; skip sensitive files \
-                 with --exclude or .wcdnignore",
+                "warning: {} {exposure}; skip sensitive files with --exclude or .wcdnignore, or use a private vault \
+                 with --server-side-encryption",
                 self.args.vault
             ));
         }

@@ -14,7 +14,7 @@ use wcdn_proto::{
 
 use super::{
     confirm::confirm,
-    propagation, reserved_names, secrets,
+    propagation, reserved_names, secrets, server_side_encryption,
     tenants::{self, Kind},
 };
 use crate::{
@@ -97,11 +97,17 @@ pub(super) async fn run(
                 max_age_s: change.max_age.map(ceil_seconds),
                 site: change.site,
                 compress: change.compress,
+                server_side_encryption: change.server_side_encryption.then_some(true),
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
             let response = client.call(VAULT_LABEL, request, rpc).await?;
             print_warning(&response.warning);
             let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
+            if change.server_side_encryption {
+                server_side_encryption::confirm_enabled(&vault)?;
+            } else if change.access.is_some() {
+                server_side_encryption::warn_if_public(&vault);
+            }
             let show = |change: Option<&Change>| print_vault(output, vault, change);
             propagation::report_change(client, output, response.change, &wait, show).await
         }
@@ -182,6 +188,9 @@ async fn create(
     encryption: Option<Option<PathBuf>>,
     args: VaultSettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
+    // An older control plane ignores the encryption setting, and would create a public vault.
+    let default_access =
+        if args.server_side_encryption { VaultAccess::Private } else { VaultAccess::Unspecified };
     let request = CreateVaultRequest {
         name,
         owner,
@@ -193,7 +202,8 @@ async fn create(
         batch_delay_s: args.batch_delay.map_or(0, ceil_seconds),
         backend: args.backend.unwrap_or_default(),
         encrypted: false,
-        access: args.access.map_or(VaultAccess::Unspecified, VaultAccess::from).into(),
+        server_side_encryption: args.server_side_encryption,
+        access: args.access.map_or(default_access, VaultAccess::from).into(),
         max_age_s: args.max_age.map_or(0, ceil_seconds),
         site: args.site.unwrap_or(false),
         compress: args.compress.unwrap_or(false),
@@ -208,6 +218,9 @@ async fn create(
             client.present(VAULT_LABEL, response.vault, "no vault")?
         }
     };
+    if args.server_side_encryption {
+        server_side_encryption::confirm_enabled(&vault)?;
+    }
     print_vault(output, vault, None)?;
     Ok(CommandOutcome::Done)
 }
@@ -231,7 +244,8 @@ async fn delete_all_files(
     force: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let Vault { id, name, files, hosted_site, .. } = fetch_vault(client, vault).await?;
+    let Vault { id, name, files, hosted_site, server_side_encryption: is_encrypted, .. } =
+        fetch_vault(client, vault).await?;
     if !hosted_site.is_empty() {
         print_warning(&format!(
             "vault {name:?} holds the files of all deploys of site {hosted_site:?}"
@@ -251,6 +265,9 @@ async fn delete_all_files(
         true => format!("emptying vault {name:?} in the background: {files} to delete"),
         false => format!("emptied vault {name:?}: {files} deleted"),
     };
+    if is_encrypted && response.files > 0 && !output.is_json() && !output.is_quiet() {
+        server_side_encryption::print_deletion_notice();
+    }
     report_deletion(client, output, &message, response.files, response.changes, wait).await
 }
 
@@ -262,7 +279,8 @@ async fn remove(
     yes: bool,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let Vault { id, name, files, hosted_site, .. } = fetch_vault(client, vault).await?;
+    let Vault { id, name, files, hosted_site, server_side_encryption: is_encrypted, .. } =
+        fetch_vault(client, vault).await?;
     if !hosted_site.is_empty() {
         print_warning(&format!(
             "vault {name:?} holds site {hosted_site:?}; deleting the vault also deletes the site"
@@ -279,6 +297,9 @@ async fn remove(
     let response = client.call(VAULT_LABEL, request, rpc).await?;
     let state = if is_deletion_running(&response.changes) { "started deleting" } else { "deleted" };
     let message = format!("{state} vault {name:?} and its {}", count(response.files, "file"));
+    if is_encrypted && response.files > 0 && !output.is_json() && !output.is_quiet() {
+        server_side_encryption::print_deletion_notice();
+    }
     report_deletion(client, output, &message, response.files, response.changes, wait).await
 }
 
@@ -336,7 +357,14 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         0 => String::new(),
         seconds => Span::secs(seconds.into()).to_string(),
     };
-    let site = vault.hosted_site.as_ref().map(|site| format!("holds the public site {site:?}"));
+    let site = vault.hosted_site.as_ref().map(|site| format!("holds the site {site:?}"));
+    let encryption = match (vault.server_side_encryption, vault.plain_text_files) {
+        (true, Some(files @ 1..)) => {
+            format!("server-side ({} in plain text)", count(files, "file"))
+        }
+        (true, _) => "server-side".to_owned(),
+        (false, _) => yes_no(vault.encrypted),
+    };
     for (label, value) in [
         ("id", vault.id.clone()),
         ("name", vault.name.clone()),
@@ -351,7 +379,7 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         ("auto-renew", yes_no(vault.renew)),
         ("batching", format!("{}{delay}", yes_no(vault.batch))),
         ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
-        ("encrypted", yes_no(vault.encrypted)),
+        ("encrypted", encryption),
         ("access", vault.access.clone().unwrap_or_default()),
         ("max age", max_age),
         ("website", site.unwrap_or_else(|| yes_no(vault.site))),

@@ -21,19 +21,9 @@ use std::{
     sync::Arc,
 };
 
-use aws_lc_rs::{
-    aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey},
-    agreement::{PrivateKey, UnparsedPublicKey, X25519, agree},
-    hkdf::{HKDF_SHA256, Salt},
-    hmac,
-};
-use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
+use wcdn_crypto::age::{CHUNK_LEN, PayloadKey, Recipient, TAG_LEN, header, payload_len};
 
 use super::PublicKey;
-
-/// Plaintext bytes per chunk, and the size of each chunk's authentication tag.
-const CHUNK_LEN: usize = 64 << 10;
-const TAG_LEN: usize = 16;
 
 /// Length of the header and nonce that precede the first chunk.
 const HEADER_LEN: u64 = 282;
@@ -55,7 +45,7 @@ pub(crate) struct EncryptionSeed([u8; 32]);
 /// The age header and payload key for encrypting one file.
 pub(crate) struct FileEncryptor {
     header: Vec<u8>,
-    key: LessSafeKey,
+    key: PayloadKey,
 }
 
 /// A reader that encrypts its source on the fly.
@@ -111,23 +101,23 @@ impl FileEncryptor {
         let file_key = seed.derive_subkey("wcdn 2026 encrypted upload: file key");
         let nonce = seed.derive_subkey("wcdn 2026 encrypted upload: nonce");
         let (file_key, nonce) = (&file_key[..16], &nonce[..16]);
-        let ephemeral_key = seed.derive_subkey("wcdn 2026 encrypted upload: share");
-        let vault = recipient_stanza(&recipients.vault, &ephemeral_key, file_key)?;
-        let ephemeral_key = seed.derive_subkey("wcdn 2026 encrypted upload: recovery share");
-        let recovery = recipient_stanza(&recipients.recovery, &ephemeral_key, file_key)?;
-        let mut header = format!("age-encryption.org/v1\n{vault}{recovery}---");
-        let mac = hmac::Key::new(hmac::HMAC_SHA256, &hkdf_sha256(&[], b"header", file_key));
-        let mac = hmac::sign(&mac, header.as_bytes());
-        header = format!("{header} {}\n", STANDARD_NO_PAD.encode(mac.as_ref()));
-        let key = aead_key(&hkdf_sha256(nonce, b"payload", file_key));
-        Some(Self { header: [header.as_bytes(), nonce].concat(), key })
+        let recipients = [
+            (&recipients.vault, "wcdn 2026 encrypted upload: share"),
+            (&recipients.recovery, "wcdn 2026 encrypted upload: recovery share"),
+        ]
+        .map(|(key, context)| Recipient {
+            public_key: key.raw_key_bytes(),
+            ephemeral_key: seed.derive_subkey(context),
+        });
+        Some(Self {
+            header: header(&recipients, file_key, nonce)?,
+            key: PayloadKey::derive(file_key, nonce),
+        })
     }
 
     /// Returns the ciphertext length for a plaintext length.
     pub(crate) fn ciphertext_len(plaintext_len: u64) -> u64 {
-        HEADER_LEN
-            + plaintext_len
-            + plaintext_len.div_ceil(CHUNK_LEN as u64).max(1) * TAG_LEN as u64
+        HEADER_LEN + payload_len(plaintext_len)
     }
 
     /// Returns a reader of the ciphertext from offset `from`. `open` opens the plaintext at a given offset.
@@ -166,10 +156,7 @@ impl<R: Read> EncryptingReader<R> {
         let rest = self.plaintext.split_off(self.plaintext.len().min(CHUNK_LEN));
         self.is_finished = rest.is_empty();
         self.ciphertext = mem::replace(&mut self.plaintext, rest);
-        let mut nonce = [0; 12];
-        nonce[3..11].copy_from_slice(&self.chunk_index.to_be_bytes());
-        nonce[11] = self.is_finished.into();
-        encrypt_in_place(&self.encryptor.key, nonce, &mut self.ciphertext);
+        self.encryptor.key.seal_chunk(self.chunk_index, self.is_finished, &mut self.ciphertext, 0);
         self.chunk_index += 1;
         self.position = mem::take(&mut self.skip).min(self.ciphertext.len());
         Ok(())
@@ -208,43 +195,6 @@ impl<R> fmt::Debug for EncryptingReader<R> {
     }
 }
 
-/// Builds a header stanza: the file key, wrapped for one recipient with a single-use private key.
-fn recipient_stanza(
-    recipient: &PublicKey,
-    ephemeral_key: &[u8; 32],
-    file_key: &[u8],
-) -> Option<String> {
-    let ephemeral_key = PrivateKey::from_private_key(&X25519, ephemeral_key).ok()?;
-    let (share, recipient) = (ephemeral_key.compute_public_key().ok()?, recipient.raw_key_bytes());
-    let salt = [share.as_ref(), &recipient[..]].concat();
-    let peer = UnparsedPublicKey::new(&X25519, &recipient);
-    let wrapping = agree(&ephemeral_key, peer, (), |shared| {
-        Ok(hkdf_sha256(&salt, b"age-encryption.org/v1/X25519", shared))
-    });
-    let mut sealed = file_key.to_vec();
-    encrypt_in_place(&aead_key(&wrapping.ok()?), [0; 12], &mut sealed);
-    let (share, sealed) = (STANDARD_NO_PAD.encode(share.as_ref()), STANDARD_NO_PAD.encode(&sealed));
-    Some(format!("-> X25519 {share}\n{sealed}\n"))
-}
-
-fn hkdf_sha256(salt: &[u8], info: &[u8], secret: &[u8]) -> [u8; 32] {
-    let mut key = [0; 32];
-    let (prk, info) = (Salt::new(HKDF_SHA256, salt).extract(secret), [info]);
-    let filled = prk.expand(&info, HKDF_SHA256).and_then(|okm| okm.fill(&mut key));
-    filled.expect("32 bytes are what a key of SHA-256 has");
-    key
-}
-
-fn aead_key(key: &[u8; 32]) -> LessSafeKey {
-    LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).expect("it has 32 bytes"))
-}
-
-fn encrypt_in_place(key: &LessSafeKey, nonce: [u8; 12], bytes: &mut Vec<u8>) {
-    let nonce = Nonce::assume_unique_for_key(nonce);
-    key.seal_in_place_append_tag(nonce, Aad::empty(), bytes).expect("a chunk is not too long");
-}
-
-/// Converts an offset within a chunk or the header to `usize`.
 fn to_usize(offset: u64) -> usize {
     usize::try_from(offset).expect("a chunk fits into memory")
 }

@@ -1,4 +1,4 @@
-//! Errors of client-side encryption.
+//! Errors of encrypted vaults.
 
 use std::{io, path::PathBuf};
 
@@ -28,6 +28,12 @@ pub(crate) enum EncryptionError {
          {vault}`"
     )]
     NoKeys { vault: String },
+    #[error(
+        "vault {vault:?} is NOT encrypted, because the control plane is too old for --server-side-encryption; the \
+         other settings were saved. Upgrade every control plane, then run `wcdn vaults update {vault} \
+         --server-side-encryption` before you upload files"
+    )]
+    ServerSideUnsupported { vault: String },
     #[error("the control plane reports that vault {vault:?} is not encrypted")]
     NotEncrypted { vault: String },
     #[error("the current encryption key of vault {vault:?} is invalid")]

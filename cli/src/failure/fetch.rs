@@ -26,6 +26,12 @@ pub(crate) enum FetchError {
         #[source]
         reason: SignedUrlFallbackError,
     },
+    #[error("cannot download {file}, which has server-side encryption and is served only by name")]
+    Encrypted {
+        file: String,
+        #[source]
+        reason: SignedUrlFallbackError,
+    },
     #[error("cannot decrypt {file}: {problem}")]
     Decrypt { file: String, problem: String },
     #[error("{} already exists; choose another path with --output", path.display())]
@@ -40,7 +46,7 @@ pub(crate) enum FetchError {
     },
 }
 
-/// Why a signed URL cannot replace a blob URL that the edges reject.
+/// Why a signed URL cannot replace a blob URL that the edges reject, or that returns ciphertext.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SignedUrlFallbackError {
     #[error(
@@ -58,6 +64,11 @@ pub(crate) enum SignedUrlFallbackError {
         "a website does not serve its _headers and _redirects files; download {id} from a Walrus aggregator instead"
     )]
     SiteRuleFile { id: String },
+    #[error(
+        "a website does not serve its _headers and _redirects files; download {id} from a Walrus aggregator, and \
+         decrypt it with the key from `wcdn files export-key`"
+    )]
+    EncryptedSiteRuleFile { id: String },
     #[error(
         "the download from the file's signed URL failed its integrity check and was discarded; the file may \
          have just been replaced, a website rule may have rewritten the URL, or the data may be corrupt"

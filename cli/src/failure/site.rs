@@ -61,6 +61,14 @@ pub(crate) enum SiteError {
         "deploy {deploy} failed, so nothing was published: {problem}; run the same command again to retry"
     )]
     NotStored { deploy: String, problem: String },
+    #[error(
+        "the control plane does not support passwords for sites; ask the operator to upgrade it"
+    )]
+    PasswordsUnsupported,
+    #[error(
+        "cannot prompt for the password without a terminal; pass --password-file FILE, or - for standard input"
+    )]
+    NoPassword,
 }
 
 fn suggest(build_folder: Option<&Path>) -> String {
@@ -74,6 +82,6 @@ fn suggest(build_folder: Option<&Path>) -> String {
 impl SiteError {
     /// Returns whether this is a usage error: an invalid argument or input.
     pub(crate) fn is_usage_error(&self) -> bool {
-        !matches!(self, Self::Changed { .. } | Self::NotStored { .. })
+        !matches!(self, Self::Changed { .. } | Self::NotStored { .. } | Self::PasswordsUnsupported)
     }
 }

@@ -77,10 +77,12 @@ fn redact_signature(url: &Uri) -> String {
     VaultUrl::redact(&url.to_string()).into_owned()
 }
 
-async fn error_code(body: Incoming) -> Option<String> {
+/// Returns the code and the message of an edge's error response.
+async fn read_error(body: Incoming) -> Option<(String, String)> {
     let body = Limited::new(body, MAX_ERROR_BODY_BYTES).collect().await.ok()?.to_bytes();
     let json: serde_json::Value = serde_json::from_slice(&body).ok()?;
-    json.pointer("/error/code")?.as_str().map(str::to_owned)
+    let field = |name: &str| json["error"][name].as_str().map(str::to_owned);
+    Some((field("code")?, field("message").unwrap_or_default()))
 }
 
 impl EdgeReader {
@@ -162,10 +164,18 @@ impl EdgeReader {
         let response = self.http.request(request).await.map_err(io::Error::other)?;
         let (url, status) = (redact_signature(url), response.status());
         if status == StatusCode::FORBIDDEN && self.position == 0 {
-            return Err(match error_code(response.into_body()).await.as_deref() {
-                Some("NOT_SERVED_HERE") => io::Error::other(ContentRestrictedError),
+            return Err(match read_error(response.into_body()).await {
+                Some((code, _)) if code == "NOT_SERVED_HERE" => {
+                    io::Error::other(ContentRestrictedError)
+                }
                 _ => io::Error::other(format!("{url} returned {status}")),
             });
+        }
+        if status == StatusCode::SERVICE_UNAVAILABLE {
+            let detail = read_error(response.into_body())
+                .await
+                .map_or_else(String::new, |(code, message)| format!(" ({code}): {message}"));
+            return Err(io::Error::other(format!("{url} returned {status}{detail}")));
         }
         if status != expected {
             return Err(io::Error::other(format!("{url} returned {status}")));

@@ -1,4 +1,4 @@
-//! Signed URLs for downloading from edges that reject blob URLs (`content.only`).
+//! Signed URLs for files with server-side encryption, and for edges that reject blob URLs (`content.only`).
 
 use std::{
     collections::HashMap,
@@ -115,8 +115,12 @@ pub(super) fn explain_failure(file: &File, cause: Option<io::Error>) -> FetchErr
         Some(cause) if is_content_restricted_error(&cause) => {
             SignedUrlFallbackError::Unpinned { id }
         }
-        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => {
-            SignedUrlFallbackError::SiteRuleFile { id }
+        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => match is_encrypted(file) {
+            true => SignedUrlFallbackError::EncryptedSiteRuleFile { id },
+            false => SignedUrlFallbackError::SiteRuleFile { id },
+        },
+        Some(cause) if is_encrypted(file) => {
+            return FetchError::Transfer { file: format!("{}/{}", file.vault, file.name), cause };
         }
         Some(cause) => SignedUrlFallbackError::Failed(cause),
         None => SignedUrlFallbackError::Mismatch,
@@ -125,5 +129,13 @@ pub(super) fn explain_failure(file: &File, cause: Option<io::Error>) -> FetchErr
 }
 
 fn restricted_error(file: &File, reason: SignedUrlFallbackError) -> FetchError {
-    FetchError::Restricted { file: format!("{}/{}", file.vault, file.name), reason }
+    let path = format!("{}/{}", file.vault, file.name);
+    match is_encrypted(file) {
+        true => FetchError::Encrypted { file: path, reason },
+        false => FetchError::Restricted { file: path, reason },
+    }
+}
+
+fn is_encrypted(file: &File) -> bool {
+    file.current.as_ref().is_some_and(|version| version.server_side_encryption)
 }

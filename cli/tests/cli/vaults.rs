@@ -22,11 +22,13 @@ async fn vault_is_created_with_the_given_settings() {
         control_plane.state().asked[0],
         "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: true, \
          max_bytes: 53687091200, batch: false, backend: \"\", \
-         encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0 }"
+         encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
+         server_side_encryption: false }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,
         "renew": false, "maxBytes": null, "batch": true, "backend": null, "encrypted": false,
+        "serverSideEncryption": false,
         "access": "public", "maxAge": 0, "site": false, "compress": true, "files": 2, "bytes": 3 << 20,
         "createdAt": "2026-11-25T12:00:00.250Z", "createdBy": "ci",
     });

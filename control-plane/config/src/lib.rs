@@ -2,6 +2,7 @@
 
 mod alerts;
 mod analytics;
+mod encryption;
 mod healing;
 mod health;
 mod limits;
@@ -22,6 +23,7 @@ use wcdn_proto::{Liveness, Span, pb::edge::v1::OriginPool};
 pub use self::{
     alerts::Alerts,
     analytics::Analytics,
+    encryption::Encryption,
     healing::Healing,
     health::Health,
     limits::Limits,
@@ -81,6 +83,8 @@ pub struct Config {
     pub uploads: Uploads,
     /// How what was uploaded gets to Walrus.
     pub storing: Storing,
+    /// The master key of server-side encryption.
+    pub encryption: Encryption,
     /// The S3-compatible API.
     pub s3: S3,
     /// Website hosting and custom domains.
@@ -127,6 +131,7 @@ impl Config {
         self.storing.check(&mut problems);
         let tokens = &self.storing.tokens;
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
+        self.encryption.check(&self.uploads, &mut problems);
         self.s3.check(&mut problems);
         self.sites.check(&mut problems);
         self.walrus_sites.check(&self.walrus, &self.sites, &mut problems);

@@ -25,6 +25,8 @@ pub struct Uploads {
     pub match_blocked_blobs: bool,
     /// Whether edges serve uploads from the spool until Walrus has them.
     pub serve_pending: bool,
+    /// Whether new vaults that are not public get server-side encryption.
+    pub encrypt_private: bool,
     /// How long an interrupted upload can be resumed.
     pub expire_after: Span,
     /// Allowed media types, detected from the content: `image/png`, `image/*`. An empty list allows all.
@@ -83,6 +85,7 @@ impl Default for Uploads {
             max_at_once: 512,
             match_blocked_blobs: true,
             serve_pending: true,
+            encrypt_private: false,
             expire_after: Span::secs(86_400),
             allow: Vec::new(),
             deny: Vec::new(),

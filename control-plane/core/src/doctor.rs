@@ -6,6 +6,7 @@
 mod aggregators;
 mod certificates;
 mod check;
+mod encryption;
 mod fleet;
 mod full_nodes;
 pub mod ops;
@@ -23,8 +24,8 @@ use wcdn_store::Store;
 use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
-    committee::CommitteeTracker, fleet::Nodes, origins::Monitor, refusal::Refusal,
-    secrets::ServerTls, walrus_sites::full_nodes::FullNodePool,
+    committee::CommitteeTracker, fleet::Nodes, master_key::MasterKey, origins::Monitor,
+    refusal::Refusal, secrets::ServerTls, walrus_sites::full_nodes::FullNodePool,
 };
 
 /// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
@@ -46,6 +47,7 @@ pub struct Doctor {
 #[derive(Debug, Clone, Copy)]
 pub struct Deployment<'a> {
     pub store: &'a Store,
+    pub master_key: &'a MasterKey,
     pub nodes: &'a Nodes,
     pub health: &'a Monitor,
     pub committees: &'a CommitteeTracker,
@@ -72,7 +74,7 @@ impl Doctor {
         deployment: Deployment<'_>,
         blob: Option<BlobId>,
     ) -> Result<Vec<Check>, Refusal> {
-        let Deployment { store, nodes, health, committees } = deployment;
+        let Deployment { store, master_key, nodes, health, committees } = deployment;
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
         let statuses = nodes.tracker.lock().nodes(Instant::now());
@@ -111,6 +113,7 @@ impl Doctor {
         ));
         checks.extend(fleet::check_open_proxy(&edges.tested));
         checks.extend(quilts);
+        checks.extend(Box::pin(encryption::check(master_key, store)).await);
         Ok(checks)
     }
 }

@@ -61,6 +61,8 @@ struct ImporterInner {
     encoding: Encoding,
     /// The value of `storing.epochs`.
     default_epochs: u32,
+    /// The value of `uploads.encrypt_private`.
+    encrypts_private_vaults: bool,
     sources: ContentPresenceProber,
     wake: Notify,
 }
@@ -109,6 +111,7 @@ impl Importer {
             committees,
             encoding,
             default_epochs,
+            encrypts_private_vaults: config.uploads.encrypt_private,
             sources,
             wake,
         });

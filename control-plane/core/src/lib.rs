@@ -14,8 +14,9 @@
 //! - `log`: the event log's writer, and bulk jobs
 //! - `keys`: bootstrap API keys
 //! - `audit`: the audit log's writer
-//! - `records`: handles to the store and both logs
 //! - `refusal`: API errors
+//! - `master_key`: wrapping of the keys of encrypted files
+//! - `records`: handles to the store, both logs and the master key
 //! - `uploads`: ingestion, hashing, scanning and the spool
 //! - `committee`: the Walrus committee and epoch
 //! - `origins`: probing and ejection of origins
@@ -59,6 +60,7 @@ pub mod keys;
 pub mod lifecycle;
 pub mod limits;
 pub mod log;
+pub mod master_key;
 pub mod members;
 pub mod metrics;
 pub mod ops;

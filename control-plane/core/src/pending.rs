@@ -69,15 +69,17 @@ impl PendingReads {
             return Ok(ReadPendingResponse { data });
         }
         // A response that began before certification continues from Walrus.
-        let object = store
+        let content = store
             .in_time(store.find_version_as_object(&file, version))
             .await?
+            .and_then(|object| object.content)
             .ok_or(Refusal::NoUpload)?;
         drop(slot);
         let _slot = timeout(MAX_WAIT, self.walrus_slots.acquire(owner)).await.map_err(|_| BUSY)?;
-        let read =
-            async { objects::read(s3, &object, range).await?.try_collect::<Vec<Bytes>>().await };
-        let stored = object.content.as_ref().and_then(|it| it.version.stored.content);
+        let read = async {
+            objects::read_stored(s3, &content, range).await?.try_collect::<Vec<Bytes>>().await
+        };
+        let stored = content.version.stored.content;
         let pieces = Box::pin(read)
             .await
             .map_err(|_| stored.map_or(Refusal::NoUpload, |id| Refusal::NoSource { id }))?;

@@ -4,14 +4,15 @@ use std::sync::Arc;
 
 use wcdn_store::Store;
 
-use crate::{audit::AuditLog, log::Log};
+use crate::{audit::AuditLog, log::Log, master_key::MasterKey};
 
-/// Handles to the database, the event log and the audit log. Clones share them.
+/// Handles to the database, the event log, the audit log and the master key. Clones share them.
 #[derive(Debug, Clone)]
 pub struct Records {
     pub store: Store,
     pub log: Log,
     pub audit: Arc<AuditLog>,
+    pub master_key: MasterKey,
 }
 
 impl Records {
@@ -21,6 +22,7 @@ impl Records {
             store: self.store.for_edges(),
             log: self.log.clone(),
             audit: Arc::clone(&self.audit),
+            master_key: self.master_key.clone(),
         }
     }
 }

@@ -251,6 +251,12 @@ refusals! {
     TooLargeToScan { most: u64 } => OutOfRange, "FILE_TOO_LARGE",
     /// The scanner does not answer, and nothing is taken without it.
     ScannerFailed => Unavailable, "SCANNER_FAILED",
+    /// The master key is missing or wrong.
+    MasterKeyUnavailable { problem: String } => Unavailable, "MASTER_KEY_UNAVAILABLE",
+    /// The vault got server-side encryption during an unencrypted upload.
+    EncryptionEnabled => Unavailable, "ENCRYPTION_ENABLED",
+    /// A block covers the plaintext of an upload that would be encrypted.
+    ContentBlocked => FailedPrecondition, "FILE_BLOCKED",
     /// A Tusky endpoint does not answer.
     TuskyFailed => Unavailable, "TUSKY_FAILED",
     /// There is no room for more uploads.
@@ -314,6 +320,7 @@ impl Refusal {
             | Self::EpochRaised
             | Self::UploadBusy
             | Self::ScannerFailed
+            | Self::EncryptionEnabled
             | Self::NoSource { .. }
             | Self::SuiUnavailable { .. }
             | Self::TuskyFailed => Some(RETRY),

@@ -11,6 +11,7 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use wcdn_config::{Config, PublisherToken, SuiFullNode, Tls};
+use wcdn_crypto::content::KeyTransport;
 use wcdn_daemon::{
     config::Problems,
     secret::{Key, Secret},
@@ -40,6 +41,8 @@ pub struct Secrets {
     pub tokens: ClusterTokens,
     /// What secrets of others are sealed with in the store.
     pub sealer: Sealer,
+    /// Seals the keys of encrypted files for edges.
+    pub key_transport: KeyTransport,
     /// The keys from which S3 secrets are derived; the first is the current one.
     pub s3_roots: Vec<Key>,
     /// API keys of the operator's choice, where there is a file with some.
@@ -161,6 +164,7 @@ impl Secrets {
             signing: Arc::new(signing),
             tokens: ClusterTokens::new(key.iter().chain(&previous)),
             sealer: Sealer::new(key.iter().chain(&previous).map(Key::expose)),
+            key_transport: KeyTransport::new(key.iter().chain(&previous).map(Key::expose)),
             s3_roots: match s3_root {
                 Some(root) => vec![root],
                 None => key.into_iter().chain(previous).collect(),
@@ -201,7 +205,7 @@ fn sealing(key: &Key, previous: Option<&Key>) -> ClusterKeys {
 
 /// A file that cannot be used.
 #[derive(Debug, thiserror::Error)]
-enum FileError {
+pub(crate) enum FileError {
     #[error("cannot write {}", path.display())]
     Write { path: PathBuf, cause: std::io::Error },
     #[error("{} does not contain a valid API key; put one key of 16 to 256 visible characters on each line, and check \
@@ -242,7 +246,7 @@ fn each<T, E: std::error::Error>(
 }
 
 /// Makes a file with a new key, if there is none. Says whether it did.
-fn create_key(path: &Path) -> Result<bool, FileError> {
+pub(crate) fn create_key(path: &Path) -> Result<bool, FileError> {
     if path.exists() {
         return Ok(false);
     }

@@ -12,6 +12,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 use wcdn_config as config;
+use wcdn_daemon::fair::{Capacity, FairSemaphore};
 use wcdn_proto::pb::edge::v1::{Ask, GetManifestResponse};
 
 use crate::{
@@ -37,6 +38,8 @@ pub struct SiteHosting {
     nodes: Arc<Nodes>,
     committees: CommitteeTracker,
     manifests: Cache<String, Arc<OnceCell<ManifestPages>>>,
+    /// Limits the threads that hash passwords.
+    hashing: FairSemaphore,
 }
 
 impl SiteHosting {
@@ -45,7 +48,13 @@ impl SiteHosting {
             .max_capacity(MAX_CACHED_MANIFESTS)
             .eviction_policy(moka::policy::EvictionPolicy::lru())
             .time_to_live(MANIFEST_CACHE_TTL);
-        Self { config, nodes, committees, manifests: manifests.build() }
+        Self {
+            config,
+            nodes,
+            committees,
+            manifests: manifests.build(),
+            hashing: FairSemaphore::new(Capacity::of_total(2)),
+        }
     }
 
     /// Returns the URL of a subdomain of the sites domain; empty if there is no such domain.

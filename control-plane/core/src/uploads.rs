@@ -13,6 +13,8 @@ mod admission;
 mod batch_keepalive;
 mod checksum;
 mod early_hashing;
+mod encryption;
+mod entries;
 mod identity;
 mod media;
 mod multipart;
@@ -57,7 +59,9 @@ use self::{
     spool_writer::{SpoolWriter, next_chunk},
     writers::ActiveWriters,
 };
-use crate::{jobs::Jobs, lifecycle::Lifecycle, log::NameAnnouncer, refusal::Refusal};
+use crate::{
+    jobs::Jobs, lifecycle::Lifecycle, log::NameAnnouncer, master_key::MasterKey, refusal::Refusal,
+};
 
 /// Handle to the upload pipeline. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -76,6 +80,7 @@ pub struct UploadPipelineDeps {
     pub stall_timeout: Duration,
     pub on_ingested: OnIngested,
     pub names: Arc<NameAnnouncer>,
+    pub master_key: MasterKey,
     /// Size in bytes of the largest file that is batched.
     pub max_batched_bytes: u64,
 }
@@ -89,12 +94,15 @@ struct UploadPipelineInner {
     max_batched_bytes: u64,
     on_ingested: OnIngested,
     config: Uploads,
+    master_key: MasterKey,
     upload_slots: FairSemaphore,
     /// Keeps one owner's files from filling the hasher's queue.
     hashing_slots: FairSemaphore,
     spool_shares: SpoolShares,
     /// Held by the one concatenation that may exceed a share until its parts are deleted.
     unreserved_copy: tokio::sync::Mutex<()>,
+    /// Held by the one encryption that may exceed the size of the spool.
+    oversized_copy: tokio::sync::Mutex<()>,
     media: MediaRules,
     scanner: Option<VirusScanner>,
     hasher: ContentHasher,
@@ -158,6 +166,7 @@ impl UploadPipeline {
             on_ingested,
             names,
             max_batched_bytes,
+            master_key,
         } = deps;
         let intake = Self(Arc::new(UploadPipelineInner {
             store,
@@ -168,6 +177,7 @@ impl UploadPipeline {
             max_batched_bytes,
             on_ingested,
             config: config.clone(),
+            master_key,
             upload_slots: FairSemaphore::new(Capacity::of_total(config.max_at_once)),
             hashing_slots: FairSemaphore::new(Capacity {
                 shared: hasher.thread_count(),
@@ -175,6 +185,7 @@ impl UploadPipeline {
             }),
             spool_shares: SpoolShares::default(),
             unreserved_copy: tokio::sync::Mutex::default(),
+            oversized_copy: tokio::sync::Mutex::default(),
             media: MediaRules::new(config),
             scanner: VirusScanner::new(config),
             hasher,
@@ -237,16 +248,13 @@ impl UploadPipeline {
         bytes: UploadStream<'_>,
     ) -> Result<File, Refusal> {
         let name = Spool::new_entry_name();
-        let result = match Box::pin(self.stage_stream(spec, &name, share, bytes)).await {
-            Ok(version) => self.add_version(spec, &version, None).await,
-            Err(refusal) => Err(refusal),
-        };
-        match &result {
-            // After a database failure the version may still have been committed. Orphaned data is swept later.
-            Ok(_) | Err(Refusal::StoreFailed) => {}
-            Err(_) => self.remove_spooled(&name).await,
+        match Box::pin(self.stage_stream(spec, &name, share, bytes)).await {
+            Ok(version) => self.add_staged_version(spec, &version, None).await,
+            Err(refusal) => {
+                self.remove_spooled(&name).await;
+                Err(refusal)
+            }
         }
-        result
     }
 
     /// Checks that a file of the declared size is allowed, and reserves spool space for it.

@@ -1,5 +1,6 @@
 //! REST handlers for files and their versions.
 
+pub(crate) mod keys;
 mod wait;
 
 use axum::{
@@ -232,7 +233,8 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
 
 /// Move a file to the trash
 ///
-/// The file can be restored for 30 days, and is then deleted permanently.
+/// The file can be restored for 30 days, and is then deleted permanently. A file with server-side encryption keeps its
+/// key until then.
 #[utoipa::path(post, path = "/files/{id}/trash", tag = "files", operation_id = "trashFile",
     params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]

@@ -59,7 +59,7 @@ pub(crate) async fn get(call: ApiCall, site: PathParams<String>) -> Result<Json<
 
 /// Update a site
 ///
-/// Sets the primary domain, and the redirect from HTTP to HTTPS.
+/// Sets the primary domain, the redirect from HTTP to HTTPS, and password protection.
 #[utoipa::path(patch, path = "/sites/{site}", tag = "sites", operation_id = "updateSite",
     params(("site" = String, Path, description = "Site name.")),
     request_body = SiteUpdate,
@@ -71,12 +71,8 @@ pub(crate) async fn update(
 ) -> Result<Json<ChangedSite>, Problem> {
     let caller = call.admit(Operation::UpdateSite).await?;
     let site = site.read()?;
-    let SiteUpdate { primary_domain, force_https } =
-        read::json(&call.head, body, read::BODY).await?;
-    let response = call
-        .services
-        .run(&caller, admin::UpdateSiteRequest { site, primary_domain, force_https })
-        .await?;
+    let update: SiteUpdate = read::json(&call.head, body, read::BODY).await?;
+    let response = call.services.run(&caller, update.into_request(site)).await?;
     Ok(Json(ChangedSite {
         site: response.site.unwrap_or_default().into(),
         change: response.change.map(Into::into),

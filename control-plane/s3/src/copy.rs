@@ -41,8 +41,16 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
     let replaces_metadata = is_replace(&parts.headers, DIRECTIVE)?;
     let algorithm = headers::checksum_algorithm(&parts.headers)?;
     let (source_vault, source) = find_source(&services.s3, &caller, &parts.headers).await?;
-    if !replaces_metadata && source_vault.id == vault.id && source.key == key {
-        let message = format!("a copy of an object onto itself needs {DIRECTIVE}: REPLACE");
+    let requests_encryption = headers::requests_encryption(&parts.headers)?;
+    if !replaces_metadata
+        && !requests_encryption
+        && source_vault.id == vault.id
+        && source.key == key
+    {
+        let message = format!(
+            "a copy of an object onto itself needs {DIRECTIVE}: REPLACE, or {}",
+            headers::ENCRYPTION
+        );
         return Err(S3Code::InvalidRequest.error(message));
     }
     let mut attributes = match replaces_metadata {
@@ -54,6 +62,10 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
         false => TagSet::from_file_tags(&source.details.attributes.tags),
     };
     attributes.tags = tags.to_file_tags();
+    let is_encrypted = requests_encryption
+        || vault.settings.server_side_encryption
+        || source.details.attributes.server_side_encryption;
+    attributes.server_side_encryption = is_encrypted;
     let (rules, written_key) = (ActiveRules::load(&services.s3, &vault).await?, key.clone());
     let conditions = conditions::for_write(&parts.headers);
     let (shared, request_id) = (Arc::clone(&services), caller.request_id.clone());
@@ -73,6 +85,7 @@ pub(crate) async fn copy_object(request: S3Request) -> S3Result<Response> {
         Ok(document)
     };
     let mut response = response::keep_alive(&services.lifecycle, request_id, copy).await?;
+    response::set_encryption(&mut response, is_encrypted);
     rules.set_header(&mut response, &written_key, now_ms());
     Ok(response)
 }

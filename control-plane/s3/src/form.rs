@@ -85,6 +85,11 @@ pub(crate) async fn post_object(
     check_owner(&object_headers, "x-amz-expected-bucket-owner", &vault)?;
     acl::check_upload(&services.s3, &vault, &object_headers).await?;
     let mut attributes = headers::attributes(&object_headers)?;
+    let is_encrypted = attributes.server_side_encryption || vault.settings.server_side_encryption;
+    // Ignoring the header would publish a file that the client expects to be encrypted.
+    if !is_encrypted && headers::requests_encryption(&parts.headers)? {
+        return Err(missing(headers::ENCRYPTION));
+    }
     if let Some(document) = fields.get("tagging").filter(|document| !document.is_empty()) {
         attributes.tags = TagSet::from_document(document.as_bytes())?.to_file_tags();
     }

@@ -11,6 +11,16 @@ use crate::{request::Query, tag_set::TagSet};
 /// The header that selects a checksum algorithm.
 pub(crate) const CHECKSUM_ALGORITHM: &str = "x-amz-checksum-algorithm";
 
+/// The header that requests and reports server-side encryption.
+pub(crate) const ENCRYPTION: &str = "x-amz-server-side-encryption";
+
+/// S3's name for encryption with keys that the service manages. It does not select the cipher here.
+pub(crate) const AES256: &str = "AES256";
+
+/// The error message for every other kind of server-side encryption.
+pub(crate) const UNSUPPORTED_ENCRYPTION: &str =
+    "SSE-C and SSE-KMS are not supported; use server-side encryption with AES256 (SSE-S3)";
+
 /// The prefix of user metadata.
 pub(crate) const METADATA_PREFIX: &str = "x-amz-meta-";
 
@@ -31,9 +41,11 @@ const MAX_METADATA: usize = 2 << 10;
 const MAX_STORED_HEADERS: usize = 8 << 10;
 
 /// Header prefixes that request an unsupported feature: the prefix, the values that request nothing, and the feature.
-const UNSUPPORTED: [(&str, &[&str], &str); 9] = [
-    ("x-amz-server-side-encryption", &[], ENCRYPTION),
-    ("x-amz-copy-source-server-side-encryption", &[], ENCRYPTION),
+const UNSUPPORTED: [(&str, &[&str], &str); 10] = [
+    // Both of these rows match `x-amz-server-side-encryption-bucket-key-enabled: false`.
+    (ENCRYPTION, &[AES256, "false"], UNSUPPORTED_ENCRYPTION),
+    ("x-amz-server-side-encryption-", &["false"], UNSUPPORTED_ENCRYPTION),
+    ("x-amz-copy-source-server-side-encryption", &[], UNSUPPORTED_ENCRYPTION),
     ("x-amz-object-lock-", &["OFF"], "object lock is not supported"),
     ("x-amz-bucket-object-lock-", &["false"], "object lock is not supported"),
     ("x-amz-object-ownership", &["BucketOwnerEnforced"], "the bucket's owner owns every object"),
@@ -42,8 +54,6 @@ const UNSUPPORTED: [(&str, &[&str], &str); 9] = [
     ("x-amz-write-offset-bytes", &[], "appending to an object is not supported"),
     ("x-amz-rename-source", &[], "renaming is not supported; copy and delete the object"),
 ];
-
-const ENCRYPTION: &str = "server-side encryption is not supported, and bytes on Walrus are public; encrypt them in the client";
 
 /// Returns a header as text, with repeated values joined by commas. Bytes that are not UTF-8 are read as ISO 8859-1.
 pub(crate) fn text(headers: &HeaderMap, name: impl AsHeaderName) -> Option<Cow<'_, str>> {
@@ -54,7 +64,9 @@ pub(crate) fn text(headers: &HeaderMap, name: impl AsHeaderName) -> Option<Cow<'
 /// Returns the attributes to store with an object.
 pub(crate) fn attributes(headers: &HeaderMap) -> S3Result<ObjectAttributes> {
     let tags = tags(headers)?.to_file_tags();
-    let mut attributes = ObjectAttributes { tags, ..ObjectAttributes::default() };
+    let server_side_encryption = requests_encryption(headers)?;
+    let mut attributes =
+        ObjectAttributes { tags, server_side_encryption, ..ObjectAttributes::default() };
     for name in headers.keys().map(http::HeaderName::as_str) {
         let value = || text(headers, name).unwrap_or_default().into_owned();
         if let Some(name) = name.strip_prefix(METADATA_PREFIX) {
@@ -99,6 +111,15 @@ pub(crate) fn reject_unsupported(headers: &HeaderMap) -> S3Result<()> {
 /// Returns the `InvalidArgument` error for a header or a parameter.
 pub(crate) fn invalid(name: &str, value: &str, expected: &str) -> S3Error {
     S3Code::InvalidArgument.error(format!("{name} is {value:?}; use {expected}"))
+}
+
+/// Parses `x-amz-server-side-encryption`.
+pub(crate) fn requests_encryption(headers: &HeaderMap) -> S3Result<bool> {
+    match text(headers, ENCRYPTION).as_deref() {
+        None | Some("") => Ok(false),
+        Some(AES256) => Ok(true),
+        Some(other) => Err(invalid(ENCRYPTION, other, AES256)),
+    }
 }
 
 /// Parses `x-amz-checksum-algorithm`.
@@ -169,6 +190,10 @@ mod tests {
     fn only_headers_that_request_an_unsupported_feature_are_rejected() {
         for (name, value, is_accepted) in [
             ("x-amz-server-side-encryption-customer-key", "k", false),
+            ("x-amz-server-side-encryption-customer-algorithm", AES256, false),
+            ("x-amz-server-side-encryption-bucket-key-enabled", "false", true),
+            (ENCRYPTION, "aws:kms", false),
+            (ENCRYPTION, AES256, true),
             ("x-amz-object-lock-mode", "COMPLIANCE", false),
             ("x-amz-bucket-object-lock-enabled", "False", true),
             ("x-amz-storage-class", "GLACIER", false),

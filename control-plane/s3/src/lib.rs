@@ -15,6 +15,7 @@ mod copy;
 mod cors;
 mod delete;
 mod download;
+mod encryption;
 mod form;
 mod headers;
 mod lifecycle;

@@ -10,6 +10,7 @@ use http::{HeaderMap, StatusCode, request::Parts};
 use wcdn_core::s3::{
     error::{S3Code, S3Result},
     multipart::{self, CompleteRequest, ListedPart, MAX_PARTS},
+    objects,
 };
 use wcdn_store::{
     now_ms,
@@ -23,7 +24,7 @@ use wcdn_store::{
 pub(crate) use self::list::{list_parts, list_uploads};
 use crate::{
     acl, conditions, copy,
-    headers::{self, CHECKSUM_ALGORITHM},
+    headers::{self, AES256, CHECKSUM_ALGORITHM, ENCRYPTION},
     lifecycle::ActiveRules,
     request::{Query, S3Request},
     response,
@@ -41,10 +42,12 @@ pub(crate) async fn create(request: S3Request) -> S3Result<Response> {
     acl::check_upload(&services.s3, &vault, &parts.headers).await?;
     let checksum = parse_checksum_mode(&parts.headers)?;
     let settings = UploadSettings { attributes: headers::attributes(&parts.headers)?, checksum };
+    let is_encrypted = check_encryption(&vault, &settings, false)?;
     let id = multipart::create(&services.s3, &caller, &vault, &key, settings).await?;
     let mut document = XmlWriter::new("InitiateMultipartUploadResult");
     document.element("Bucket", bucket).element("Key", key).element("UploadId", id);
     let mut response = response::xml(document);
+    response::set_encryption(&mut response, is_encrypted);
     if let Some(mode) = checksum {
         response::set_header(&mut response, CHECKSUM_ALGORITHM, mode.algorithm.name());
         response::set_header(&mut response, CHECKSUM_TYPE, mode.checksum_type());
@@ -56,11 +59,14 @@ pub(crate) async fn create(request: S3Request) -> S3Result<Response> {
 pub(crate) async fn upload_part(request: S3Request) -> S3Result<Response> {
     let number = parse_part_number(&request.query)?;
     let (vault, upload) = find_open(&request).await?;
-    let S3Request { services, caller, payload, .. } = request;
+    let S3Request { services, parts, caller, payload, .. } = request;
+    let is_required = headers::requests_encryption(&parts.headers)?;
+    let is_encrypted = check_encryption(&vault, &upload.settings, is_required)?;
     let part =
         multipart::upload_part(&services.s3, &caller, &vault, &upload, number, payload).await?;
     let mut response = response::empty(StatusCode::OK);
     response::set_etag(&mut response, &HEXLOWER.encode(&part.md5));
+    response::set_encryption(&mut response, is_encrypted);
     if let Some(checksum) = &part.checksum {
         response::set_header(&mut response, checksum.algorithm.header(), &checksum.value);
     }
@@ -73,6 +79,9 @@ pub(crate) async fn upload_part_copy(request: S3Request) -> S3Result<Response> {
     let (vault, upload) = find_open(&request).await?;
     let S3Request { services, parts, caller, .. } = request;
     let (source_vault, source) = copy::find_source(&services.s3, &caller, &parts.headers).await?;
+    let is_required = headers::requests_encryption(&parts.headers)?;
+    let is_encrypted = check_encryption(&vault, &upload.settings, is_required)?
+        || source.details.attributes.server_side_encryption;
     let range = match headers::text(&parts.headers, COPY_RANGE) {
         Some(range) => parse_copy_range(&range, source.size)?,
         None => 0..source.size,
@@ -90,7 +99,9 @@ pub(crate) async fn upload_part_copy(request: S3Request) -> S3Result<Response> {
             .checksum(part.checksum.as_ref());
         Ok(document)
     };
-    response::keep_alive(&services.lifecycle, request_id, copy).await
+    let mut response = response::keep_alive(&services.lifecycle, request_id, copy).await?;
+    response::set_encryption(&mut response, is_encrypted);
+    Ok(response)
 }
 
 /// Handles CompleteMultipartUpload.
@@ -100,6 +111,18 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
     let document = xml::read(payload, "CompleteMultipartUpload").await?;
     let completion = parse_complete_request(&parts.headers, &document)?;
     drop(document);
+    let is_required = headers::requests_encryption(&parts.headers)?;
+    let open = multipart::find_open(&services.s3, &caller, &vault, &key, upload_id(&query)).await;
+    let is_encrypted = match open {
+        Ok(upload) => check_encryption(&vault, &upload.settings, is_required)?,
+        // The request may repeat a completion, whose result is now the object.
+        Err(error) if error.code == S3Code::NoSuchUpload => {
+            objects::head(&services.s3, &vault, &key)
+                .await
+                .is_ok_and(|object| object.details.attributes.server_side_encryption)
+        }
+        Err(error) => return Err(error),
+    };
     let (rules, written_key) = (ActiveRules::load(&services.s3, &vault).await?, key.clone());
     let location =
         location(&parts, services.s3.config.public_url.as_ref().map(ToString::to_string));
@@ -120,6 +143,7 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
         Ok(document)
     };
     let mut response = response::keep_alive(&services.lifecycle, request_id, complete).await?;
+    response::set_encryption(&mut response, is_encrypted);
     rules.set_header(&mut response, &written_key, now_ms());
     Ok(response)
 }
@@ -137,6 +161,19 @@ async fn find_open(request: &S3Request) -> S3Result<(Vault, MultipartUpload)> {
     let S3Request { services, query, key, caller, .. } = request;
     let upload = multipart::find_open(&services.s3, caller, &vault, key, upload_id(query)).await?;
     Ok((vault, upload))
+}
+
+/// Returns whether an upload's object will be encrypted. Fails if it will not, but the request requires that.
+fn check_encryption(vault: &Vault, upload: &UploadSettings, is_required: bool) -> S3Result<bool> {
+    let is_encrypted =
+        vault.settings.server_side_encryption || upload.attributes.server_side_encryption;
+    if is_required && !is_encrypted {
+        return Err(S3Code::InvalidRequest.error(format!(
+            "this data must be encrypted, but the multipart upload is not; create the upload with \
+             {ENCRYPTION}: {AES256}, or enable encryption for the bucket"
+        )));
+    }
+    Ok(is_encrypted)
 }
 
 fn upload_id(query: &Query) -> &str {

@@ -16,7 +16,10 @@ use wcdn_core::{
 };
 use wcdn_store::s3::model::{Object, ObjectChecksum};
 
-use crate::xml::{DECLARATION, XmlWriter};
+use crate::{
+    headers::{AES256, ENCRYPTION},
+    xml::{DECLARATION, XmlWriter},
+};
 
 /// How long a slow operation may stay silent. The read timeout of SDKs is 30 seconds or more.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -96,11 +99,19 @@ pub(crate) fn set_checksum(response: &mut Response, checksum: Option<&ObjectChec
     }
 }
 
+/// Sets `x-amz-server-side-encryption` if the object is encrypted.
+pub(crate) fn set_encryption(response: &mut Response, is_encrypted: bool) {
+    if is_encrypted {
+        set_header(response, ENCRYPTION, AES256);
+    }
+}
+
 /// Sets the headers that tell how an object is stored on Walrus.
 ///
 /// They are not `x-amz-meta-*`, because clients compare user metadata and write it back.
 pub(crate) fn set_storage(response: &mut Response, object: &Object) {
     let Some(content) = &object.content else { return };
+    set_encryption(response, object.details.attributes.server_side_encryption);
     let stored = &content.version.stored;
     let state = stored.state.as_str_name().trim_start_matches("VERSION_STATE_");
     set_header(response, "x-wcdn-state", &state.to_ascii_lowercase());

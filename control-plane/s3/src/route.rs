@@ -11,7 +11,7 @@ use wcdn_core::{
 use crate::{
     acl, attributes, buckets,
     copy::{self, COPY_SOURCE},
-    cors, delete, download, lifecycle, listing, multipart, objects, policy,
+    cors, delete, download, encryption, lifecycle, listing, multipart, objects, policy,
     request::{Query, S3Request},
     tagging,
     target::Target,
@@ -99,6 +99,9 @@ const ROUTES: &[Route] = routes! {
     GetBucketLifecycleConfiguration: GET Bucket ["lifecycle"] ["withUpdatedAt"], GetVault, lifecycle::get;
     PutBucketLifecycleConfiguration: PUT Bucket ["lifecycle"] [], UpdateVault, lifecycle::put;
     DeleteBucketLifecycle: DELETE Bucket ["lifecycle"] [], UpdateVault, lifecycle::delete;
+    GetBucketEncryption: GET Bucket ["encryption"] [], GetVault, encryption::get;
+    PutBucketEncryption: PUT Bucket ["encryption"] [], UpdateVault, encryption::put;
+    DeleteBucketEncryption: DELETE Bucket ["encryption"] [], UpdateVault, encryption::delete;
 };
 
 const READ: [&str; 8] = [

@@ -29,6 +29,7 @@ use wcdn_core::{
     lifecycle::Lifecycle,
     limits::Limiter,
     log::{Log, LogLimits, OnCommit},
+    master_key::MasterKey,
     metrics::Metrics,
     ops::streams::StreamFactory,
     origins::Monitor,
@@ -188,7 +189,9 @@ async fn start_components(
 
     let (instance, issuer) = (rand::random_range(1..=u64::MAX), secrets.signing.public());
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
-    let records = Records { store, log, audit: Arc::new(audit) };
+    let master_key = MasterKey::open(&config, secrets.key_transport, &store).await?;
+    master_key.start_rotation(&store, &jobs);
+    let records = Records { store, log, audit: Arc::new(audit), master_key };
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
     let streams = StreamFactory::new(
         records.clone(),
@@ -223,6 +226,7 @@ async fn start_components(
         store: records.store.clone(),
         spool: spool.clone(),
         names: Arc::clone(&records.log.names),
+        master_key: records.master_key.clone(),
         max_batched_bytes: publishing.max_batched_bytes(),
         lifecycle: lifecycle.clone(),
         hasher,

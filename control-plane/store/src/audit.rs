@@ -244,6 +244,15 @@ fn link(seq: i64, hash: Vec<u8>) -> Result<AuditLink, StoreError> {
 }
 
 impl Store {
+    /// Commits entries for an operation that changes nothing else, but must not proceed unrecorded.
+    pub async fn commit_audit(&self, drafts: &[AuditDraft]) -> Result<(), StoreError> {
+        self.transaction(None, |mut tx| async {
+            append(&mut tx, drafts).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
+    }
+
     /// Writes entries at the end, unless this write of this writer is there. Writers count theirs.
     pub async fn write_audit(
         &self,

@@ -4,6 +4,7 @@ pub(crate) mod add;
 mod change;
 pub(crate) mod delete;
 pub mod deployed;
+mod encryption;
 mod list;
 pub mod log_change;
 pub mod media_type;
@@ -23,7 +24,7 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
 pub(crate) use self::list::prefix_upper_bound;
-use self::model::{BlobStorageStatus, File, FileId, FileName, Version};
+use self::model::{BlobStorageStatus, Encryption, File, FileId, FileName, Version, WrappedKey};
 pub use self::{
     change::FileChange,
     list::{FileQuery, FolderEntry, ListPosition},
@@ -63,6 +64,12 @@ from_row! {
         cost_frost: i64,
         estimated_cost_frost: i64,
         served: String,
+key_id: Option<String>,
+master_key_id: Option<String>,
+wrapped_key: Option<Vec<u8>>,
+plain_size: Option<i64>,
+plain_digest: Option<Vec<u8>>,
+plain_cid: Option<String>,
     }
 }
 
@@ -78,6 +85,7 @@ macro_rules! select {
             ", f.latest, f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, \
              r.blob, b.length, r.media_type, r.created_at_ms AS version_at_ms, \
              r.created_by AS version_by, b.state, b.digest, b.cid, b.content, b.problem, \
+             r.key_id, r.master_key_id, r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, \
              b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, \
              CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
              THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
@@ -93,6 +101,20 @@ pub(crate) use select;
 const CORRUPT_FILE_ERROR: StoreError = StoreError::Damaged { what: "file" };
 
 impl Row {
+    fn to_encryption(&self, id: String) -> Option<Box<Encryption>> {
+        Some(Box::new(Encryption {
+            key: WrappedKey {
+                id,
+                master_key_id: self.master_key_id.clone()?,
+                bytes: self.wrapped_key.clone()?,
+            },
+            size: number(self.plain_size?),
+            digest: self.plain_digest.as_deref()?.try_into().ok()?,
+            cid: self.plain_cid.as_ref()?.parse().ok()?,
+            ciphertext_digest: self.digest[..].try_into().ok()?,
+        }))
+    }
+
     fn to_version(&self) -> Result<Version, StoreError> {
         let state = i32::try_from(self.state).ok().and_then(|it| VersionState::try_from(it).ok());
         let content = match self.content.is_empty() {
@@ -102,8 +124,13 @@ impl Row {
         Ok(Version {
             number: u32::try_from(self.number).map_err(|_| CORRUPT_FILE_ERROR)?,
             blob: parse_blob_id(&self.blob)?,
-            size: number(self.length),
-            digest: self.digest[..].try_into().ok(),
+            size: number(self.plain_size.unwrap_or(self.length)),
+            digest: self.plain_digest.as_ref().unwrap_or(&self.digest)[..].try_into().ok(),
+            encryption: self
+                .key_id
+                .clone()
+                .map(|id| self.to_encryption(id).ok_or(CORRUPT_FILE_ERROR))
+                .transpose()?,
             cid: parse_cid(&self.cid)?,
             media_type: media_type::served_type(&self.media_type, &self.name, self.encrypted != 0),
             created_at_ms: number(self.version_at_ms),

@@ -62,6 +62,7 @@ pub(crate) fn upload(id: &str) -> Upload {
         metadata: "filename YQ==".to_owned(),
         length: None,
         received: 0,
+        sealed_bytes: 0,
         kind: UploadConcatRole::Concatenated(vec!["x".to_owned(), "y".to_owned()]),
         spool: format!("place-{id}"),
         expires_at_ms: 7,

@@ -33,7 +33,7 @@ pub mod publishing;
 pub mod purge;
 pub mod revision;
 pub mod s3;
-pub mod sealing;
+pub use wcdn_crypto::sealing;
 pub mod signed_urls;
 pub mod sites;
 pub mod tenants;

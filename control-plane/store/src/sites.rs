@@ -4,6 +4,7 @@
 //! - `content`: which files of the vault a deploy uses, and their state
 //! - `summary`: the stored count of those files
 //! - `publish`: switching the live deploy
+//! - `protection`: passwords
 //! - `routes`, `manifests`: what edges load
 //! - `invalidate`: telling edges to load it again
 //! - `reserved`: names without a site
@@ -14,6 +15,7 @@ mod deploys;
 pub(crate) mod invalidate;
 pub mod manifests;
 pub mod model;
+mod protection;
 mod publish;
 mod reserved;
 mod retention;
@@ -22,9 +24,9 @@ mod summary;
 
 use serde_json::{Value, json};
 use sqlx::AnyConnection;
-use wcdn_proto::site::lookup_name;
+use wcdn_proto::{pb::admin::v1::SiteProtection, site::lookup_name};
 
-use self::model::{Site, SiteRefused};
+use self::model::{Site, SiteChange, SiteRefused};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{
@@ -57,6 +59,8 @@ from_row! {
         deployed_at_ms: i64,
         primary_domain: String,
         force_https: i64,
+        password_hash: String,
+        previews_only: i64,
     }
 }
 
@@ -64,7 +68,8 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT s.name, s.vault, s.live, s.content_tag, s.fallback_tag, s.created_at_ms, \
-             s.deployed_at_ms, s.primary_domain, s.force_https FROM sites s JOIN vaults v ON v.id = s.vault ",
+             s.deployed_at_ms, s.primary_domain, s.force_https, s.password_hash, s.previews_only \
+             FROM sites s JOIN vaults v ON v.id = s.vault ",
             $rest
         )
     };
@@ -82,6 +87,8 @@ impl Row {
             deployed_at_ms: number(self.deployed_at_ms),
             primary_domain: self.primary_domain,
             force_https: self.force_https != 0,
+            password_hash: self.password_hash,
+            previews_only: self.previews_only != 0,
         }
     }
 }
@@ -124,7 +131,8 @@ impl Store {
                 "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
                  created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
                  ON CONFLICT (name) DO UPDATE SET vault = $2, live = '', created_at_ms = $5, \
-                 deployed_at_ms = 0, primary_domain = '', force_https = 0 WHERE sites.owner = $3 AND sites.vault = ''",
+                 deployed_at_ms = 0, primary_domain = '', force_https = 0, password_hash = '' \
+                 WHERE sites.owner = $3 AND sites.vault = ''",
             )
             .bind(name)
             .bind(vault.id.as_str())
@@ -183,16 +191,16 @@ impl Store {
     pub async fn update_site(
         &self,
         site: &Site,
-        primary_domain: Option<&str>,
-        force_https: Option<bool>,
+        change: &SiteChange,
         author: &Author,
     ) -> SiteResult<Site> {
+        let known_hash = &site.password_hash;
         self.transaction(None, |mut tx| async {
             let Some(mut site) = lock(&mut tx, site).await? else {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
-            site.primary_domain = primary_domain.map_or(site.primary_domain, str::to_owned);
-            site.force_https = force_https.unwrap_or(site.force_https);
+            site.primary_domain = change.primary_domain.clone().unwrap_or(site.primary_domain);
+            site.force_https = change.force_https.unwrap_or(site.force_https);
             sqlx::query("UPDATE sites SET primary_domain = $1, force_https = $2 WHERE name = $3")
                 .bind(&site.primary_domain)
                 .bind(i64::from(site.force_https))
@@ -200,8 +208,26 @@ impl Store {
                 .execute(&mut *tx)
                 .await?;
             names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
-            let detail =
+            let mut detail =
                 json!({"primaryDomain": site.primary_domain, "forceHttps": site.force_https});
+            if change.protection.is_some() || change.password_hash.is_some() {
+                let hosts = change.protection.unwrap_or(site.protection());
+                site.previews_only = hosts == SiteProtection::Previews;
+                match &change.password_hash {
+                    _ if hosts == SiteProtection::None => site.password_hash.clear(),
+                    Some(hash) => site.password_hash.clone_from(hash),
+                    // A concurrent call removed the password that this one keeps.
+                    None if site.password_hash.is_empty() => {
+                        site.password_hash.clone_from(known_hash)
+                    }
+                    None => {}
+                }
+                protection::save(&mut tx, &mut site, author).await?;
+                detail["protection"] = json!(
+                    hosts.as_str_name().trim_start_matches("SITE_PROTECTION_").to_lowercase()
+                );
+                detail["passwordChanged"] = json!(change.password_hash.is_some());
+            }
             record(&mut tx, AuditAction::SITE_UPDATE, &site, detail, author).await?;
             Ok(Commit(tx, Ok(site)))
         })

@@ -134,6 +134,7 @@ pub(crate) async fn add_file(store: &Store, vault: &VaultId, name: &str, byte: u
         author: author("test"),
         headers: Default::default(),
         remaining_files: None,
+        encryption: None,
     };
     store.add_version(&new).await.unwrap().unwrap().file.id
 }

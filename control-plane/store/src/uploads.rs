@@ -33,6 +33,8 @@ pub struct Upload {
     pub length: Option<u64>,
     /// The number of bytes stored durably.
     pub received: u64,
+    /// The size of the spool entry at that offset, if it is sealed.
+    pub sealed_bytes: u64,
     pub kind: UploadConcatRole,
     /// The name of the spool entry; empty once the upload is a file.
     pub spool: String,
@@ -96,6 +98,7 @@ from_row! {
         metadata: String,
         length: i64,
         received: i64,
+        sealed_bytes: i64,
         kind: i64,
         parts: String,
         spool: String,
@@ -108,7 +111,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, key, head, metadata, length, received, kind, parts, spool, expires_at_ms, \
-             file, owner FROM uploads ",
+             file, owner, sealed_bytes FROM uploads ",
             $rest
         )
     };
@@ -124,6 +127,7 @@ impl Row {
             metadata: self.metadata,
             length: u64::try_from(self.length).ok(),
             received: number(self.received),
+            sealed_bytes: number(self.sealed_bytes),
             kind: match self.kind {
                 0 => UploadConcatRole::Whole,
                 1 => UploadConcatRole::Part,
@@ -301,7 +305,7 @@ impl Store {
     ) -> Result<bool, StoreError> {
         self.execute(None, || {
             sqlx::query(
-                "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, \
+                "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, sealed_bytes = $8, \
                  writer_until_ms = CASE WHEN $4 = 0 THEN 0 \
                  ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
                  WHERE id = $6 AND writer = $7",
@@ -311,9 +315,7 @@ impl Store {
             .bind(sql(upload.expires_at_ms))
             .bind(i64::from(keep_lease))
             .bind(LEASE_MS)
-            .bind(&lease.upload)
-            .bind(&lease.writer)
-        })
+            .bind(&lease.upload).bind(&lease.writer).bind(sql(upload.sealed_bytes)) })
         .await
         .map(|rows| rows == 1)
     }

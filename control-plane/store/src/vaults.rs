@@ -40,6 +40,8 @@ pub enum VaultRefused {
     NotEmpty { files: u64 },
     /// The vault uses a Tusky backend, which does not support all requested settings.
     UnsupportedByBackend,
+    /// A site's vault would be public although it has server-side encryption.
+    PublicEncryptedSite,
 }
 
 /// A filter for listing vaults.
@@ -70,6 +72,7 @@ from_row! {
         bytes: i64,
         backend: String,
         encrypted: i64,
+        server_side_encryption: i64,
         access: i64,
         max_age_s: i64,
         site: i64,
@@ -82,7 +85,8 @@ macro_rules! select {
         concat!(
             "SELECT v.id, v.name, v.owner, v.tags, v.epochs, v.renews, v.batches, v.max_bytes, \
              v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, v.backend, \
-             v.encrypted, v.access, v.max_age_s, v.site, v.compress, v.batch_delay_s FROM vaults v ",
+             v.encrypted, v.access, v.max_age_s, v.site, v.compress, v.batch_delay_s, \
+             v.server_side_encryption FROM vaults v ",
             $rest
         )
     };
@@ -103,6 +107,7 @@ impl Row {
                 max_bytes: number(self.max_bytes),
                 backend: self.backend,
                 is_encrypted: self.encrypted != 0,
+                server_side_encryption: self.server_side_encryption != 0,
                 // An access mode from a newer version is treated as private.
                 access: VaultAccessPolicy::from_number(self.access)
                     .unwrap_or(VaultAccessPolicy::Private),
@@ -231,6 +236,7 @@ pub(crate) async fn insert_vault(
         max_bytes,
         backend,
         is_encrypted,
+        server_side_encryption,
         access,
         max_age_s,
         is_site,
@@ -239,8 +245,8 @@ pub(crate) async fn insert_vault(
     let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
          created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, max_age_s, \
-         site, compress, batch_delay_s) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17, $18) \
+         site, compress, batch_delay_s, server_side_encryption) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17, $18, $19) \
          ON CONFLICT DO NOTHING",
     )
     .bind(vault.id.as_str())
@@ -261,6 +267,7 @@ pub(crate) async fn insert_vault(
     .bind(i64::from(*is_site))
     .bind(i64::from(*compresses))
     .bind(i64::from(*batch_delay_s))
+    .bind(i64::from(*server_side_encryption))
     .execute(&mut **tx)
     .await?;
     if inserted.rows_affected() == 0 {
@@ -359,6 +366,7 @@ pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
         max_bytes,
         backend,
         is_encrypted,
+        server_side_encryption,
         access,
         max_age_s,
         is_site,
@@ -374,6 +382,7 @@ pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
         "maxBytes": max_bytes,
         "backend": backend,
         "encrypted": is_encrypted,
+        "serverSideEncryption": server_side_encryption,
         "access": access.as_str(),
         "maxAge": max_age_s,
         "site": is_site,

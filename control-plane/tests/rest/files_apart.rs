@@ -198,6 +198,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "UpdateFile"
                 | "ListVersions"
                 | "UseVersion"
+                | "ExportFileKey"
                 | "RetryUploads"
                 | "WatchFile"
                 | "ListMembers"
@@ -280,7 +281,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
             let body = match (method.as_str(), rest) {
                 _ if path.starts_with("/invitations") => json!({}),
                 ("patch", "") if path.starts_with("/sites") => json!({"forceHttps": true}),
-                (_, "/current") => json!({"version": 1}),
+                (_, "/current" | "/export-key") => json!({"version": 1}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
                 (_, "/invitations") => json!({"role": "viewer"}),
                 (_, "/link-key/rotate" | "/rotate" | "/cordon" | "/uncordon") => json!({}),

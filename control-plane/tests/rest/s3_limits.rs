@@ -9,25 +9,27 @@ use serde_json::{Value, json};
 use crate::stage::Stage;
 
 /// Creates an API key, and returns its access key ID and secret access key.
-async fn create_key(stage: &Stage, settings: Value) -> (String, String) {
+pub(crate) async fn create_key(stage: &Stage, settings: Value) -> (String, String) {
     let created = stage.ask("POST", "/keys").json(&settings).send().await.json();
     let id = created["id"].as_str().unwrap();
     let credentials = stage.ask("GET", &format!("/keys/{id}/s3-credentials")).send().await.json();
     (id.to_owned(), credentials["secretAccessKey"].as_str().unwrap().to_owned())
 }
 
-/// Sends a presigned ListBuckets request, and returns the error code or "OK".
-async fn list_buckets(stage: &Stage, id: &str, secret: &str) -> String {
+/// Returns a presigned URL. The target's parameters must be encoded and sorted, and start with a lowercase letter.
+pub(crate) fn presign(stage: &Stage, id: &str, secret: &str, method: &str, target: &str) -> String {
+    let (path, parameters) = target.split_at(target.find('?').unwrap_or(target.len()));
+    let parameters = parameters.replace('?', "&");
     let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     let (host, now) = (stage.plane.s3_addr().unwrap(), jiff::Timestamp::now());
     let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
     let scope = now.strftime("%Y%m%d/auto/s3/aws4_request").to_string();
     let query = format!(
         "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={id}/{scope}&X-Amz-Date={time}\
-         &X-Amz-Expires=60&X-Amz-SignedHeaders=host"
+         &X-Amz-Expires=60&X-Amz-SignedHeaders=host{parameters}"
     )
     .replace('/', "%2F");
-    let canonical = format!("GET\n/\n{query}\nhost:{host}\n\nhost\nUNSIGNED-PAYLOAD");
+    let canonical = format!("{method}\n{path}\n{query}\nhost:{host}\n\nhost\nUNSIGNED-PAYLOAD");
     let digest = hex(digest::digest(&digest::SHA256, canonical.as_bytes()).as_ref());
     let text = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}");
     let mut signature = format!("AWS4{secret}").into_bytes();
@@ -35,7 +37,12 @@ async fn list_buckets(stage: &Stage, id: &str, secret: &str) -> String {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &signature);
         signature = hmac::sign(&key, part.as_bytes()).as_ref().to_vec();
     }
-    let url = format!("http://{host}/?{query}&X-Amz-Signature={}", hex(&signature));
+    format!("http://{host}{path}?{query}&X-Amz-Signature={}", hex(&signature))
+}
+
+/// Sends a presigned ListBuckets request, and returns the error code or "OK".
+async fn list_buckets(stage: &Stage, id: &str, secret: &str) -> String {
+    let url = presign(stage, id, secret, "GET", "/");
     let client = Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
     let response = client.get(url.parse().unwrap()).await.unwrap();
     if response.status() == 200 {

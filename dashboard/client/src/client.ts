@@ -134,7 +134,7 @@ export class Client {
    * uploaded. Hidden files are skipped, except in `.well-known/`. Needs the scope `sites:deploy`, or
    * `sites:preview` for a preview.
    *
-   * @throws {TypeError} if another host's configuration has an access rule or an unsupported ignore pattern
+   * @throws {TypeError} if an access rule cannot be enforced, or an ignore pattern is not supported
    * @throws {DeployFailed} if the files cannot be stored, or are not stored in time
    */
   deploy(

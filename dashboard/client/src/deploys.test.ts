@@ -5,7 +5,7 @@ import { DeployFailed } from "./errors.js";
 const HELLO_DIGEST = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
 
 /** Returns a client whose control plane lacks every file that starts with "new", and reports `stored` for the deploy. */
-function mock(stored: object, instantError?: string) {
+function mock(stored: object, instantError?: string, protection?: string) {
   const sent = { manifest: undefined as unknown, batches: [] as number[], published: false };
   const respond = (url: string, body: unknown) => {
     if (url.endsWith("/deploys")) {
@@ -18,7 +18,7 @@ function mock(stored: object, instantError?: string) {
     if (url.endsWith("/d1")) return { id: "d1", site: "blog", missingFiles: 0, ...stored };
     if (url.includes("/changes/")) return { settled: true };
     sent.published ||= url.includes("/publish");
-    return { vaultId: "v1", change: { id: "c1" } };
+    return { vaultId: "v1", protection, change: { id: "c1" } };
   };
   const client = new Client({
     fetch: async (url, request) =>
@@ -117,4 +117,16 @@ it.each([
     );
   }
   expect(sent.manifest).toBeUndefined();
+});
+
+it("sends Basic-Auth rules only to a control plane that enforces them", async () => {
+  const headers = "/*\n Basic-Auth: a:b";
+  const files = [{ path: "_headers", content: headers }];
+  const older = mock({ state: "ready" });
+  await expect(older.client.deploy("blog", files)).rejects.toThrow("cannot enforce");
+  expect(older.sent.manifest).toBeUndefined();
+
+  const { client, sent } = mock({ state: "ready" }, undefined, "none");
+  await client.deploy("blog", files);
+  expect(sent.manifest).toMatchObject({ files: [], headers });
 });

@@ -9,7 +9,7 @@ import type {
   NewDeploy,
   Receipt,
 } from "./generated/schemas.js";
-import { ASSETS_IGNORE, applyHostConfigs, readText } from "./site-config.js";
+import { ASSETS_IGNORE, applyHostConfigs, hasPasswordRule, readText } from "./site-config.js";
 import { checkContent, deadlineIn, isTransient, serverWait, sleep } from "./uploads.js";
 
 /** One file of a site. */
@@ -90,7 +90,13 @@ export async function deploy(
   // Rejects an invalid timeout before any request.
   deadlineIn(timeout);
   const { contents, rules, warnings } = await collect(files);
-  const { vaultId } = await client.call("getSite", { site }, { signal });
+  const { vaultId, protection } = await client.call("getSite", { site }, { signal });
+  // Older control planes omit `protection`, and some of them would publish the files without a password.
+  if (!protection && hasPasswordRule(rules.headers ?? "")) {
+    throw new TypeError(
+      "_headers has a Basic-Auth rule, which this control plane cannot enforce; upgrade it",
+    );
+  }
   const body: NewDeploy = {
     files: await buildManifest(contents, options),
     ...rules,

@@ -39,13 +39,22 @@ export async function applyHostConfigs(contents: Map<string, Blob>): Promise<str
   return warnings;
 }
 
+/** Returns whether the text of `_headers` has a `Basic-Auth` rule. */
+export function hasPasswordRule(headers: string): boolean {
+  return /^[ \t]*basic-auth\b/im.test(normalize(headers));
+}
+
 function checkAccessRules(path: string, lines: string[]): void {
   for (const [index, line] of lines.entries()) {
     const uncommented = line.replace(/("[^"]*"|'[^']*')|(?:^|\s)#.*/g, "$1");
     const rule = ACCESS_RULE.exec(uncommented)?.[1];
     if (!rule) continue;
+    const advice =
+      rule.toLowerCase() === "basic-auth"
+        ? "move the rule to _headers in the site's root"
+        : "remove the rule and the files that it protects";
     throw new TypeError(
-      `${path} line ${index + 1} has an access rule (${rule}) that this deploy cannot enforce; remove the rule and the files that it protects`,
+      `${path} line ${index + 1} has an access rule (${rule}) that this deploy cannot enforce; ${advice}`,
     );
   }
 }

@@ -24,6 +24,7 @@ Each Job is derived from the rendered workload, so that it has the same variable
 {{- $generated = append $generated (include "wcdn.keys" .) }}
 {{- if not .Values.controlPlane.tls.existingSecret }}{{ $generated = append $generated (include "wcdn.controlPlane.certificate" .) }}{{ end }}
 {{- end }}
+{{- if include "wcdn.masterKey.isGenerated" . }}{{ $generated = append $generated (include "wcdn.masterKey.defaultName" .) }}{{ end }}
 {{- if not .Values.publisher.token.existingSecret }}{{ $generated = append $generated (include "wcdn.publisher.token" .) }}{{ end }}
 
 {{- range $part, $values := $parts }}

@@ -77,6 +77,11 @@ pub struct Version {
     #[schema(required = false)]
     pub needs_operator: bool,
     pub size: u64,
+    /// True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
+    /// only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub server_side_encryption: bool,
     /// Media type declared at upload. If the upload declared no media type, WCDN detects one from the file extension,
     /// or failing that from the content.
     #[schema(example = "image/jpeg")]
@@ -255,6 +260,7 @@ impl From<admin::Version> for Version {
             next_try_at: time(version.next_try_at_ms),
             needs_operator: version.needs_operator,
             size: version.size,
+            server_side_encryption: version.server_side_encryption,
             content_type: version.media_type,
             cid: some(version.cid),
             urls: version.urls.into_iter().collect(),
@@ -316,12 +322,28 @@ pub struct RemainingContent {
     /// Estimated expiry. Other files with the same content or in the same batch can extend it.
     #[schema(format = DateTime)]
     expires_at: Option<String>,
+    /// True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    server_side_encryption: bool,
 }
 
 impl From<admin::RemainingContent> for RemainingContent {
     fn from(content: admin::RemainingContent) -> Self {
-        let admin::RemainingContent { file, content_id, url, expires_at_ms } = content;
-        Self { file, blob_id: content_id, url: some(url), expires_at: time(expires_at_ms) }
+        let admin::RemainingContent {
+            file,
+            content_id,
+            url,
+            expires_at_ms,
+            server_side_encryption,
+        } = content;
+        Self {
+            file,
+            blob_id: content_id,
+            url: some(url),
+            expires_at: time(expires_at_ms),
+            server_side_encryption,
+        }
     }
 }
 

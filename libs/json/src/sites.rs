@@ -1,5 +1,7 @@
 //! JSON types for sites and their deploys.
 
+use std::fmt;
+
 use data_encoding::HEXLOWER_PERMISSIVE;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -38,11 +40,28 @@ pub struct Site {
     pub primary_domain: Option<String>,
     /// Whether edges redirect HTTP requests to HTTPS.
     pub force_https: bool,
+    pub protection: SiteProtection,
+    /// Number of files that were stored on Walrus in plain text before the site's vault had server-side encryption. 0 if
+    /// it does not have it.
+    pub plain_text_files: u64,
+}
+
+/// The host names that require the site's password: `none`, those of single deploys (`previews`), or `all`.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SiteProtection {
+    /// The site has no password.
+    None,
+    /// The host names of previews and of all other single deploys.
+    Previews,
+    /// All host names, including custom domains.
+    All,
 }
 
 /// Changes to the settings of a site. Absent fields are not changed.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[schema(example = json!({"forceHttps": false}))]
 pub struct SiteUpdate {
     /// A verified custom domain of the site. An empty string removes the setting.
     #[serde(default)]
@@ -50,6 +69,13 @@ pub struct SiteUpdate {
     /// Whether edges redirect HTTP requests to HTTPS.
     #[serde(default)]
     pub force_https: Option<bool>,
+    /// Host names that require the password. Protection permanently enables server-side encryption for the site's vault.
+    /// After it is removed, the protected deploys that are not live are no longer served at their own URLs.
+    #[serde(default)]
+    pub protection: Option<SiteProtection>,
+    /// New password, of 1 to 256 bytes. Required to protect a site that has none. It is never returned.
+    #[serde(default, deserialize_with = "deserialize_password")]
+    pub password: Option<String>,
 }
 
 /// A site whose settings were changed.
@@ -145,7 +171,8 @@ pub struct NewDeploy {
     /// Content of the `_redirects` file, up to 256 KiB. A malformed line or an access rule is an error.
     #[serde(default)]
     redirects: Option<String>,
-    /// Content of the `_headers` file, up to 256 KiB. A malformed line or an access rule is an error.
+    /// Content of the `_headers` file, up to 256 KiB. A malformed line is an error. A `Basic-Auth` rule permanently enables
+    /// server-side encryption for the site's vault, and its passwords are replaced by hashes.
     #[serde(default)]
     headers: Option<String>,
     /// Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters.
@@ -178,7 +205,7 @@ pub struct CreatedDeploy {
     pub deploy: Deploy,
     /// The files whose content the site does not have yet. Content that several paths share is listed once.
     pub missing: Vec<MissingFile>,
-    /// Descriptions of the rules that have no effect.
+    /// Descriptions of the rules that have no effect, and of files that a password cannot protect.
     pub warnings: Vec<String>,
 }
 
@@ -223,6 +250,14 @@ pub struct Removal {
 impl From<admin::Site> for Site {
     fn from(site: admin::Site) -> Self {
         Self {
+            protection: match site.protection() {
+                admin::SiteProtection::Unspecified | admin::SiteProtection::None => {
+                    SiteProtection::None
+                }
+                admin::SiteProtection::Previews => SiteProtection::Previews,
+                admin::SiteProtection::All => SiteProtection::All,
+            },
+            plain_text_files: site.plain_text_files,
             name: site.name,
             owner: site.owner,
             vault_id: site.vault_id,
@@ -235,6 +270,39 @@ impl From<admin::Site> for Site {
             force_https: site.force_https,
         }
     }
+}
+
+impl SiteUpdate {
+    /// Converts to the gRPC request.
+    pub fn into_request(self, site: String) -> admin::UpdateSiteRequest {
+        let Self { primary_domain, force_https, protection, password } = self;
+        let protection = match protection {
+            None => admin::SiteProtection::Unspecified,
+            Some(SiteProtection::None) => admin::SiteProtection::None,
+            Some(SiteProtection::Previews) => admin::SiteProtection::Previews,
+            Some(SiteProtection::All) => admin::SiteProtection::All,
+        };
+        admin::UpdateSiteRequest {
+            site,
+            primary_domain,
+            force_https,
+            protection: protection.into(),
+            password,
+        }
+    }
+}
+
+impl fmt::Debug for SiteUpdate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SiteUpdate").finish_non_exhaustive()
+    }
+}
+
+/// Reads a password. The default error would quote one that was sent as a number.
+fn deserialize_password<'de, D: serde::Deserializer<'de>>(
+    from: D,
+) -> Result<Option<String>, D::Error> {
+    Option::deserialize(from).map_err(|_| serde::de::Error::custom("expected a string"))
 }
 
 impl From<NewSite> for admin::CreateSiteRequest {

@@ -47,6 +47,15 @@ pub struct Vault {
     pub backend: Option<String>,
     /// Whether clients must encrypt files before uploading them.
     pub encrypted: bool,
+    /// Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
+    /// it for named and signed URLs.
+    #[schema(required = false)]
+    pub server_side_encryption: bool,
+    /// Number of files with a version that is stored in plain text on Walrus. Present only if the vault has server-side
+    /// encryption, and never in lists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub plain_text_files: Option<u64>,
     /// Who can download the vault's files by name (`/cdn/n/`):
     ///
     /// - `public`: anyone can download the files.
@@ -60,7 +69,7 @@ pub struct Vault {
     /// Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
     /// apply the rules in the `_redirects` and `_headers` files.
     pub site: bool,
-    /// Name of the site whose deploys the vault holds, if any. That site is always public, and is deleted with the vault.
+    /// Name of the site whose deploys the vault holds, if any. That site ignores `access`, and is deleted with the vault.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub hosted_site: Option<String>,
@@ -119,6 +128,11 @@ pub struct NewVault {
     /// created. Add encryption keys with `POST /vaults/{id}/secrets`.
     #[serde(default)]
     encrypted: bool,
+    /// Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
+    /// combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
+    /// `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
+    #[serde(default)]
+    server_side_encryption: bool,
     /// Who can download the vault's files by name:
     ///
     /// - `public` (default): anyone can download the files.
@@ -184,6 +198,10 @@ pub struct VaultPatch {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: Option<bool>,
+    /// Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
+    /// encryption cannot be turned off again.
+    #[serde(default)]
+    server_side_encryption: Option<bool>,
 }
 
 /// An updated vault.
@@ -244,6 +262,8 @@ impl From<admin::Vault> for Vault {
             batch_delay: Some(vault.batch_delay_s).filter(|seconds| *seconds > 0),
             backend: some(vault.backend),
             encrypted: vault.encrypted,
+            server_side_encryption: vault.server_side_encryption,
+            plain_text_files: vault.plain_text_files,
             files: vault.files,
             bytes: vault.bytes,
             created_at: time(vault.created_at_ms),
@@ -274,6 +294,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
             batch_delay_s: vault.batch_delay.unwrap_or(0),
             backend: vault.backend.unwrap_or_default(),
             encrypted: vault.encrypted,
+            server_side_encryption: vault.server_side_encryption,
             access: access.into(),
             max_age_s: vault.max_age.unwrap_or(0),
             site: vault.site,
@@ -302,6 +323,7 @@ impl VaultPatch {
             max_age_s: self.max_age.map(Option::unwrap_or_default),
             site: self.site,
             compress: self.compress,
+            server_side_encryption: self.server_side_encryption,
         }
     }
 }

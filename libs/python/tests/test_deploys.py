@@ -99,3 +99,18 @@ class Deploys(TestCase):
                 with self.assertRaisesRegex(ValueError, path):
                     Deployment(api, "blog", None).run({path: text.encode(encoding)}, None, False, 0)
         self.assertEqual(api.mock_calls, [])
+
+    def test_basic_auth_rules_go_only_to_a_control_plane_that_enforces_them(self) -> None:
+        api, headers = Mock(), "/*\n Basic-Auth: a:b"
+        files = {"_headers": headers.encode()}
+        api.get_site.return_value = {"vaultId": "v1"}
+        with self.assertRaisesRegex(ValueError, "cannot enforce"):
+            Deployment(api, "blog", None).run(files, None, False, 0)
+        api.create_deploy.assert_not_called()
+
+        api.get_site.return_value = {"vaultId": "v1", "protection": "none"}
+        api.create_deploy.return_value = {"id": "d1", "missing": []}
+        api.publish_deploy.return_value = {}
+        Deployment(api, "blog", None).run(files, None, False, 0, instant=True)
+        body = api.create_deploy.call_args.args[1]
+        self.assertEqual((body["files"], body["headers"]), ([], headers))

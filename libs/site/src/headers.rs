@@ -1,5 +1,7 @@
 //! Parser for `_headers`: each path line is followed by its headers, one per line.
 
+use std::collections::HashSet;
+
 use http::{
     HeaderMap, HeaderName, HeaderValue,
     header::{
@@ -10,11 +12,12 @@ use http::{
 };
 
 use super::{
-    RequestUrl,
-    header_names::{BASIC_AUTH, HostKind},
+    MAX_CREDENTIALS, RequestUrl,
+    header_names::HostKind,
     ignored::{Ignored, Reason, excerpt},
     lines::{check_count_below_limit, decode_line, normalize_blanks, numbered_lines},
     media_type::{MediaType, content_coding},
+    passwords::{self, Credential, Pair},
     pattern::PathPattern,
     table::RuleTable,
 };
@@ -27,6 +30,8 @@ pub(super) struct HeaderRules {
     lines: usize,
     /// Whether any block sets `Content-Encoding`.
     pub(super) has_encodings: bool,
+    /// Whether any block has credentials.
+    pub(super) has_passwords: bool,
 }
 
 /// The headers under one path line.
@@ -36,6 +41,9 @@ pub(super) struct HeaderBlock {
     replaced: Vec<HeaderName>,
     added: Vec<(HeaderName, HeaderValue)>,
     media: Option<MediaType>,
+    credentials: Vec<Credential>,
+    /// Whether the path starts with a host name.
+    has_host: bool,
     /// Total size of the block's lines in bytes.
     bytes: usize,
     /// Line number of the block's path.
@@ -50,6 +58,9 @@ const MAX_PATH_CHARS: usize = 2_000;
 
 /// Maximum size in bytes of a block, and of all blocks for one path. Many clients reject larger response headers.
 const MAX_HEADER_BYTES_PER_PATH: usize = 16 << 10;
+
+/// Number of `Basic-Auth` blocks that are compared with every file of a deploy. It bounds the CPU time.
+const MAX_CHECKED_PASSWORD_BLOCKS: usize = 20;
 
 const HEADERS_TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_HEADER_BYTES_PER_PATH };
 
@@ -76,12 +87,22 @@ impl HeaderRules {
         let (mut headers, mut ignored) = (Self::default(), Vec::new());
         // Headers after an ignored path line must not join the block before it.
         let mut path_error = Some(Reason::NoPath);
+        let mut pairs = HashSet::new();
         for (number, line) in numbered_lines(file) {
             let is_path = is_path_pattern_line(line);
-            let text = match has_password(line) {
-                true => Err(Reason::AccessRule("Basic-Auth")),
-                false => check_count_below_limit(headers.lines, MAX_LINES, "lines"),
-            };
+            // The limits on lines and bytes do not apply, because they must never drop a password.
+            if passwords::is_rule(line) {
+                let result = match host {
+                    HostKind::Own => headers.add_passwords(line, path_error.is_none(), &mut pairs),
+                    HostKind::Shared => Err(Reason::AccessRule("Basic-Auth")),
+                };
+                ignored.extend(result.err().map(|reason| Ignored { line: Some(number), reason }));
+                if is_path {
+                    path_error = Some(Reason::IgnoredPath);
+                }
+                continue;
+            }
+            let text = check_count_below_limit(headers.lines, MAX_LINES, "lines");
             let text = text.and_then(|()| {
                 decode_line(line, if is_path { MAX_PATH_CHARS } else { MAX_LINE_CHARS })
             });
@@ -116,8 +137,56 @@ impl HeaderRules {
             // As on Cloudflare Pages, the headers for an HTTPS URL apply to HTTP too.
             origin.is_https.take_if(|is_https| *is_https);
         }
-        self.blocks.add(pattern, HeaderBlock { line, ..HeaderBlock::default() });
+        let has_host = pattern.origin.is_some();
+        self.blocks.add(pattern, HeaderBlock { line, has_host, ..HeaderBlock::default() });
         Ok(())
+    }
+
+    /// Adds a `Basic-Auth` line to the open block. `seen` collects the different pairs of the file.
+    fn add_passwords(
+        &mut self,
+        line: &[u8],
+        has_path: bool,
+        seen: &mut HashSet<Pair>,
+    ) -> Result<(), Reason> {
+        let pairs = passwords::parse_rule(line)?;
+        // A rule for one host would leave the same files open on the site's other host names.
+        let block = self.blocks.last_mut().filter(|block| has_path && !block.has_host);
+        let block = block.ok_or(Reason::PasswordWithoutPath)?;
+        seen.extend(pairs.iter().cloned());
+        if seen.len() > MAX_CREDENTIALS {
+            return Err(Reason::TooManyPasswords);
+        }
+        for credential in pairs.into_iter().filter_map(Credential::from_hashed) {
+            if !block.credentials.contains(&credential) {
+                block.credentials.push(credential);
+            }
+            self.has_passwords = true;
+        }
+        Ok(())
+    }
+
+    /// Returns the credentials for a path, or for the clean URL of the page that it names.
+    pub(super) fn credentials(&self, url: RequestUrl<'_>) -> Option<&[Credential]> {
+        if !self.has_passwords {
+            return None;
+        }
+        with_clean_urls(url.path)
+            .flat_map(|path| self.blocks.matching(RequestUrl { path, ..url }))
+            .filter(|(_, block)| !block.credentials.is_empty())
+            .max_by_key(|(_, block)| block.line)
+            .map(|(_, block)| block.credentials.as_slice())
+    }
+
+    pub(super) fn unmatched_password_paths(&self, files: &[&str]) -> Vec<String> {
+        let paths = || files.iter().copied().flat_map(with_clean_urls);
+        self.blocks
+            .iter()
+            .filter(|(_, block)| !block.credentials.is_empty())
+            .take(MAX_CHECKED_PASSWORD_BLOCKS)
+            .filter(|(pattern, _)| !paths().any(|path| pattern.matches(path)))
+            .map(|(pattern, _)| format!("/{}", excerpt(&pattern.example_path())))
+            .collect()
     }
 
     /// Lists the blocks that exceed the size limit together with earlier blocks for the same path.
@@ -216,6 +285,14 @@ impl HeaderBlock {
     }
 }
 
+/// Returns a path, and the clean URLs of the page that it names.
+fn with_clean_urls(path: &str) -> impl Iterator<Item = &str> {
+    let page = path.strip_suffix(".html");
+    let folder = page.unwrap_or(path).strip_suffix("index");
+    let folder = folder.filter(|it| it.is_empty() || it.ends_with('/'));
+    [Some(path), page, folder].into_iter().flatten()
+}
+
 fn parse_header_name(text: &str) -> Result<HeaderName, Reason> {
     HeaderName::from_bytes(text.trim().as_bytes()).map_err(|_| Reason::HeaderName(excerpt(text)))
 }
@@ -227,148 +304,5 @@ fn is_path_pattern_line(line: &[u8]) -> bool {
             && line.iter().any(|byte| b"*/".contains(byte))
 }
 
-/// Returns whether a line has a `Basic-Auth` directive, even a malformed one.
-fn has_password(line: &[u8]) -> bool {
-    let line = normalize_blanks(&String::from_utf8_lossy(line)).to_ascii_lowercase();
-    let start = line.trim_start_matches(|c: char| !c.is_ascii_alphanumeric() && !"/!".contains(c));
-    start.split([':', '=', ' ', '"']).next() == Some(BASIC_AUTH) || line.contains(" basic-auth:")
-}
-
 #[cfg(test)]
-mod tests {
-    use std::iter;
-
-    use proptest::prelude::*;
-
-    use super::*;
-
-    fn parse(file: &[u8]) -> (HeaderRules, Vec<Ignored>) {
-        HeaderRules::parse(file, HostKind::Shared)
-    }
-
-    /// What a file says of a path, in the order of names.
-    fn said(file: &str, path: &str) -> Vec<String> {
-        let headers = parse(file.as_bytes()).0.for_path(path.into());
-        let line = |(name, value): (&HeaderName, &HeaderValue)| {
-            format!("{name}: {}", value.to_str().unwrap())
-        };
-        let mut lines: Vec<_> = headers.iter().map(line).collect();
-        lines.sort_by(|one, other| one.split(':').next().cmp(&other.split(':').next()));
-        lines
-    }
-
-    const FILE: &str = "
-# for all
-/*
-  X-Frame-Options: DENY
-  Cache-Control: max-age=0
-  Cache-Control: must-revalidate
-  Content-Security-Policy: default-src 'self'
-/assets/*
-\tcache-control:public, max-age=31536000, immutable
-  ! X-Frame-Options
-  Link: <https://example.com/a>; rel=\"canonical\"
-/assets/*.js
-  Content-Security-Policy: script-src 'none'
-";
-
-    #[test]
-    fn the_last_block_counts_and_policies_are_joined() {
-        let everywhere = [
-            "cache-control: max-age=0",
-            "cache-control: must-revalidate",
-            "content-security-policy: default-src 'self'",
-            "x-frame-options: DENY",
-        ];
-        assert_eq!(said(FILE, ""), everywhere);
-        assert_eq!(said(FILE, "a/b"), everywhere);
-        let asset = [
-            "cache-control: public, max-age=31536000, immutable",
-            "content-security-policy: default-src 'self'",
-            "content-security-policy: script-src 'none'",
-            "link: <https://example.com/a>; rel=\"canonical\"",
-        ];
-        assert_eq!(said(FILE, "assets/a.js"), asset);
-        assert_eq!(parse(FILE.as_bytes()).1.len(), 0);
-    }
-
-    #[test]
-    fn reserved_headers_are_ignored() {
-        for line in [
-            "Set-Cookie: a=b",
-            "CONTENT-LENGTH: 1",
-            "Transfer-Encoding: chunked",
-            "Strict-Transport-Security: max-age=1",
-            "Clear-Site-Data: \"*\"",
-            "Access-Control-Allow-Origin: *",
-            "X-Content-Type-Options: sniff",
-            "X-Accel-Redirect: /secret",
-            "CDN-Cache-Control: max-age=1",
-            "Surrogate-Control: max-age=1",
-            "X-Title: gr\u{fc}n",
-            "X-Title: \u{7f}",
-            "X Title: a",
-            "X-Title:",
-            ": a",
-            "Basic-Auth",
-        ] {
-            let file = format!("/*\n  {line}\n  X-Last: 1");
-            assert_eq!(said(&file, "a"), ["x-last: 1"], "{line}");
-            assert_eq!(parse(file.as_bytes()).1.len(), 1, "{line}");
-        }
-    }
-
-    #[test]
-    fn headers_after_an_invalid_path_are_ignored() {
-        let long = format!("/{}", "a".repeat(MAX_LINE_CHARS));
-        for path in ["https://example.com/*", "/*/:a", "/a?b", long.as_str()] {
-            let file = format!("X-None: 0\n/*\n  X-A: 1\n{path}\n  X-B: 2\n  ! X-A\n");
-            assert_eq!(said(&file, "a"), ["x-a: 1"], "{path}");
-            assert_eq!(parse(file.as_bytes()).1.len(), 4, "{path}");
-        }
-    }
-
-    #[test]
-    fn content_type_rule_is_parsed_and_classified_as_active_or_not() {
-        let file = b"/*\n content-type: text/plain\n/feed\n Content-Type: text/html, x/y\n/a\n Content-Type: text/html";
-        let (headers, passed_over) = parse(file);
-        let media =
-            |path: &str| headers.media_type(path.into()).map(|it| (it.as_str(), it.is_active()));
-        assert_eq!(media("a"), Some(("text/html", true)));
-        assert_eq!(media("feed"), Some(("text/plain", false)));
-        assert!(headers.for_path("a".into()).is_empty());
-        assert_eq!(passed_over.len(), 1);
-    }
-
-    #[test]
-    fn blocks_and_bytes_have_a_limit() {
-        let blocks: String =
-            (0..=MAX_RULE_BLOCKS_PER_FILE).map(|n| format!("/{n}\n  X-N: {n}\n")).collect();
-        assert_eq!(said(&blocks, "999"), ["x-n: 999"]);
-        assert_eq!(said(&blocks, "1000"), [""; 0]);
-        assert_eq!(parse(blocks.as_bytes()).1.len(), 2);
-        let block = |name: &str, lines: usize| -> String {
-            iter::once("/*\n".to_owned())
-                .chain((0..lines).map(|n| format!("{name}{n}:a\n")))
-                .collect()
-        };
-        let (full, passed_over) = parse(block("x", 10_000).as_bytes());
-        assert_eq!(full.for_path("a".into()).len() + passed_over.len(), 10_000);
-        assert!(passed_over.len() > 5_000);
-        let two = block("x", 2_000) + &block("y", 2_000);
-        assert_eq!(said(&two, "a").len(), 2_000, "the second one has no room");
-    }
-
-    proptest! {
-        #[test]
-        fn rules_never_yield_reserved_or_invalid_headers(
-            lines in prop::collection::vec("(/\\*|/a| |!|(?i:set-cookie|age|link|x-a)|: ?|\\PC){0,6}", 0..12),
-        ) {
-            let file = format!("/*\n{}", lines.join("\n"));
-            for (name, value) in &parse(file.as_bytes()).0.for_path("a".into()) {
-                let is_visible = value.as_bytes().iter().all(|byte| (32..127).contains(byte));
-                prop_assert!(is_visible && HostKind::Shared.allows(name, ""), "{name}: {value:?}");
-            }
-        }
-    }
-}
+mod tests;

@@ -72,6 +72,21 @@ pub enum Reason {
         "{0} restricts access, which WCDN cannot enforce; remove the rule and the files that it protects"
     )]
     AccessRule(&'static str),
+    #[error(
+        "the Basic-Auth rule is malformed; write Basic-Auth: USER:PASSWORD on its own line, with spaces between several \
+         pairs and at most {} bytes in each name or password",
+        crate::MAX_PASSWORD_BYTES
+    )]
+    MalformedPassword,
+    #[error(
+        "the Basic-Auth rule has no supported path above it; use a path without a host name, such as /admin/*"
+    )]
+    PasswordWithoutPath,
+    #[error(
+        "the Basic-Auth rules exceed the limit of {} different USER:PASSWORD pairs",
+        crate::MAX_CREDENTIALS
+    )]
+    TooManyPasswords,
     #[error("the header belongs to an ignored path")]
     IgnoredPath,
     #[error("the rule has no effect until {0} is a verified domain of this site")]
@@ -99,7 +114,10 @@ impl Reason {
     /// Returns the effect on a deploy.
     pub fn severity(&self) -> Severity {
         match self {
-            Self::AccessRule(_) => Severity::RestrictsAccess,
+            Self::AccessRule(_)
+            | Self::MalformedPassword
+            | Self::PasswordWithoutPath
+            | Self::TooManyPasswords => Severity::RestrictsAccess,
             Self::Status(word) if parse_status(word).is_some() => Severity::Unsupported,
             Self::Target(word) if is_url(word) => Severity::Unsupported,
             Self::Condition(word) if word.contains('=') => Severity::Unsupported,

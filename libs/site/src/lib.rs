@@ -13,6 +13,7 @@ mod ignored;
 mod lines;
 pub mod media_type;
 mod origin;
+pub mod passwords;
 mod pattern;
 mod redirects;
 mod request;
@@ -37,6 +38,7 @@ pub use self::{
     headers::REMOVABLE_HEADERS,
     ignored::{Ignored, Reason, Severity},
     lines::{is_blank, normalize_blanks},
+    passwords::Credential,
     request::{RequestUrl, merge_slashes},
     search::{PathResolution, Step},
 };
@@ -49,6 +51,12 @@ pub const HEADERS: &str = "_headers";
 
 /// Maximum size of a rules file in bytes.
 pub const MAX_FILE: usize = 256 << 10;
+
+/// Maximum number of different `USER:PASSWORD` pairs in a file. Each is slow to hash and to verify.
+pub const MAX_CREDENTIALS: usize = 20;
+
+/// Maximum length of a password or a user name, in bytes.
+pub const MAX_PASSWORD_BYTES: usize = 256;
 
 /// Memory used by a parsed line in addition to its text, in bytes.
 const LINE_OVERHEAD_BYTES: usize = 500;
@@ -118,6 +126,24 @@ impl Rules {
                 .redirects
                 .first_match(path.into(), query)
                 .is_some_and(|(_, is_forced)| is_forced)
+    }
+
+    /// Returns whether any path requires a password.
+    pub fn has_passwords(&self) -> bool {
+        self.headers.has_passwords
+    }
+
+    /// Returns the credentials of the last `Basic-Auth` block that matches a path, or `None` if it is not protected.
+    ///
+    /// A rule for a page's URL also covers its file name. The caller must check the name of the file that it serves too,
+    /// because clean URLs and rewrites reach a file by other paths.
+    pub fn credentials<'u>(&self, url: impl Into<RequestUrl<'u>>) -> Option<Vec<&Credential>> {
+        self.headers.credentials(url.into()).map(|credentials| credentials.iter().collect())
+    }
+
+    /// Lists the paths of `Basic-Auth` blocks that match neither one of these file names nor its clean URL.
+    pub fn unmatched_password_paths(&self, files: &[&str]) -> Vec<String> {
+        self.headers.unmatched_password_paths(files)
     }
 
     /// Whether any path has a `Content-Encoding`.

@@ -182,6 +182,7 @@ impl Clients {
             Arc::strong_count(client) > 1
                 || !client.misses.is_whole(now)
                 || !client.requests.is_whole(now)
+                || !client.password_failures.is_whole(now)
         });
     }
 

@@ -1,5 +1,6 @@
 //! Every failure a viewer can be told, with its status, code and words; nowhere else.
 
+mod protection;
 mod sites;
 
 use std::{fmt::Write as _, time::Duration};
@@ -134,6 +135,10 @@ codes! {
     VaultTrafficCap = TOO_MANY_REQUESTS, "VAULT_TRAFFIC_CAP", "RESOURCE_EXHAUSTED";
     /// The owner has reached its monthly traffic cap.
     OwnerTrafficCap = TOO_MANY_REQUESTS, "OWNER_TRAFFIC_CAP", "RESOURCE_EXHAUSTED";
+    /// The file is encrypted, and the control plane's master key is missing or wrong.
+    MasterKeyUnavailable = SERVICE_UNAVAILABLE, "MASTER_KEY_UNAVAILABLE", "UNAVAILABLE";
+    /// The page is protected, and the password is missing or incorrect.
+    PasswordRequired = UNAUTHORIZED, "PASSWORD_REQUIRED", "UNAUTHENTICATED";
 }
 
 /// After how many seconds an overloaded edge asks to be tried again.

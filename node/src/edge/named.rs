@@ -10,6 +10,8 @@
 //! - `execute`: performs the lookups and fetches that routing asks for
 //! - `generated`: redirects and 404s
 //! - `pending`: files that are not on Walrus yet
+//! - `encrypted`: files with server-side encryption
+//! - `basic_auth`: passwords of protected sites
 //! - `prefetch`: fetches a site's assets together with its page
 //! - `stored_headers`: headers that were uploaded with a file
 //! - `overrides`: headers that depend on the stored bytes or on the query
@@ -20,6 +22,8 @@
 //! its bytes took to fetch.
 
 mod access;
+mod basic_auth;
+mod encrypted;
 mod execute;
 mod generated;
 mod headers;
@@ -52,7 +56,7 @@ use self::{
     generated::GeneratedResponse,
     headers::HeaderOverrides,
     path::NamedUrlPath,
-    site::{RuleFileIds, RuleFiles},
+    site::{RuleFileIds, RuleFileKeys, RuleFiles},
     walrus::ResolvedWalrusFile,
 };
 pub(crate) use self::{
@@ -61,7 +65,8 @@ pub(crate) use self::{
 };
 use super::{Edge, api_key, blocked::may_ask, error::ServeError, serve::Asked};
 use crate::{
-    names::{FileVersion, NameCacheView, NameResolution, VaultSettings},
+    names::{DecryptionKey, FileVersion, NameCacheView, NameResolution, VaultSettings},
+    passwords::PasswordCheck,
     site::Rules,
 };
 
@@ -70,9 +75,11 @@ enum ResolutionStep {
     /// Query a control plane first.
     Lookup(FindNamesRequest),
     /// Load the website's rules first.
-    LoadRules(RuleFiles, OwnerKey),
+    LoadRules(RuleFiles, RuleFileKeys, OwnerKey),
     /// Load the manifest with this ID first.
     LoadManifest(String, OwnerKey),
+    /// Wait for the check of the request's password first.
+    CheckPassword(PasswordCheck),
     /// Serve a file.
     Serve(ResolvedFile),
     /// Serve a file of a Walrus Site, once it has passed its SHA-256 check.
@@ -189,6 +196,27 @@ impl<'a> NamedUrlRequest<'a> {
         FindNamesRequest { paths, key_id, ..self.base_lookup() }
     }
 
+    /// Returns the key of a file if it is encrypted, or `Break` with the query for that key.
+    fn content_key(
+        &self,
+        vault: &VaultSettings,
+        file: &FileVersion,
+        name: &str,
+    ) -> Result<ControlFlow<FindNamesRequest, Option<Arc<DecryptionKey>>>, ServeError> {
+        let Some(encryption) = &file.encryption else { return Ok(ControlFlow::Continue(None)) };
+        if let Some(key) = self.view.find_content_key(encryption)? {
+            return Ok(ControlFlow::Continue(Some(key)));
+        }
+        // An overwrite destroys the key before its event arrives. The name's new target then prevents a 404.
+        let path = (self.request.site.is_none() && is_file_name(name)).then(|| name.to_owned());
+        Ok(ControlFlow::Break(FindNamesRequest {
+            vault: vault.id().to_owned(),
+            paths: path.into_iter().collect(),
+            content_keys: vec![encryption.key_id.clone()],
+            ..FindNamesRequest::default()
+        }))
+    }
+
     /// Returns the rules parsed from these files, if they are loaded.
     fn loaded_rules(&self, files: &RuleFileIds) -> Option<Arc<Rules>> {
         match &self.rules {
@@ -268,6 +296,10 @@ impl AuthorizedRequest<'_> {
         if let Some(alias) = file.alias() {
             may_ask(log, &ContentId::Blob(alias))?;
         }
+        let key = match named_request.content_key(&vault, &file, named_request.path.name())? {
+            ControlFlow::Continue(key) => key,
+            ControlFlow::Break(names_query) => return Ok(ResolutionStep::Lookup(names_query)),
+        };
         let overrides = stored_headers::merge(overrides, &file, is_fallback);
         let overrides = overrides::with_content_disposition(
             overrides,
@@ -276,8 +308,16 @@ impl AuthorizedRequest<'_> {
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
-        let mut resolved =
-            ResolvedFile { vault, file, status, audience, is_signed_url, overrides, etag_id: None };
+        let mut resolved = ResolvedFile {
+            vault,
+            file,
+            key,
+            status,
+            audience,
+            is_signed_url,
+            overrides,
+            etag_id: None,
+        };
         if named_request.request.has_conditions {
             resolved.accept_pending_etag(&named_request.edge.names, &named_request.request.headers);
         }

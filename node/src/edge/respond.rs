@@ -7,6 +7,10 @@ use http::{
     header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG},
 };
 use parking_lot::Mutex;
+use wcdn_crypto::{
+    age::PayloadKey,
+    content::{Decryptor, ciphertext_len},
+};
 use wcdn_types::{BlobId, ContentId};
 
 use super::{
@@ -35,6 +39,7 @@ use crate::{
         coding::AcceptedCodings,
         owner_headers::{self, OwnerHeaders},
     },
+    decryption::decrypt,
     entry::Entry,
     event_log::guard::BlocklistGuard,
     names::{FileVersion, VaultSettings},
@@ -136,6 +141,8 @@ pub(super) enum Held {
     Range(Mutex<PayloadSource>),
     /// A part of other content, which is `total` bytes long. The part starts at `offset`.
     Part { content: Box<Self>, offset: u64, total: u64 },
+    /// In other content, which is encrypted with this key.
+    Encrypted(Box<Self>, Arc<PayloadKey>),
     /// Nowhere: only the length was asked for.
     Nothing,
 }
@@ -337,6 +344,11 @@ pub(super) fn payload(edge: &Edge, held: Held, total: u64, range: Range<u64>) ->
         Held::Range(content) => content.into_inner(),
         Held::Part { content, offset, total } => {
             payload(edge, *content, total, offset + range.start..offset + range.end)
+        }
+        Held::Encrypted(ciphertext, key) => {
+            let decryptor = Decryptor::new(key, total, range);
+            let source = payload(edge, *ciphertext, ciphertext_len(total), decryptor.needed());
+            PayloadSource::from_byte_stream(decrypt(decryptor, source))
         }
         Held::Nothing => PayloadSource::Empty,
     }

@@ -375,6 +375,10 @@ fn failure(asked: &Asked, error: &ServeError) -> Response<Body> {
         Code::Unauthenticated => {
             headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
+        Code::PasswordRequired => {
+            let challenge = r#"Basic realm="Protected site", charset="UTF-8""#;
+            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static(challenge));
+        }
         Code::RangeNotSatisfiable => {
             let length = error.length().unwrap_or_default();
             headers.insert(header::CONTENT_RANGE, range::unsatisfied(length));

@@ -102,7 +102,8 @@ impl Entry {
         let record =
             Record { length, total: length, digest: blake3::hash(body), ..self.record.clone() };
         let slices = body.chunks(SLICE).map(Bytes::copy_from_slice).collect();
-        Self::new(record, etag::NONE, slices, memory).into_variant_of(self, coding)
+        let variant = Self::new(record, etag::NONE, slices, memory).into_variant_of(self, coding);
+        if self.is_memory_only { variant.memory_only() } else { variant }
     }
 
     /// Gives this compressed body the metadata of a variant of `source`.

@@ -192,11 +192,17 @@ impl NameCache {
             timeout(max_wait, self.lookup_until_current(&request, find)).await.ok().flatten();
         let result = match &found {
             // No charge: fetching the file is charged instead. Existing files are finite, but missing names are not.
-            Some(answer) if self.contains_uncached_file(answer) => LookupOutcome::Found,
+            Some(answer)
+                if self.contains_uncached_file(answer) || self.contains_uncached_key(answer) =>
+            {
+                LookupOutcome::Found
+            }
             Some(_) => {
                 charge.inspect(|charge| charge.spend());
                 LookupOutcome::NothingNew
             }
+            // Peers never share content keys.
+            None if !request.content_keys.is_empty() => LookupOutcome::NoResponse,
             None => {
                 let accept = |response| ready(self.accept_from_peer(&request, response));
                 let mut accepted = query_peers(&request).filter_map(accept);

@@ -53,7 +53,7 @@ impl NameMetrics {
         self.lookups.get_or_create(&LookupLabels { result }).inc();
     }
 
-    /// Counts a denied request, by the credential presented: `nothing`, `key` or `link`.
+    /// Counts a denied request, by the credential presented: `nothing`, `key`, `link` or `password`.
     pub(crate) fn record_denied(&self, reason: &'static str) {
         self.denied.get_or_create(&ReasonLabel { reason }).inc();
     }
@@ -95,6 +95,11 @@ impl Collector for NameGauges {
                 "names_vaults",
                 "Vaults known to this edge",
                 (self.0.vaults.count() + self.0.routes.count()) as u64,
+            ),
+            (
+                "names_content_keys",
+                "Keys of encrypted files in memory",
+                self.0.content_keys.count() as u64,
             ),
         ];
         for (name, help, value) in gauges {

@@ -8,7 +8,7 @@ use wcdn_types::{
 use super::{LookupResponse, NameCache};
 
 impl NameCache {
-    /// Responds to a peer's lookup with the cached part of the result. Permissions of API keys are not shared.
+    /// Responds to a peer's lookup with the cached part of the result. Content keys and permissions of API keys are not shared.
     pub(crate) fn respond_to_peer(&self, request: &FindNamesRequest) -> Option<FindNamesResponse> {
         // Read the position first: entries read afterwards are valid at least up to it.
         let applied = self.log.positions.applied();
@@ -41,6 +41,7 @@ impl NameCache {
         // The cap lets every later event replace the result.
         let at = Position::from(response.position).min(self.log.positions.known());
         (response.position, response.reads) = (Some(at.into()), None);
+        response.content_keys.clear();
         let response = LookupResponse::new(request.clone(), response)?;
         let is_missing =
             |key: NameKey| self.files.find(&key).is_none_or(|it| !self.is_fresh(it.at));

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use wcdn_types::{
     Name, NameKey, Position,
-    pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads, WalrusSiteProblem},
+    pb::edge::v1::{
+        FindNamesRequest, FindNamesResponse, KeyReads, SealedContentKey, WalrusSiteProblem,
+    },
     walrus_site::subdomain_of_lookup_name,
 };
 
@@ -19,6 +21,8 @@ pub(crate) struct LookupResponse {
     pub(super) vault: Option<Arc<VaultSettings>>,
     /// The target of each requested name. If the vault does not exist, one negative entry for the vault.
     names: Vec<(NameKey, Option<Arc<FileVersion>>)>,
+    /// The keys of encrypted versions, still sealed.
+    pub(super) content_keys: Vec<SealedContentKey>,
     /// Read permission of the requested API key.
     permission: Option<KeyReads>,
     /// The reason that a host name serves no Walrus Site. There is then no vault and no negative entry.
@@ -29,11 +33,20 @@ impl LookupResponse {
     /// Parses a response. Returns `None` if it is malformed.
     pub(super) fn new(request: FindNamesRequest, response: FindNamesResponse) -> Option<Self> {
         let at = Position::from(response.position);
+        let content_keys = response.content_keys;
         let Some(vault) = response.vault else {
             let problem = parse_problem(&request, response.walrus_site_problem);
             let negative = problem.is_none().then(|| (NameKey::of_vault(&request.vault), None));
             let names = negative.into_iter().collect();
-            return Some(Self { request, at, vault: None, names, permission: None, problem });
+            return Some(Self {
+                request,
+                at,
+                vault: None,
+                names,
+                content_keys,
+                permission: None,
+                problem,
+            });
         };
         let name = |name: &_| {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
@@ -42,7 +55,15 @@ impl LookupResponse {
         };
         let names = response.names.iter().map(name).collect::<Option<_>>()?;
         let vault = Some(Arc::new(VaultSettings::new(vault)?));
-        Some(Self { request, at, vault, names, permission: response.reads, problem: None })
+        Some(Self {
+            request,
+            at,
+            vault,
+            names,
+            content_keys,
+            permission: response.reads,
+            problem: None,
+        })
     }
 
     /// Iterates over the entry for each name.

@@ -52,7 +52,7 @@ impl VaultSettings {
 
     /// Returns the access mode. An unknown mode denies everyone.
     pub(crate) fn access_mode(&self) -> Access {
-        self.settings.access()
+        self.settings.effective_access()
     }
 
     /// Returns whether the vault is a website, with index pages and rules.

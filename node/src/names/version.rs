@@ -37,8 +37,20 @@ pub(crate) struct FileVersion {
     /// Present if the version is pending, or may have been served while it was.
     pub(crate) upload: Option<Box<Upload>>,
     pub(crate) pending: Option<Box<PendingVersion>>,
+    /// Present if `content` and `upload` describe ciphertext.
+    pub(crate) encryption: Option<Box<Encryption>>,
     /// Traffic counters for requests by this name.
     pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
+}
+
+/// The public properties of a version with server-side encryption.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Encryption {
+    pub(crate) key_id: String,
+    /// The key under which the content key is cached.
+    pub(super) cache_key: NameKey,
+    /// The size of the plain text.
+    pub(crate) size: u64,
 }
 
 /// The identity of uploaded bytes before certification.
@@ -101,6 +113,10 @@ impl FileVersion {
             revision: details.revision,
             headers: StoredHeaders::parse(details).map(Arc::new),
             upload: details.upload.as_ref().and_then(Upload::from_wire).map(Box::new),
+            encryption: details.encryption.as_ref().map(|it| {
+                let cache_key = NameKey::of_content_key(&it.key_id);
+                Box::new(Encryption { key_id: it.key_id.clone(), cache_key, size: it.size })
+            }),
             ..version
         })
     }
@@ -154,6 +170,10 @@ impl FileVersion {
             alias: self.alias().map_or_else(Bytes::new, |id| id.as_bytes().to_vec().into()),
             headers_digest: headers.map_or_else(Bytes::new, |it| it.digest.clone().into()),
             headers: headers.map(|it| it.text.clone()).unwrap_or_default(),
+            encryption: self
+                .encryption
+                .as_ref()
+                .map(|it| event::Encryption { key_id: it.key_id.clone(), size: it.size }),
         });
         let target = match &self.pending {
             Some(pending) => NameTarget::Detailed(pending.certified.clone(), details),
@@ -175,6 +195,7 @@ impl FileVersion {
             + headers
             + pending
             + self.upload.as_deref().map_or(0, size_of_val)
+            + self.encryption.as_deref().map_or(0, |it| size_of_val(it) + it.key_id.len())
             + TRAFFIC_COUNTERS_BYTES
     }
 }
@@ -190,6 +211,7 @@ impl From<&NamedFile> for FileVersion {
             headers: None,
             upload: None,
             pending: None,
+            encryption: None,
             tally: EntryTrafficCounters::default(),
         }
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use wcdn_types::{KeyId, NameKey};
 
 use super::{
-    FileVersion, LookupResponse, NameCache, NameEntry, VaultSettings, read_permission_key,
+    ContentKeyError, DecryptionKey, FileVersion, LookupResponse, NameCache, NameEntry,
+    VaultSettings, read_permission_key, version::Encryption,
 };
 
 /// Result of a name cache lookup.
@@ -72,6 +73,28 @@ impl<'n> NameCacheView<'n> {
         number: u32,
     ) -> NameResolution<Arc<FileVersion>> {
         self.resolve(&NameKey::of_version(&file.id, number))
+    }
+
+    /// Returns the key of an encrypted version, or `None` if a control plane must be queried.
+    pub(crate) fn find_content_key(
+        &self,
+        encryption: &Encryption,
+    ) -> Result<Option<Arc<DecryptionKey>>, ContentKeyError> {
+        let (names, Encryption { key_id, cache_key, .. }) = (self.names, encryption);
+        if let Some(key) = names.content_keys.find(cache_key).filter(|key| names.is_fresh(key.at)) {
+            return Ok(Some(key));
+        }
+        for response in
+            self.current_responses().filter(|it| names.files.is_unchanged_since(cache_key, it.at))
+        {
+            if let Some(sealed) = response.content_keys.iter().find(|it| it.key_id == *key_id) {
+                return names.open_content_key(sealed, response.at).map(Some);
+            }
+            if response.request.content_keys.contains(key_id) {
+                return Err(ContentKeyError::Destroyed);
+            }
+        }
+        Ok(None)
     }
 
     /// Returns when an API key's read access to a vault expires, in Unix milliseconds.

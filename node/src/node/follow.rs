@@ -11,6 +11,8 @@ use futures_util::{StreamExt as _, stream};
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::Code;
+use wcdn_crypto::content::KeyTransport;
+use wcdn_daemon::secret::Key;
 use wcdn_gossip::driver::EdgePlane;
 use wcdn_types::{
     Liveness,
@@ -102,10 +104,18 @@ pub(super) fn log(config: &Config, kept: Option<&Kept>, metrics: &Metrics) -> Ar
 }
 
 /// What is known of names at the start.
-pub(super) fn names(config: &Config, log: &Arc<Log>, metrics: &Metrics) -> Arc<NameCache> {
+pub(super) fn names(
+    config: &Config,
+    secrets: &Secrets,
+    log: &Arc<Log>,
+    metrics: &Metrics,
+) -> Arc<NameCache> {
     let (is_told, log) = (config.control.is_given(), Arc::clone(log));
     let mut names = NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names));
     names.liveness = config.liveness;
+    names.key_transport = secrets.cluster_key.as_ref().map(|key| {
+        KeyTransport::new([key].into_iter().chain(&secrets.previous_key).map(Key::expose))
+    });
     Arc::new(names.with_site_routes(&config.sites))
 }
 

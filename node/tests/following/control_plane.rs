@@ -102,6 +102,7 @@ impl Said {
             vault: vault.cloned(),
             names: keys.into_iter().map(name).collect(),
             reads: None,
+            content_keys: Vec::new(),
             walrus_site_problem: self.sites.problems.get(&asked.vault).map_or(0, |it| *it as i32),
         }
     }

@@ -8,7 +8,7 @@ use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 use crate::{
     ContentId, InvalidEvents,
     pb::{
-        edge::v1::NamedVault,
+        edge::v1::{Access, NamedVault},
         event::v1::{self as event, name::LeadsTo as Wire},
     },
 };
@@ -59,6 +59,26 @@ impl ChangedRoute {
     }
 }
 
+impl NamedVault {
+    /// Marks a vault whose content needs decryption or a password. Edges that can do neither then deny access.
+    #[must_use]
+    pub fn encrypted(mut self, is_encrypted: bool) -> Self {
+        if is_encrypted && self.access() != Access::Encrypted {
+            self.encrypted_access = self.access;
+            self.set_access(Access::Encrypted);
+        }
+        self
+    }
+
+    /// Returns the access mode, whether or not the vault is [encrypted](Self::encrypted).
+    pub fn effective_access(&self) -> Access {
+        match self.access() {
+            Access::Encrypted => self.encrypted_access(),
+            access => access,
+        }
+    }
+}
+
 impl From<ChangedRoute> for Name {
     fn from(change: ChangedRoute) -> Self {
         Self { key: NameKey::of_vault(&change.name), leads_to: Some(NameTarget::Route(change)) }
@@ -90,6 +110,9 @@ impl NameKey {
     /// Length of a key in bytes.
     pub const BYTES: usize = 16;
 
+    /// The vault ID under which the IDs of content keys are announced like file names. No vault has it.
+    pub const CONTENT_KEYS_VAULT: &str = "/keys";
+
     /// Returns the key of a vault's ID or name.
     pub fn of_vault(id_or_name: &str) -> Self {
         Self::hash_parts(b"vault\n", [id_or_name, ""])
@@ -103,6 +126,11 @@ impl NameKey {
     /// Returns the key of a file version, whose target never changes.
     pub fn of_version(file_id: &str, number: u32) -> Self {
         Self::hash_parts(b"version\n", [file_id, &number.to_string()])
+    }
+
+    /// Returns the key of the event that makes edges drop a content key.
+    pub fn of_content_key(key_id: &str) -> Self {
+        Self::of_file(Self::CONTENT_KEYS_VAULT, key_id)
     }
 
     fn hash_parts(kind: &[u8], parts: [&str; 2]) -> Self {
@@ -175,6 +203,14 @@ impl NamedFile {
 }
 
 impl Name {
+    /// Returns the key ID and the size of the target, if it is an encrypted version.
+    pub fn encryption(&self) -> Option<&event::Encryption> {
+        match &self.leads_to {
+            Some(NameTarget::Detailed(_, details)) => details.encryption.as_ref(),
+            _ => None,
+        }
+    }
+
     /// Converts the name to its protobuf form.
     pub fn to_wire(&self) -> event::Name {
         let (leads_to, details) = match &self.leads_to {
@@ -192,7 +228,12 @@ impl Name {
                 (Some(Wire::Vault(vault)), None)
             }
         };
-        event::Name { key: self.key.0.to_vec().into(), leads_to, details }
+        let is_encrypted = details.as_ref().is_some_and(|details| details.encryption.is_some());
+        let mut wire = event::Name { leads_to, details, ..event::Name::default() };
+        if is_encrypted {
+            wire = event::Name { encrypted: wire.encode_to_vec().into(), ..event::Name::default() };
+        }
+        event::Name { key: self.key.0.to_vec().into(), ..wire }
     }
 
     /// Parses the protobuf form.
@@ -200,6 +241,10 @@ impl Name {
     /// # Errors
     /// [`InvalidEvents`] if the key or content ID is invalid.
     pub fn from_wire(wire: &event::Name) -> Result<Self, InvalidEvents> {
+        let key = NameKey::try_from(&wire.key[..])?;
+        let inner = (!wire.encrypted.is_empty())
+            .then(|| event::Name::decode(&wire.encrypted[..]).unwrap_or_default());
+        let wire = inner.as_ref().unwrap_or(wire);
         let leads_to = match &wire.leads_to {
             None => None,
             Some(Wire::Vault(vault)) if vault.route_name.is_empty() => {
@@ -218,7 +263,7 @@ impl Name {
             }
             (target, _) => target,
         };
-        Ok(Self { key: NameKey::try_from(&wire.key[..])?, leads_to })
+        Ok(Self { key, leads_to })
     }
 }
 
@@ -242,6 +287,21 @@ mod tests {
             assert!(!keys[..n].contains(key), "{n}");
         }
         assert_eq!(NameKey::of_file("vlt_1", "a.txt"), NameKey::of_file("vlt_1", "a.txt"));
+    }
+
+    #[test]
+    fn encrypted_version_is_hidden_from_older_edges() {
+        let content = ContentId::try_from(&[7; 32][..]).unwrap();
+        let file = NamedFile { content, file: "f".into(), version: 1, media_type: "".into() };
+        let encryption = Some(event::Encryption { key_id: "k".into(), size: 9 });
+        let details = event::FileDetails { encryption, ..event::FileDetails::default() };
+        let name = Name {
+            key: NameKey::of_file("v", "a"),
+            leads_to: Some(NameTarget::Detailed(Some(file), details.into())),
+        };
+        let wire = name.to_wire();
+        assert!(wire.leads_to.is_none() && wire.details.is_none());
+        assert_eq!(Name::from_wire(&wire).unwrap(), name);
     }
 
     #[test]

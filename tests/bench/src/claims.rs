@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 pub(crate) mod cold;
 pub(crate) mod disk;
+pub(crate) mod encryption;
 pub(crate) mod events;
 pub(crate) mod fairness;
 pub(crate) mod files;

@@ -146,6 +146,8 @@ enum Scenario {
     Uploads,
     /// Time until uploads and deploys are served with mainnet latency, their cost, and CPU time per small file.
     LiveUploads,
+    /// Server-side encryption, compared with the same file unencrypted: TLS hits, a 1 GiB upload and a cold seek.
+    Encryption,
     /// Webhook delivery at 10,000 events per second, on SQLite and PostgreSQL.
     Events,
     /// Query latency of a large audit log, on SQLite and PostgreSQL.
@@ -208,6 +210,7 @@ impl Scenario {
             Self::Events => claims::events::measure,
             Self::Uploads => claims::uploads::measure,
             Self::LiveUploads => claims::live_uploads::measure,
+            Self::Encryption => claims::encryption::measure,
             Self::Fairness => claims::fairness::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,

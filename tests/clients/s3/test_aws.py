@@ -48,6 +48,41 @@ def test_aws_cli_syncs_up_down_and_with_delete(alice, s3, tmp_path):
         s3.head_bucket(Bucket="synced")
 
 
+def test_aws_cli_syncs_an_encrypted_bucket(network, alice, s3, tmp_path):
+    def sync(source, target):
+        run(sys.executable, "-m", "awscli", "s3", "sync", source, target, env=alice.env())
+
+    bucket, default = alice.new_bucket(batch=True, batchDelay=1), {"SSEAlgorithm": "AES256"}
+    rules = {"Rules": [{"ApplyServerSideEncryptionByDefault": default}]}
+    s3.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration=rules)
+    [rule] = s3.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
+    assert rule["ApplyServerSideEncryptionByDefault"] == default
+
+    files = write_tree(tmp_path / "secret", 8 * MIB + 1)
+    sync(tmp_path / "secret", f"s3://{bucket}")
+    network.wait_until_certified(bucket)
+    sync(f"s3://{bucket}", tmp_path / "copy")
+    assert read_tree(tmp_path / "copy") == files
+    stored = [path.read_bytes() for path in (network.home / "walrus").iterdir() if path.is_file()]
+    # The files are inside quilts.
+    assert any(b"age-encryption.org/v1" in blob for blob in stored)
+    assert not any(files["large.bin"][:32] in blob for blob in stored)
+
+    for key in ["a+b.txt", "large.bin"]:
+        got = s3.get_object(Bucket=bucket, Key=key, ChecksumMode="ENABLED")
+        assert (got["ServerSideEncryption"], got["Body"].read()) == ("AES256", files[key])
+    objects = {item["Key"]: item for item in s3.list_objects_v2(Bucket=bucket)["Contents"]}
+    assert all(objects[key]["Size"] == len(body) for key, body in files.items())
+    assert objects["a+b.txt"]["ETag"] == f'"{hashlib.md5(files["a+b.txt"]).hexdigest()}"'
+
+    upload = Upload(s3, bucket, "excerpt")
+    source = {"CopySource": f"{bucket}/large.bin", "CopySourceRange": "bytes=65000-139999"}
+    part = s3.upload_part_copy(**upload.target, PartNumber=1, **source)
+    upload.etags[1] = part["CopyPartResult"]["ETag"]
+    upload.complete(s3)
+    assert read(s3, bucket, "excerpt") == files["large.bin"][65_000:140_000]
+
+
 def test_objects_keep_their_headers_metadata_and_checksums(s3, bucket):
     body, target = noise(1, 70_000), {"Bucket": bucket, "Key": "a b+c"}
     attributes = {

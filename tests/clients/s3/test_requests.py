@@ -130,7 +130,7 @@ def test_keys_and_bucket_names_that_cannot_be_stored_are_rejected(alice, s3, buc
 
 
 def test_unsupported_operations_return_501(alice, bucket, path):
-    of_buckets = ["tagging", "website", "encryption", "replication"]
+    of_buckets = ["tagging", "website", "replication"]
     requests = [(m, f"/{bucket}?{name}", {}) for m in ["PUT", "DELETE"] for name in of_buckets]
     requests += [("PUT", f"/{bucket}?{name}", {}) for name in ["versioning", "object-lock"]]
     requests += [("PUT", f"{path}?{name}", {}) for name in ["retention", "legal-hold"]]
@@ -138,7 +138,7 @@ def test_unsupported_operations_return_501(alice, bucket, path):
         ("GET", f"/{bucket}?website", {}),
         ("DELETE", f"{path}?acl", {}),
         ("POST", f"{path}?restore", {}),
-        ("PUT", path, {"x-amz-server-side-encryption": "AES256"}),
+        ("PUT", path, {"x-amz-server-side-encryption": "aws:kms"}),
         ("PUT", path, {"x-amz-server-side-encryption-customer-algorithm": "AES256"}),
         ("PUT", path, {"x-amz-object-lock-mode": "COMPLIANCE"}),
         ("POST", f"{path}?uploads", {"x-amz-server-side-encryption": "aws:kms"}),

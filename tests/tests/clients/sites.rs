@@ -15,7 +15,7 @@ use wcdn_tests::{
 const MKDOCS_CONFIG: &str = "site_name: Manual\ntheme: {name: mkdocs, highlightjs: false}\n";
 
 /// Runs a command that must succeed, and returns its standard output.
-async fn run(command: &mut Command) -> Vec<u8> {
+pub(crate) async fn run(command: &mut Command) -> Vec<u8> {
     let output = command.kill_on_drop(true).output().await.unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     output.stdout

@@ -51,7 +51,7 @@ fn all_regions_share_keys_and_only_control_planes_can_sign() {
     let before = keys(folder.path(), "us-west");
     assert_eq!(regions(&options, folder.path(), &REGIONS), "", "one is added");
     assert_eq!(keys(folder.path(), "us-west"), before, "what is there stays");
-    assert!(before.0.contains("signing.key") && before.0.contains("api.key"));
+    assert!(["signing.key", "api.key", "master.key"].iter().all(|key| before.0.contains(*key)));
     for region in &REGIONS[1..] {
         let (names, cluster) = keys(folder.path(), region);
         assert_eq!(names, ["ca.crt", "cluster.key", "issuer.key"].map(str::to_owned).into());

@@ -58,7 +58,7 @@ fn what_it_refers_to_is_there() {
     for (kind, section) in [("configs", &compose["configs"]), ("secrets", &compose["secrets"])] {
         for (name, one) in section.as_object().unwrap() {
             let path = deployment.path(one["file"].as_str().unwrap());
-            assert!(path.is_file(), "{kind}: {name} is {}", path.display());
+            assert!(path.exists() && !path.is_dir(), "{kind}: {name} is {}", path.display());
         }
     }
     for (name, service) in &services {

@@ -98,7 +98,7 @@ fn keys_are_made_once_and_closed_to_others() {
         files.iter().map(|path| (fs::read_to_string(path).unwrap(), mode(path) & 0o777)).collect()
     };
     let (made, told) = (secrets(), deployment.variables());
-    assert_eq!(made.len(), 5);
+    assert_eq!(made.len(), 6);
     assert!(made.iter().all(|(text, mode)| text.len() >= 48 && *mode == 0o600), "{made:?}");
     assert_eq!(told["WCDN_ISSUER_KEY"].len(), 64);
     deployment.keys();

@@ -174,6 +174,8 @@ fn units_of_the_package_find_their_programs_and_users() {
         Command::new("dpkg-deb").arg("--field").arg(&package).arg("Maintainer").output();
     assert_eq!(maintainer.unwrap().stdout, b"Ada Packer <ada@example.com>\n");
     assert_eq!(fs::read_dir(root.join("etc/wcdn")).unwrap().count(), 0);
+    let setup = Command::new(root.join("usr/libexec/wcdn/master-key")).output().unwrap();
+    assert!(told(setup).contains("usage: master-key"));
 
     let mut sysusers = Command::new("systemd-sysusers");
     sysusers.arg(format!("--root={}", root.display())).arg("wcdn.conf");

@@ -1,6 +1,6 @@
 //! `wcdn upload` and `wcdn download` against a real control plane and real edges.
 
-use std::{fs, path::Path, process::Output};
+use std::{fs, net::SocketAddr, path::Path, process::Output};
 
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -21,8 +21,12 @@ pub(crate) struct User {
 impl User {
     pub(crate) fn of(fleet: &Fleet) -> Self {
         let control_plane = fleet.cluster.control_plane().unwrap();
-        let endpoint = format!("http://{}", control_plane.grpc);
-        Self { home: tempfile::tempdir().unwrap(), endpoint, key: control_plane.key.clone() }
+        Self::at(control_plane.grpc, &control_plane.key)
+    }
+
+    pub(crate) fn at(grpc: SocketAddr, key: &str) -> Self {
+        let endpoint = format!("http://{grpc}");
+        Self { home: tempfile::tempdir().unwrap(), endpoint, key: key.to_owned() }
     }
 
     /// Creates a user whose key can only upload.

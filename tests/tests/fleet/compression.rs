@@ -29,12 +29,12 @@ async fn send(client: &Client, method: Method, url: &str, headers: &[(&str, &str
     headers.iter().fold(request, |it, (name, value)| it.header(name, value)).send().await
 }
 
-async fn get(client: &Client, url: &str, headers: &[(&str, &str)]) -> Reply {
+pub(crate) async fn get(client: &Client, url: &str, headers: &[(&str, &str)]) -> Reply {
     send(client, Method::GET, url, headers).await
 }
 
 /// Repeats a request until its variant is ready, and checks that it decodes to `expected`.
-async fn compressed(
+pub(crate) async fn compressed(
     client: &Client,
     url: &str,
     headers: &[(&str, &str)],

@@ -174,6 +174,7 @@ pages! {
     move_a_site: "docs/guides/move-a-site.md",
     walrus_sites: "docs/guides/walrus-sites.md",
     private_files: "docs/guides/private-files.md",
+    encryption: "docs/guides/encryption.md",
     caching: "docs/guides/caching.md",
     takedowns: "docs/guides/takedowns.md",
     budgets: "docs/guides/budgets.md",

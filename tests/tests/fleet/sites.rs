@@ -1,5 +1,7 @@
 //! Sites on their own host names: serving, atomic deploys, takedowns and control plane failures.
 
+#[path = "sites/passwords.rs"]
+mod passwords;
 #[path = "sites/version_skew.rs"]
 mod version_skew;
 

@@ -1,4 +1,4 @@
-//! Takedowns, suspensions, limits and fair shares on a network with several tenants.
+//! Takedowns, suspensions, limits, fair shares and encryption on a network with several tenants.
 
 /// Runs each test on SQLite and on PostgreSQL.
 macro_rules! on_both_databases {
@@ -23,6 +23,8 @@ macro_rules! on_both_databases {
 mod account;
 #[path = "tenants/batches.rs"]
 mod batches;
+#[path = "tenants/encryption.rs"]
+mod encryption;
 #[path = "tenants/immutable_deploys.rs"]
 mod immutable_deploys;
 #[path = "tenants/limits.rs"]

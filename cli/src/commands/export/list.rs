@@ -20,6 +20,8 @@ pub(super) struct ManifestWriter {
     format: ManifestFormatWriter,
     /// The temporary path and the final path.
     paths: Option<[PathBuf; 2]>,
+    /// Number of rows whose blob ID refers to ciphertext.
+    encrypted_rows: u64,
 }
 
 enum ManifestFormatWriter {
@@ -68,7 +70,7 @@ impl ManifestWriter {
                 csv::WriterBuilder::new().comment(Some(b'#')).from_writer(writer),
             ))
         };
-        Ok(Self { format, paths })
+        Ok(Self { format, paths, encrypted_rows: 0 })
     }
 
     pub(super) fn add(&mut self, file: &admin::File, version: &Version) -> io::Result<()> {
@@ -78,6 +80,7 @@ impl ManifestWriter {
         // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
         let escape =
             |text: &str| if is_csv { escape_spreadsheet_formulas(text) } else { text.to_owned() };
+        self.encrypted_rows += u64::from(version.server_side_encryption);
         let row = ManifestRow {
             vault: escape(&file.vault),
             name: escape(&file.name),
@@ -112,6 +115,13 @@ impl ManifestWriter {
                 writer.write_all(b"\n]}\n")?;
                 writer.flush()?;
             }
+        }
+        if self.encrypted_rows > 0 {
+            output::print_warning(&format!(
+                "the list has {} with server-side encryption, for which `wcdn import list` would import only \
+                 ciphertext; download the files with --to, or get their keys with `wcdn files export-key`",
+                text::count(self.encrypted_rows, "version")
+            ));
         }
         match self.paths {
             Some([part, name]) => fs::rename(part, name),

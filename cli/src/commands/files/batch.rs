@@ -12,7 +12,7 @@ use wcdn_proto::pb::admin::v1::{
 use crate::{
     args::WaitArgs,
     client::{Admin, Client},
-    commands::{confirm::confirm, propagation},
+    commands::{confirm::confirm, propagation, server_side_encryption},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain, print_warning},
@@ -56,6 +56,12 @@ pub(super) async fn move_to_trash(
     let show = |change: Option<&Change>| print_results(output, &response.results, action, change);
     let outcome = propagation::report_change(client, output, response.change, wait, show).await?;
     print_problems(&response.results);
+    if response.keeps_keys && !output.is_json() && !output.is_quiet() {
+        complain(
+            "encrypted files keep their keys in the trash; to destroy a key now, run `wcdn files rm` with the file's \
+             ID from `wcdn files --trashed`",
+        );
+    }
     require_all_succeeded(&response.results, "files could not be moved to the trash")
         .map(|_done| outcome)
 }
@@ -108,6 +114,9 @@ pub(super) async fn remove_files(
     };
     if !is_printed && !output.is_quiet() {
         print_remaining(&response.remaining, block);
+        if response.destroys_keys {
+            server_side_encryption::print_deletion_notice();
+        }
     }
     client.present(
         CALL_LABEL,
@@ -119,18 +128,26 @@ pub(super) async fn remove_files(
 
 /// Prints where and until when deleted content can still be read.
 fn print_remaining(remaining: &[RemainingContent], is_blocked: bool) {
-    for RemainingContent { file, content_id, url, expires_at_ms } in
-        remaining.iter().take(MAX_PRINTED)
+    for RemainingContent {
+        file,
+        content_id,
+        url,
+        expires_at_ms,
+        server_side_encryption: is_encrypted,
+    } in remaining.iter().take(MAX_PRINTED)
     {
         let until = text::date(*expires_at_ms)
             .map_or("its storage expires".to_owned(), |date| format!("at least {date}"));
         let place = if url.is_empty() { content_id } else { url };
-        complain(&format!("{file} stays readable on Walrus until {until}: {place}"));
+        complain(&match is_encrypted {
+            true => format!("{file} stays on Walrus as ciphertext until {until}: {content_id}"),
+            false => format!("{file} stays readable on Walrus until {until}: {place}"),
+        });
     }
     if remaining.len() > MAX_PRINTED {
         complain(&format!("and {}", count((remaining.len() - MAX_PRINTED) as u64, "more version")));
     }
-    match (remaining.is_empty(), is_blocked) {
+    match (remaining.iter().all(|content| content.server_side_encryption), is_blocked) {
         (true, _) => {}
         (false, true) => {
             complain("the content is blocked on the edges; other Walrus aggregators still serve it")

@@ -17,6 +17,10 @@ use crate::{
 /// The label of blob-ID URLs.
 pub(in crate::commands) const BLOB_URLS: &str = "public and permanent on Walrus: anyone can use them; `wcdn block` stops them on your edges only";
 
+/// The label of blob-ID URLs for a version with server-side encryption.
+pub(in crate::commands) const ENCRYPTED_BLOB_URLS: &str =
+    "encrypted: they return ciphertext, so use a named or signed URL";
+
 #[derive(Debug, Serialize)]
 struct FileListJson {
     files: Vec<json::File>,
@@ -175,7 +179,10 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{label:<15} {value}")))?;
     }
-    if signed.is_some() && !version.urls.is_empty() {
+    if version.server_side_encryption {
+        output.line(&format!("{:<15} server-side", "encrypted"))?;
+        output.line(&format!("{:<15} {ENCRYPTED_BLOB_URLS}", "blob URLs"))?;
+    } else if signed.is_some() && !version.urls.is_empty() {
         output.line(&format!("{:<15} {BLOB_URLS}", "blob URLs"))?;
     }
     for (region, url) in &version.urls {
@@ -194,9 +201,9 @@ pub(in crate::commands) fn blob(version: &Version) -> &str {
     if version.content_id.is_empty() { NOTHING } else { &version.content_id }
 }
 
-/// Returns a version's blob URL in one region.
+/// Returns a version's blob URL in one region, or a placeholder if the URL does not return the uploaded bytes.
 pub(in crate::commands) fn url(version: &Version) -> &str {
-    first_region_url(&version.urls).unwrap_or(NOTHING)
+    first_region_url(&version.urls).filter(|_| !version.server_side_encryption).unwrap_or(NOTHING)
 }
 
 /// Returns a file's named URL in one region; empty if there is none.

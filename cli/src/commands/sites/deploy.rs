@@ -24,7 +24,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use self::manifest::Manifest;
 use super::{
-    create_site, fetch_site,
+    create_site, fetch_site, protection,
     published::{Published, UploadSummary},
 };
 use crate::{
@@ -78,10 +78,20 @@ impl PreparedDeploy {
             }
             site => (site?, false),
         };
+        let has_passwords = self.manifest.rules.has_passwords();
+        if has_passwords {
+            protection::check_support(&site)?;
+        }
         self.check_rule_targets(&site)?;
         self.note_excluded_live_assets(client, &site).await;
         client.raise_call_timeout(MIN_CALL_TIMEOUT);
         let created = self.create_deploy(client).await?;
+        protection::print_rule_warnings(&created.warnings);
+        if created.is_protected {
+            protection::warn_about_plain_text(&fetch_site(client, &site.name).await?);
+        } else if has_passwords {
+            return Err(SiteError::PasswordsUnsupported.into());
+        }
         let mut deploy = client.present(DEPLOY_LABEL, created.deploy, "no deploy")?;
         let find = |missing: &MissingFile| self.manifest.files.get(&missing.path);
         let missing: Option<Vec<_>> = created.missing.iter().map(find).collect();

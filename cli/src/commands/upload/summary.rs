@@ -4,7 +4,7 @@ use wcdn_proto::pb::admin::v1::{File, VersionState};
 
 use super::{UploadResults, cost::StoragePurchases, waiting};
 use crate::{
-    commands::files::print::{BLOB_URLS, path, url_by_name},
+    commands::files::print::{BLOB_URLS, ENCRYPTED_BLOB_URLS, path, url_by_name},
     output::{Output, complain},
     text::{self, bytes, count, wal},
 };
@@ -15,11 +15,22 @@ const MAX_LINE_WIDTH: usize = 94;
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
 pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
     if let Some((first, url_or_hint)) = results.files.first().zip(results.signed_url.as_ref()) {
+        let mut versions = results.files.iter().filter_map(|file| file.current.as_ref());
+        if versions.all(|version| version.server_side_encryption) {
+            complain(&format!("blob URLs (/cdn/ID) are {ENCRYPTED_BLOB_URLS}"));
+            return;
+        }
         // On a terminal the table has no URLs, and the summary ends with the signed one.
         if !output.is_interactive() {
             complain(&format!("{} is not public; share by signed URL: {url_or_hint}", first.vault));
         }
-        complain(&format!("blob URLs (/cdn/ID) are {}", BLOB_URLS));
+        complain(&format!("blob URLs (/cdn/ID) are {BLOB_URLS}"));
+        if !results.is_end_to_end_encrypted {
+            let vault = text::quoted(&first.vault);
+            complain(&format!(
+                "to encrypt future uploads, run: wcdn vaults update {vault} --server-side-encryption"
+            ));
+        }
     }
 }
 

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use tonic::{Code, Request, Response, Status, Streaming};
 use wcdn_proto::pb::admin::v1::{
-    DeleteFilesRequest, DeleteFilesResponse, EstimateCostRequest, EstimateCostResponse, File,
-    FileResult, GetFileRequest, GetFileResponse, GetUploadRequest, GetUploadResponse,
-    ListFilesRequest, ListFilesResponse, ListVersionsRequest, ListVersionsResponse, PurgeRequest,
-    PurgeResponse, RestoreFilesRequest, RestoreFilesResponse, RetryUploadsRequest,
-    RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse, UpdateFileRequest,
-    UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead, UseVersionRequest,
-    UseVersionResponse, Version, VersionState, WatchFileRequest, WatchFileResponse,
-    file_service_server::FileService,
+    DeleteFilesRequest, DeleteFilesResponse, EstimateCostRequest, EstimateCostResponse,
+    ExportFileKeyRequest, ExportFileKeyResponse, File, FileResult, GetFileRequest, GetFileResponse,
+    GetUploadRequest, GetUploadResponse, ListFilesRequest, ListFilesResponse, ListVersionsRequest,
+    ListVersionsResponse, PurgeRequest, PurgeResponse, RestoreFilesRequest, RestoreFilesResponse,
+    RetryUploadsRequest, RetryUploadsResponse, TrashFilesRequest, TrashFilesResponse,
+    UpdateFileRequest, UpdateFileResponse, UploadFileRequest, UploadFileResponse, UploadHead,
+    UseVersionRequest, UseVersionResponse, Version, VersionState, WatchFileRequest,
+    WatchFileResponse, file_service_server::FileService,
 };
 
 use super::{
@@ -74,6 +74,11 @@ pub(crate) fn file(number: u8, vault: &str, name: &str, size: u64) -> File {
 }
 
 impl Service {
+    fn has_encrypted_files(&self) -> bool {
+        let is_encrypted = |file: &File| file.current.iter().any(|it| it.server_side_encryption);
+        self.state().shelf.files.iter().any(is_encrypted)
+    }
+
     /// Where a file is among all, by its id or as vault/name.
     fn file_at(&self, named: &str) -> Result<usize, Status> {
         let is_it =
@@ -230,6 +235,16 @@ impl FileService for Service {
         Ok(Response::new(UseVersionResponse { file, change }))
     }
 
+    async fn export_file_key(
+        &self,
+        request: Request<ExportFileKeyRequest>,
+    ) -> Result<Response<ExportFileKeyResponse>, Status> {
+        self.note(&request)?;
+        let (identity, version) =
+            ("AGE-SECRET-KEY-1X".to_owned(), request.get_ref().version.max(1));
+        Ok(Response::new(ExportFileKeyResponse { identity, version, content_id: id(1) }))
+    }
+
     async fn trash_files(
         &self,
         asked: Request<TrashFilesRequest>,
@@ -237,7 +252,8 @@ impl FileService for Service {
         self.note(&asked)?;
         let results =
             self.each(&asked.get_ref().files, |file| file.trashed_at_ms = COMMITTED_AT_MS);
-        Ok(Response::new(TrashFilesResponse { results, change: None }))
+        let keeps_keys = self.has_encrypted_files();
+        Ok(Response::new(TrashFilesResponse { results, change: None, keeps_keys }))
     }
 
     async fn restore_files(
@@ -269,11 +285,17 @@ impl FileService for Service {
     ) -> Result<Response<DeleteFilesResponse>, Status> {
         self.admit(&asked)?;
         let results = self.each(&asked.get_ref().files, |_| ());
+        let destroys_keys = self.has_encrypted_files();
         let is_gone = |file: &File| results.iter().any(|result| result.id == file.id);
         self.state().shelf.files.retain(|file| !is_gone(file));
         let done = results.iter().filter(|result| !result.id.is_empty()).count();
         let change = if done > 0 { Some(self.change(&asked, "file.delete", done)?) } else { None };
-        Ok(Response::new(DeleteFilesResponse { results, change, ..Default::default() }))
+        Ok(Response::new(DeleteFilesResponse {
+            results,
+            change,
+            destroys_keys,
+            ..Default::default()
+        }))
     }
 
     async fn watch_file(

@@ -60,6 +60,9 @@ impl VaultService for Service {
             site: asked.site,
             compress: asked.compress,
             hosted_site: String::new(),
+            // Like an older control plane, this one ignores the setting.
+            server_side_encryption: false,
+            plain_text_files: None,
         };
         state.vaults.push(vault.clone());
         Ok(Response::new(CreateVaultResponse { vault: Some(vault) }))

@@ -31,6 +31,7 @@ pub async fn diagnose(
         caller.author(),
     );
     records.audit.note_often(draft, Instant::now());
-    let deployment = Deployment { store: &records.store, nodes, health, committees };
+    let (store, master_key) = (&records.store, &records.master_key);
+    let deployment = Deployment { store, master_key, nodes, health, committees };
     Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })
 }

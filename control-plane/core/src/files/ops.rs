@@ -1,6 +1,7 @@
 //! File operations: get, update, trash, restore, delete and watch.
 
 mod delete;
+mod export_key;
 pub mod ipfs_aliases;
 pub mod list;
 pub mod names;
@@ -27,6 +28,7 @@ use wcdn_store::{
 
 pub use self::{
     delete::delete,
+    export_key::export_key,
     list::{list, list_folder},
     view::{FileView, encode_path},
 };
@@ -226,9 +228,7 @@ pub async fn trash(
     caller: &Caller,
     request: admin::TrashFilesRequest,
 ) -> Result<admin::TrashFilesResponse, Refusal> {
-    let (results, change) =
-        trash_or_restore_files(records, caller, request.files, true, request.force).await?;
-    Ok(admin::TrashFilesResponse { results, change })
+    trash_or_restore_files(records, caller, request.files, true, request.force).await
 }
 
 pub async fn restore(
@@ -236,7 +236,7 @@ pub async fn restore(
     caller: &Caller,
     request: admin::RestoreFilesRequest,
 ) -> Result<admin::RestoreFilesResponse, Refusal> {
-    let (results, change) =
+    let admin::TrashFilesResponse { results, change, .. } =
         trash_or_restore_files(records, caller, request.files, false, false).await?;
     Ok(admin::RestoreFilesResponse { results, change })
 }
@@ -292,10 +292,11 @@ async fn trash_or_restore_files(
     files: Vec<String>,
     is_trashed: bool,
     force: bool,
-) -> Result<(Vec<admin::FileResult>, Option<admin::Change>), Refusal> {
+) -> Result<admin::TrashFilesResponse, Refusal> {
     check_file_count(&files)?;
     let (mut results, mut is_moved, author) =
         (Vec::new(), false, caller.author().with_force(force));
+    let mut keeps_keys = false;
     for id_or_path in files {
         let found = match is_trashed {
             true => find_removable(records, caller, &author, &id_or_path).await,
@@ -307,6 +308,7 @@ async fn trash_or_restore_files(
                 let set: Result<_, StoreError> = update.await;
                 let set = set?.map_err(|error: FileRefused| error.into());
                 is_moved |= set.is_ok() && (file.trashed_at_ms > 0) != is_trashed;
+                keeps_keys |= set.is_ok() && file.current.encryption.is_some();
                 if set.is_ok() && !is_moved {
                     // A concurrent request may have reversed the state after `file` was read.
                     let after = find(records, caller, file.id.as_str()).await;
@@ -319,7 +321,7 @@ async fn trash_or_restore_files(
         results.push(batch_file_result(id_or_path, outcome)?);
     }
     let change = notify_edges_if_name_changed(records, caller, is_moved).await;
-    Ok((results, change))
+    Ok(admin::TrashFilesResponse { results, change, keeps_keys })
 }
 
 /// Finds a file that no deploy protects from `author`, and the warning for its removal. The store checks again when it writes.

@@ -143,6 +143,7 @@ impl ImporterInner {
             author: spec.author.clone(),
             headers: Default::default(),
             remaining_files: None,
+            encryption: None,
         };
         Ok(self.store.add_version_from_link(&version, &link, spec.fence).await??.file)
     }

@@ -74,7 +74,7 @@ impl ImportWorker {
         }
         let names = names::local_vault_names(&vaults, &import.prefix);
         for (vault, name) in vaults.iter().zip(&names) {
-            let local_vault = new_vault(import, vault, name);
+            let local_vault = new_vault(import, vault, name, self.shared.encrypts_private_vaults);
             let ensure_vault =
                 || self.store().ensure_import_vault(self.fence, import, &local_vault);
             let is_writable = self.store().retry_forever("create import vault", ensure_vault).await;
@@ -219,7 +219,12 @@ fn next_cursor(before: Option<String>, next: Option<String>) -> Option<String> {
 }
 
 /// Builds the local vault to create if none has this name.
-fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
+fn new_vault(
+    import: &Import,
+    vault: &RemoteVault,
+    name: &str,
+    server_side_encryption: bool,
+) -> Vault {
     let now = now_ms();
     let tags = vault.tags.iter().filter(|tag| !tag.contains(char::is_control));
     let settings = VaultSettings {
@@ -227,6 +232,7 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
         tags: tags.cloned().collect(),
         // Only the account holder could see its file names.
         access: VaultAccessPolicy::Private,
+        server_side_encryption,
         ..VaultSettings::default()
     };
     Vault {

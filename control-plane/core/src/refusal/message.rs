@@ -327,7 +327,10 @@ impl Refusal {
             Self::TooLargeToScan { most } => {
                 format!("the file is too large for the virus scanner; the maximum is {}", ByteSize::new(*most))
             }
-            Self::ScannerFailed => {
+            Self::MasterKeyUnavailable { problem } => format!("server-side encryption is unavailable: {problem}"),
+Self::EncryptionEnabled => "server-side encryption was turned on during this upload; retry it".into(),
+Self::ContentBlocked => "the operator has blocked this content, so it was not stored".into(),
+Self::ScannerFailed => {
                 "the virus scanner is not responding, and uploads must be scanned; try again"
                     .into()
             }

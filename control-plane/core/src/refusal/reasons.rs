@@ -57,6 +57,10 @@ impl From<KeyRefused> for Refusal {
 impl From<VaultRefused> for Refusal {
     fn from(refused: VaultRefused) -> Self {
         match refused {
+            VaultRefused::PublicEncryptedSite => Self::invalid(
+                "access",
+                "cannot be public for a site's vault with server-side encryption, because named URLs would bypass the site's password; use private or key",
+            ),
             VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },
             VaultRefused::NameReserved(name) => Self::VaultNameReserved { name },
             VaultRefused::TooManyReserved { limit: most } => Self::TooManyReserved { most },
@@ -103,6 +107,7 @@ impl From<FileRefused> for Refusal {
                 );
                 Self::invalid(field, problem)
             }
+            FileRefused::NeedsEncryption => Self::EncryptionEnabled,
             FileRefused::Superseded => Self::UploadBusy,
         }
     }

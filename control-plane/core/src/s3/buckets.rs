@@ -120,6 +120,19 @@ pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> 
     Ok(())
 }
 
+/// Enables server-side encryption for a bucket's new objects.
+pub async fn enable_encryption(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
+    if !vault.settings.server_side_encryption {
+        let request = admin::UpdateVaultRequest {
+            vault: vault.id.to_string(),
+            server_side_encryption: Some(true),
+            ..admin::UpdateVaultRequest::default()
+        };
+        ops::update(&s3.records, caller, request).await?;
+    }
+    Ok(())
+}
+
 /// Returns a bucket's CORS rules, without authorization. A missing bucket has none.
 pub async fn cors_rules(s3: &S3Api, bucket: &str) -> S3Result<Vec<CorsRule>> {
     let Some(vault) = lookup(s3, bucket).await? else { return Ok(Vec::new()) };

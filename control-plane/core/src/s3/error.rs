@@ -35,7 +35,8 @@ codes! {
         MetadataTooLarge, MissingSecurityHeader, RequestTimeout, UnexpectedContent, XAmzContentSHA256Mismatch;
     FORBIDDEN: AccessDenied, AccessForbidden, InvalidAccessKeyId, InvalidObjectState, QuotaExceeded, RequestTimeTooSkewed,
         SignatureDoesNotMatch;
-    NOT_FOUND: NoSuchBucket, NoSuchBucketPolicy, NoSuchCORSConfiguration, NoSuchKey, NoSuchLifecycleConfiguration,
+    NOT_FOUND: ServerSideEncryptionConfigurationNotFoundError,
+        NoSuchBucket, NoSuchBucketPolicy, NoSuchCORSConfiguration, NoSuchKey, NoSuchLifecycleConfiguration,
         NoSuchPublicAccessBlockConfiguration, NoSuchUpload;
     METHOD_NOT_ALLOWED: MethodNotAllowed;
     CONFLICT: BucketAlreadyExists, BucketAlreadyOwnedByYou, BucketNotEmpty, ConditionalRequestConflict, OperationAborted;
@@ -85,7 +86,7 @@ impl From<Refusal> for S3Error {
             }
             Refusal::VaultNotEmpty { .. } => S3Code::BucketNotEmpty,
             Refusal::FileTooLarge { .. } | Refusal::TooLargeToScan { .. } => S3Code::EntityTooLarge,
-            Refusal::FileDeployed { .. } => S3Code::AccessDenied,
+            Refusal::FileDeployed { .. } | Refusal::ContentBlocked => S3Code::AccessDenied,
             Refusal::UploadBroken => S3Code::IncompleteBody,
             // Clients retry `SlowDown`, which does not help with these.
             Refusal::VaultFull { .. }

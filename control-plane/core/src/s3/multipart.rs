@@ -49,6 +49,9 @@ pub async fn create(
         return Err(S3Code::InvalidArgument.error(message));
     }
     objects::check_upload(s3, caller, vault, key, None)?;
+    if settings.attributes.server_side_encryption || vault.settings.server_side_encryption {
+        s3.records.master_key.verify(&s3.records.store).await?;
+    }
     let upload = MultipartUpload {
         id: Spool::new_entry_name(),
         key: key.to_owned(),

@@ -5,17 +5,19 @@ mod download;
 mod source;
 mod write;
 
-use std::ops::Range;
+use std::{future::ready, ops::Range};
 
 use bytes::Bytes;
 use futures_util::{
     StreamExt as _, TryStreamExt as _,
     stream::{self, BoxStream},
 };
+use wcdn_crypto::content::Decryptor;
 use wcdn_proto::pb::edge::v1::Restriction;
 use wcdn_store::{
     s3::model::{
-        ListQuery, Object, ObjectKey, ObjectPage, ObjectRefused, ObjectWrite, WriteConditions,
+        ListQuery, Object, ObjectContent, ObjectKey, ObjectPage, ObjectRefused, ObjectWrite,
+        WriteConditions,
     },
     vaults::model::Vault,
 };
@@ -82,12 +84,39 @@ pub async fn read(
     }
     match &object.content {
         _ if range.is_empty() => Ok(stream::empty().boxed()),
-        Some(content) => download::start(s3, content, range).await,
+        Some(content) => match &content.version.encryption {
+            None => download::start(s3, content, range).await,
+            Some(encryption) => {
+                let key = s3.records.master_key.unwrap_key(&encryption.key)?.payload_key();
+                let mut decryptor = Decryptor::new(key, encryption.size, range);
+                let chunks =
+                    read_stored(s3, content, decryptor.needed()).await?.map(move |chunk| {
+                        decryptor
+                            .update(&chunk?)
+                            .map(Bytes::from)
+                            .map_err(|error| S3Code::InternalError.error(error.to_string()))
+                    });
+                Ok(chunks.try_filter(|chunk| ready(!chunk.is_empty())).boxed())
+            }
+        },
         None => {
             let offset = |offset| usize::try_from(offset).unwrap_or(usize::MAX);
             let bytes = object.marker_body.get(offset(range.start)..offset(range.end));
             Ok(stream::iter(bytes.map(Bytes::copy_from_slice).map(Ok)).boxed())
         }
+    }
+}
+
+/// Like [`read`], for the bytes on Walrus, which may be ciphertext.
+pub(crate) async fn read_stored(
+    s3: &S3Api,
+    content: &ObjectContent,
+    range: Range<u64>,
+) -> S3Result<BoxStream<'static, S3Result<Bytes>>> {
+    let stored = ObjectContent { version: content.version.to_stored(), ..content.clone() };
+    match range.start..range.end.min(stored.version.size) {
+        range if range.is_empty() => Ok(stream::empty().boxed()),
+        range => download::start(s3, &stored, range).await,
     }
 }
 

@@ -52,7 +52,8 @@ pub(crate) async fn resolve_host(
         return Ok(store.live_routes(Some(&[site::lookup_name(host)])).await?.into_values().next());
     };
     let Some(site) = store.site(name).await? else { return Ok(None) };
-    let published = store.deploy(&site, deploy).await?.filter(|deploy| deploy.is_published);
+    let published =
+        store.deploy(&site, deploy).await?.filter(|deploy| site.serves_deploy_host(deploy));
     let restriction = store.restriction(&site.vault).await?;
     Ok(published.map(|deploy| site.deploy_settings(&deploy.id).restricted(restriction)))
 }

@@ -2,11 +2,12 @@
 
 pub mod deploys;
 mod manifest;
+mod passwords;
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     base32, now_ms,
-    sites::model::{Site, SiteRefused},
+    sites::model::{Site, SiteChange, SiteRefused},
     vaults::{
         VaultRefused,
         model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
@@ -77,7 +78,9 @@ pub async fn create(
         vault.name = format!("site-{name}-{}", base32::encode(&rand::random::<[u8; 5]>()));
         added = store.in_time(store.add_site(&name, &vault, &author)).await?;
     }
-    Ok(admin::CreateSiteResponse { site: Some(to_wire(sites, &added?, Vec::new())) })
+    Ok(admin::CreateSiteResponse {
+        site: Some(to_wire(records, sites, &added?, Vec::new()).await?),
+    })
 }
 
 pub async fn get(
@@ -88,7 +91,7 @@ pub async fn get(
 ) -> Result<admin::GetSiteResponse, Refusal> {
     let site = find(records, caller, &request.site).await?;
     let domains = verified_domains(records, &site).await?;
-    Ok(admin::GetSiteResponse { site: Some(to_wire(sites, &site, domains)) })
+    Ok(admin::GetSiteResponse { site: Some(to_wire(records, sites, &site, domains).await?) })
 }
 
 pub async fn list(
@@ -103,9 +106,14 @@ pub async fn list(
         let after = page.text_cursor()?;
         let batch = records.store.in_time(records.store.list_sites(&scope, &after, rows)).await?;
         let domains = records.store.in_time(records.store.site_domains(&batch)).await?;
-        page.extend(batch.iter().zip(domains).map(|(site, domains)| {
-            (site.name.clone().into_bytes(), to_wire(sites, site, domains))
-        }));
+        let mut items = Vec::with_capacity(batch.len());
+        for (site, domains) in batch.iter().zip(domains) {
+            items.push((
+                site.name.clone().into_bytes(),
+                to_wire(records, sites, site, domains).await?,
+            ));
+        }
+        page.extend(items.into_iter());
     }
     let (sites, next_page_token) = page.finish();
     Ok(admin::ListSitesResponse { sites, next_page_token })
@@ -129,11 +137,17 @@ pub async fn update(
             return Err(Refusal::invalid("primary_domain", problem));
         }
     }
-    let site = store
-        .update_site(&site, primary.as_deref(), request.force_https, &caller.author())
-        .await??;
+    let protection =
+        passwords::parse_change(records, sites, &site, request.protection, request.password)
+            .await?;
+    let settings =
+        SiteChange { primary_domain: primary, force_https: request.force_https, ..protection };
+    let site = store.update_site(&site, &settings, &caller.author()).await??;
     let change = try_notify_edges(records, caller).await;
-    Ok(admin::UpdateSiteResponse { site: Some(to_wire(sites, &site, domains)), change })
+    Ok(admin::UpdateSiteResponse {
+        site: Some(to_wire(records, sites, &site, domains).await?),
+        change,
+    })
 }
 
 pub async fn delete(
@@ -183,8 +197,22 @@ async fn verified_domains(records: &Records, site: &Site) -> Result<Vec<String>,
         .concat())
 }
 
-fn to_wire(sites: &SiteHosting, site: &Site, domains: Vec<String>) -> admin::Site {
-    admin::Site {
+async fn count_plain_text_files(records: &Records, site: &Site) -> Result<u64, Refusal> {
+    let count = records.store.in_time(records.store.count_plain_text_files(&site.vault.id));
+    Ok(records.store.in_turn(site.vault.owner_key(), count).await?)
+}
+
+async fn to_wire(
+    records: &Records,
+    sites: &SiteHosting,
+    site: &Site,
+    domains: Vec<String>,
+) -> Result<admin::Site, Refusal> {
+    let plain_text_files = match site.vault.settings.server_side_encryption {
+        true => count_plain_text_files(records, site).await?,
+        false => 0,
+    };
+    Ok(admin::Site {
         name: site.name.clone(),
         owner: site.vault.settings.owner.clone(),
         vault_id: site.vault.id.to_string(),
@@ -199,7 +227,10 @@ fn to_wire(sites: &SiteHosting, site: &Site, domains: Vec<String>) -> admin::Sit
             .unwrap_or_default(),
         force_https: site.force_https,
         domains,
-    }
+        protection: site.protection().into(),
+        plain_text_files,
+        server_side_encryption: site.vault.settings.server_side_encryption,
+    })
 }
 
 /// Checks that a name is a DNS label without `--`, which separates a deploy ID from the name.

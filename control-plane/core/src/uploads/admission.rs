@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
+use futures_util::stream::BoxStream;
 use tokio::time::sleep;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::{
@@ -18,8 +19,10 @@ use wcdn_store::{
 
 use super::{
     UploadPipeline, UploadSpec,
+    early_hashing::EarlyHashState,
     identity::{ContentHashes, HashTask},
     media,
+    spool::Spool,
 };
 use crate::refusal::Refusal;
 
@@ -47,12 +50,36 @@ impl UploadPipeline {
         hash_task: Option<HashTask>,
         lease: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
+        if spec.needs_encryption() || Spool::is_sealed(name) {
+            drop(hash_task);
+            let spec = &UploadSpec { size: Some(length), ..spec.clone() };
+            let version =
+                self.stage_entries_encrypted(spec, vec![(name.to_owned(), length)]).await?;
+            let file = self.add_staged_version(spec, &version, lease).await?;
+            self.remove_spooled(name).await;
+            return Ok(file);
+        }
         let version = self.inspect_spooled_file(spec, name, length, hash_task).await?;
         self.add_version(spec, &version, lease).await
     }
 
+    /// Like [`Self::add_version`], and removes the entry of a rejected version.
+    pub(super) async fn add_staged_version(
+        &self,
+        spec: &UploadSpec,
+        version: &NewVersion,
+        lease: Option<&UploadLease>,
+    ) -> Result<File, Refusal> {
+        let result = Box::pin(self.add_version(spec, version, lease)).await;
+        // After a database failure the version may still have been committed. Orphaned data is swept later.
+        if !matches!(result, Ok(_) | Err(Refusal::StoreFailed)) {
+            self.remove_spooled(&version.blob.spool).await;
+        }
+        result
+    }
+
     /// Commits a checked version, and has it announced and published.
-    pub(super) async fn add_version(
+    async fn add_version(
         &self,
         spec: &UploadSpec,
         version: &NewVersion,
@@ -133,16 +160,38 @@ impl UploadPipeline {
         self.check_size_limits(&spec.vault, spec.max_file, length)?;
 
         let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
-        let identity = Box::pin(async {
-            if !self.needs_blob_id(spec, length) {
-                drop(hash_task);
-                return ContentHashes::of_batched_entry(&self.0.spool, name, length).await;
-            }
-            let _turn = self.0.hashing_slots.acquire(spec.vault.owner_key()).await;
-            self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task).await
-        });
-        let ((), hashes) = tokio::try_join!(self.scan_for_viruses(name), identity)?;
+        let scan = self.scan_for_viruses(self.read_entries(vec![(name.to_owned(), length)]));
+        let ((), hashes) =
+            tokio::try_join!(scan, Box::pin(self.hash_entry(spec, name, length, hash_task)))?;
         Ok(spec.to_version(name, length, media_type, hashes))
+    }
+
+    /// Computes the IDs of the bytes that will be stored.
+    pub(super) async fn hash_entry(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        length: u64,
+        hash_task: Option<HashTask>,
+    ) -> Result<ContentHashes, Refusal> {
+        if !self.needs_blob_id(spec, length) {
+            drop(hash_task);
+            return ContentHashes::of_batched_entry(&self.0.spool, name, length).await;
+        }
+        let _turn = self.0.hashing_slots.acquire(spec.vault.owner_key()).await;
+        self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task).await
+    }
+
+    /// Returns whether to compute the blob ID while an entry of this length is written.
+    pub(super) fn early_hashing_for(
+        &self,
+        spec: &UploadSpec,
+        length: Option<u64>,
+    ) -> EarlyHashState {
+        match length.is_none_or(|length| self.needs_blob_id(spec, length)) {
+            true => EarlyHashState::Possible,
+            false => EarlyHashState::Impossible,
+        }
     }
 
     /// Returns whether a file may be stored as a blob of its own. Its ID takes about 150 ms of CPU time, however small it is.
@@ -153,9 +202,12 @@ impl UploadPipeline {
             || !settings.backend.is_empty()
     }
 
-    pub(super) async fn scan_for_viruses(&self, name: &str) -> Result<(), Refusal> {
+    pub(super) async fn scan_for_viruses(
+        &self,
+        bytes: BoxStream<'_, Result<Bytes, Refusal>>,
+    ) -> Result<(), Refusal> {
         match &self.0.scanner {
-            Some(scanner) => scanner.check_file(&self.0.spool, name).await,
+            Some(scanner) => scanner.check_file(bytes).await,
             None => Ok(()),
         }
     }
@@ -215,6 +267,11 @@ impl UploadPipeline {
 }
 
 impl UploadSpec {
+    /// Returns whether the control plane encrypts the file.
+    pub(crate) fn needs_encryption(&self) -> bool {
+        self.vault.settings.server_side_encryption
+    }
+
     /// Returns the name that the media type may depend on. The name of an encrypted file says nothing about its bytes.
     pub(super) fn name_for_media_type(&self) -> &str {
         if self.vault.settings.is_encrypted { "" } else { self.name.as_str() }
@@ -235,6 +292,7 @@ impl UploadSpec {
             metadata: self.metadata.clone(),
             headers: self.headers.clone(),
             remaining_files: self.remaining_files,
+            encryption: None,
             media_type,
             blob: ReceivedBlob {
                 id,

@@ -6,6 +6,7 @@ use tokio::time::timeout;
 use wcdn_store::{now_ms, s3::multipart::PartLimits};
 
 use super::{UploadPipeline, spool::SpoolError, spool_writer::SpoolWriter};
+use crate::refusal::Refusal;
 
 impl UploadPipeline {
     /// Returns the space available to the parts of an object that may have `max_upload_bytes`.
@@ -25,13 +26,14 @@ impl UploadPipeline {
     ///
     /// # Errors
     /// The error of the stream or the spool, or `stalled()` if no data arrives before the stall timeout.
-    pub(crate) async fn spool_part<E: From<SpoolError>>(
+    pub(crate) async fn spool_part<E: From<SpoolError> + From<Refusal>>(
         &self,
         name: &str,
         bytes: &mut (impl Stream<Item = Result<Bytes, E>> + Unpin),
         stalled: fn() -> E,
     ) -> Result<(), E> {
-        let mut writer = SpoolWriter::new(&self.0.spool, name, None, 0);
+        let mut writer =
+            SpoolWriter::new(&self.0.spool, name, None, 0).sealed(self.sealer_of(name)?, 0);
         loop {
             let next = timeout(self.0.stall_timeout, bytes.next()).await.map_err(|_| stalled())?;
             let Some(chunk) = next.transpose()? else { break };

@@ -280,8 +280,17 @@ async fn receive_resumable(
             let (length, metadata, kind) =
                 (description.size, String::new(), UploadConcatRole::Whole);
             let (key, owner) = (key.to_owned(), vault.settings.owner.clone());
-            let new_upload =
-                NewUpload { id, key, owner, head: description, metadata, length, kind, max_file };
+            let new_upload = NewUpload {
+                id,
+                key,
+                owner,
+                head: description,
+                metadata,
+                length,
+                kind,
+                max_file,
+                is_sealed: vault.settings.server_side_encryption,
+            };
             intake.create_resumable(new_upload).await?.ok_or(Refusal::UploadBusy)?
         }
     };

@@ -2,7 +2,6 @@
 
 use std::{pin::pin, time::Duration};
 
-use bytes::Bytes;
 use tokio::time::{Instant, sleep};
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
@@ -40,6 +39,8 @@ pub struct NewUpload {
     pub kind: UploadConcatRole,
     /// See [`UploadSpec::max_file`].
     pub max_file: u64,
+    /// Whether the bytes must not rest in plain text.
+    pub is_sealed: bool,
 }
 
 /// Parameters of one request that appends to an upload.
@@ -79,7 +80,11 @@ impl UploadPipeline {
         &self,
         new_upload: NewUpload,
     ) -> Result<Option<UploadWriter>, Refusal> {
-        let NewUpload { id, key, owner, head, metadata, length, kind, max_file } = new_upload;
+        let NewUpload { id, key, owner, head, metadata, length, kind, max_file, is_sealed } =
+            new_upload;
+        if is_sealed {
+            self.0.master_key.verify(&self.0.store).await?;
+        }
         self.check_file_size(max_file, length.unwrap_or(0))?;
         let size = length.unwrap_or(self.size_limit(max_file));
         let _share = self.reserve_spool(&owner, size, None).await?;
@@ -92,7 +97,8 @@ impl UploadPipeline {
             length,
             received: 0,
             kind,
-            spool: Spool::new_entry_name(),
+            spool: Spool::new_part_name(is_sealed),
+            sealed_bytes: 0,
             expires_at_ms: self.next_expiry_ms(),
             version: None,
         };
@@ -125,11 +131,10 @@ impl UploadPipeline {
         let acquire = self.0.store.acquire_upload_lease(id, self.next_expiry_ms());
         let (lease, upload) = acquire.await?.ok_or(Refusal::UploadBusy)?;
         let mut writer = self.open_writer(lease, upload, max_file).await?;
-        let Upload { spool, received, version: became, .. } = &writer.upload;
-        if became.is_none() {
-            let received = self.0.spool.truncate(&writer.lease, spool, *received).await?;
-            writer.early_hashing = self.0.paused_hashers.resume_at(spool, received);
-            writer.upload.received = received;
+        if writer.upload.version.is_none() {
+            writer.discard_unacknowledged().await?;
+            writer.early_hashing =
+                self.0.paused_hashers.resume_at(&writer.upload.spool, writer.upload.received);
         }
         Ok(writer)
     }
@@ -194,14 +199,6 @@ impl UploadPipeline {
         Ok(())
     }
 
-    /// Reads a chunk of an upload at `offset`. The result is empty at the end.
-    pub(crate) async fn read_chunk(&self, upload: &Upload, offset: u64) -> Result<Bytes, Refusal> {
-        match offset < upload.received {
-            true => Ok(self.0.spool.read(&upload.spool, offset, 1 << 20).await?),
-            false => Ok(Bytes::new()),
-        }
-    }
-
     /// Returns the expiry time of an upload that is written to now, as Unix time in milliseconds.
     pub(crate) fn next_expiry_ms(&self) -> u64 {
         let after = self.0.config.expire_after.duration().as_millis();
@@ -241,7 +238,8 @@ impl UploadWriter {
             self.intake.keep_batch_open(&head.vault, owner, head.remaining_files.is_some(), offset);
         let (spool, name) = (self.intake.0.spool.clone(), self.upload.spool.clone());
         let (lease, stall_timeout) = (self.lease.clone(), self.intake.0.stall_timeout);
-        let mut writer = SpoolWriter::new(&spool, &name, Some(&lease), offset);
+        let mut writer = SpoolWriter::new(&spool, &name, Some(&lease), offset)
+            .sealed(self.intake.sealer_of(&name)?, self.upload.sealed_bytes);
         let mut last_checkpoint = Instant::now();
         let outcome = loop {
             let next = tokio::select! {
@@ -270,7 +268,7 @@ impl UploadWriter {
                 if checksum.is_none() {
                     writer.flush().await?;
                     spool.sync(&name).await?;
-                    self.upload.received = writer.written_bytes();
+                    writer.checkpoint(&mut self.upload);
                 }
                 self.save_progress(true).await?;
                 last_checkpoint = Instant::now();
@@ -283,13 +281,13 @@ impl UploadWriter {
             if outcome.is_err() || !is_valid {
                 // The background hasher may have read the discarded bytes.
                 self.early_hashing = EarlyHashState::Impossible;
-                spool.truncate(&lease, &name, offset).await?;
+                self.discard_unacknowledged().await?;
                 return outcome.and(Err(Refusal::ChecksumDiffers));
             }
         }
         self.notify_hasher(writer.written_bytes());
         spool.sync(&name).await?;
-        self.upload.received = writer.written_bytes();
+        writer.checkpoint(&mut self.upload);
         if is_last && outcome.is_ok() && self.upload.length.is_none() {
             self.upload.length = Some(self.upload.received);
         }
@@ -306,7 +304,7 @@ impl UploadWriter {
         let Upload { spool, received, .. } = &self.upload;
         let admission =
             self.intake.admit_spooled_file(spec, spool, *received, hash_task, Some(&self.lease));
-        let admitted = self.with_lease(admission).await;
+        let admitted = self.with_lease(Box::pin(admission)).await;
         match admitted {
             Ok(file) => {
                 let (spool, became) = (String::new(), Some(UploadedVersion::from_file(&file)));
@@ -314,7 +312,12 @@ impl UploadWriter {
             }
             Err(refusal)
                 if refusal.retry_after().is_some()
-                    || matches!(refusal, Refusal::SpoolFull | Refusal::DiskFull) =>
+                    || matches!(
+                        refusal,
+                        Refusal::SpoolFull
+                            | Refusal::DiskFull
+                            | Refusal::MasterKeyUnavailable { .. }
+                    ) =>
             {
                 self.release().await?;
                 Err(refusal)
@@ -336,11 +339,25 @@ impl UploadWriter {
         Ok(self.upload)
     }
 
+    /// Truncates the entry to the acknowledged offset, and moves that offset back if bytes were lost.
+    async fn discard_unacknowledged(&mut self) -> Result<(), Refusal> {
+        let (spool, lease) = (&self.intake.0.spool, &self.lease);
+        let Upload { spool: name, received, sealed_bytes, .. } = &mut self.upload;
+        if !Spool::is_sealed(name) {
+            *received = spool.truncate(lease, name, *received).await?;
+        } else if spool.truncate(lease, name, *sealed_bytes).await? < *sealed_bytes {
+            // The entry may end inside a frame.
+            spool.truncate(lease, name, 0).await?;
+            (*received, *sealed_bytes) = (0, 0);
+        }
+        Ok(())
+    }
+
     /// Notifies the background hasher of newly spooled bytes. Partial uploads are skipped: only their concatenation
     /// needs an ID.
     fn notify_hasher(&mut self, written: u64) {
         let Upload { kind, spool, length, .. } = &self.upload;
-        if *kind == UploadConcatRole::Whole {
+        if *kind == UploadConcatRole::Whole && !Spool::is_sealed(spool) {
             let max_length = self.intake.size_limit(self.max_file);
             self.early_hashing.on_progress(
                 &self.intake,

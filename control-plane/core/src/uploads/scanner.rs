@@ -8,6 +8,8 @@
 
 use std::{io, time::Duration};
 
+use bytes::Bytes;
+use futures_util::{TryStreamExt as _, stream::BoxStream};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
     net::{TcpStream, UnixStream},
@@ -16,7 +18,6 @@ use tokio::{
 use wcdn_config as config;
 use wcdn_config::Uploads;
 
-use super::spool::{Spool, SpoolError};
 use crate::refusal::Refusal;
 
 /// A virus scanner's address and timeout.
@@ -24,6 +25,18 @@ use crate::refusal::Refusal;
 pub(super) struct VirusScanner {
     address: config::Scanner,
     timeout: Duration,
+}
+
+/// The reason why a scan has no verdict.
+enum ScanError {
+    Scanner(io::Error),
+    Source(Refusal),
+}
+
+impl From<io::Error> for ScanError {
+    fn from(error: io::Error) -> Self {
+        Self::Scanner(error)
+    }
 }
 
 /// A scanner's verdict on a file.
@@ -39,9 +52,6 @@ enum ScanVerdict {
     /// An unrecognized reply, with its text.
     Unrecognized(String),
 }
-
-/// Chunk size. It matches the spool's, so that no chunk is read twice.
-const CHUNK_SIZE: usize = 1 << 20;
 
 /// Maximum size of a reply, in bytes.
 const MAX_REPLY_BYTES: u64 = 4 << 10;
@@ -69,12 +79,15 @@ impl VirusScanner {
         Some(Self { address, timeout: config.scanner_timeout.duration() })
     }
 
-    /// Scans the spooled file `name`.
+    /// Scans a file.
     ///
     /// # Errors
     /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or a scanner failure.
-    pub(super) async fn check_file(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
-        let result = timeout(self.timeout, self.connect_and_scan(spool, name)).await;
+    pub(super) async fn check_file(
+        &self,
+        bytes: BoxStream<'_, Result<Bytes, Refusal>>,
+    ) -> Result<(), Refusal> {
+        let result = timeout(self.timeout, self.connect_and_scan(bytes)).await;
         let failed = |problem: &dyn std::fmt::Display| {
             tracing::error!(scanner = %self.address, %problem, "virus scan failed");
             Refusal::ScannerFailed
@@ -88,22 +101,21 @@ impl VirusScanner {
             }
             Ok((ScanVerdict::LimitExceeded(finding), _)) => Err(Refusal::Unscannable { finding }),
             Ok((ScanVerdict::Unrecognized(text), _)) => Err(failed(&text)),
-            Err(SpoolError::File(error)) => Err(failed(&error)),
-            Err(other) => Err(other.into()),
+            Err(ScanError::Scanner(error)) => Err(failed(&error)),
+            Err(ScanError::Source(refusal)) => Err(refusal),
         }
     }
 
     async fn connect_and_scan(
         &self,
-        spool: &Spool,
-        name: &str,
-    ) -> Result<(ScanVerdict, u64), SpoolError> {
+        bytes: BoxStream<'_, Result<Bytes, Refusal>>,
+    ) -> Result<(ScanVerdict, u64), ScanError> {
         match &self.address {
             config::Scanner::Tcp(address) => {
-                scan_stream(TcpStream::connect(address.as_str()).await?, spool, name).await
+                scan_stream(TcpStream::connect(address.as_str()).await?, bytes).await
             }
             config::Scanner::Unix(path) => {
-                scan_stream(UnixStream::connect(path).await?, spool, name).await
+                scan_stream(UnixStream::connect(path).await?, bytes).await
             }
         }
     }
@@ -112,26 +124,26 @@ impl VirusScanner {
 /// Streams the file to the scanner. Returns the verdict and the number of bytes sent before the last chunk.
 async fn scan_stream<S>(
     mut stream: S,
-    spool: &Spool,
-    name: &str,
-) -> Result<(ScanVerdict, u64), SpoolError>
+    mut bytes: BoxStream<'_, Result<Bytes, Refusal>>,
+) -> Result<(ScanVerdict, u64), ScanError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
     stream.write_all(b"zINSTREAM\0").await?;
     let (mut offset, mut previous_offset) = (0, 0);
-    loop {
-        let chunk = spool.read(name, offset, CHUNK_SIZE).await?;
-        if !chunk.is_empty() {
-            (previous_offset, offset) = (offset, offset + chunk.len() as u64);
+    while let Some(chunk) = bytes.try_next().await.map_err(ScanError::Source)? {
+        // A zero length would end the scan.
+        if chunk.is_empty() {
+            continue;
         }
+        (previous_offset, offset) = (offset, offset + chunk.len() as u64);
         let length = u32::try_from(chunk.len()).expect("a piece is small");
         let sent = async {
             stream.write_all(&length.to_be_bytes()).await?;
             stream.write_all(&chunk).await
         };
         // A scanner that stops early sends its reason and closes the connection.
-        if chunk.is_empty() || sent.await.is_err() {
+        if sent.await.is_err() {
             break;
         }
     }

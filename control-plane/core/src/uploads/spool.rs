@@ -10,6 +10,7 @@ mod lost;
 mod open;
 mod range;
 mod rows;
+pub(super) mod sealed;
 mod shared;
 
 use std::{fs::File, io, ops::Range, sync::Arc};
@@ -32,6 +33,8 @@ pub struct Spool {
     /// Set if control planes share a directory. The table then still has the entries from before the directory was used.
     shared: Option<(Arc<SharedDirectory>, SpoolBackend)>,
     store: Store,
+    /// Whether appends may exceed `uploads.max_spool`.
+    ignores_limit: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -73,6 +76,11 @@ impl Spool {
     /// Generates an unguessable entry name that contains no user input. Names sort by time.
     pub(crate) fn new_entry_name() -> String {
         encode_entry_name(now_ms(), rand::random())
+    }
+
+    /// Returns a handle for writing an entry that replaces others. A spool that they fill must still be able to do that.
+    pub(crate) fn without_limit(&self) -> Self {
+        Self { ignores_limit: true, ..self.clone() }
     }
 
     /// Creates an entry with these bytes, and waits until it is durable.
@@ -155,8 +163,10 @@ impl Spool {
         let backend = if offset == 0 { &self.backend } else { self.locate(name).await? };
         match backend {
             SpoolBackend::Folder(folder) => {
-                let append =
-                    move |folder: &DirectorySpool, file: &File| folder.append(file, offset, &bytes);
+                let max_bytes = if self.ignores_limit { u64::MAX } else { folder.max_bytes() };
+                let append = move |folder: &DirectorySpool, file: &File| {
+                    folder.append(file, offset, &bytes, max_bytes)
+                };
                 self.change_file(folder, name, lease, append).await
             }
             // An entry that is missing from a shared directory must not continue in the table with a hole.
@@ -164,6 +174,9 @@ impl Spool {
                 if self.shared.is_some() && rows.read(name, offset - 1, 1).await?.is_empty() =>
             {
                 Err(missing_bytes())
+            }
+            SpoolBackend::Table(rows) if self.ignores_limit => {
+                rows.insert(name, offset, &bytes, lease).await
             }
             SpoolBackend::Table(rows) => rows.append(name, offset, &bytes, lease).await,
         }

@@ -5,9 +5,10 @@ use std::{pin::Pin, time::Duration};
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt as _};
 use tokio::time::timeout;
-use wcdn_store::uploads::UploadLease;
+use wcdn_crypto::sealing::Sealer;
+use wcdn_store::uploads::{Upload, UploadLease};
 
-use super::spool::{Spool, SpoolError};
+use super::spool::{Spool, SpoolError, sealed::seal_frame};
 use crate::refusal::Refusal;
 
 /// The bytes of an upload, from a request body, a form part or gRPC messages. An error says why they stopped.
@@ -26,6 +27,9 @@ pub(super) struct SpoolWriter<'a> {
     /// Bytes written to the spool.
     written: u64,
     buffered: BytesMut,
+    /// The keys and the size of a sealed entry. `written` then counts plaintext.
+    sealer: Option<Sealer>,
+    sealed_bytes: u64,
 }
 
 /// Returns the next chunk, or `None` at the end of the stream.
@@ -53,7 +57,25 @@ impl<'a> SpoolWriter<'a> {
         lease: Option<&'a UploadLease>,
         written: u64,
     ) -> Self {
-        Self { spool, name, lease, written, buffered: BytesMut::new() }
+        Self {
+            spool,
+            name,
+            lease,
+            written,
+            buffered: BytesMut::new(),
+            sealer: None,
+            sealed_bytes: 0,
+        }
+    }
+
+    /// Seals all writes if there is a `sealer`. The entry then has `sealed_bytes` already.
+    pub(super) fn sealed(self, sealer: Option<Sealer>, sealed_bytes: u64) -> Self {
+        Self { sealer, sealed_bytes, ..self }
+    }
+
+    /// Records the bytes written so far as the upload's offset.
+    pub(super) fn checkpoint(&self, upload: &mut Upload) {
+        (upload.received, upload.sealed_bytes) = (self.written, self.sealed_bytes);
     }
 
     /// Returns the number of bytes written to the spool.
@@ -88,7 +110,15 @@ impl<'a> SpoolWriter<'a> {
     pub(super) async fn flush(&mut self) -> Result<(), SpoolError> {
         while !self.buffered.is_empty() || self.written == 0 {
             let chunk = self.buffered.split_to(self.buffered.len().min(MAX_CHUNK_BYTES)).freeze();
-            let (name, offset, count) = (self.name, self.written, chunk.len() as u64);
+            let (name, count) = (self.name, chunk.len() as u64);
+            let frame = self
+                .sealer
+                .as_ref()
+                .filter(|_| count > 0)
+                .map(|sealer| seal_frame(sealer, self.written, &chunk));
+            let frame_len = frame.as_ref().map_or(0, Bytes::len) as u64;
+            let (offset, chunk) =
+                frame.map_or((self.written, chunk), |frame| (self.sealed_bytes, frame));
             let added = match self.lease {
                 Some(lease) => self.spool.append_with_lease(lease, name, offset, chunk).await,
                 None => self.spool.append(name, offset, chunk).await,
@@ -96,6 +126,7 @@ impl<'a> SpoolWriter<'a> {
             // Drop the buffer on failure, so that later bytes are not written at the wrong offset.
             added.inspect_err(|_| self.buffered.clear())?;
             self.written += count;
+            self.sealed_bytes += frame_len;
             if count == 0 {
                 break;
             }

@@ -9,9 +9,8 @@ use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::files::model::NewVersion;
 
 use super::{
-    UploadPipeline, UploadSpec, UploadStream, early_hashing::EarlyHashState,
-    identity::ContentHashes, media::SNIFF_LEN, share::SpoolReservation, spool::run_blocking,
-    spool_writer::next_chunk,
+    UploadPipeline, UploadSpec, UploadStream, identity::ContentHashes, media::SNIFF_LEN,
+    share::SpoolReservation, spool::run_blocking, spool_writer::next_chunk,
 };
 use crate::refusal::Refusal;
 
@@ -45,6 +44,9 @@ impl UploadPipeline {
             spec.remaining_files.is_some(),
             0,
         );
+        if spec.needs_encryption() {
+            return self.stage_encrypted(spec, name.to_owned(), share, bytes).await;
+        }
         let mut buffer = BytesMut::new();
         let is_small = |length| length <= MAX_IN_MEMORY_BYTES && !self.needs_blob_id(spec, length);
         while is_small(spec.size.unwrap_or(0).max(buffer.len() as u64)) {
@@ -59,10 +61,7 @@ impl UploadPipeline {
             }
         }
         let mut bytes: UploadStream<'_> = pin!(stream::iter([Ok(buffer.freeze())]).chain(bytes));
-        let mut early_hashing = match spec.size.is_none_or(|size| self.needs_blob_id(spec, size)) {
-            true => EarlyHashState::Possible,
-            false => EarlyHashState::Impossible,
-        };
+        let mut early_hashing = self.early_hashing_for(spec, spec.size);
         let length = self.spool_stream(spec, name, share, &mut bytes, &mut early_hashing).await?;
         self.inspect_spooled_file(spec, name, length, early_hashing.take()).await
     }
@@ -74,8 +73,8 @@ impl UploadPipeline {
         bytes: Bytes,
     ) -> Result<NewVersion, Refusal> {
         let version = self.inspect_small_file(spec, name, bytes.clone()).await?;
-        self.0.spool.write_entry(name, bytes).await?;
-        self.scan_for_viruses(name).await?;
+        self.0.spool.write_entry(name, bytes.clone()).await?;
+        self.scan_for_viruses(stream::iter([Ok(bytes)]).boxed()).await?;
         Ok(version)
     }
 

@@ -1,5 +1,6 @@
 //! Vault operations: create, get, list, update, empty and delete.
 
+mod encryption;
 pub mod reserved_names;
 
 use wcdn_proto::pb::admin::v1 as admin;
@@ -68,9 +69,13 @@ pub async fn create(
 ) -> Result<admin::CreateVaultResponse, Refusal> {
     let name = parse_name(request.name)?;
     let access = match request.access {
+        0 if request.server_side_encryption => VaultAccessPolicy::Private,
         0 => VaultAccessPolicy::default(),
         number => parse_access(number)?,
     };
+    let is_encrypted_by_default = records.master_key.encrypts_private_vaults()
+        && access != VaultAccessPolicy::Public
+        && !request.encrypted;
     let now = now_ms();
     let settings = VaultSettings {
         owner: resolve_owner(caller, request.owner)?,
@@ -82,6 +87,7 @@ pub async fn create(
         max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
         backend: request.backend,
         is_encrypted: request.encrypted,
+        server_side_encryption: request.server_side_encryption || is_encrypted_by_default,
         access,
         max_age_s: parse_max_age(request.max_age_s)?,
         is_site: request.site,
@@ -89,6 +95,9 @@ pub async fn create(
     };
     if settings.conflicts_with_tusky() {
         return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
+    }
+    if settings.server_side_encryption {
+        encryption::check_can_enable(records, &settings)?;
     }
     let vault = Vault {
         id: VaultId::new(now),
@@ -103,7 +112,9 @@ pub async fn create(
     let vault = records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
     // Edges may have cached that this name does not exist.
     try_notify_edges(records, caller).await;
-    Ok(admin::CreateVaultResponse { vault: Some(vault.to_wire()) })
+    let plain_text_files = vault.settings.server_side_encryption.then_some(0);
+    let vault = Some(admin::Vault { plain_text_files, ..vault.to_wire() });
+    Ok(admin::CreateVaultResponse { vault })
 }
 
 pub async fn get(
@@ -113,7 +124,9 @@ pub async fn get(
 ) -> Result<admin::GetVaultResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let hosted_site = hosted_site(records, &vault).await?;
-    Ok(admin::GetVaultResponse { vault: Some(admin::Vault { hosted_site, ..vault.to_wire() }) })
+    let plain_text_files = encryption::count_plain_text_files(records, &vault).await?;
+    let vault = Some(admin::Vault { hosted_site, plain_text_files, ..vault.to_wire() });
+    Ok(admin::GetVaultResponse { vault })
 }
 
 /// Returns the name of the site whose deploys the vault holds, or an empty string.
@@ -173,6 +186,7 @@ pub async fn update(
     if request.owner.is_some() && caller.key.settings.is_bound() {
         return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
     }
+    encryption::check_update(records, &before.settings, request.server_side_encryption)?;
     let change = VaultChange {
         name: request.name.map(parse_name).transpose()?,
         owner: request.owner.map(|name| parse::display_name("owner", name)).transpose()?,
@@ -187,6 +201,7 @@ pub async fn update(
         max_age_s: request.max_age_s.map(parse_max_age).transpose()?,
         is_site: request.site,
         compresses: request.compress,
+        server_side_encryption: request.server_side_encryption == Some(true),
         public_access: None,
     };
     if change.access == Some(VaultAccessPolicy::Public) {
@@ -212,8 +227,13 @@ pub(crate) async fn apply_change(
     let hosted_site = hosted_site(records, before).await?;
     let restricts = change.access.is_some_and(|access| access != VaultAccessPolicy::Public);
     let warning = match restricts && !hosted_site.is_empty() {
+        true if before.settings.server_side_encryption => format!(
+            "a vault's access setting does not apply to its site; to require a password for site {hosted_site:?}, \
+             use `wcdn sites protect {hosted_site}`"
+        ),
         true => format!(
             "site {hosted_site:?} stays public, because a vault's access setting does not apply to its site; \
+             to require a password, run `wcdn sites protect {hosted_site}`; \
              to take the site offline, run `wcdn sites delete {hosted_site}`"
         ),
         false => String::new(),
@@ -224,7 +244,8 @@ pub(crate) async fn apply_change(
         true => try_notify_edges(records, caller).await,
         false => None,
     };
-    let vault = Some(admin::Vault { hosted_site, ..vault.to_wire() });
+    let plain_text_files = encryption::count_plain_text_files(records, &vault).await?;
+    let vault = Some(admin::Vault { hosted_site, plain_text_files, ..vault.to_wire() });
     Ok(admin::UpdateVaultResponse { vault, change, warning })
 }
 

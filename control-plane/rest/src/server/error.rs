@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 39] = [
+const SENT_AS: [(&str, &str); 42] = [
     ("blob_id", "blobId"),
     ("filter", "query"),
     ("list", "body"),
@@ -134,6 +134,9 @@ const SENT_AS: [(&str, &str); 39] = [
     ("max_bytes", "maxBytes"),
     ("max_age_s", "maxAge"),
     ("batch_delay_s", "batchDelay"),
+    ("server_side_encryption", "serverSideEncryption"),
+    ("force_https", "forceHttps"),
+    ("primary_domain", "primaryDomain"),
     ("member_only", "memberOnly"),
     ("rotate_every_days", "rotateEveryDays"),
     ("ends_if_not_rotated", "endsIfNotRotated"),

@@ -46,8 +46,8 @@ const READERS: u32 = 8;
 /// Further connections, for edges' lookups.
 const EDGE_READERS: u32 = 4;
 
-/// What was acknowledged survives a loss of power; readers do not wait for the writer.
-const WRITES: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
+/// What was acknowledged survives a loss of power; readers do not wait for the writer. Deleted keys are overwritten.
+const WRITES: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON; \
     PRAGMA temp_store = MEMORY; PRAGMA busy_timeout = 5000";
 
 /// What a large statement sorts, or may have to undo, lies in memory: a container may have no folder to write to but that of

@@ -56,6 +56,8 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0040_pending_files"
     "0041_bucket_rules"
     "0042_site_settings"
+    "0043_server_side_encryption"
+    "0044_protected_sites"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

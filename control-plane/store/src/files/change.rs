@@ -274,7 +274,7 @@ async fn transfer_usage_to_vault(
         return Ok(Err(FileRefused::NoVault));
     };
     let bytes: i64 = sqlx::query_scalar(
-        "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM versions r \
+        "SELECT CAST(COALESCE(SUM(COALESCE(r.plain_size, b.length)), 0) AS BIGINT) FROM versions r \
          JOIN blobs b ON b.id = r.blob WHERE r.file = $1",
     )
     .bind(id.as_str())

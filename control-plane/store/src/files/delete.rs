@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, NameKey};
 
 use super::{
     log_change::FileDeletion,
@@ -25,7 +25,7 @@ pub(crate) struct DeletedFiles {
     pub(crate) blobs: Vec<BlobId>,
     /// Number of blobs that the files released, including those that stay cached for other files.
     pub(crate) released: usize,
-    /// Names that no longer resolve.
+    /// Names that no longer resolve, and the names that announce deleted content keys.
     pub(crate) names: Vec<FilePath>,
     /// Each of the files, for webhooks.
     pub(crate) files: Vec<AffectedFile>,
@@ -165,7 +165,7 @@ async fn delete_matching_files(
     }
     let mut select = Statement::new(
         tx,
-        "SELECT f.id, f.vault, r.blob, b.length, r.created_by, \
+        "SELECT f.id, f.vault, r.blob, COALESCE(r.plain_size, b.length), r.created_by, \
          (SELECT v.owner FROM vaults v WHERE v.id = f.vault) \
          FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob WHERE f.id IN ",
     );
@@ -187,11 +187,15 @@ async fn delete_matching_files(
     for (key, bytes) in bytes_by_key {
         keys::usage::subtract_usage(tx, key, bytes).await?;
     }
-    for text in ["DELETE FROM tagged WHERE subject IN ", "DELETE FROM versions WHERE file IN "] {
-        let mut delete = Statement::new(tx, text);
-        delete.list(ids.iter().map(ToString::to_string));
-        delete.build().execute(&mut **tx).await?;
-    }
+    let mut delete = Statement::new(tx, "DELETE FROM tagged WHERE subject IN ");
+    delete.list(&ids);
+    delete.build().execute(&mut **tx).await?;
+    let mut delete = Statement::new(tx, "DELETE FROM versions WHERE file IN ");
+    delete.list(&ids).push(" RETURNING key_id");
+    let key_ids: Vec<Option<String>> = delete.build_scalar().fetch_all(&mut **tx).await?;
+    let key_names =
+        key_ids.into_iter().flatten().map(|id| (NameKey::CONTENT_KEYS_VAULT.to_owned(), id));
+    let key_names = BTreeSet::from_iter(key_names);
     let mut delete = Statement::new(tx, "DELETE FROM files WHERE id IN ");
     delete.list(ids.iter().map(ToString::to_string));
     delete.push(" RETURNING id, vault, name, trashed_at_ms");
@@ -200,7 +204,8 @@ async fn delete_matching_files(
     // Names of trashed files did not resolve, and may now belong to other files.
     let active = deleted_rows.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
     let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
-    let names = active.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
+    let names =
+        active.map(|(_, vault, name, _)| (vault.clone(), text(name))).chain(key_names).collect();
     let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| AffectedFile::Deleted {
         id,
         vault,

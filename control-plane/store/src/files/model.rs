@@ -4,6 +4,7 @@ mod name;
 
 use std::collections::BTreeMap;
 
+use wcdn_crypto::content::ciphertext_len;
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, RemovalTarget, pb::admin::v1::VersionState};
 
@@ -60,9 +61,46 @@ pub struct Version {
     pub created_at_ms: u64,
     pub created_by: String,
     pub stored: BlobStorageStatus,
+    /// If set, `size` and `digest` describe the plaintext, and all IDs describe the ciphertext.
+    pub encryption: Option<Box<Encryption>>,
+}
+
+/// The key and the plaintext's properties of a version with server-side encryption.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Encryption {
+    pub key: WrappedKey,
+    pub size: u64,
+    pub digest: [u8; 32],
+    pub cid: Cid,
+    pub ciphertext_digest: [u8; 32],
+}
+
+/// A content key, encrypted with a master key.
+#[derive(Clone, PartialEq, Eq)]
+pub struct WrappedKey {
+    pub id: String,
+    pub master_key_id: String,
+    pub bytes: Vec<u8>,
+}
+
+impl std::fmt::Debug for WrappedKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("WrappedKey").field("id", &self.id).finish_non_exhaustive()
+    }
 }
 
 impl Version {
+    /// Describes the bytes on Walrus, which differ from the file's if it is encrypted.
+    #[must_use]
+    pub fn to_stored(&self) -> Self {
+        let mut stored = self.clone();
+        if let Some(encryption) = stored.encryption.take() {
+            (stored.size, stored.digest) =
+                (ciphertext_len(encryption.size), Some(encryption.ciphertext_digest));
+        }
+        stored
+    }
+
     /// Returns the ID by which the version is blocked. A file that waits for its batch has only a CID.
     pub fn removal_target(&self) -> Option<RemovalTarget> {
         let cid = || self.cid.clone().map(RemovalTarget::Ipfs);
@@ -108,6 +146,20 @@ pub struct NewVersion {
     pub remaining_files: Option<u32>,
     pub blob: ReceivedBlob,
     pub author: Author,
+    /// Set if `blob` is ciphertext.
+    pub encryption: Option<Box<Encryption>>,
+}
+
+impl NewVersion {
+    /// Returns the size of the plaintext.
+    pub(crate) fn size(&self) -> u64 {
+        self.encryption.as_ref().map_or(self.blob.length, |it| it.size)
+    }
+
+    /// Returns the digest of the plaintext.
+    pub(crate) fn digest(&self) -> [u8; 32] {
+        self.encryption.as_ref().map_or(self.blob.digest, |it| it.digest)
+    }
 }
 
 /// Fully received bytes, which stay in the spool until Walrus stores them.
@@ -168,6 +220,8 @@ pub enum FileRefused {
     Deployed(String),
     /// The upload would add tags or metadata fields beyond the limit.
     TooMany { field: &'static str, limit: usize },
+    /// Server-side encryption was turned on while the unencrypted upload was running.
+    NeedsEncryption,
     /// Another writer has taken over the upload.
     Superseded,
 }

@@ -54,6 +54,9 @@ macro_rules! select {
 fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
     let certified = rows.iter().find(|row| row.is_certified());
     let served = rows.iter().find(|row| !row.is_certified()).or(certified)?;
+    // The details describe only the served version, so an edge could not tell whether the other one is encrypted.
+    let certified =
+        certified.filter(|_| served.is_certified() || !rows.iter().any(ServedRow::has_content_key));
     let (file, details) = (certified.and_then(ServedRow::file), served.details());
     (file.is_some() || details.pending.is_some())
         .then(|| NameTarget::Detailed(file, details.into()))

@@ -53,7 +53,7 @@ pub(crate) async fn has_quota_for_part(
         "SELECT COUNT(*) FROM (SELECT m.vault, $4 \
          - COALESCE((SELECT u.length FROM s3_parts p JOIN uploads u ON u.id = p.entry \
          WHERE p.upload = $1 AND p.number = $3), 0) \
-         - COALESCE((SELECT b.length FROM files f JOIN versions r ON r.file = f.id AND r.number = f.current \
+         - COALESCE((SELECT COALESCE(r.plain_size, b.length) FROM files f JOIN versions r ON r.file = f.id AND r.number = f.current \
          JOIN blobs b ON b.id = r.blob WHERE f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0), 0) \
          AS added FROM s3_uploads m WHERE m.id = $1) a \
          JOIN vaults v ON v.id = a.vault LEFT JOIN api_keys k ON k.id = $2 \

@@ -4,7 +4,7 @@ use wcdn_proto::{
     ContentId, NamedFile, RemovalTarget,
     pb::{
         admin::v1::VersionState,
-        event::v1::{FileDetails, UploadedBytes},
+        event::v1::{Encryption, FileDetails, UploadedBytes},
     },
 };
 
@@ -20,7 +20,7 @@ use crate::{
 /// The columns of [`ServedRow`] except `name` and `encrypted`, from a file `f`, its version `r` and the blob `b`. Use it inside `with_states!`.
 macro_rules! served_columns {
     () => {
-        "f.vault, f.id AS file, f.revision, r.number, r.media_type, r.s3_details, r.blob, b.content, \
+        "f.vault, f.id AS file, f.revision, r.number, r.media_type, r.s3_details, r.key_id, r.plain_size, r.blob, b.content, \
          b.state, b.length, b.digest, b.cid, CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS entry, \
          CASE WHEN b.state = {blob.certified} THEN b.id ELSE COALESCE((SELECT x.content FROM blocks x \
          WHERE x.matching_cid <> '' AND x.matching_cid = b.cid LIMIT 1), b.id) END AS blocked_as"
@@ -68,6 +68,8 @@ from_row! {
         cid: String,
         entry: String,
         blocked_as: Vec<u8>,
+        key_id: Option<String>,
+        plain_size: Option<i64>,
     }
 }
 
@@ -81,8 +83,13 @@ pub(crate) fn pending_id(key: &[u8], digest: &[u8], cid: &str) -> Option<Removal
 }
 
 impl ServedRow {
+    /// Returns the size of the plaintext.
     pub(crate) fn size(&self) -> u64 {
-        number(self.length)
+        number(self.plain_size.unwrap_or(self.length))
+    }
+
+    pub(crate) fn has_content_key(&self) -> bool {
+        self.key_id.is_some()
     }
 
     /// Returns the vault ID and the name.
@@ -149,6 +156,7 @@ impl ServedRow {
                 entry: if is_pending { self.entry.clone() } else { String::new() },
             }),
             alias: alias.unwrap_or_default().into(),
+            encryption: self.key_id.clone().map(|key_id| Encryption { key_id, size: self.size() }),
             headers_digest: digest.unwrap_or_default().into(),
             headers,
         }

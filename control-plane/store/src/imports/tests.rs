@@ -133,6 +133,7 @@ impl Scene {
             author: Author::internal("test"),
             headers: Default::default(),
             remaining_files: None,
+            encryption: None,
         }
     }
 

@@ -41,6 +41,7 @@ type Row = (Vec<u8>, String, i64);
 type AliasRow = (Vec<u8>, Vec<u8>, String, Vec<u8>);
 
 /// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their patch ID in each vault.
+/// Encrypted copies count as the same bytes.
 pub(crate) async fn all_content_aliases(
     tx: &mut Tx,
     names: &[&RemovalTarget],
@@ -53,6 +54,8 @@ pub(crate) async fn all_content_aliases(
     for contents in contents.chunks(ROWS) {
         cids.extend(cids_for_content_ids(tx, contents).await?);
     }
+    let plaintext_of = encrypted_copies(tx, &cids).await?;
+    cids.extend(plaintext_of.keys().chain(plaintext_of.values()).cloned());
     let mut found: BTreeMap<String, BTreeSet<RemovalTarget>> = BTreeMap::new();
     for cids in Vec::from_iter(cids).chunks(ROWS) {
         let mut select = Statement::new(
@@ -66,9 +69,11 @@ pub(crate) async fn all_content_aliases(
         let rows: Vec<AliasRow> = select.build_as().fetch_all(&mut **tx).await?;
         for (key, content, cid, digest) in rows {
             let blob = BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?.blob();
-            let ipfs = RemovalTarget::Ipfs(cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?);
-            let names = found.entry(cid).or_default();
-            names.insert(ipfs);
+            let group = plaintext_of.get(&cid).unwrap_or(&cid);
+            let names = found.entry(group.clone()).or_default();
+            for cid in [&cid, group] {
+                names.insert(RemovalTarget::Ipfs(cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?));
+            }
             if !is_placeholder(&blob, &digest) {
                 names.insert(ContentId::Blob(blob).into());
             }
@@ -81,6 +86,31 @@ pub(crate) async fn all_content_aliases(
         }
     }
     Ok(found.into_values().collect())
+}
+
+/// Maps the CID of each encrypted copy to that of its plaintext. `cids` may be of either kind.
+async fn encrypted_copies(
+    tx: &mut Tx,
+    cids: &BTreeSet<String>,
+) -> Result<BTreeMap<String, String>, StoreError> {
+    let mut copies = BTreeMap::new();
+    for cids in Vec::from_iter(cids).chunks(ROWS) {
+        let mut select = Statement::new(
+            tx,
+            "SELECT (SELECT MAX(r.plain_cid || '') FROM versions r WHERE r.blob = b.id) \
+             FROM blobs b WHERE b.cid <> '' AND b.cid IN ",
+        );
+        select.list(cids.iter().copied());
+        let plain: Vec<Option<String>> = select.build_scalar().fetch_all(&mut **tx).await?;
+        let mut select = Statement::new(
+            tx,
+            "SELECT DISTINCT (SELECT b.cid FROM blobs b WHERE b.id = r.blob), r.plain_cid \
+             FROM versions r WHERE r.plain_cid IS NOT NULL AND r.plain_cid IN ",
+        );
+        select.list(BTreeSet::from_iter(plain.iter().flatten().chain(cids.iter().copied())));
+        copies.extend(select.build_as::<(String, String)>().fetch_all(&mut **tx).await?);
+    }
+    Ok(copies)
 }
 
 /// Returns the CIDs of the uploads that have one of these patch IDs or blob IDs.

@@ -12,7 +12,7 @@ use crate::{
     sql,
 };
 
-/// The destination of a blob at an endpoint, taken from the oldest file that uses it.
+/// The destination of a blob at an endpoint, taken from the oldest file that uses it. An encrypted file has IDs in place of names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteDestination {
     /// The vault name.
@@ -27,6 +27,7 @@ from_row! {
         vault: String,
         file: String,
         name: Vec<u8>,
+        key_id: Option<String>,
     }
 }
 
@@ -38,7 +39,8 @@ impl Store {
         backend: &str,
     ) -> Result<Option<RemoteDestination>, StoreError> {
         let row: Option<Row> = sqlx::query_as(
-            "SELECT v.name AS vault, f.id AS file, f.name AS name FROM versions r \
+            "SELECT CASE WHEN r.key_id IS NULL THEN v.name ELSE v.id END AS vault, \
+             f.id AS file, f.name AS name, r.key_id FROM versions r \
              JOIN files f ON f.id = r.file JOIN vaults v ON v.id = f.vault \
              WHERE r.blob = $1 AND v.backend = $2 ORDER BY f.created_at_ms, f.id LIMIT 1",
         )
@@ -50,7 +52,11 @@ impl Store {
             Ok(RemoteDestination {
                 vault: row.vault,
                 file: row.file.parse().map_err(|()| CORRUPT_BLOB_ERROR)?,
-                name: String::from_utf8_lossy(&row.name).into_owned(),
+                name: if row.key_id.is_some() {
+                    row.file
+                } else {
+                    String::from_utf8_lossy(&row.name).into_owned()
+                },
             })
         };
         row.map(to_destination).transpose()

@@ -110,6 +110,7 @@ impl Scene {
             author: Author::internal("test"),
             headers: Default::default(),
             remaining_files: None,
+            encryption: None,
         };
         self.store.add_version(&new).await.unwrap().unwrap().needs_spool
     }

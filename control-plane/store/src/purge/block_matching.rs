@@ -51,16 +51,28 @@ impl Store {
 
     /// Returns whether the CID of a blob is known, from an upload or from an earlier match.
     pub async fn has_known_cid(&self, blob: BlobId) -> Result<bool, StoreError> {
-        Ok(known_cid(&mut self.read_at_once().await?, blob).await?.is_some())
+        Ok(!known_cids(&mut self.read_at_once().await?, blob).await?.is_empty())
     }
 
     /// Returns whether an upload has the blob's CID, and that CID is not blocked.
     pub async fn has_unblocked_upload(&self, blob: BlobId) -> Result<bool, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let Some(cid) = known_cid(&mut tx, blob).await? else { return Ok(false) };
-        let upload = sqlx::query("SELECT cid FROM blobs WHERE cid <> '' AND cid = $1 LIMIT 1");
-        let upload = upload.bind(cid.to_string()).fetch_optional(&mut *tx).await?;
-        Ok(upload.is_some() && !is_blocked(&mut tx, RemovalTarget::Ipfs(cid).id()).await?)
+        for cid in known_cids(&mut tx, blob).await? {
+            let upload = sqlx::query("SELECT cid FROM blobs WHERE cid <> '' AND cid = $1 LIMIT 1");
+            let upload = upload.bind(cid.to_string()).fetch_optional(&mut *tx).await?;
+            if upload.is_some() && !is_blocked(&mut tx, RemovalTarget::Ipfs(cid).id()).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether a block covers the bytes with this CID, which are about to be stored under other IDs.
+    pub async fn is_plaintext_blocked(&self, cid: &Cid) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT cid FROM blocks WHERE content = $1")
+            .bind(RemovalTarget::Ipfs(cid.clone()).id().to_vec());
+        Ok(select.fetch_optional(&self.readers).await?.is_some()
+            || self.matches_blocked_blob(cid).await?)
     }
 
     /// Returns whether a blocked blob has the bytes with this CID.
@@ -104,7 +116,7 @@ pub(crate) async fn is_blocked(tx: &mut Tx, id: ContentId) -> Result<bool, Store
     Ok(select.fetch_optional(&mut **tx).await?.is_some())
 }
 
-async fn known_cid(tx: &mut Tx, blob: BlobId) -> Result<Option<Cid>, StoreError> {
+async fn known_cids(tx: &mut Tx, blob: BlobId) -> Result<Vec<Cid>, StoreError> {
     let groups = aliases::all_content_aliases(tx, &[&ContentId::Blob(blob).into()]).await?;
-    Ok(groups.iter().flatten().find_map(|alias| alias.cid().cloned()))
+    Ok(groups.iter().flatten().filter_map(|alias| alias.cid().cloned()).collect())
 }

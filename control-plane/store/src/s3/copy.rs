@@ -73,11 +73,14 @@ impl Store {
                 return Ok(Rollback(Err(ObjectRefused::SourceChanged)));
             };
             let source_key = BlobKey::parse(&source.blob).ok_or(CORRUPT_OBJECT_ERROR)?;
-            let (version, is_same_vault) = (&content.version, source.vault == vault.id.as_str());
+            let (version, is_same_vault) =
+                (content.version.to_stored(), source.vault == vault.id.as_str());
             // Linked content has no digest. Anyone can link it, so it does not show that the owner has paid.
             let is_shareable =
                 version.digest.is_some() && source.can_be_shared_with(source_key, &vault);
-            if !is_same_vault && !is_shareable {
+            // Another vault gets its own key.
+            let encryption = content.version.encryption.clone();
+            if !is_same_vault && (!is_shareable || encryption.is_some()) {
                 return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
             }
             let new = NewVersion {
@@ -98,6 +101,7 @@ impl Store {
                 author: target.author.clone(),
                 headers: Default::default(),
                 remaining_files: None,
+                encryption,
             };
             // This locks the row. A concurrent certification therefore either is visible here, or sees the copy and publishes its name.
             let same_row = is_same_vault.then_some(source_key);

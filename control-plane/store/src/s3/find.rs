@@ -50,6 +50,7 @@ fn decode_object(row: &AnyRow) -> Result<(File, Object), StoreError> {
     }
     let spool = Some(row.spool).filter(|name| !name.is_empty());
     details.attributes.tags.clone_from(&file.tags);
+    details.attributes.server_side_encryption = version.encryption.is_some();
     let object = Object {
         marker_body: Vec::new(),
         key: parse_key(row.spelling)?,

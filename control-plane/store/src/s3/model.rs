@@ -56,6 +56,9 @@ pub struct ObjectAttributes {
     /// File tags. Those of the form `key=value` are the object's S3 tags.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<String>,
+    /// Whether a write asks for server-side encryption, or an object has it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub server_side_encryption: bool,
 }
 
 /// A checksum algorithm of S3.

@@ -94,6 +94,15 @@ impl<'a> AcceptedPut<'a> {
             Source::Copy(key) => key == current.blob,
             _ => rules::is_same_content(current.blob, vault, &put.new),
         });
+        let key_id = put.new.encryption.as_ref().map(|it| &it.key.id);
+        if vault.settings.server_side_encryption
+            && key_id.is_none()
+            && !matches!(put.source, Source::Linked(_))
+        {
+            return Err(FileRefused::NeedsEncryption);
+        }
+        // Ciphertext that is uploaded as an ordinary file has the same blob, but is another content.
+        let reused = reused.filter(|current| current.key_id.as_ref() == key_id);
         let next = existing.map_or(1, |file| file.latest + 1);
         let number = reused.map_or(next, |current| current.number);
         let file = existing.map_or_else(|| FileId::new(now_ms()), |file| file.id.clone());
@@ -106,7 +115,7 @@ impl<'a> AcceptedPut<'a> {
     }
 
     fn added_bytes(&self) -> u64 {
-        if self.reused.is_some() { 0 } else { self.put.new.blob.length }
+        if self.reused.is_some() { 0 } else { self.put.new.size() }
     }
 
     /// Returns whether edges must resolve the name again now, instead of when the version is certified.
@@ -162,7 +171,7 @@ pub(super) async fn write_objects(
     for put in &mut puts {
         let existing = files.get(put.new.name.as_str());
         let checked = match on_site.get(put.new.name.as_str()) {
-            Some(site_file) => site_files::check(tx, put, site_file, existing).await?,
+            Some(site_file) => site_files::check(tx, vault, put, site_file, existing).await?,
             None => Ok(String::new()),
         };
         let warning = match checked {

@@ -60,6 +60,7 @@ impl Bucket {
             author: author("test"),
             headers: Default::default(),
             remaining_files: None,
+            encryption: None,
         };
         (new, write)
     }

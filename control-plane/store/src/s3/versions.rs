@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::AnyConnection;
-use wcdn_proto::pb::admin::v1::VersionState;
+use wcdn_proto::{NameKey, pb::admin::v1::VersionState};
 
 use super::{
     conditions::Validators,
@@ -17,6 +17,7 @@ use crate::{
     files::{
         delete::delete_unreferenced_blob_rows,
         model::{FileId, FileName},
+        names::enqueue_files,
     },
     keys, now_ms, number,
     publishing::blob_key::BlobKey,
@@ -42,6 +43,7 @@ from_row! {
         media_type: String,
         created_by: String,
         length: i64,
+        key_id: Option<String>,
         state: i64,
         received_at_ms: i64,
         in_sent_quilt: i64,
@@ -79,6 +81,7 @@ pub(super) struct StoredVersion {
     pub(super) is_from_s3: bool,
     pub(super) media_type: String,
     pub(super) size: u64,
+    pub(super) key_id: Option<String>,
     pub(super) state: VersionState,
     /// When the bytes began to wait for their batch, as Unix time in milliseconds.
     pub(super) received_at_ms: u64,
@@ -134,7 +137,8 @@ pub(super) use in_sent_quilt;
 const SELECT_VERSIONS: &str = with_states!(concat!(
     "SELECT f.id, f.name, f.current, f.latest, f.changed_at_ms, \
      CAST(CASE WHEN (SELECT MIN(id) FROM bulk_jobs) IS NULL THEN 0 ELSE 1 END AS BIGINT) AS bulk_jobs, \
-     r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, b.length, b.state, b.received_at_ms, ",
+     r.number, r.blob, r.etag, r.from_s3, r.media_type, r.created_by, r.key_id, \
+     COALESCE(r.plain_size, b.length) AS length, b.state, b.received_at_ms, ",
     in_sent_quilt!(),
     " AS in_sent_quilt, b.digest, CASE WHEN r.number = f.current THEN f.tags ELSE '' END AS tags, \
      CASE WHEN r.number = f.current THEN f.metadata ELSE '' END AS metadata, \
@@ -205,6 +209,7 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
             is_from_s3: row.from_s3 != 0,
             media_type: row.media_type,
             size: number(row.length),
+            key_id: row.key_id,
             state: state.ok_or(CORRUPT_OBJECT_ERROR)?,
             received_at_ms: number(row.received_at_ms),
             is_in_sent_quilt: row.in_sent_quilt != 0,
@@ -235,6 +240,7 @@ async fn load_files(tx: &mut Tx, select: Statement) -> Result<Vec<LiveFile>, Sto
 #[derive(Debug, Default)]
 pub(super) struct DroppedVersions {
     files_by_number: BTreeMap<i64, Vec<FileId>>,
+    key_ids: BTreeSet<String>,
     /// Their sizes, by the name of the API key that uploaded them.
     pub(super) bytes_by_key: BTreeMap<String, u64>,
 }
@@ -242,6 +248,7 @@ pub(super) struct DroppedVersions {
 impl DroppedVersions {
     pub(super) fn add(&mut self, file: &FileId, versions: &[&StoredVersion]) {
         for version in versions {
+            self.key_ids.extend(version.key_id.clone());
             self.files_by_number.entry(version.number).or_default().push(file.clone());
             *self.bytes_by_key.entry(version.created_by.clone()).or_default() += version.size;
         }
@@ -263,6 +270,8 @@ impl DroppedVersions {
                 blobs.extend(delete.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await?);
             }
         }
+        let key_ids = Vec::from_iter(self.key_ids.iter().map(String::as_bytes));
+        enqueue_files(tx, NameKey::CONTENT_KEYS_VAULT, &key_ids).await?;
         let rows = delete_unreferenced_blob_rows(tx, &Vec::from_iter(&blobs)).await?;
         for (key, bytes) in &self.bytes_by_key {
             keys::usage::subtract_usage(tx, key, sql(*bytes)).await?;

@@ -20,12 +20,17 @@ use crate::{
 const MAX_WARMING_MS: u64 = 15_000;
 
 /// Joins the manifest entries `d` of the deploy `$1` to their file `f` in the vault `$2`, its version `r` and the blob `b`.
+///
+/// An encrypted deploy uses no plain version. An encrypted version is used only if the vault has server-side encryption, because
+/// only then do the site's routes keep older edges from serving ciphertext.
 macro_rules! from_deploy_content {
     () => {
         " FROM deploy_files d \
          LEFT JOIN files f ON f.vault = $2 AND f.name = d.name AND f.trashed_at_ms = 0 \
          LEFT JOIN versions r ON r.file = f.id AND r.number = (SELECT MAX(s.number) FROM versions s \
-         CROSS JOIN blobs c WHERE s.file = f.id AND c.id = s.blob AND c.digest = d.digest) \
+         CROSS JOIN blobs c WHERE s.file = f.id AND c.id = s.blob AND COALESCE(s.plain_digest, c.digest) = d.digest \
+         AND CASE WHEN s.key_id IS NULL THEN (SELECT 1 - p.encrypted FROM deploys p WHERE p.id = $1) \
+         ELSE (SELECT v.server_side_encryption FROM vaults v WHERE v.id = $2) END = 1) \
          LEFT JOIN blobs b ON b.id = r.blob WHERE d.deploy = $1"
     };
 }
@@ -51,10 +56,11 @@ impl Store {
         &self,
         site: &Site,
         files: &[NewDeployFile],
+        is_encrypted: bool,
     ) -> Result<Vec<String>, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let existing: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
-            "SELECT f.name, b.digest FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
+            "SELECT f.name, COALESCE(r.plain_digest, b.digest) FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
              WHERE f.vault = $1 AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current \
              AND b.id = r.blob",
         )
@@ -66,13 +72,16 @@ impl Store {
         for (name, digest) in existing {
             let name = String::from_utf8_lossy(&name).into_owned();
             // Files that a user put into the vault are never adopted, because retention would trash them.
-            if digest.first_chunk().is_some_and(|digest| name.starts_with(&name_prefix(digest))) {
+            if digest
+                .first_chunk()
+                .is_some_and(|digest| name.starts_with(&name_prefix(digest, is_encrypted)))
+            {
                 names.insert((digest, extension(&name)), name);
             }
         }
         let choose = |file: &NewDeployFile| {
             let key = (file.digest.to_vec(), extension(file.path.as_str()));
-            names.entry(key).or_insert_with(|| new_file_name(file)).clone()
+            names.entry(key).or_insert_with(|| new_file_name(file, is_encrypted)).clone()
         };
         Ok(files.iter().map(choose).collect())
     }
@@ -193,13 +202,17 @@ fn extension(path: &str) -> String {
     name.rsplit_once('.').map_or_else(String::new, |(_, extension)| extension.to_lowercase())
 }
 
-fn name_prefix(digest: &[u8; 8]) -> String {
-    format!("{}/", HEXLOWER.encode(digest))
+/// Inverts the digest for encrypted content, to give it other names.
+/// A new version under the plain name would stop the renewal of an older deploy's version.
+fn name_prefix(digest: &[u8; 8], is_encrypted: bool) -> String {
+    let bytes = digest.map(|byte| if is_encrypted { !byte } else { byte });
+    format!("{}/", HEXLOWER.encode(&bytes))
 }
 
 /// Names content by its hash and its first path, so that analytics and audit entries are readable.
-fn new_file_name(file: &NewDeployFile) -> String {
-    let prefix = name_prefix(file.digest.first_chunk().expect("a digest has 32 bytes"));
+fn new_file_name(file: &NewDeployFile, is_encrypted: bool) -> String {
+    let prefix =
+        name_prefix(file.digest.first_chunk().expect("a digest has 32 bytes"), is_encrypted);
     let (path, whole) = (file.path.as_str(), format!("{prefix}{}", file.path));
     match FileName::parse(&whole) {
         Ok(_) => whole,

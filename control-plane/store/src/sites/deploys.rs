@@ -7,7 +7,7 @@ use wcdn_proto::{pb::admin::v1::DeployedFile, site::is_asset_path};
 use super::{
     DELETED, SiteResult, invalidate, lock,
     model::{Deploy, NewDeploy, NewDeployFile, Site, SiteRefused},
-    record, retention,
+    protection, record, retention,
 };
 use crate::{
     Commit, ROWS, Rollback, Store, StoreError, Tx,
@@ -40,6 +40,8 @@ from_row! {
         published_at_ms: i64,
         summary: String,
         cost_pending: i64,
+        encrypted: i64,
+        protected: i64,
     }
 }
 
@@ -48,7 +50,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT id, number, base, preview, message, files, bytes, cost_frost, created_at_ms, \
-             created_by, published_at_ms, summary, cost_pending \
+             created_by, published_at_ms, summary, cost_pending, encrypted, protected \
              FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
             $rest
         )
@@ -63,6 +65,8 @@ impl From<Row> for Deploy {
             base: row.base,
             is_preview: row.preview != 0,
             is_published: row.published_at_ms > 0,
+            is_encrypted: row.encrypted != 0,
+            is_protected: row.protected != 0,
             message: row.message,
             files: u32::try_from(row.files).unwrap_or(u32::MAX),
             bytes: number(row.bytes),
@@ -145,19 +149,19 @@ impl Store {
         Ok(select.bind(&deploy.id).fetch_optional(&self.readers).await?.unwrap_or_default())
     }
 
-    /// Stores the manifest of a new deploy. Edges are not affected.
+    /// Stores the manifest of a new deploy. If it has passwords, the site's vault becomes encrypted and private.
     pub async fn add_deploy(
         &self,
         site: &Site,
         new: &NewDeploy,
         author: &Author,
     ) -> SiteResult<Deploy> {
-        let choose = Box::pin(self.choose_file_names(site, &new.files));
-        let names = self.in_turn(site.vault.owner_key(), choose).await?;
         let deploy = match self.insert_deploy(site, new, author).await? {
             Ok(deploy) => deploy,
             refused => return Ok(refused),
         };
+        let choose = Box::pin(self.choose_file_names(site, &new.files, deploy.is_encrypted));
+        let names = self.in_turn(site.vault.owner_key(), choose).await?;
         // Short transactions let purges pass. If the process dies between them, the rest counts as missing.
         let entries: Vec<_> = new.files.iter().zip(&names).collect();
         for entries in entries.chunks(ROWS) {
@@ -202,7 +206,7 @@ impl Store {
         let mut id = base32::encode(&rand::random::<[u8; 10]>());
         id.truncate(ID_LENGTH);
         self.transaction(None, |mut tx| async {
-            let Some(site) = lock(&mut tx, site).await? else {
+            let Some(mut site) = lock(&mut tx, site).await? else {
                 return Ok(Rollback(Err(SiteRefused::NoSite(site.name.clone()))));
             };
             let charged = new.manifest_bytes();
@@ -217,8 +221,8 @@ impl Store {
             sqlx::query(
                 "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, \
                  headers, files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, \
-                 fallback_until_ms, remove_at_ms, charged_bytes) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13, $14)",
+                 fallback_until_ms, remove_at_ms, charged_bytes, encrypted, has_passwords, protected) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13, $14, $15, $16, $17)",
             )
             .bind(&id)
             .bind(site.vault.id.as_str())
@@ -234,9 +238,15 @@ impl Store {
             .bind(&author.name)
             .bind(sql(now + UNPUBLISHED_LIFETIME_MS))
             .bind(sql(charged))
+            .bind(i64::from(new.has_passwords || site.vault.settings.server_side_encryption))
+            .bind(i64::from(new.has_passwords))
+            .bind(i64::from(site.protects(new.is_preview)))
             .execute(&mut *tx)
             .await?;
             retention::limit_unpublished(&mut tx, &site, new.is_preview).await?;
+            if new.has_passwords {
+                protection::secure_vault(&mut tx, &mut site, author).await?;
+            }
             let deploy =
                 load(&mut tx, &site, &id).await?.ok_or(StoreError::Damaged { what: "deploy" })?;
             Ok(Commit(tx, Ok(deploy)))

@@ -54,10 +54,12 @@ impl Manifest {
     fn from_rows(rows: &[ServedRow], is_instant: bool) -> Self {
         let to_file = |row: &ServedRow| {
             // Several paths can share a file, so only `_headers` sets their headers.
-            let details = (is_instant || !row.is_certified()).then(|| {
-                let FileDetails { pending, upload, alias, .. } = row.details();
-                FileDetails { pending, upload, alias, ..FileDetails::default() }
-            });
+            let FileDetails { pending, upload, alias, encryption, .. } = row.details();
+            let details = if is_instant || !row.is_certified() {
+                Some(FileDetails { pending, upload, alias, encryption, ..FileDetails::default() })
+            } else {
+                encryption.map(|it| FileDetails { encryption: Some(it), ..FileDetails::default() })
+            };
             Some(ManifestFile {
                 path: String::from_utf8(row.key().1).ok()?,
                 file: Some(row.file()?.to_wire()),
@@ -94,6 +96,7 @@ impl Site {
         SiteRoute {
             noindex: true,
             force_https: self.force_https,
+            password_hash: self.password_hash.clone(),
             ..route(deploy, &self.content_tag, None)
         }
     }
@@ -106,6 +109,7 @@ impl Site {
             self.vault.settings.max_age_s,
             self.deploy_route(deploy),
         )
+        .encrypted(self.vault.settings.server_side_encryption)
     }
 }
 
@@ -134,7 +138,8 @@ impl Store {
         .await?;
         let Some((vault, redirects, headers, instant)) = found else { return Ok(None) };
         let manifest = if id.ends_with(FALLBACK_SUFFIX) {
-            Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy).await?, false)
+            let tag = id.split('-').nth(1).unwrap_or_default();
+            Manifest::from_rows(&fallback_files(&mut tx, &vault, deploy, tag).await?, false)
         } else {
             let select = sqlx::query_as(select!("")).bind(deploy).bind(&vault);
             let rows: Vec<ServedRow> = select.fetch_all(&mut *tx).await?;
@@ -146,19 +151,27 @@ impl Store {
 }
 
 /// Returns the assets that `base` lacks. The live deploy is a source too, because an edge may not have switched to it yet.
+///
+/// A deploy with `Basic-Auth` rules is never a source. A protected deploy is one only while the whole site has a password. An
+/// outdated `tag` may come from a route without that password or without encryption, so it gets no source that needs either.
 async fn fallback_files(
     tx: &mut Tx,
     vault: &str,
     base: &str,
+    tag: &str,
 ) -> Result<Vec<ServedRow>, StoreError> {
     let sources: Vec<String> = sqlx::query_scalar(
         "SELECT p.id FROM sites s CROSS JOIN deploys p WHERE s.vault = $1 AND p.vault = $1 \
          AND p.id <> $2 AND (p.id = s.live OR p.fallback_until_ms > 0) \
+         AND p.has_passwords = 0 \
+         AND (p.protected = 0 OR (s.fallback_tag = $4 AND s.password_hash <> '' AND s.previews_only = 0)) \
+         AND (s.fallback_tag = $4 OR p.encrypted <= (SELECT q.encrypted FROM deploys q WHERE q.id = $2)) \
          ORDER BY CASE WHEN p.id = s.live THEN 0 ELSE 1 END, p.fallback_since_ms DESC LIMIT $3",
     )
     .bind(vault)
     .bind(base)
     .bind(MAX_FALLBACK_DEPLOYS)
+    .bind(tag)
     .fetch_all(&mut **tx)
     .await?;
     let mut files = BTreeMap::new();

@@ -1,5 +1,7 @@
 //! Sites and their deploys.
 
+use wcdn_proto::pb::admin::v1::SiteProtection;
+
 use crate::{
     files::{FileRefused, model::FileName},
     vaults::{VaultRefused, model::Vault},
@@ -29,6 +31,19 @@ pub struct Site {
     /// Applies only while it is a verified domain of the site.
     pub primary_domain: String,
     pub force_https: bool,
+    /// Empty if the site has no password.
+    pub password_hash: String,
+    /// Whether only the host names of single deploys require the password.
+    pub previews_only: bool,
+}
+
+/// A validated update of a site. `None` keeps a setting.
+#[derive(Debug, Default)]
+pub struct SiteChange {
+    pub primary_domain: Option<String>,
+    pub force_https: Option<bool>,
+    pub protection: Option<SiteProtection>,
+    pub password_hash: Option<String>,
 }
 
 /// An immutable version of a site.
@@ -42,6 +57,10 @@ pub struct Deploy {
     /// Whether it was created as a preview and has never been live.
     pub is_preview: bool,
     pub is_published: bool,
+    /// Whether it uses only encrypted versions.
+    pub is_encrypted: bool,
+    /// Whether the site's password has covered it. Only going live on a public site resets this.
+    pub is_protected: bool,
     pub message: String,
     pub files: u32,
     pub bytes: u64,
@@ -61,6 +80,8 @@ pub struct NewDeploy {
     pub files: Vec<NewDeployFile>,
     pub redirects: Vec<u8>,
     pub headers: Vec<u8>,
+    /// Whether `headers` has a `Basic-Auth` rule.
+    pub has_passwords: bool,
     pub message: String,
     pub is_preview: bool,
 }

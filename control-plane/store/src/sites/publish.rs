@@ -88,6 +88,8 @@ impl Store {
                 (deploy.base, deploy.is_preview) = (previous.clone(), false);
             }
             (deploy.is_published, deploy.cost_frost) = (true, cost_frost);
+            let is_preview = replaces.is_none();
+            deploy.is_protected = site.protects(is_preview) || (is_preview && deploy.is_protected);
             // Edges have loaded an announced deploy's fallback manifest. It stays valid unless retention deletes a source.
             if replaces.is_some()
                 && (i64::from(retained) <= MAX_FALLBACK_DEPLOYS || !serves_assets(&mut tx, &deploy.id).await?)
@@ -96,7 +98,8 @@ impl Store {
             }
             sqlx::query(
                 "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, preview = $4, \
-                 remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6, instant = instant | $6 WHERE id = $5",
+                 remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6, instant = instant | $6, \
+                 protected = $7 WHERE id = $5",
             )
             .bind(sql(now))
             .bind(sql(cost_frost))
@@ -104,6 +107,7 @@ impl Store {
             .bind(i64::from(deploy.is_preview))
             .bind(&deploy.id)
             .bind(i64::from(is_cost_pending))
+            .bind(i64::from(deploy.is_protected))
             .execute(&mut *tx)
             .await?;
             if replaces.is_some() {

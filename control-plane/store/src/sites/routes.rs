@@ -32,6 +32,8 @@ from_row! {
         restriction: i64,
         primary_domain: String,
         force_https: i64,
+        password_hash: String,
+        server_side_encryption: i64,
     }
 }
 
@@ -46,6 +48,7 @@ macro_rules! select {
                  (SELECT COUNT(*) FROM deploys p WHERE p.vault = s.vault AND p.fallback_until_ms <> 0) \
                  AS fallback_deploys, s.force_https, COALESCE((SELECT m.host FROM verified_hosts m \
                  WHERE m.host = s.primary_domain AND m.vault = s.vault), '') AS primary_domain, ",
+                "CASE WHEN s.previews_only = 0 THEN s.password_hash ELSE '' END AS password_hash, v.server_side_encryption, ",
                 restriction_of_vault!(),
                 " AS restriction FROM ",
                 $from,
@@ -130,10 +133,12 @@ async fn select_routes(
                     row.primary_domain
                 },
                 force_https: row.force_https != 0,
+                password_hash: row.password_hash,
                 ..route(&row.live, &row.content_tag, fallback_tag)
             };
             let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();
-            let vault = settings(row.vault, &row.owner, max_age_s, route);
+            let vault = settings(row.vault, &row.owner, max_age_s, route)
+                .encrypted(row.server_side_encryption != 0);
             routes.insert(
                 lookup_name(&row.host),
                 vault.restricted(decode_restriction(row.restriction)),
@@ -160,7 +165,7 @@ pub(super) fn settings(
 ) -> NamedVault {
     NamedVault {
         id: vault_id,
-        // The vault's access mode applies to its named URLs only. A site is public.
+        // The vault's access mode applies to its named URLs only. A site is public, unless it has a password.
         access: Access::Public.into(),
         max_age_s,
         site: true,

@@ -26,6 +26,7 @@ on_both!(
     edges_get_the_assets_of_the_next_and_previous_deploy,
     retention_trashes_only_content_that_no_deploy_uses,
     deleting_a_file_invalidates_the_manifest,
+    a_protected_preview_lends_no_assets_while_it_is_announced,
 );
 
 struct Scene {
@@ -63,6 +64,7 @@ impl Scene {
             files: files.iter().map(file).collect(),
             redirects: Vec::new(),
             headers: Vec::new(),
+            has_passwords: false,
             message: String::new(),
             is_preview: false,
         };
@@ -190,4 +192,26 @@ async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
     scene.store.append(&key, most, &[request]).await.unwrap();
     assert_ne!(scene.site().await.live_route().unwrap().manifest, before.manifest);
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
+}
+
+async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) {
+    let (scene, author) = (Scene::new(on).await, author());
+    let live = scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
+    let (next, _) = scene.upload(&[("index.html", 1), ("draft.js", 2)]).await;
+    let change = SiteChange {
+        protection: Some(SiteProtection::Previews),
+        password_hash: Some("hash".to_owned()),
+        ..SiteChange::default()
+    };
+    let site =
+        scene.store.update_site(&scene.site().await, &change, &author).await.unwrap().unwrap();
+    let routes = scene.store.live_routes(None).await.unwrap();
+    assert_eq!(routes["/www"].access(), wcdn_proto::pb::edge::v1::Access::Encrypted);
+    assert_eq!(routes["/www"].route.as_ref().unwrap().password_hash, "");
+    assert_eq!(site.deploy_route(&next.id).password_hash, "hash");
+
+    scene.store.publish_deploy(&site, &next, None, 2, &author).await.unwrap().unwrap();
+    scene.store.announce_deploy(&site, &next.id, &live.id).await.unwrap().unwrap();
+    assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
+    assert!(!scene.publish(&next).await.is_protected);
 }

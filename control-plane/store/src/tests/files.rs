@@ -71,6 +71,7 @@ fn new(vault: &Vault, name: &str, n: u8) -> NewVersion {
         author: author(),
         headers: Default::default(),
         remaining_files: None,
+        encryption: None,
     }
 }
 

@@ -110,6 +110,7 @@ pub async fn whole(store: &Store, of: &Upload) -> NewVersion {
         author: Author::internal("test"),
         headers: Default::default(),
         remaining_files: None,
+        encryption: None,
     }
 }
 

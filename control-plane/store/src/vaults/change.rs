@@ -33,6 +33,8 @@ pub struct VaultChange {
     pub max_age_s: Option<u32>,
     pub is_site: Option<bool>,
     pub compresses: Option<bool>,
+    /// Whether to enable server-side encryption. It cannot be disabled.
+    pub server_side_encryption: bool,
     /// The S3 settings from which `access` follows.
     pub public_access: Option<PublicAccess>,
 }
@@ -50,6 +52,7 @@ impl VaultChange {
             max_bytes: self.max_bytes.unwrap_or(old.max_bytes),
             backend: self.backend.unwrap_or(old.backend),
             is_encrypted: old.is_encrypted,
+            server_side_encryption: self.server_side_encryption || old.server_side_encryption,
             access: self.access.unwrap_or(old.access),
             max_age_s: self.max_age_s.unwrap_or(old.max_age_s),
             is_site: self.is_site.unwrap_or(old.is_site),
@@ -102,6 +105,9 @@ impl Store {
             let settings = change.applied_to(before.settings.clone());
             if settings.conflicts_with_tusky() {
                 return Ok(Rollback(Err(VaultRefused::UnsupportedByBackend)));
+            }
+            if exposes_encrypted_site(&mut tx, id, &settings).await? {
+                return Ok(Rollback(Err(VaultRefused::PublicEncryptedSite)));
             }
             let mut after =
                 Vault { name, settings, revision: before.revision + 1, ..before.clone() };
@@ -216,6 +222,19 @@ impl Store {
     }
 }
 
+/// Returns whether the vault's named URLs would bypass the password of its site.
+async fn exposes_encrypted_site(
+    tx: &mut Tx,
+    id: &VaultId,
+    settings: &VaultSettings,
+) -> Result<bool, StoreError> {
+    if !settings.server_side_encryption || settings.access != VaultAccessPolicy::Public {
+        return Ok(false);
+    }
+    let select = sqlx::query("SELECT name FROM sites WHERE vault = $1").bind(id.as_str());
+    Ok(select.fetch_optional(&mut **tx).await?.is_some())
+}
+
 async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     let VaultSettings {
         owner,
@@ -227,6 +246,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
         max_bytes,
         backend,
         is_encrypted: _,
+        server_side_encryption,
         access,
         max_age_s,
         is_site,
@@ -235,7 +255,8 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     sqlx::query(
         "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, renews = $6, \
          batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, site = $12, \
-         compress = $13, batch_delay_s = $14, revision = revision + 1 WHERE id = $15",
+         compress = $13, batch_delay_s = $14, server_side_encryption = $15, revision = revision + 1 \
+         WHERE id = $16",
     )
     .bind(&vault.name)
     .bind(fold_for_search(&vault.name))
@@ -251,6 +272,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(i64::from(*is_site))
     .bind(i64::from(*compresses))
     .bind(i64::from(*batch_delay_s))
+    .bind(i64::from(*server_side_encryption))
     .bind(vault.id.as_str())
     .execute(&mut **tx)
     .await

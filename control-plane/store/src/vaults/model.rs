@@ -98,6 +98,8 @@ pub struct VaultSettings {
     pub backend: String,
     /// Whether clients encrypt files before upload. Fixed at creation.
     pub is_encrypted: bool,
+    /// Whether the control plane encrypts new versions. It cannot be disabled, and excludes `is_encrypted`.
+    pub server_side_encryption: bool,
     /// Access policy for named URLs.
     pub access: VaultAccessPolicy,
     /// Browser cache TTL of named URLs in seconds; 0 to revalidate every time.
@@ -222,6 +224,7 @@ impl Vault {
             max_bytes,
             backend,
             is_encrypted,
+            server_side_encryption,
             access,
             max_age_s,
             is_site,
@@ -249,6 +252,8 @@ impl Vault {
             site: is_site,
             compress: compresses,
             hosted_site: String::new(),
+            server_side_encryption,
+            plain_text_files: None,
         }
     }
 
@@ -256,7 +261,7 @@ impl Vault {
     pub fn needs_edge_update(&self, before: &Self) -> bool {
         let serving_options = |vault: &Self| {
             let VaultSettings { access, max_age_s, is_site, compresses, .. } = vault.settings;
-            (access, max_age_s, is_site, compresses)
+            (access, max_age_s, is_site, compresses, vault.settings.server_side_encryption)
         };
         serving_options(self) != serving_options(before)
             || self.name != before.name

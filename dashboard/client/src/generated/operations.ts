@@ -579,6 +579,21 @@ export interface Operations {
     body: Api.VersionChoice;
   }; gives: Api.ChangedFile };
   /**
+   * Export a file's encryption key
+   *
+   * Returns the key of a version with server-side encryption. With it, the `age` tool decrypts the version's blob from any
+   * Walrus aggregator. Only an owner of the vault can export a key, and each export is recorded in the audit log.
+   *
+   * An exported key cannot be revoked. It still decrypts the blob after the file is deleted.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  exportFileKey: { takes: {
+    /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
+    id: string;
+    body?: Api.FileKeyRequest | null;
+  }; gives: Api.FileKey };
+  /**
    * Restore a file from the trash
    *
    * Requires an API key with the scope `files:write`.
@@ -602,7 +617,8 @@ export interface Operations {
   /**
    * Move a file to the trash
    *
-   * The file can be restored for 30 days, and is then deleted permanently.
+   * The file can be restored for 30 days, and is then deleted permanently. A file with server-side encryption keeps its
+   * key until then.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -1239,7 +1255,7 @@ export interface Operations {
   /**
    * Update a site
    *
-   * Sets the primary domain, and the redirect from HTTP to HTTPS.
+   * Sets the primary domain, the redirect from HTTP to HTTPS, and password protection.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -1870,6 +1886,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   getFile: ["GET", "/files/{id}", ["files:read"]],
   updateFile: ["PATCH", "/files/{id}", ["files:write"]],
   useVersion: ["PUT", "/files/{id}/current", ["files:write"]],
+  exportFileKey: ["POST", "/files/{id}/export-key", ["files:write"]],
   restoreFile: ["POST", "/files/{id}/restore", ["files:write"]],
   retryFile: ["POST", "/files/{id}/retry", ["files:write"]],
   trashFile: ["POST", "/files/{id}/trash", ["files:write"]],

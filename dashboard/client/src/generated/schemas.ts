@@ -296,7 +296,7 @@ export type CostEstimate = {
 export type CreatedDeploy = Deploy & {
   /** The files whose content the site does not have yet. Content that several paths share is listed once. */
   missing: MissingFile[];
-  /** Descriptions of the rules that have no effect. */
+  /** Descriptions of the rules that have no effect, and of files that a password cannot protect. */
   warnings: string[];
 };
 
@@ -661,6 +661,22 @@ export type FileForm = {
   tag?: string;
   /** ID or name of the destination vault. */
   vault: string;
+};
+
+/** The key of a file version with server-side encryption. */
+export type FileKey = {
+  /** Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one. */
+  content?: string | null;
+  /** The secret key. Save it in a file, and pass that file to `age --decrypt --identity`. */
+  identity: string;
+  /** Number of the version that the key decrypts. */
+  version: number;
+};
+
+/** The file version whose key is exported. */
+export type FileKeyRequest = {
+  /** Version number. Defaults to the current version. */
+  version?: number | null;
 };
 
 /** The files for a bulk operation. */
@@ -1161,7 +1177,10 @@ export type NewDeploy = {
   allow?: string[];
   /** Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`. */
   files: DeployFile[];
-  /** Content of the `_headers` file, up to 256 KiB. A malformed line or an access rule is an error. */
+  /**
+   * Content of the `_headers` file, up to 256 KiB. A malformed line is an error. A `Basic-Auth` rule permanently enables
+   * server-side encryption for the site's vault, and its passwords are replaced by hashes.
+   */
   headers?: string | null;
   /** Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters. */
   message?: string | null;
@@ -1436,6 +1455,12 @@ export type NewVault = {
   owner?: string | null;
   /** Whether to automatically renew the Walrus storage for each file's current version before it expires. */
   renew?: boolean;
+  /**
+   * Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
+   * combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
+   * `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
+   */
+  serverSideEncryption?: boolean;
   /** Whether to serve the vault as a website. */
   site?: boolean;
   tags?: string[];
@@ -1864,6 +1889,8 @@ export type RemainingContent = {
   expiresAt?: string | null;
   /** The deleted file, as "vault/name". */
   file: string;
+  /** True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it. */
+  serverSideEncryption?: boolean;
   /** The content's URL on one edge. Null if the content was blocked. */
   url?: string | null;
 };
@@ -2033,20 +2060,32 @@ export type Site = {
   name: string;
   /** Owner (tenant) of the site. */
   owner: string;
+  /**
+   * Number of files that were stored on Walrus in plain text before the site's vault had server-side encryption. 0 if
+   * it does not have it.
+   */
+  plainTextFiles: number;
   /** Domain that the site's other host names redirect to, except those of single deploys. */
   primaryDomain?: string | null;
+  protection: SiteProtection;
   /** URL of the site. Null if the operator has not set `sites.domain`. */
   url?: string | null;
   /** ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys. */
   vaultId: string;
 };
 
+/** The host names that require the site's password: `none`, those of single deploys (`previews`), or `all`. */
+export type SiteProtection = "none" | "previews" | "all";
+
 /** Changes to the settings of a site. Absent fields are not changed. */
 export type SiteUpdate = {
   /** Whether edges redirect HTTP requests to HTTPS. */
   forceHttps?: boolean | null;
+  /** New password, of 1 to 256 bytes. Required to protect a site that has none. It is never returned. */
+  password?: string | null;
   /** A verified custom domain of the site. An empty string removes the setting. */
   primaryDomain?: string | null;
+  protection?: SiteProtection | null;
 };
 
 /** The status of a pin. */
@@ -2269,7 +2308,7 @@ export type Vault = {
   epochs?: number | null;
   /** Number of files, including those in the trash. */
   files: number;
-  /** Name of the site whose deploys the vault holds, if any. That site is always public, and is deleted with the vault. */
+  /** Name of the site whose deploys the vault holds, if any. That site ignores `access`, and is deleted with the vault. */
   hostedSite?: string;
   id: string;
   /** How long browsers can cache a file requested by name before revalidating it, in seconds. */
@@ -2283,8 +2322,18 @@ export type Vault = {
    * field.
    */
   owner: string;
+  /**
+   * Number of files with a version that is stored in plain text on Walrus. Present only if the vault has server-side
+   * encryption, and never in lists.
+   */
+  plainTextFiles?: number;
   /** Whether WCDN automatically renews the Walrus storage for each file's current version before it expires. */
   renew: boolean;
+  /**
+   * Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
+   * it for named and signed URLs.
+   */
+  serverSideEncryption?: boolean;
   /**
    * Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
    * apply the rules in the `_redirects` and `_headers` files.
@@ -2325,6 +2374,11 @@ export type VaultPatch = {
   /** New owner (tenant) of the vault. Requires an API key that is not restricted to specific vaults or owners. */
   owner?: string | null;
   renew?: boolean | null;
+  /**
+   * Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
+   * encryption cannot be turned off again.
+   */
+  serverSideEncryption?: boolean | null;
   site?: boolean | null;
   tags?: string[] | null;
 };
@@ -2376,6 +2430,11 @@ export type Version = {
   publisher?: string | null;
   /** Regions that have fetched this version. */
   served: string[];
+  /**
+   * True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
+   * only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
+   */
+  serverSideEncryption?: boolean;
   size: number;
   /**
    * Storage status of the version:

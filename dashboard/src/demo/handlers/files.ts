@@ -84,7 +84,10 @@ const samplePurge = {
 
 export const handlers: MockHandlers = {
   listVaults: () => ({ items: mockVaultStore.value, next: null }),
-  getVault: ({ id }) => findVault(id),
+  getVault: ({ id }) => {
+    const found = findVault(id);
+    return found.serverSideEncryption ? { ...found, plainTextFiles: found.files } : found;
+  },
   createVault: ({ body }) => {
     if (mockVaultStore.value.some(({ name }) => name === body.name)) {
       throw new MockApiError(
@@ -95,6 +98,7 @@ export const handlers: MockHandlers = {
     }
     const created = vault(body.name, 0, 0, {
       access: body.access ?? "public",
+      serverSideEncryption: body.serverSideEncryption ?? false,
       site: body.site ?? false,
       compress: body.compress ?? false,
       epochs: body.epochs ?? null,

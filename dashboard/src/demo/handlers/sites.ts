@@ -18,6 +18,8 @@ const mockSite = (name: string, overrides: Partial<Site> = {}): Site => ({
   createdAt: isoTimeAgo(30 * DAY_MS),
   domains: [],
   forceHttps: false,
+  protection: "none",
+  plainTextFiles: 0,
   ...overrides,
 });
 
@@ -121,6 +123,11 @@ export const handlers: MockHandlers = {
     const site = findSite(name);
     site.primaryDomain = (body.primaryDomain ?? site.primaryDomain) || null;
     site.forceHttps = body.forceHttps ?? site.forceHttps;
+    site.protection = body.protection ?? site.protection;
+    if (site.protection !== "none") {
+      site.plainTextFiles =
+        store.value.deploys.find(({ id }) => id === site.liveDeploy)?.files ?? 0;
+    }
     return { ...site, change: recordCacheChange("names", 1) };
   },
   deleteSite: ({ site }) => {

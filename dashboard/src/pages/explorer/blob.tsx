@@ -34,10 +34,11 @@ export function BlobLookupView({ id, isPatch, file }: Props) {
   const serving = nodes.data?.items.filter(isServing) ?? [];
   const nearest = serving.find((node) => !region || node.region === region) ?? serving[0];
   const path = `/cdn/${id}`;
-  const url = nearest && edgeUrlForPath(nearest, path);
   const explanation = query.data;
   const stored = useBlobFiles(file ? undefined : id);
   const version = file ?? stored.version;
+  const isCiphertext = version?.blobId === id && version.serverSideEncryption;
+  const url = nearest && !isCiphertext ? edgeUrlForPath(nearest, path) : undefined;
   const { statusText } = words;
   const pageStatus = explanation
     ? explorerStatus({ explanation, isPatch, file, version })

@@ -23,7 +23,7 @@ interface Props {
   explanation: Explanation;
   isPatch: boolean;
   files: BlobFiles;
-  /** URL of the blob on a serving edge. */
+  /** URL of the blob on a serving edge. Undefined for ciphertext. */
   url: string | undefined;
 }
 
@@ -34,7 +34,8 @@ export function BlobProperties({ explanation, isPatch, files, url }: Props) {
   // A quilt does not have the size or type of a file inside it.
   const own = version?.blobId === id ? version : undefined;
   const isPublic = useIsFileInPublicVault();
-  const restricted = files.files?.filter((file) => !isPublic(file)) ?? [];
+  const isEncrypted = (file: File) => file.serverSideEncryption && isVersionStoredInBlob(file, id);
+  const restricted = files.files?.filter((file) => !isPublic(file) && !isEncrypted(file)) ?? [];
   const length = own?.size ?? held.length;
   const type = own?.contentType ?? held.contentType;
   return (
@@ -75,6 +76,10 @@ export function BlobProperties({ explanation, isPatch, files, url }: Props) {
             [
               words.storageExpiry,
               version?.endsAt ? <StorageExpiry key="ends" version={version} /> : undefined,
+            ],
+            [
+              fileWords.encryption.label,
+              own?.serverSideEncryption ? fileWords.encryption.ciphertext : undefined,
             ],
             [words.url, url && <BlobUrls key="urls" url={url} id={id} restricted={restricted} />],
           ]}

@@ -89,7 +89,8 @@ export function BulkActions({ files, clear, isTrash }: Props) {
           command: `wcdn files rm ${files.map(fileCliArgument).join(" ")} --wait`,
         })}
       >
-        {words.deleteDetail}
+        {words.deleteDetail}{" "}
+        {files.some((file) => file.serverSideEncryption) && words.encryption.deletion}
       </ConfirmDialog>
       {dialog === "move" && (
         <MoveDialog

@@ -11,7 +11,7 @@ import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate, formatRelative } from "@/format/times";
 import { describeStorageFailure } from "@/pages/uploads/describe-upload";
-import { urlForRegion, useIsFileInPublicVault } from "@/pages/uploads/links";
+import { blobUrl, urlForRegion, useIsFileInPublicVault } from "@/pages/uploads/links";
 import { regionCoverage } from "@/pages/uploads/upload";
 import { Badge } from "@/ui/badge";
 import { Button, buttonVariants, CloseButton } from "@/ui/button";
@@ -55,8 +55,7 @@ function FileDetails({ file }: { file: File }) {
   ];
   const close = () => setDialog(undefined);
   const isPublic = useIsFileInPublicVault()(file);
-  const byId =
-    file.problem || file.status !== "certified" ? undefined : urlForRegion(file.urls, region);
+  const byId = file.problem ? undefined : blobUrl(file, region);
   const sign = !file.trashedAt && canLink && (
     <Button onClick={() => setDialog("link")}>
       <LinkIcon /> {words.link}
@@ -93,6 +92,10 @@ function FileDetails({ file }: { file: File }) {
               ),
             ],
             [words.size, formatQuantity(byteQuantity(file.size))],
+            [
+              words.encryption.label,
+              file.serverSideEncryption ? words.encryption.serverSide : undefined,
+            ],
             [words.contentType, escapeInvisible(file.contentType)],
             [
               words.expires,

@@ -11,6 +11,7 @@ import { Badge, Tag } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { BulkActions } from "./bulk";
+import { EncryptedIcon } from "./encryption";
 import { FolderBulkActions } from "./folder-bulk";
 import { type FileOrFolder, type Folder, isFile, isFolderView } from "./folders";
 import { type FilesSearchParams, useUpdateSearchParams } from "./search";
@@ -136,6 +137,11 @@ function FileName({ file, showsAllVaults, showsPath }: FileNameProps) {
       <Link to="/files" search={(current) => ({ ...current, id: file.id })} className="min-w-6">
         <UntrustedText truncate="line" text={last} />
       </Link>
+      {file.serverSideEncryption && (
+        <span className="ml-1.5 flex self-center">
+          <EncryptedIcon />
+        </span>
+      )}
     </div>
   );
 }

@@ -43,3 +43,9 @@ it("a line changes what the form changes, and nothing else", () => {
     "wcdn vaults update photos --name 'my photos' --access private --site=false --epochs 0 --max-bytes 0",
   );
 });
+
+it("states public access for a vault with server-side encryption, whose default is private", () => {
+  expect(createVaultCommand({ ...values, serverSideEncryption: true })).toBe(
+    "wcdn vaults create NAME --access public --server-side-encryption",
+  );
+});

@@ -7,6 +7,8 @@ import { wcdnCommand } from "@/format/shell";
 export interface VaultFormValues {
   name: string;
   access: string;
+  /** Omitted unless it is on, because it cannot be turned off. */
+  serverSideEncryption?: true;
   site: boolean;
   compress: boolean;
   maxBytes: number | null;
@@ -28,10 +30,11 @@ const VAULT_DEFAULTS: Omit<VaultFormValues, "name"> = {
 };
 
 export function createVaultCommand({ name, ...values }: VaultFormValues): string {
+  const access = values.serverSideEncryption ? "private" : VAULT_DEFAULTS.access;
   return wcdnCommand(
     "vaults create",
     [name || "NAME"],
-    vaultCliOptions(changedFields(values, VAULT_DEFAULTS)),
+    vaultCliOptions(changedFields(values, { ...VAULT_DEFAULTS, access })),
   );
 }
 
@@ -60,6 +63,7 @@ export function changedFields(
 function vaultCliOptions({
   name,
   access,
+  serverSideEncryption,
   site,
   compress,
   maxBytes,
@@ -71,6 +75,7 @@ function vaultCliOptions({
   return {
     name,
     access,
+    "server-side-encryption": serverSideEncryption,
     ...booleanCliOption("site", site),
     ...booleanCliOption("compress", compress),
     ...booleanCliOption("renew", renew),

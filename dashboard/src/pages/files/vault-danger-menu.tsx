@@ -85,7 +85,8 @@ function RevokeSignedUrlsDialog({ vault: { id, name }, close }: Props) {
   );
 }
 
-function DeleteVaultDialog({ vault: { id, name, files, bytes: size, hostedSite }, close }: Props) {
+function DeleteVaultDialog({ vault, close }: Props) {
+  const { id, name, files, bytes: size, hostedSite } = vault;
   const showReceiptToast = useReceiptToast();
   const updateSearch = useUpdateSearchParams();
   const remove = useApiMutation("deleteVault", {
@@ -126,7 +127,7 @@ function DeleteVaultDialog({ vault: { id, name, files, bytes: size, hostedSite }
       command={wcdnCommand("vaults delete", [name], { files: true, wait: true })}
     >
       {hostedSite && <strong className="block">{words.deletesSite(hostedSite)}</strong>}
-      {words.deleteDetail}
+      {words.deleteDetail} {vault.serverSideEncryption && words.encryption.deletion}
     </ConfirmDialog>
   );
 }

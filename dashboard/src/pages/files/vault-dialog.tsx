@@ -10,6 +10,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { toast } from "@/ui/toast";
 import { INVALIDATED_BY_FILE_CHANGE } from "./change";
+import { MasterKeyNotice } from "./encryption";
 import { RetentionPeriod } from "./retention";
 import { useUpdateSearchParams } from "./search";
 import {
@@ -27,6 +28,10 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
   const updateSearch = useUpdateSearchParams();
   const [name, setName] = useState(vault?.name ?? "");
   const [access, setAccess] = useState(vault?.access ?? "public");
+  const [encryptionChoice, setEncryptionChoice] = useState<boolean>();
+  // Encryption is permanent, so it is never preselected for an existing vault.
+  const encrypts =
+    encryptionChoice ?? (vault ? Boolean(vault.serverSideEncryption) : access !== "public");
   const [site, setSite] = useState(vault?.site ?? false);
   const [compress, setCompress] = useState(vault?.compress ?? false);
   const [renew, setRenew] = useState(vault?.renew ?? false);
@@ -42,6 +47,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
   const values: VaultFormValues = {
     name,
     access,
+    ...(encrypts && { serverSideEncryption: true }),
     site,
     compress,
     // The field shows a rounded quota, which must not replace the exact one.
@@ -50,7 +56,10 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     ...(!vault?.backend && { renew, batch, epochs: epochs.trim() ? Number(epochs) : null }),
     ...(batch && { batchDelay: Number(batchDelay) || null }),
   };
-  const accessHint = vault?.hostedSite ? words.siteStaysPublic(vault.hostedSite) : words.accessHint;
+  const accessHint = vault?.hostedSite
+    ? words.siteIgnoresAccess(vault.hostedSite)
+    : words.accessHint;
+  const mutation = vault ? update : create;
   const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values);
 
   const submit = () => {
@@ -79,7 +88,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
       submitLabel={vault ? words.save : words.createVaultAction}
       close={close}
       onSubmit={submit}
-      mutation={vault ? update : create}
+      mutation={mutation}
     >
       <Field label={words.name} hint={words.vaultNameHint}>
         {(control) => (
@@ -108,6 +117,19 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
           </Select>
         )}
       </Field>
+      {!vault?.encrypted && (
+        <LabeledCheckbox
+          checked={encrypts}
+          disabled={vault?.serverSideEncryption}
+          onCheckedChange={setEncryptionChoice}
+        >
+          {words.encryption.enable}{" "}
+          <small className="block text-xs text-muted-foreground">
+            {words.encryption.hint} {vault && words.encryption.existingFiles}{" "}
+            {encrypts && access === "public" && words.encryption.publicVault}
+          </small>
+        </LabeledCheckbox>
+      )}
       <LabeledCheckbox checked={site} onCheckedChange={setSite}>
         {words.siteLabel}
       </LabeledCheckbox>
@@ -171,6 +193,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
           <CopyableCommand>{createEncryptedVaultCommand(name)}</CopyableCommand>
         </div>
       )}
+      <MasterKeyNotice error={mutation.error} />
     </FormDialog>
   );
 }

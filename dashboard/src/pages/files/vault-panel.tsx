@@ -3,12 +3,14 @@
 import type { Vault } from "@wcdn/client";
 import { Link as LinkIcon, Pencil } from "lucide-react";
 import { useState } from "react";
+import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { describeEncryption, PlainTextNotice } from "./encryption";
 import { SignedUrlDialog } from "./link-dialog";
 import { RetentionPeriod } from "./retention";
 import { VaultMembers } from "./share";
@@ -21,6 +23,12 @@ import { words } from "./words";
 export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: string | undefined }) {
   const [dialog, setDialog] = useState<"change" | "link">();
   const canWrite = useCanCall("updateVault");
+  // Lists of vaults omit the number of plain-text files.
+  const details = useApiQuery(
+    "getVault",
+    { id: vault.id },
+    { enabled: Boolean(vault.serverSideEncryption) },
+  );
   const close = () => setDialog(undefined);
   const { access, site, compress, epochs, tags, owner } = vault;
   const website = site ? words.yes : words.no;
@@ -33,6 +41,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
             items={[
               [words.size, <VaultUsage key="size" vault={vault} />],
               [words.access, words.accessLevels[access] ?? access],
+              [words.encryption.label, describeEncryption(vault)],
               [words.website, vault.hostedSite ? words.hostedSite(vault.hostedSite) : website],
               [words.siteUrl, site ? <SiteAddress key="site" vault={vault} /> : undefined],
               [words.compression, compress ? words.yes : words.no],
@@ -46,6 +55,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
               [words.tags, tags.length > 0 ? escapeInvisible(tags.join(", ")) : undefined],
             ]}
           />
+          <PlainTextNotice count={details.data?.plainTextFiles} />
           <div className="flex flex-wrap gap-2">
             {useCanCall("createLink") && (
               <Button onClick={() => setDialog("link")}>

@@ -2,12 +2,13 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
-import { Folder, Lock } from "lucide-react";
+import { Folder } from "lucide-react";
 import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Meter } from "@/ui/description-list";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { EncryptedIcon } from "./encryption";
 import { useUpdateSearchParams } from "./search";
 import { words } from "./words";
 
@@ -85,8 +86,8 @@ function VaultLink({ vault }: { vault: Vault }) {
   );
 }
 
-function VaultIcon({ vault: { encrypted } }: { vault: Vault }) {
-  if (encrypted) return <Lock aria-label={words.encrypted} className="text-muted-foreground" />;
+function VaultIcon({ vault: { encrypted, serverSideEncryption } }: { vault: Vault }) {
+  if (encrypted || serverSideEncryption) return <EncryptedIcon />;
   return <Folder aria-hidden className="text-muted-foreground" />;
 }
 

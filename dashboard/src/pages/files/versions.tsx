@@ -39,6 +39,9 @@ export function FileVersions({ file }: { file: File }) {
               <small className="block text-xs break-words text-muted-foreground">
                 {escapeInvisible(version.uploadedBy)}, {formatQuantity(byteQuantity(version.size))}
               </small>
+              {version.serverSideEncryption && (
+                <small className="block text-xs text-muted-foreground">{words.encrypted}</small>
+              )}
               {version.blobId && <CopyableId value={version.blobId} />}
             </div>
             {version.version === file.version && <Tag>{words.isCurrent}</Tag>}

@@ -15,15 +15,16 @@ export const words = selectTranslation({
     newVault: "Create vault…",
     access: "Access",
     accessHint:
-      "Controls who can download this vault's files through URLs that contain the file name. Anyone who knows a file's Walrus blob ID can download the file, because Walrus storage is public.",
+      "Controls who can download this vault's files through URLs that contain the file name. Walrus storage is public, so anyone who knows the blob ID of an unencrypted file can read it.",
     accessLevels: {
       public: "Public",
       key: "API key or signed URL",
       private: "Private (signed URL only)",
     } as Record<string, string>,
     website: "Website",
-    hostedSite: (site: string) => `Holds the public site ${site}`,
-    siteStaysPublic: (site: string) => `The site ${site} stays public with every access setting.`,
+    hostedSite: (site: string) => `Holds the site ${site}`,
+    siteIgnoresAccess: (site: string) =>
+      `This setting does not apply to the site ${site}. To require a password, edit the site's settings.`,
     deletesSite: (site: string) => `This also deletes the site ${site} and all its deploys.`,
     deployAffected: "A site's deploy is affected",
     compression: "Compression",
@@ -44,6 +45,24 @@ export const words = selectTranslation({
     byBackend: (name: string) => `Managed by ${name}`,
     owner: "Tenant",
     encrypted: "Encrypted",
+    encryption: {
+      label: "Encryption",
+      serverSide: "Server-side",
+      endToEnd: "End-to-end",
+      none: "None",
+      enable: "Server-side encryption",
+      hint: "New file versions are encrypted before they are stored on Walrus, and edges decrypt them. Encryption cannot be turned off again.",
+      existingFiles: "Versions that are already stored in plain text stay readable on Walrus.",
+      publicVault: "This vault is public, so anyone can still download its files by name.",
+      noMasterKey:
+        "Encryption needs a master key. Ask the operator to check encryption.master_key_file in the control plane's configuration.",
+      plainTextFiles: (count: number) =>
+        `${plural(count, "1 file has", "# files have")} a version in plain text on Walrus. Anyone who knows its blob ID can read it until it expires, even after deletion.`,
+      ciphertext:
+        "This blob is encrypted, so its URL returns only ciphertext. Download the file by name or with a signed URL.",
+      deletion:
+        "The keys of versions with server-side encryption are destroyed, unless another file with the same content uses them. The ciphertext and its size stay on Walrus. Database backups keep the wrapped keys until the backups expire or their master key is destroyed. Exported keys still work.",
+    },
     files: "Files",
     filesNoun: "files",
     file: "File",
@@ -102,7 +121,7 @@ export const words = selectTranslation({
     deleteTitle: (count: number) => `Permanently delete ${formatFileCount(count)}?`,
     deleteAction: (count: number) => `Delete ${formatFileCount(count)}`,
     deleteDetail:
-      "This cannot be undone. Deleted content is purged from every cache, unless another file has the same content. Deleted data stays on Walrus until its storage period expires.",
+      "This cannot be undone. Deleted content is purged from every cache, unless another file has the same content. Deleted data stays on Walrus until its storage period expires. Until then, anyone can read the unencrypted versions.",
     versions: "Versions",
     currentVersionsSize: "Size of current versions",
     moveTitle: (count: number) => `Move ${formatFileCount(count)}`,
@@ -137,7 +156,7 @@ export const words = selectTranslation({
     byId: "By blob ID",
     notPublic: "This vault is not public. To share the file, use a signed URL.",
     byIdWarning:
-      "A URL that contains the file's Walrus blob ID is public and permanent. Anyone who has the blob ID can read the file from Walrus without an API key.",
+      "A URL that contains the file's Walrus blob ID is public and permanent. Unless the file is encrypted, anyone who has the blob ID can read it from Walrus without an API key.",
     retry: "Retry",
     retried: (name: string) => `Retrying the upload of ${name} to Walrus`,
     retryFailed: "Could not retry the file",
@@ -147,7 +166,7 @@ export const words = selectTranslation({
     isCurrent: "Current",
     older: "Show older versions",
     versionsFoot:
-      "A URL with the file's name serves the current version. A URL with a Walrus blob ID always serves the same version.",
+      "A URL with the file's name serves the current version. A URL with a Walrus blob ID always serves the same version, and does not decrypt it.",
     link: "Create signed URL…",
     linkTitle: "Create a signed URL",
     linkTo: "Grants access to",
@@ -182,7 +201,8 @@ export const words = selectTranslation({
     maxLabel: "Storage quota (GiB)",
     maxHint: "Every version of every file counts toward the quota. Leave empty for no quota.",
     epochsLabel: "Retention (Walrus epochs)",
-    encryptedHint: "To create an encrypted vault, use the CLI, which stores the encryption keys:",
+    encryptedHint:
+      "To create an end-to-end encrypted vault, use the CLI, which stores the encryption keys:",
     vaultCreated: (name: string) => `Vault ${name} created`,
     vaultChanged: (name: string) => `Vault ${name} updated`,
     danger: {
@@ -225,7 +245,7 @@ export const words = selectTranslation({
     revokeInvitation: "Revoke invitation",
     invitationRevoked: "Invitation revoked",
     encryptedMembersHint:
-      "To add a member to an encrypted vault, use the CLI, which securely shares the vault's encryption keys:",
+      "To add a member to an end-to-end encrypted vault, use the CLI, which securely shares the vault's encryption keys:",
     statusText: {
       none: "No vaults",
       allVaults: (files: string, vaults: number, size: string) =>
@@ -237,7 +257,7 @@ export const words = selectTranslation({
       failed: (count: number) => `${formatFileCount(count)} could not be stored on Walrus`,
       expiring: (count: number, days: number) =>
         `${plural(count, "1 file expires", "# files expire")} within ${days} days and auto-renew is off`,
-      encrypted: "This vault is encrypted. Only vault members can decrypt the files.",
+      encrypted: "This vault is end-to-end encrypted. Only vault members can decrypt the files.",
       trash: "Files in the trash are deleted permanently after 30 days",
     },
   },

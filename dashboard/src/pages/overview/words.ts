@@ -145,6 +145,7 @@ export const words = selectTranslation({
         "doctor.run": () => "Diagnostic checks run",
         "event.send": createEventTitleFormatter("Custom event", "sent"),
         "file.delete": () => "Files permanently deleted",
+        "file.export_key": createEventTitleFormatter("Encryption key of file", "exported"),
         "hook.call": () => "Purge hook called",
         "hook.create": createEventTitleFormatter("Purge hook", "created"),
         "hook.delete": createEventTitleFormatter("Purge hook", "deleted"),

@@ -171,7 +171,9 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
       <LabeledCheckbox checked={preview} onCheckedChange={setPreview}>
         {text.preview}
       </LabeledCheckbox>
-      <p className="text-muted-foreground">{text.cost}</p>
+      <p className="text-muted-foreground">
+        {text.cost} {selected && selected.protection !== "none" ? text.encrypted : text.unencrypted}
+      </p>
       {isCancelled && <Notice>{text.cancelled}</Notice>}
     </FormDialog>
   );

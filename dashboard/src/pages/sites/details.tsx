@@ -6,7 +6,9 @@ import { ArrowLeft, ChartLine } from "lucide-react";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { PlainTextNotice } from "@/pages/files/encryption";
 import { VisitSiteLink } from "@/pages/files/site";
+import { words as fileWords } from "@/pages/files/words";
 import { Button, buttonVariants } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { CopyableId } from "@/ui/copy";
@@ -67,10 +69,12 @@ export function SiteDetails({ site, close }: Props) {
               <UntrustedText key="primary" text={site.primaryDomain ?? settings.none} />,
             ],
             [settings.httpsRedirect, site.forceHttps ? settings.on : settings.off],
+            [settings.protection, settings.protectionLevels[site.protection]],
             [words.owner, <UntrustedText key="owner" text={site.owner} />],
             [words.created, <FormattedTimestamp key="created" at={site.createdAt} />],
           ]}
         />
+        <PlainTextNotice count={site.plainTextFiles} />
         <div className="flex flex-wrap gap-2">
           {url && liveDeploy && <VisitSiteLink url={url} />}
           {useCanCall("getTraffic") && (
@@ -99,7 +103,7 @@ export function SiteDetails({ site, close }: Props) {
         isDestructive
         confirmationPhrase={name}
       >
-        {deleteDialog.detail}
+        {deleteDialog.detail} {site.protection !== "none" && fileWords.encryption.deletion}
       </ConfirmDialog>
     </Panel>
   );

@@ -137,7 +137,7 @@ it("deletes a site only after its name is typed", async () => {
 it("deploys only selected server code, and shows refusals and warnings", async () => {
   const createDeploy = await visitWithSpy("/sites?site=blog");
   createDeploy.mockImplementationOnce(() => {
-    throw new MockApiError(400, "INVALID_REQUEST", "line 2: Basic-Auth");
+    throw new MockApiError(400, "INVALID_REQUEST", "line 2: Role");
   });
   const dialog = await dropFolder(
     "_redirects",
@@ -149,7 +149,7 @@ it("deploys only selected server code, and shows refusals and warnings", async (
   await userEvent.click(dialog.getByLabelText(/^_worker/));
   await dialog.findByText(/^Stores 1 file/);
   await press("Deploy 3 files");
-  await screen.findByText("line 2: Basic-Auth");
+  await screen.findByText("line 2: Role");
   await press("Deploy 3 files");
   await screen.findByText(/^vercel.json is not published/);
   expect(createDeploy.mock.lastCall?.[0].body).toMatchObject({
@@ -170,4 +170,30 @@ it("edits the primary domain and the HTTPS redirect", async () => {
     primaryDomain: "blog.example.org",
     forceHttps: true,
   });
+});
+
+it("protects a site, and sends a password only when a new one applies", async () => {
+  const updateSite = vi.fn(handlers.updateSite);
+  await visitPage("/sites?site=blog", { updateSite });
+  const choose = (level: string) =>
+    userEvent.selectOptions(screen.getByLabelText("Password protection"), level);
+  const save = async () => {
+    await press("Save settings");
+    await waitFor(() => expect(screen.queryByLabelText("Password protection")).toBeNull());
+    return updateSite.mock.lastCall?.[0].body;
+  };
+  await press("Edit settings…");
+  await choose("all");
+  await userEvent.type(screen.getByLabelText("Password"), "secret");
+  expect(await save()).toEqual({ protection: "all", password: "secret" });
+  await screen.findByText(/^214 files have a version in plain text/);
+
+  await press("Edit settings…");
+  await choose("previews");
+  expect(await save()).toEqual({ protection: "previews" });
+
+  await press("Edit settings…");
+  await userEvent.type(screen.getByLabelText("Password"), "unused");
+  await choose("none");
+  expect(await save()).toEqual({ protection: "none" });
 });

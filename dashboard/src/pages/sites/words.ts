@@ -57,7 +57,10 @@ export const words = selectTranslation({
       message: "Message (optional)",
       preview: "Publish as a preview at its own URL, without changing the live site",
       replaces: (site: string) => `This deploy replaces the live version of ${site}.`,
-      cost: "New content is stored on Walrus and renewed automatically. Each renewal costs WAL. Anyone can read the content on Walrus, even after you delete the site.",
+      cost: "New content is stored on Walrus and renewed automatically. Each renewal costs WAL.",
+      encrypted: "New content is encrypted before it is stored.",
+      unencrypted:
+        "Anyone can read unencrypted content on Walrus, even after you delete the site. A site password, or a Basic-Auth rule in _headers, turns encryption on.",
       action: (count: number) => `Deploy ${formatFileCount(count)}`,
       previewAction: (count: number) => `Preview ${formatFileCount(count)}`,
       progress: "Deploy progress",
@@ -165,6 +168,19 @@ export const words = selectTranslation({
       none: "None",
       httpsRedirect: "HTTPS redirect",
       forceHttps: "Redirect HTTP requests to HTTPS",
+      protection: "Password protection",
+      protectionLevels: {
+        none: "No site password",
+        previews: "Previews and other deploy URLs",
+        all: "The whole site",
+      },
+      protectionHint:
+        "Protection permanently turns on server-side encryption for new content. Files that earlier deploys stored in plain text stay readable on Walrus. Basic-Auth rules in _headers apply separately.",
+      unprotectHint:
+        "The live site will not require the site password. Other protected deploys will no longer be served at their own URLs.",
+      password: "Password",
+      passwordHint: "Viewers enter this password with any user name.",
+      keepPasswordHint: "Leave empty to keep the current password.",
       on: "On",
       off: "Off",
       save: "Save settings",
@@ -174,7 +190,7 @@ export const words = selectTranslation({
       open: "Delete site…",
       title: (name: string) => `Delete site ${name}?`,
       detail:
-        "Every edge stops serving the site. Its deploys, domains and vault are permanently deleted. Content that is already on Walrus stays readable there until it expires.",
+        "Every edge stops serving the site. Its deploys, domains and vault are permanently deleted. Unencrypted content stays readable on Walrus until it expires.",
       action: "Delete site",
       done: (name: string) => `Site ${name} deleted`,
       failed: "Could not delete the site",

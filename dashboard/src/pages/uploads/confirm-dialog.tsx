@@ -14,7 +14,7 @@ import { words } from "./words";
 
 export interface UploadSelection {
   id: string;
-  vault: { id: string; name: string };
+  vault: { id: string; name: string; serverSideEncryption?: boolean };
   files: (SelectedFile & { finding: SensitivePath | undefined })[];
 }
 
@@ -55,7 +55,10 @@ export function ConfirmUploadDialog({ selection: { vault, files }, close }: Prop
     <Dialog isOpen wide close={close} title={words.confirm.title(vaultName)} actions={actions}>
       {files.some(({ finding }) => finding) && (
         <Notice tone="warn">
-          {words.sensitive.detail(vaultName)}
+          {vault.serverSideEncryption
+            ? words.sensitive.encrypted(vaultName)
+            : words.sensitive.unencrypted(vaultName)}{" "}
+          {words.sensitive.skipped}
           <SensitivePathList files={files} included={included} setIncluded={setIncluded} />
         </Notice>
       )}

@@ -8,7 +8,7 @@ import { useViewFilter } from "@/api/view";
 import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { Button } from "@/ui/button";
 import { Menu, MenuItem } from "@/ui/menu";
-import { copyLinks, urlForRegion, useIsFileInPublicVault } from "./links";
+import { blobUrl, copyLinks, urlForRegion, useIsFileInPublicVault } from "./links";
 import { words } from "./words";
 
 interface Props {
@@ -25,9 +25,7 @@ export function CopyLinksButton({ files, isGhost = false, children }: Props) {
   const named = files.filter(({ trashedAt }) => !trashedAt);
   const canSign = useCanCall("createLink") && named.length > 0;
   const byName = named.flatMap(({ urlsByName }) => urlForRegion(urlsByName, region) ?? []);
-  // Unlike named and signed URLs, a blob URL works only after certification.
-  const certified = files.filter(({ status }) => status === "certified");
-  const byId = certified.flatMap(({ urls }) => urlForRegion(urls, region) ?? []);
+  const byId = files.flatMap((file) => blobUrl(file, region) ?? []);
   if (byName.length === 0 && byId.length === 0) return null;
   const trigger = (
     <Button {...(isGhost && { kind: "ghost" as const })}>

@@ -11,6 +11,12 @@ export function urlForRegion(urls: Record<string, string>, region?: string): str
   return (region && urls[region]) || urls[Object.keys(urls).sort()[0] ?? ""];
 }
 
+/** Returns a file's blob URL, unless it does not work yet or would return ciphertext from server-side encryption. */
+export function blobUrl(file: Stored, region?: string): string | undefined {
+  if (file.status !== "certified" || file.serverSideEncryption) return undefined;
+  return urlForRegion(file.urls, region);
+}
+
 export function copyLinks(links: readonly string[]): void {
   navigator.clipboard.writeText(links.join("\n")).then(
     () => toast.success(words.copied(links.length)),

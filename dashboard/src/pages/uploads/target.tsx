@@ -138,7 +138,8 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   );
 }
 
-function VaultRetentionNote({ vault: { epochs, renew, backend } }: { vault: Vault }) {
+function VaultRetentionNote({ vault }: { vault: Vault }) {
+  const { epochs, renew, backend, serverSideEncryption } = vault;
   return (
     <p className="basis-full text-xs text-muted-foreground">
       {!backend && (
@@ -147,7 +148,7 @@ function VaultRetentionNote({ vault: { epochs, renew, backend } }: { vault: Vaul
           {renew ? words.renewed : words.notRenewed}{" "}
         </>
       )}
-      {words.isPublic}
+      {serverSideEncryption ? words.serverSideEncrypted : words.isPublic}
     </p>
   );
 }

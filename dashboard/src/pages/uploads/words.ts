@@ -25,11 +25,12 @@ export const words = selectTranslation({
       `The selected file does not match ${name}: its size or modification time differs`,
     readFailed: "Could not read the dropped files",
     encrypted: (vault: string) =>
-      `Vault ${vault} is encrypted, and the dashboard cannot encrypt files. Upload with the CLI:`,
+      `Vault ${vault} is end-to-end encrypted, and the dashboard cannot encrypt files. Upload with the CLI:`,
     retention: "Retention:",
     renewed: "Files are renewed automatically.",
     notRenewed: "Auto-renew is off, so files expire at the end of the retention period.",
     isPublic: "Walrus is public: anyone who knows a file's blob ID can download it.",
+    serverSideEncrypted: "Files are encrypted before they are stored on Walrus.",
     estimate: {
       loading: "Estimating the cost…",
       cost: (cost: string) => `Estimated cost: ${cost}`,
@@ -41,8 +42,12 @@ export const words = selectTranslation({
       timeout: "The estimate timed out.",
     },
     sensitive: {
-      detail: (vault: string) =>
-        `Some files may contain secrets, and vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault. The files and folders below are skipped unless you select them. The check for sensitive files looks only at names, not contents.`,
+      encrypted: (vault: string) =>
+        `Some files may contain secrets. They are encrypted on Walrus, but anyone who can download from vault ${vault} can read them.`,
+      unencrypted: (vault: string) =>
+        `Some files may contain secrets, and vault ${vault} is not encrypted. Anyone can read unencrypted files on Walrus, even after you delete them from the vault.`,
+      skipped:
+        "The files and folders below are skipped unless you select them. The check for sensitive files looks only at names, not contents.",
       reasons: {
         environment: "environment variables",
         versionControl: "version control data",

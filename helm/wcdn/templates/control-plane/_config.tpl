@@ -115,5 +115,9 @@
 {{- $_ := set $own "s3" (dict "max_object" (dig "uploads" "max_file" ($uploads.max_file | default "100 MiB") $given)) -}}
 {{- if $s3.existingSecret }}{{ $_ := set $own.s3 "key_file" "/run/secrets/s3/s3.key" }}{{ end -}}
 {{- end -}}
+{{- range $volume, $_ := include "wcdn.masterKey.secrets" . | fromJson -}}
+{{- $setting := printf "%s_file" (replace "-" "_" $volume) -}}
+{{- $own = merge $own (dict "encryption" (dict $setting (printf "/run/secrets/%s/master.key" $volume))) -}}
+{{- end -}}
 {{- toJson (merge $given $own) -}}
 {{- end }}

@@ -4,6 +4,7 @@
 {{- $name := include "wcdn.part" $at }}
 {{- $s3 := include "wcdn.controlPlane.s3" . | fromJson }}
 {{- $spoolClaim := include "wcdn.controlPlane.spoolClaim" . }}
+{{- $masterKeys := include "wcdn.masterKey.secrets" . | fromJson }}
 {{- $hasTmp := contains "\"mountPath\":\"/tmp\"" (toJson $values.extraVolumeMounts) }}
 # Their names stay, by which nodes and receipts know them. What they write is in a claim of its own, or in PostgreSQL.
 apiVersion: apps/v1
@@ -78,6 +79,9 @@ spec:
             - {name: tmp, mountPath: /tmp}
             {{- end }}
             - {name: keys, mountPath: /run/secrets/wcdn, readOnly: true}
+            {{- range $volume, $_ := $masterKeys }}
+            - {name: {{ $volume }}, mountPath: /run/secrets/{{ $volume }}, readOnly: true}
+            {{- end }}
             {{- if $values.tls.enabled }}
             - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
             {{- end }}
@@ -121,6 +125,11 @@ spec:
               {{- range $key := list "cluster.key" "signing.key" "api.key" }}
               - {key: {{ $key }}, path: {{ $key }}}
               {{- end }}
+        {{- /* Optional, because a control plane without its master key still serves unencrypted files. */}}
+        {{- range $volume, $secret := $masterKeys }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ $secret }}, optional: true, defaultMode: 0440, items: [{key: master.key, path: master.key}]}
+        {{- end }}
         {{- if $values.tls.enabled }}
         - name: tls
           secret:

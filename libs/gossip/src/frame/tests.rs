@@ -159,11 +159,13 @@ fn the_longest_routes_are_split_into_frames_that_fit_and_keep_their_order() {
         fallback_manifest: id(),
         redirect_host: "h".repeat(253),
         force_https: true,
+        password_hash: "h".repeat(88),
         ..SiteRoute::default()
     });
     let vault = NamedVault {
         id: id(),
         max_age_s: u32::MAX,
+        encrypted_access: 1,
         route,
         owner_key: u64::MAX,
         restriction: 4,

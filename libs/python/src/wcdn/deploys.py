@@ -12,7 +12,7 @@ from .errors import ApiError, DeployFailed, Unreachable
 from .forms import CHUNK_BYTES, Form, FormFile
 from .generated.operations import Operations
 from .generated.schemas import ChangedDeploy, DeployFile, NewDeploy, Receipt
-from .site_config import ASSETS_IGNORE, apply_host_configs, decode
+from .site_config import ASSETS_IGNORE, apply_host_configs, decode, has_password_rule
 from .uploads import RETRY_DELAYS_S, Upload, is_transient
 
 BATCH_FILES = 50
@@ -74,9 +74,15 @@ class Deployment:
     ) -> DeployResult:
         contents = collect(files)
         warnings = apply_host_configs(contents, read)
-        vault = self._api.get_site(self._site)["vaultId"]
+        site = self._api.get_site(self._site)
         redirects = decode(read(contents.pop("_redirects", b"")))
         headers = decode(read(contents.pop("_headers", b"")))
+        # Older control planes omit `protection`, and some would publish without a password.
+        if not site.get("protection") and has_password_rule(headers):
+            raise ValueError(
+                "_headers has a Basic-Auth rule, which this control plane cannot enforce; "
+                "upgrade it"
+            )
         body = NewDeploy(
             files=self._build_manifest(contents),
             redirects=redirects,
@@ -89,7 +95,7 @@ class Deployment:
             body["allow"] = [allow] if isinstance(allow, str) else list(allow)
         created = self._api.create_deploy(self._site, body)
         missing = {file["uploadName"]: contents[file["path"]] for file in created["missing"]}
-        self._upload(vault, missing)
+        self._upload(site["vaultId"], missing)
 
         deadline = time.monotonic() + timeout
         published = self._publish(created["id"], deadline, instant)

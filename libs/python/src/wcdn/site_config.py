@@ -57,13 +57,21 @@ def apply_host_configs(contents: dict[str, Content], read: Callable[[Content], b
     return warnings
 
 
+def has_password_rule(headers: str) -> bool:
+    """Returns whether the text of `_headers` has a `Basic-Auth` rule."""
+    return any(re.match(r"(?i)\s*basic-auth\b", line) for line in normalize(headers).splitlines())
+
+
 def check_access_rules(path: str, lines: list[str]) -> None:
     for number, line in enumerate(lines, 1):
         uncommented = re.sub(r"""("[^"]*"|'[^']*')|(?:^|\s)#.*""", r"\1", line)
         if rule := ACCESS_RULE.search(uncommented):
+            advice = "remove the rule and the files that it protects"
+            if rule[1].lower() == "basic-auth":
+                advice = "move the rule to _headers in the site's root"
             raise ValueError(
                 f"{path} line {number} has an access rule ({rule[1]}) that this deploy cannot "
-                "enforce; remove the rule and the files that it protects"
+                f"enforce; {advice}"
             )
 
 

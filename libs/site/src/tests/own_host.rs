@@ -103,7 +103,10 @@ fn only_malformed_lines_and_access_rules_stop_a_deploy() {
                 "/*/:a /no 404!",
             ],
             &[
-                "Basic-Auth: a:secret",
+                "Basic-Auth: secret",
+                "Basic-Auth:",
+                "Basic-Auth: a:secret b:",
+                "https://a.test/*\nBasic-Auth: a:secret",
                 "\u{a0}BASIC-AUTH a:secret",
                 "/a Basic-Auth: a:secret",
                 "/a?b\nbasic\u{200b}-auth : a:secret",

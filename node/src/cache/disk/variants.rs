@@ -22,7 +22,7 @@ impl DiskTier {
         (coding, variant): (Coding, &Entry),
         is_final: bool,
     ) {
-        let Some(object) = source_object(key) else { return };
+        let Some(object) = source_object(key).filter(|_| !source.is_memory_only()) else { return };
         // A file of a small quilt is stored as part of the quilt.
         if self.is_stored_or_queued(object) || self.is_stored_or_queued(Object::blob(key.id)) {
             let stored =

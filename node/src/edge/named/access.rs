@@ -210,7 +210,7 @@ fn decide_access(
 ) -> Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> {
     let link = match (access, link) {
         (Access::Public, _) => return Ok(ControlFlow::Continue(ResponseAudience::Public)),
-        (Access::Unspecified, _) => return Err(AccessDenied::Nobody),
+        (Access::Unspecified | Access::Encrypted, _) => return Err(AccessDenied::Nobody),
         (_, Some(Ok(link))) => {
             let until_ms = link.until_s.saturating_mul(1_000);
             return Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));

@@ -5,12 +5,14 @@ use std::sync::Arc;
 use super::{
     NamedUrlRequest, ResolutionStep, ResolvedFile,
     access::ResponseAudience,
+    basic_auth,
+    encrypted::EncryptedFile,
     hit::{respond_from_memory, respond_with},
     pending, prefetch, site, walrus,
 };
 use crate::edge::{
     Edge,
-    error::ServeError,
+    error::{Code, ServeError},
     lookup,
     respond::{Found, Reply},
     serve::Asked,
@@ -39,6 +41,7 @@ pub(in crate::edge) fn try_respond_from_cache(
         Ok(
             ResolutionStep::Lookup(_)
             | ResolutionStep::LoadRules(..)
+            | ResolutionStep::CheckPassword(_)
             | ResolutionStep::LoadManifest(..),
         ) => None,
         Err(error) => Some(Err(error)),
@@ -68,13 +71,24 @@ pub(in crate::edge) async fn fetch_and_respond(
                     },
                     // An event or another lookup may have supplied the entry in the meantime.
                     Err(error) => match named_request.next_step()? {
-                        ResolutionStep::Lookup(query) if query == names_query => return Err(error),
+                        ResolutionStep::Lookup(query) if query == names_query => {
+                            let lacks_key = error.code() == Code::NameUnresolved
+                                && !query.content_keys.is_empty();
+                            return Err(if lacks_key {
+                                ServeError::content_key_unavailable()
+                            } else {
+                                error
+                            });
+                        }
                         _ => {}
                     },
                 }
             }
-            ResolutionStep::LoadRules(files, owner) => {
-                let rules = Box::pin(site::load_rules(edge, request, &files, owner)).await;
+            ResolutionStep::CheckPassword(check) => {
+                check.wait().await.map_err(|error| basic_auth::deny(edge, error))?;
+            }
+            ResolutionStep::LoadRules(files, keys, owner) => {
+                let rules = Box::pin(site::load_rules(edge, request, &files, &keys, owner)).await;
                 named_request.rules = Some((
                     site::content_ids(&files),
                     rules.map_err(ServeError::without_origin_details)?,
@@ -113,7 +127,10 @@ pub(in crate::edge) async fn fetch_and_respond(
                 }
             },
             ResolutionStep::Serve(resolved) => match fetched.take() {
-                Some((found, _)) if found.content == resolved.file.content => {
+                Some((found, earlier))
+                    if found.content == resolved.file.content
+                        && earlier.file.encryption == resolved.file.encryption =>
+                {
                     return respond_with(edge, request, found, resolved);
                 }
                 Some((found, earlier))
@@ -149,6 +166,11 @@ impl NamedUrlRequest<'_> {
     /// Fetches a file's body. Returns `None` if the version is gone, and the request must be routed again.
     async fn fetch(&self, resolved: &ResolvedFile) -> Result<Option<Found>, ServeError> {
         let Self { edge, request, .. } = *self;
+        let (file, owner) = (&*resolved.file, resolved.vault.owner());
+        if let Some(key) = resolved.key.as_deref() {
+            let encrypted = EncryptedFile { edge, request, file, key, owner };
+            return Box::pin(encrypted.fetch()).await;
+        }
         if resolved.file.pending.is_none() {
             let found = lookup::content(edge, request, resolved.file.content).await.map(Some);
             return match resolved.audience {
@@ -158,10 +180,6 @@ impl NamedUrlRequest<'_> {
                 }
             };
         }
-        let found = Box::pin(pending::fetch(edge, request, resolved)).await?;
-        if found.is_none() {
-            resolved.file.mark_gone();
-        }
-        Ok(found)
+        Box::pin(pending::fetch(edge, request, file, owner)).await
     }
 }

@@ -20,7 +20,7 @@ use crate::{
     },
     edge::response_headers::SANDBOX,
     hosting::WalrusFile,
-    names::{FileVersion, NameCache, VaultSettings},
+    names::{DecryptionKey, FileVersion, NameCache, VaultSettings},
     site::{RequestUrl, Rules},
 };
 
@@ -29,6 +29,8 @@ use crate::{
 pub(in crate::edge) struct ResolvedFile {
     pub(super) vault: Arc<VaultSettings>,
     pub(super) file: Arc<FileVersion>,
+    /// Present if the file is encrypted.
+    pub(super) key: Option<Arc<DecryptionKey>>,
     /// The response status, which website rules can change.
     pub(super) status: StatusCode,
     pub(super) audience: ResponseAudience,
@@ -101,6 +103,9 @@ impl ResolvedFile {
                 let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
                 hasher.update(&pepper).update(self.vault.id().as_bytes());
                 hasher.update(content_etag.as_bytes());
+                if let Some(headers) = self.site_headers() {
+                    hasher.update(&fingerprint(headers).to_le_bytes());
+                }
                 etag::etag(&hasher.finalize().to_hex())
             }
         }
@@ -136,15 +141,18 @@ impl ResolvedFile {
         Some(&overrides.headers).filter(|headers| !headers.is_empty())
     }
 
-    /// Returns the `Cache-Control` header. Only public, verified content can override it. Stored headers can shorten
-    /// the lifetime of other content.
+    /// Returns the `Cache-Control` header. Only public, verified content can override it. Stored headers, and the
+    /// rules of a protected site, can shorten the lifetime of other content.
     pub(super) fn cache_control(&self, names: &NameCache, is_verified: bool) -> HeaderValue {
         let custom = self.overrides.as_ref().and_then(|custom| custom.cache_control.as_ref());
         match custom.filter(|_| is_verified && self.audience == ResponseAudience::Public) {
             Some(custom) => custom.clone(),
             None => {
                 let default = self.audience.cache_control(&self.vault, names, is_verified);
-                match self.file.headers.as_ref().and_then(|it| it.fields.get(CACHE_CONTROL)) {
+                let is_protected =
+                    self.audience != ResponseAudience::Public && self.vault.route().is_some();
+                let stored = self.file.headers.as_ref().and_then(|it| it.fields.get(CACHE_CONTROL));
+                match custom.filter(|_| is_protected).or(stored) {
                     Some(stored) => stricter_cache_control(default, stored),
                     None => default,
                 }

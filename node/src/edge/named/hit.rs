@@ -11,6 +11,7 @@ use super::{ResolvedFile, pending};
 use crate::{
     cache::Lookup,
     content::etag,
+    decryption::copy_key,
     edge::{
         Edge,
         error::ServeError,
@@ -28,13 +29,15 @@ pub(super) fn respond_from_memory(
     mut resolved: ResolvedFile,
 ) -> Result<Result<Reply, ServeError>, ResolvedFile> {
     let content = resolved.file.content;
-    let mut found = edge.cache.lookup(&lookup::key(&content));
+    let is_encrypted = resolved.file.encryption.is_some();
+    let key = if is_encrypted { copy_key(&content) } else { lookup::key(&content) };
+    let mut found = edge.cache.lookup(&key);
     // Aggregators do not know a pending blob yet.
     if resolved.file.pending.is_some() && !lookup::is_checked(&found) {
         found = Lookup::Miss;
     }
-    let chunks = matches!(found, Lookup::Miss)
-        .then(|| pending::find_cached(edge, request, &resolved))
+    let chunks = (matches!(found, Lookup::Miss) && !is_encrypted)
+        .then(|| pending::find_cached(edge, request, &resolved.file, resolved.vault.owner()))
         .flatten();
     let validator = || resolved.response_etag(&edge.names, &etag::etag(&content));
     if resolved.status == StatusCode::OK
@@ -42,7 +45,7 @@ pub(super) fn respond_from_memory(
         && let varies_by_encoding = resolved.allows_compression()
         && let Some(etag) = lookup::revalidated_etag(request, &found, varies_by_encoding, validator)
     {
-        let is_verified = lookup::is_checked(&found) || chunks.is_some();
+        let is_verified = lookup::is_checked(&found) || chunks.is_some() || is_encrypted;
         let mut response = lookup::unchanged(is_verified, etag);
         let cache_control = resolved.cache_control(&edge.names, is_verified);
         response.headers_mut().insert(CACHE_CONTROL, cache_control);

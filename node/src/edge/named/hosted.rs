@@ -7,8 +7,8 @@ use wcdn_site::{RequestUrl, deploy};
 use wcdn_types::pb::edge::v1::SiteRoute;
 
 use super::{
-    AuthorizedRequest, ResolutionStep, generated::GeneratedResponse, is_file_name, precompressed,
-    site::header_overrides, viewer_url,
+    AuthorizedRequest, ResolutionStep, basic_auth, generated::GeneratedResponse, is_file_name,
+    precompressed, site::header_overrides, viewer_url,
 };
 use crate::{
     edge::{Edge, admission, error::ServeError},
@@ -25,7 +25,7 @@ type Selection = deploy::Selection<Arc<FileVersion>>;
 
 /// Routes a request to a site's host name.
 pub(super) fn route_hosted_request(
-    authorized: AuthorizedRequest<'_>,
+    mut authorized: AuthorizedRequest<'_>,
 ) -> Result<ResolutionStep, ServeError> {
     let request = authorized.named_request;
     let (path, query) = (request.path.name(), request.query_string());
@@ -33,7 +33,7 @@ pub(super) fn route_hosted_request(
     let route = route.ok_or_else(ServeError::site_not_found)?;
     let (url, is_preflight) = (viewer_url::parse(request), request.request.is_preflight);
     let SiteRoute { manifest, fallback_manifest, noindex, .. } = route;
-    let owner = authorized.vault.owner();
+    let (owner, noindex) = (authorized.vault.owner(), *noindex);
     let find = |id: &str| find_manifest(request.edge, &request.manifests, id);
     let Some(loaded) = find(manifest) else {
         return Ok(ResolutionStep::LoadManifest(manifest.clone(), owner));
@@ -69,13 +69,19 @@ pub(super) fn route_hosted_request(
             Some(Err(_)) => return Err(ServeError::manifest_unavailable()),
         };
     }
-    match selection.unwrap_or_else(|| select_by_rules(&manifest, url, query)) {
+    let selection = selection.unwrap_or_else(|| select_by_rules(&manifest, url, query));
+    if let Some(step) =
+        basic_auth::authenticate(&mut authorized, manifest.rules(), url, &selection)?
+    {
+        return Ok(step);
+    }
+    match selection {
         Selection::File { file, name, status, is_substitute } => {
             let (rules, name) = (manifest.rules(), name.as_deref().unwrap_or(path));
             let mut overrides =
                 header_overrides(rules, &authorized.vault, url, name, is_substitute);
             let file = precompressed::select(request, &manifest, name, file, &mut overrides);
-            if *noindex {
+            if noindex {
                 let headers = &mut overrides.get_or_insert_default().headers;
                 headers.insert(X_ROBOTS_TAG, HeaderValue::from_static("noindex"));
             }

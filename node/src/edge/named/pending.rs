@@ -3,9 +3,9 @@
 use std::{ops::Range, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream};
+use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::chunks::{CHUNK_BYTES, chunk_range};
 
-use super::ResolvedFile;
 use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::{ServedFrom, media_type::MediaType},
@@ -18,6 +18,7 @@ use crate::{
         serve::Asked,
     },
     entry::{Entry, Level},
+    names::FileVersion,
     pending::{PendingError, PendingReader},
 };
 
@@ -28,8 +29,13 @@ const MAX_REUSE_AGE: Duration = Duration::from_secs(600);
 const READ_AHEAD_CHUNKS: usize = 4;
 
 /// Returns the body if every requested chunk is in memory.
-pub(super) fn find_cached(edge: &Edge, request: &Asked, resolved: &ResolvedFile) -> Option<Found> {
-    let (file, upload) = (&resolved.file, resolved.file.upload.as_ref()?);
+pub(super) fn find_cached(
+    edge: &Edge,
+    request: &Asked,
+    file: &FileVersion,
+    owner: OwnerKey,
+) -> Option<Found> {
+    let upload = file.upload.as_ref()?;
     let is_usable = |entry: &Arc<Entry>| {
         file.pending.is_some()
             || entry.age() < MAX_REUSE_AGE
@@ -38,20 +44,19 @@ pub(super) fn find_cached(edge: &Edge, request: &Asked, resolved: &ResolvedFile)
     let mut chunks = requested_chunks(request, upload.size)
         .map(|index| edge.pending.cached(upload.id, Some(index)).filter(is_usable));
     let first = chunks.next()??;
-    let reader = || edge.pending.reader(file, resolved.vault.owner());
-    chunks.all(|chunk| chunk.is_some()).then(|| found(resolved, first, ServedFrom::Memory, reader))
+    let reader = || edge.pending.reader(file, owner);
+    chunks.all(|chunk| chunk.is_some()).then(|| found(file, first, ServedFrom::Memory, reader))
 }
 
-/// Reads the first requested chunk of a pending file. Returns `None` if the version no longer exists.
+/// Reads the first requested chunk of a pending file. Returns `None`, and marks the version, if it no longer exists.
 pub(super) async fn fetch(
     edge: &Edge,
     request: &Asked,
-    resolved: &ResolvedFile,
+    file: &FileVersion,
+    owner: OwnerKey,
 ) -> Result<Option<Found>, ServeError> {
-    let mut reader = edge
-        .pending
-        .reader(&resolved.file, resolved.vault.owner())
-        .ok_or_else(ServeError::pending_unavailable)?;
+    let mut reader =
+        edge.pending.reader(file, owner).ok_or_else(ServeError::pending_unavailable)?;
     let chunks = requested_chunks(request, reader.upload.size);
     let is_free =
         chunks.clone().all(|index| edge.pending.is_cached_or_running(reader.upload.id, index));
@@ -61,8 +66,11 @@ pub(super) async fn fetch(
         .inspect(|charge| charge.spend())
         .map(Arc::new);
     match reader.chunk(chunks.start).await {
-        Ok((entry, source)) => Ok(Some(found(resolved, entry, source, || Some(reader)))),
-        Err(PendingError::Gone) => Ok(None),
+        Ok((entry, source)) => Ok(Some(found(file, entry, source, || Some(reader)))),
+        Err(PendingError::Gone) => {
+            file.mark_gone();
+            Ok(None)
+        }
         Err(PendingError::Unavailable) => Err(ServeError::pending_unavailable()),
     }
 }
@@ -86,12 +94,12 @@ pub(in crate::edge) fn stream_chunks(
 }
 
 fn found(
-    resolved: &ResolvedFile,
+    file: &FileVersion,
     chunk: Arc<Entry>,
     source: ServedFrom,
     reader: impl FnOnce() -> Option<PendingReader>,
 ) -> Found {
-    let (content, length) = (resolved.file.content, chunk.record().total);
+    let (content, length) = (file.content, chunk.record().total);
     let result = match source {
         ServedFrom::Memory => CacheResult::Hit(Level::Full),
         _ => CacheResult::Miss(Level::Full),

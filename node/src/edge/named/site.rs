@@ -1,6 +1,6 @@
 //! Website vaults: selects the file for a path using the vault's `_redirects` and `_headers` rules.
 
-use std::sync::Arc;
+use std::{ops::ControlFlow, sync::Arc};
 
 use http::StatusCode;
 use moka::sync::Cache;
@@ -8,8 +8,8 @@ use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::ContentId;
 
 use super::{
-    AuthorizedRequest, ResolutionStep, headers::HeaderOverrides, overrides::with_content_encoding,
-    path::has_empty_segment,
+    AuthorizedRequest, ResolutionStep, encrypted::EncryptedFile, headers::HeaderOverrides,
+    overrides::with_content_encoding, path::has_empty_segment,
 };
 use crate::{
     cache::fill::{Obtained, Ready, Want},
@@ -17,7 +17,7 @@ use crate::{
     config,
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
-    names::{FileVersion, NameResolution, VaultSettings},
+    names::{DecryptedData, DecryptionKey, FileVersion, NameResolution, VaultSettings},
     pending::PendingError,
     quilt,
     site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, RequestUrl, Rules, Step},
@@ -26,11 +26,15 @@ use crate::{
 /// Names of the rule files, which are parsed but never served.
 pub(super) const RULE_FILE_NAMES: [&str; 2] = [REDIRECTS, HEADERS];
 
-/// Content IDs of a website's rule files; `None` for a file that is missing or blocked.
-pub(super) type RuleFileIds = [Option<ContentId>; 2];
+/// Content IDs of a website's rule files, and whether each is decrypted; `None` for a file that is missing or blocked.
+/// Any tenant can link a ciphertext's ID, and must not share the rules in its plain text.
+pub(super) type RuleFileIds = [Option<(ContentId, bool)>; 2];
 
 /// The versions of those files.
 pub(super) type RuleFiles = [Option<Arc<FileVersion>>; 2];
+
+/// The keys of the rule files that are encrypted.
+pub(super) type RuleFileKeys = [Option<Arc<DecryptionKey>>; 2];
 
 /// Cache of parsed rules, keyed by the content IDs of the rule files.
 #[derive(Debug)]
@@ -78,7 +82,15 @@ pub(super) fn route_site_request(
         }
     }
     let Some(rules) = named_request.loaded_rules(&content_ids(&files)) else {
-        return Ok(ResolutionStep::LoadRules(files, authorized.vault.owner()));
+        let mut keys = RuleFileKeys::default();
+        for ((name, file), key) in RULE_FILE_NAMES.into_iter().zip(&files).zip(&mut keys) {
+            let Some(file) = file else { continue };
+            match named_request.content_key(&authorized.vault, file, name)? {
+                ControlFlow::Continue(found) => *key = found,
+                ControlFlow::Break(names_query) => return Ok(ResolutionStep::Lookup(names_query)),
+            }
+        }
+        return Ok(ResolutionStep::LoadRules(files, keys, authorized.vault.owner()));
     };
     let mut search = PathResolution::new(&rules, path, query);
     let mut last: Option<(Arc<FileVersion>, String)> = None;
@@ -134,7 +146,7 @@ pub(super) fn header_overrides(
 }
 
 pub(super) fn content_ids(files: &RuleFiles) -> RuleFileIds {
-    files.each_ref().map(|file| file.as_ref().map(|file| file.content))
+    files.each_ref().map(|file| file.as_ref().map(|file| (file.content, file.encryption.is_some())))
 }
 
 fn is_servable_file_name(name: &str) -> bool {
@@ -152,23 +164,14 @@ pub(super) async fn load_rules(
     edge: &Edge,
     request: &Asked,
     files: &RuleFiles,
+    keys: &RuleFileKeys,
     owner: OwnerKey,
 ) -> Result<Arc<Rules>, ServeError> {
     let (mut bytes, mut is_complete) = ([Vec::new(), Vec::new()], true);
-    for (file, bytes) in files.iter().zip(&mut bytes) {
+    for ((file, key), bytes) in files.iter().zip(keys).zip(&mut bytes) {
         let Some(file) = file else { continue };
-        let fetched = match edge.pending.reader(file, owner).filter(|_| file.pending.is_some()) {
-            Some(reader) => reader.chunk(0).await.map(|(entry, _)| Some(entry)).map_err(|error| {
-                if error == PendingError::Gone {
-                    file.mark_gone();
-                }
-                ServeError::pending_unavailable()
-            }),
-            None => fetch_rule_entry(edge, request.account(), file.content).await,
-        };
-        match fetched {
-            Ok(Some(entry)) if is_readable_rule_file(&entry) => *bytes = entry.slices().concat(),
-            Ok(_) => {}
+        match read_rule_file(edge, request, file, key.as_deref(), owner).await {
+            Ok(read) => *bytes = read,
             // The file may appear shortly, so do not cache these rules.
             Err(error) if error.is_absence() => is_complete = false,
             Err(error) => return Err(error),
@@ -177,9 +180,42 @@ pub(super) async fn load_rules(
     let [redirects, headers] = &bytes;
     let rules = Arc::new(Rules::parse(redirects, headers));
     if is_complete {
-        edge.sites.0.insert(content_ids(files), Arc::clone(&rules));
+        let ids = content_ids(files);
+        edge.sites.0.insert(ids, Arc::clone(&rules));
+        for key in keys.iter().flatten() {
+            let cache = edge.sites.0.clone();
+            key.on_discard(DecryptedData::Rules(ids), move || cache.invalidate(&ids));
+        }
     }
     Ok(rules)
+}
+
+/// Reads a rule file. It counts as empty if it is too large or compressed.
+async fn read_rule_file(
+    edge: &Edge,
+    request: &Asked,
+    file: &FileVersion,
+    key: Option<&DecryptionKey>,
+    owner: OwnerKey,
+) -> Result<Vec<u8>, ServeError> {
+    if let Some(key) = key {
+        let encrypted = EncryptedFile { edge, request, file, key, owner };
+        if encrypted.size() > MAX_FILE as u64 {
+            return Ok(Vec::new());
+        }
+        return encrypted.read(encrypted.size()).await?.ok_or_else(ServeError::pending_unavailable);
+    }
+    let fetched = match edge.pending.reader(file, owner).filter(|_| file.pending.is_some()) {
+        Some(reader) => reader.chunk(0).await.map(|(entry, _)| Some(entry)).map_err(|error| {
+            if error == PendingError::Gone {
+                file.mark_gone();
+            }
+            ServeError::pending_unavailable()
+        }),
+        None => fetch_rule_entry(edge, request.account(), file.content).await,
+    };
+    let entry = fetched?.filter(|entry| is_readable_rule_file(entry));
+    Ok(entry.map_or_else(Vec::new, |entry| entry.slices().concat()))
 }
 
 /// Returns a rule file for a control plane: empty if this edge would ignore it, and `None` if it cannot be fetched.

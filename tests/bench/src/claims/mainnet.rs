@@ -13,7 +13,7 @@ use anyhow::ensure;
 use futures_util::future::join_all;
 use http::HeaderMap;
 use tokio::time::{sleep, timeout};
-use wcdn_dev::Latency;
+use wcdn_dev::{Latency, Topology};
 use wcdn_tests::{Fleet, bytes};
 use wcdn_walrus::Encoding;
 
@@ -27,11 +27,16 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Starts a control plane and at least `edges` edges. The publisher is instant, because it only stores the test data.
 async fn start(aggregators: u16, edges: u16) -> Fleet {
+    start_with(aggregators, edges, |_| {}).await
+}
+
+async fn start_with(aggregators: u16, edges: u16, change: impl FnOnce(&mut Topology)) -> Fleet {
     Fleet::with(|topology| {
         topology.latency = Latency::MAINNET.with_instant_publisher();
         (topology.encoding, topology.max_body) = (Encoding::PUBLIC, usize::MAX);
         (topology.aggregators, topology.edges_per_region) = (aggregators, edges.div_ceil(3));
         topology.control_plane = true;
+        change(topology);
     })
     .await
 }

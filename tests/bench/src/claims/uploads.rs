@@ -1,7 +1,7 @@
 //! Uploads: a large one beside the bare publisher, many at once, by tus beside the server of its makers, and one that no memory
 //! should hold.
 
-mod huge;
+pub(super) mod huge;
 pub(super) mod plane;
 mod tus;
 

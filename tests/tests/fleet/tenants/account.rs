@@ -1,10 +1,18 @@
 //! One API key's clients: the CLI, REST and S3.
 
+use std::net::SocketAddr;
+
 use aws_lc_rs::{digest, hmac};
 use bytes::Bytes;
 use http::Method;
 use serde_json::Value;
-use wcdn_tests::{Fleet, client::Reply, operator::Operator, sites::Deployer, uploader::Uploader};
+use wcdn_tests::{
+    Fleet,
+    client::{Client, Reply},
+    operator::Operator,
+    sites::Deployer,
+    uploader::Uploader,
+};
 
 use crate::cli_transfers::User;
 
@@ -17,13 +25,17 @@ pub(super) struct Account {
 
 impl Account {
     pub(super) fn new(fleet: &Fleet, key: &str) -> Self {
-        let (control_plane, mut cli) = (fleet.cluster.control_plane().unwrap(), User::of(fleet));
-        key.clone_into(&mut cli.key);
+        let control_plane = fleet.cluster.control_plane().unwrap();
+        Self::at(control_plane.grpc, control_plane.http, control_plane.s3_addr().unwrap(), key)
+    }
+
+    pub(super) fn at(grpc: SocketAddr, http: SocketAddr, s3: SocketAddr, key: &str) -> Self {
+        let api = format!("http://{http}/api/v1");
         Self {
-            cli,
-            rest: Uploader { key: key.to_owned(), ..Uploader::of(fleet) },
-            sites: Deployer { operator: Operator::new(control_plane.grpc, key) },
-            s3_host: control_plane.s3_addr().unwrap().to_string(),
+            cli: User::at(grpc, key),
+            rest: Uploader { client: Client::default(), api, key: key.to_owned() },
+            sites: Deployer { operator: Operator::new(grpc, key) },
+            s3_host: s3.to_string(),
         }
     }
 
@@ -69,13 +81,38 @@ impl Account {
     }
 
     pub(super) async fn s3(&self, method: Method, target: &str, body: impl Into<Bytes>) -> Reply {
-        let url = self.presign(&method, target).await;
+        self.s3_with(method, target, None, body).await
+    }
+
+    /// Sends an S3 request with a signed `x-amz-` header.
+    pub(super) async fn s3_with(
+        &self,
+        method: Method,
+        target: &str,
+        header: Option<(&str, &str)>,
+        body: impl Into<Bytes>,
+    ) -> Reply {
+        let url = self.presign_with(&method, target, header).await;
         let (request, body): (_, Bytes) = (self.rest.client.request(method, &url), body.into());
+        let request = header.iter().fold(request, |it, (name, value)| it.header(name, value));
         request.header("content-length", &body.len().to_string()).body(body).send().await
     }
 
     /// Returns a presigned S3 URL. The target's path and query must be in canonical form.
     pub(super) async fn presign(&self, method: &Method, target: &str) -> String {
+        self.presign_with(method, target, None).await
+    }
+
+    async fn presign_with(
+        &self,
+        method: &Method,
+        target: &str,
+        header: Option<(&str, &str)>,
+    ) -> String {
+        let (names, line) = match header {
+            Some((name, value)) => (format!("host;{name}"), format!("{name}:{value}\n")),
+            None => ("host".to_owned(), String::new()),
+        };
         let id = text(&self.get("/me").await["key"]["id"]);
         let credentials = self.get(&format!("/keys/{id}/s3-credentials")).await;
         let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
@@ -85,10 +122,11 @@ impl Account {
         let (path, rest) = target.split_at(target.find('?').unwrap_or(target.len()));
         let query = format!(
             "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={id}/{scope}&X-Amz-Date={time}\
-             &X-Amz-Expires=3600&X-Amz-SignedHeaders=host{rest}"
+             &X-Amz-Expires=3600&X-Amz-SignedHeaders={names}{rest}"
         );
-        let query = query.replace('/', "%2F").replace('?', "&");
-        let canonical = format!("{method}\n{path}\n{query}\nhost:{host}\n\nhost\nUNSIGNED-PAYLOAD");
+        let query = query.replace('/', "%2F").replace(';', "%3B").replace('?', "&");
+        let canonical =
+            format!("{method}\n{path}\n{query}\nhost:{host}\n{line}\n{names}\nUNSIGNED-PAYLOAD");
         let digest = hex(digest::digest(&digest::SHA256, canonical.as_bytes()).as_ref());
         let message = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}");
         let mut signature = format!("AWS4{}", text(&credentials["secretAccessKey"])).into_bytes();

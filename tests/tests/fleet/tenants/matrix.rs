@@ -2,12 +2,13 @@
 //!
 //! A new way to fetch content needs a [`Row`]. A cell that does not apply needs a reason in [`exemption`].
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
 use wcdn_dev::standin::sites::{SiteDefinition, SiteFile};
 use wcdn_proto::ObjectId;
-use wcdn_tests::{eventually, walrus_sites};
+use wcdn_tests::{client::Reply, eventually, sites, walrus_sites};
 
 use self::{Column::*, Row::*};
 use super::{
@@ -16,6 +17,8 @@ use super::{
 };
 use crate::links::link;
 
+const SITE_PASSWORD: &str = "correct-horse-battery";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Row {
     Blob,
@@ -23,24 +26,28 @@ enum Row {
     Name,
     Pending,
     SignedUrl,
+    EncryptedFile,
     WebsiteVault,
     Site,
     Preview,
+    ProtectedSite,
     CustomDomain,
     WalrusSite,
     S3,
     Ipfs,
 }
 
-const ROWS: [Row; 12] = [
+const ROWS: [Row; 14] = [
     Blob,
     Patch,
     Name,
     Pending,
     SignedUrl,
+    EncryptedFile,
     WebsiteVault,
     Site,
     Preview,
+    ProtectedSite,
     CustomDomain,
     WalrusSite,
     S3,
@@ -83,6 +90,7 @@ impl Case {
         let (site, files) = (format!("{owner}-site"), [("index.html", content.as_str())]);
         let settings = match row {
             Pending => json!({"batch": true, "batchDelay": 3_600}),
+            EncryptedFile => json!({"serverSideEncryption": true}),
             _ => json!({"batch": row == Patch, "site": row == WebsiteVault}),
         };
         success(tenant.send(Method::PATCH, &format!("/vaults/{owner}"), settings).await);
@@ -92,7 +100,12 @@ impl Case {
         }
         let store = async || text(&tenant.store(&owner, "index.html", &content).await["blobId"]);
         let deploy = async || {
-            let deploy = tenant.host(&site, &files).await;
+            tenant.sites.create_site(&site).await;
+            if row == ProtectedSite {
+                let settings = json!({"protection": "all", "password": SITE_PASSWORD});
+                success(tenant.send(Method::PATCH, &format!("/sites/{site}"), settings).await);
+            }
+            let deploy = tenant.sites.deploy(&site, &files).await.id;
             (text(&tenant.get("/files").await["items"][0]["blobId"]), deploy)
         };
         let cdn = "http://cdn.test";
@@ -110,14 +123,14 @@ impl Case {
                 )
             }
             WebsiteVault => (store().await, format!("{cdn}/cdn/n/{owner}/")),
-            SignedUrl => {
+            SignedUrl | EncryptedFile => {
                 let file = json!({"vault": owner, "path": "index.html"});
                 (store().await, format!("{cdn}{}", link(&tenant.rest, file).await))
             }
             S3 => {
                 (store().await, tenant.presign(&Method::GET, &format!("/{owner}/index.html")).await)
             }
-            Site => (deploy().await.0, format!("http://{site}.localhost/")),
+            Site | ProtectedSite => (deploy().await.0, format!("http://{site}.localhost/")),
             Preview => {
                 let (id, deploy) = deploy().await;
                 tenant.sites.deploy(&site, &[("index.html", "a later deploy")]).await;
@@ -146,11 +159,22 @@ impl Case {
                 (cid.to_string(), format!("{cdn}/ipfs/{cid}"))
             }
         };
+        let case = Self { row, owner, url, content, id };
         eventually(&format!("{row:?} is served"), async || {
-            network.visit(&url).await.body == content
+            case.visit(network).await.body == case.content
         })
         .await;
-        Self { row, owner, url, content, id }
+        case
+    }
+
+    /// Requests the URL as an authorized viewer.
+    async fn visit(&self, network: &Network) -> Reply {
+        if self.row != ProtectedSite {
+            return network.visit(&self.url).await;
+        }
+        let host = format!("{}-site.localhost", self.owner);
+        let login = format!("Basic {}", BASE64_STANDARD.encode(format!("viewer:{SITE_PASSWORD}")));
+        sites::request(&network.fleet, 0, &host, "/").header("authorization", &login).send().await
     }
 
     fn has(&self, column: Column) -> bool {
@@ -161,7 +185,9 @@ impl Case {
     async fn assert_status(&self, network: &Network, column: Column, status: u16) {
         // S3 reports a block as AccessDenied.
         let status = if matches!((self.row, column), (S3, Block)) { 403 } else { status };
-        network.assert_status(&self.url, if self.has(column) { status } else { 200 }).await;
+        let expected = if self.has(column) { status } else { 200 };
+        let reply = self.visit(network).await;
+        assert_eq!(reply.status, expected, "{:?}: {reply:?}", self.row);
     }
 
     async fn explain(&self, network: &Network) -> Value {
@@ -193,10 +219,12 @@ async fn assert_survives_restart(
     network.fleet.restart_edge(0, |_| {}).await;
     // The control plane serves S3.
     for case in cases.iter().filter(|it| it.has(Restart) && it.has(column) && it.row != S3) {
-        let reply = network.visit(&case.url).await;
-        // Edges keep the routes of sites, but only those names that they have looked up recently.
-        let is_unknown = matches!(case.row, Name | Pending | SignedUrl | WebsiteVault | Preview)
-            && reply.status == 503;
+        let reply = case.visit(network).await;
+        // Edges keep the routes of sites, but only those names that they have looked up recently, and no content keys.
+        let is_unknown = matches!(
+            case.row,
+            Name | Pending | SignedUrl | EncryptedFile | WebsiteVault | Preview | ProtectedSite
+        ) && reply.status == 503;
         assert!(reply.status == status || is_unknown, "{:?}: {reply:?}", case.row);
     }
     network.fleet.start_control_plane().await;
@@ -226,7 +254,7 @@ async fn explain_purge_and_block_act_on_what_a_url_serves() {
             operator.run(&format!("purge {url} --wait")).await;
             assert_eq!(tier().await, Value::Null, "{row:?}");
         }
-        assert_eq!(network.visit(url).await.body, case.content);
+        assert_eq!(case.visit(&network).await.body, case.content);
         operator.run(&format!("block {url} --wait")).await;
         case.assert_status(&network, Block, 451).await;
     }
@@ -236,7 +264,7 @@ async fn explain_purge_and_block_act_on_what_a_url_serves() {
     network.operator.cli.write("urls.txt", format!("\u{feff}{}\r\n", list.join("\r\n")));
     network.operator.run("unblock --from-file urls.txt --wait").await;
     for case in &cases {
-        assert_eq!(network.visit(&case.url).await.body, case.content);
+        assert_eq!(case.visit(&network).await.body, case.content);
     }
 }
 
@@ -265,7 +293,7 @@ async fn billing_caps_and_suspensions_follow_the_url(database: Database) {
 
     for case in &cases {
         network.operator.run(&format!("owners limit {} --traffic 1B --wait", case.owner)).await;
-        let reply = network.visit(&case.url).await;
+        let reply = case.visit(&network).await;
         match case.row {
             S3 => assert_eq!(xml_text(&reply, "Code"), "OwnerTrafficCap"),
             _ if case.has(Cap) => assert_eq!(reply.code(), "OWNER_TRAFFIC_CAP"),
@@ -283,6 +311,6 @@ async fn billing_caps_and_suspensions_follow_the_url(database: Database) {
 
     for case in &cases {
         network.operator.run(&format!("owners resume {} --wait", case.owner)).await;
-        assert_eq!(network.visit(&case.url).await.body, case.content);
+        assert_eq!(case.visit(&network).await.body, case.content);
     }
 }

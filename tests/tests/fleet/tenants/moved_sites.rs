@@ -153,10 +153,16 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
             "dist/_headers",
             "/*\n Basic-Auth: a:b",
             "--yes --exclude _headers",
-            "line 2: Basic-Auth restricts",
+            "_headers: Basic-Auth restricts",
         ),
         ("dist/_redirects.txt", "/* 200! Role=a", "--yes", "Role condition restricts"),
-        ("dist/netlify.toml", password, "--allow netlify.toml", "Basic-Auth restricts"),
+        ("dist/netlify.toml", password, "--exclude netlify.toml", "Basic-Auth restricts"),
+        (
+            "dist/_headers",
+            "/*\n Basic-Auth: a",
+            "--yes",
+            "line 2: the Basic-Auth rule is malformed",
+        ),
         ("netlify.toml", password, "--yes", "Basic-Auth restricts"),
         ("_redirects", "/*.html /no 404!", "", "index.html (hidden by a rule"),
         ("middleware.ts", "status: 401", "", "middleware.ts (may protect"),
@@ -197,7 +203,7 @@ async fn private_files_and_access_rules_stop_a_deploy_before_any_upload() {
     let files = ["index.html", "_worker.js"]
         .map(|path| json!({"path": path, "digest": "0".repeat(64), "size": 1}));
     let allowing = |headers| json!({"files": files, "allow": ["_worker.js"], "headers": headers});
-    for body in [json!({"files": files}), allowing("/*\nBasic-Auth: a:b")] {
+    for body in [json!({"files": files}), allowing("/*\nBasic-Auth: a")] {
         assert_eq!(ann.send(Method::POST, "/sites/blog/deploys", body).await.status, 400);
     }
     let created = ann.post("/sites/blog/deploys", allowing("/*\nETag: 1")).await;
@@ -217,6 +223,10 @@ async fn keys_can_be_limited_to_deploys_or_previews() {
             .await;
         ci.cli.write("dist/index.html", name);
         ci.run("deploy dist --site blog --preview --max-cost 5").await;
+        if !may_go_live {
+            let body = json!({"files": [], "redirects": "/ /a", "headers": "/*\nBasic-Auth: a:b", "preview": true});
+            assert_eq!(ci.send(Method::POST, "/sites/blog/deploys", body).await.status, 403);
+        }
         let publish = format!("/sites/blog/deploys/{}/publish", text(&unpublished["id"]));
         assert_eq!(
             ci.send(Method::POST, &publish, Value::Null).await.status,
@@ -225,9 +235,12 @@ async fn keys_can_be_limited_to_deploys_or_previews() {
         for line in ["deploy dist --site blog", &format!("rollback blog {first}")] {
             assert_eq!(ci.cli.run(line).await.status.success(), may_go_live, "{line}");
         }
-        for line in
-            ["sites delete blog", "sites update blog --force-https", "deploy dist --site other"]
-        {
+        for line in [
+            "sites delete blog",
+            "sites unprotect blog",
+            "sites update blog --force-https",
+            "deploy dist --site other",
+        ] {
             ci.assert_fails(line, "files:write").await;
         }
         for vault in ["ann", "site-blog"] {

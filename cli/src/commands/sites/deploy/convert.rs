@@ -121,7 +121,7 @@ impl Conversion {
         let words: Vec<_> =
             text.split([' ', ',', '{', '}', '.']).filter(|word| !word.is_empty()).collect();
         let restriction = words.windows(3).find_map(|words| match words {
-            ["basic-auth", "=", _] => Some("Basic-Auth"),
+            ["basic-auth", "=", _] => Some("Basic-Auth in an entry that is not converted"),
             ["role", "=", _] => Some("the Role condition"),
             ["signed", "=", _] => Some("a signed proxy rule"),
             ["ignore", "=", list] if list.starts_with('[') => {

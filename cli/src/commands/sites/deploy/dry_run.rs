@@ -24,10 +24,12 @@ impl PreparedDeploy {
             Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => Site::default(),
             site => site?,
         };
+        // The first encrypted deploy reuses no file, and a file without a digest counts as new.
+        let reuses_files = site.server_side_encryption || !self.manifest.rules.has_passwords();
         let files = self.manifest.files.values().map(|(file, hash)| PlannedFile {
             name: String::new(),
             size: file.size(),
-            digest: hash.as_bytes().to_vec().into(),
+            digest: if reuses_files { hash.as_bytes().to_vec().into() } else { Default::default() },
         });
         let files: Vec<_> = files.collect();
         let cost = estimate::request(client, &site.vault_id, 0, &files).await?;

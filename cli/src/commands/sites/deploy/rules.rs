@@ -12,6 +12,7 @@ use wcdn_site::{
     HEADERS, Ignored, REDIRECTS, Rules, Severity,
     checks::{self, HOST_CONFIG_FILES, RULE_FILES},
     is_blank,
+    passwords::first_rule_line,
 };
 
 use super::{
@@ -152,6 +153,10 @@ impl SiteRules {
         Rules::parse_for_site(&self.redirects.content, &self.headers.content)
     }
 
+    pub(super) fn has_passwords(&self) -> bool {
+        has_password(&decode(&self.headers.content))
+    }
+
     /// Reports the rules for a host or a file that the site does not have.
     pub(super) fn check_targets(
         &self,
@@ -209,12 +214,13 @@ impl RuleFile {
         let content = (lines.join("\n") + "\n").into_bytes();
         let Some(error) = checks::ignored_rules(self.name, &content)
             .into_iter()
-            .find(|it| it.reason.severity() == Severity::Invalid)
+            .find(|it| it.reason.severity() != Severity::Unsupported)
         else {
             self.content = content;
             return rules.len();
         };
-        let denies = rules.iter().any(|rule| denied_path(&rule.text).is_some());
+        let denies =
+            rules.iter().any(|rule| denied_path(&rule.text).is_some() || has_password(&rule.text));
         let message = format!(
             "{} and {} more: not added to {}: {}",
             first.place,
@@ -321,7 +327,7 @@ fn report_restrictions(
     path: &Path,
     report: &mut Report,
 ) -> Result<(), UploadError> {
-    let (problems, text) = if HOST_CONFIG_FILES.contains(&name) {
+    let (problems, text): (_, String) = if HOST_CONFIG_FILES.contains(&name) {
         let config = convert(path)?;
         report.guarded.extend(config.guarded);
         (config.problems, config.rules.into_iter().map(|rule| rule.text + "\n").collect())
@@ -332,8 +338,19 @@ fn report_restrictions(
     report.problems.extend(
         problems.into_iter().filter(|(severity, _)| *severity == Severity::RestrictsAccess),
     );
+    if has_password(&text) {
+        let message = format!(
+            "{}: Basic-Auth restricts access, but this file does not apply; use --rules, or move the rule to the deployed {HEADERS}",
+            path.display()
+        );
+        report.problems.push((Severity::RestrictsAccess, message));
+    }
     report.guarded.extend(text.split(['\r', '\n']).filter_map(denied_path).map(str::to_owned));
     Ok(())
+}
+
+fn has_password(rules: &str) -> bool {
+    rules.lines().any(|line| first_rule_line(line.as_bytes()).is_some())
 }
 
 /// Returns the path of a redirect rule with a forced error status.

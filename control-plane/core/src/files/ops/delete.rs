@@ -74,12 +74,14 @@ pub async fn delete(
         url: version.urls.into_values().min().filter(|_| !block).unwrap_or_default(),
         content_id: version.content_id,
         expires_at_ms: version.ends_at_ms,
+        server_side_encryption: version.server_side_encryption,
     });
     Ok(admin::DeleteFilesResponse {
         results,
         change,
         remaining: remaining.collect(),
         blocked: block,
+        destroys_keys: versions.iter().any(|version| version.encryption.is_some()),
     })
 }
 

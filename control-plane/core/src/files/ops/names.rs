@@ -1,5 +1,7 @@
 //! Name resolution for edges, and notification of edges when names change.
 
+use std::collections::BTreeSet;
+
 use wcdn_proto::{
     KeyId, Name, NameKey,
     pb::{admin::v1 as admin, edge::v1 as edge},
@@ -53,7 +55,8 @@ pub async fn lookup_names(
     walrus_sites: &WalrusSites,
     request: edge::FindNamesRequest,
 ) -> Result<edge::FindNamesResponse, Refusal> {
-    let edge::FindNamesRequest { vault, paths, file, version, key_id } = request;
+    let edge::FindNamesRequest { vault, paths, file, version, key_id, content_keys } = request;
+    check_lookup_limits(&vault, &content_keys)?;
     check_lookup_limits(&vault, &paths)?;
     let key = match key_id.as_str() {
         "" => None,
@@ -91,6 +94,7 @@ pub async fn lookup_names(
         Some(key) => Some(lookup_read_access(records, &key, &vault).await?),
         None => None,
     };
+    let content_keys = seal_content_keys(records, &vault, &names, content_keys).await?;
     let restriction = store.in_time(store.restriction(&vault)).await?;
     let link_keys = store.in_time(store.url_signing_keys(&vault.id)).await?;
     Ok(edge::FindNamesResponse {
@@ -98,8 +102,26 @@ pub async fn lookup_names(
         vault: Some(vault_to_edge_wire(&vault, &link_keys).restricted(restriction)),
         names: names.iter().map(Name::to_wire).collect(),
         reads,
+        content_keys,
         ..Default::default()
     })
+}
+
+/// Returns the requested keys and those of the resolved names, except the ones that the vault no longer has.
+async fn seal_content_keys(
+    records: &Records,
+    vault: &Vault,
+    names: &[Name],
+    requested: Vec<String>,
+) -> Result<Vec<edge::SealedContentKey>, Refusal> {
+    let mut ids: BTreeSet<String> = requested.into_iter().filter(|id| !id.contains('\0')).collect();
+    ids.extend(names.iter().filter_map(Name::encryption).map(|it| it.key_id.clone()));
+    let (store, mut sealed) = (&records.store, Vec::new());
+    for id in ids {
+        let wrapped = store.in_time(store.content_key(&vault.id, &id)).await?;
+        sealed.extend(wrapped.map(|key| records.master_key.seal_for_edges(key)));
+    }
+    Ok(sealed)
 }
 
 fn check_lookup_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
@@ -133,6 +155,7 @@ fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::Named
         owner_key: vault.owner_key().0,
         ..Default::default()
     }
+    .encrypted(vault.settings.server_side_encryption)
 }
 
 /// Looks up whether an API key may read a vault.

@@ -128,6 +128,7 @@ impl FileView {
         let urls = regions.iter().filter(|_| !content_id.is_empty()).map(url).collect();
         admin::Version {
             number: version.number,
+            server_side_encryption: version.encryption.is_some(),
             size: version.size,
             digest: version.digest.map(|digest| digest.to_vec().into()).unwrap_or_default(),
             media_type: version.media_type.clone(),
@@ -228,6 +229,7 @@ mod tests {
             size: 1,
             digest: None,
             cid: None,
+            encryption: None,
             media_type: String::new(),
             created_at_ms: 1,
             created_by: String::new(),

@@ -96,7 +96,9 @@ async fn write_object(
     let (store, key) = (&s3.records.store, upload.key.as_str());
     let stored = store.in_time(store.list_parts(&upload.id, 0, MAX_PARTS));
     let stored = store.in_turn(vault.owner_key(), stored).await?;
-    let Assembly { sources, size, details } = request.validate(&upload.settings, &stored)?;
+    let Assembly { sources, size, mut details } = request.validate(&upload.settings, &stored)?;
+    details.attributes.server_side_encryption |= vault.settings.server_side_encryption
+        || sources.iter().any(|(name, _)| Spool::is_sealed(name));
     objects::check_upload(s3, caller, vault, key, Some(size))?;
     let current = store.in_time(store.find_object(&vault.id, &ObjectKey::parse(key)?)).await?;
     match current {
@@ -107,13 +109,8 @@ async fn write_object(
         // Fail before the slow steps, while the response can still have its own status.
         current => request.conditions.check(current.as_ref())?,
     }
-    let name = Spool::new_entry_name();
-    if let Err(error) = s3.intake.spool().concatenate(&name, &sources).await {
-        s3.intake.remove_spooled(&name).await;
-        return Err(error.into());
-    }
     let conditions = request.conditions.clone();
-    objects::put_assembled(s3, caller, vault, key, details, conditions, &name, size).await
+    objects::put_assembled(s3, caller, vault, key, details, conditions, sources, size).await
 }
 
 /// Runs `work` while renewing the lease. `work` is polled during a renewal, because both may need the single write

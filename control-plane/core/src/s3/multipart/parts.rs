@@ -84,8 +84,12 @@ async fn receive_part(
     }
     let (shared, caller, id) = (s3.clone(), caller.clone(), upload.id.clone());
     let owner = vault.settings.owner.clone();
-    let work =
-        async move { store_part(&shared, &caller, &owner, &id, number, size, payload).await };
+    let spool = Spool::new_part_name(
+        vault.settings.server_side_encryption || upload.settings.attributes.server_side_encryption,
+    );
+    let work = async move {
+        store_part(&shared, &caller, &owner, &id, (number, spool), size, payload).await
+    };
     s3.intake.run_detached(Box::pin(work)).await
 }
 
@@ -107,7 +111,11 @@ pub async fn copy_part(
     check_size(s3, caller, vault, upload, number, size).await?;
     let bytes = objects::read(s3, source, range).await?;
     let payload = Payload::new(bytes, Some(size), ExpectedDigests::default());
-    receive_part(s3, caller, vault, upload, number, size, payload).await
+    // A part from an encrypted object makes the whole object encrypted.
+    let mut upload = upload.clone();
+    upload.settings.attributes.server_side_encryption |=
+        source.details.attributes.server_side_encryption;
+    receive_part(s3, caller, vault, &upload, number, size, payload).await
 }
 
 /// Lists up to `limit` parts with numbers above `after`, and returns whether more follow.
@@ -135,14 +143,14 @@ async fn store_part(
     caller: &Caller,
     owner: &str,
     upload: &str,
-    number: u32,
+    (number, spool): (u32, String),
     size: u64,
     mut payload: Payload,
 ) -> S3Result<Part> {
     let (intake, store) = (&s3.intake, &s3.records.store);
     let _permit = intake.acquire_upload_permit(owner)?;
     let share = intake.reserve_spool(owner, size, Some(upload)).await?;
-    let (spool, api_key) = (Spool::new_entry_name(), caller.key.id.as_str());
+    let api_key = caller.key.id.as_str();
     let limits = intake.part_limits(objects::max_size(s3, caller)).await?;
     let expires_at_ms = intake.next_expiry_ms();
     let reservation =

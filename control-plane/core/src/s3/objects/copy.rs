@@ -48,7 +48,7 @@ pub async fn copy(
     source: (&Vault, &Object),
     vault: &Vault,
     key: &str,
-    attributes: ObjectAttributes,
+    mut attributes: ObjectAttributes,
     algorithm: Option<ChecksumAlgorithm>,
     conditions: WriteConditions,
 ) -> S3Result<Object> {
@@ -56,6 +56,9 @@ pub async fn copy(
     check_upload(s3, caller, vault, key, Some(object.size))?;
     check_copy(s3, caller, source_vault, vault).await?;
     let algorithm = algorithm.or(checksum_algorithm(object));
+    // A copy never publishes encrypted content.
+    attributes.server_side_encryption |=
+        vault.settings.server_side_encryption || object.details.attributes.server_side_encryption;
     let details = ObjectDetails { attributes, ..object.details.clone() };
     let mut write = ObjectWrite { key: ObjectKey::parse(key)?, details, conditions };
     if let Some(copied) =
@@ -81,6 +84,9 @@ async fn copy_by_reference(
     };
     // A new type must pass the media rules, which need the bytes.
     if declared_type(&write.details.attributes) != declared_type(&source.details.attributes) {
+        return Ok(None);
+    }
+    if write.details.attributes.server_side_encryption && content.version.encryption.is_none() {
         return Ok(None);
     }
     check_not_blocked(s3, &content.version)?;

@@ -72,10 +72,10 @@ pub async fn put(
     s3.intake.run_detached(Box::pin(upload.receive(payload))).await
 }
 
-/// Adds the complete spool entry of a multipart upload as an object. Syncs the entry, and removes it if it is not needed.
+/// Joins the spool entries of a multipart upload, each with its length, and adds them as an object. The entries are kept.
 #[expect(
     clippy::too_many_arguments,
-    reason = "mirrors `put`, with an entry in place of the payload"
+    reason = "mirrors `put`, with entries in place of the payload"
 )]
 pub async fn put_assembled(
     s3: &S3Api,
@@ -84,16 +84,12 @@ pub async fn put_assembled(
     key: &str,
     details: ObjectDetails,
     conditions: WriteConditions,
-    spool_name: &str,
+    parts: Vec<(String, u64)>,
     length: u64,
 ) -> S3Result<Object> {
-    if let Err(error) = check_upload(s3, caller, vault, key, Some(length)) {
-        s3.intake.remove_spooled(spool_name).await;
-        return Err(error);
-    }
     let write = ObjectWrite { key: ObjectKey::parse(key)?, details, conditions };
     let upload = Upload::new(s3, caller, vault, write, Some(length));
-    s3.intake.run_detached(Box::pin(upload.admit(spool_name.to_owned(), length))).await
+    s3.intake.run_detached(Box::pin(upload.admit(parts, length))).await
 }
 
 /// One write, with everything that its detached task needs.
@@ -112,8 +108,11 @@ impl Upload {
         write: ObjectWrite,
         size: Option<u64>,
     ) -> Self {
+        // A request can ask for encryption in any bucket.
+        let mut vault = vault.clone();
+        vault.settings.server_side_encryption |= write.details.attributes.server_side_encryption;
         let spec = UploadSpec {
-            vault: vault.clone(),
+            vault,
             name: write.key.name().clone(),
             tags: Vec::new(),
             metadata: BTreeMap::new(),
@@ -161,9 +160,16 @@ impl Upload {
         }
     }
 
-    async fn admit(self, name: String, length: u64) -> S3Result<Object> {
+    async fn admit(self, parts: Vec<(String, u64)>, length: u64) -> S3Result<Object> {
         let intake = &self.s3.intake;
+        if self.spec.needs_encryption() {
+            let staged = intake.stage_entries_encrypted(&self.spec, parts).await;
+            let version = staged.map_err(|refusal| self.refuse(refusal))?;
+            return Box::pin(self.commit(version)).await;
+        }
+        let name = Spool::new_entry_name();
         let staged = async {
+            intake.spool().concatenate(&name, &parts).await?;
             self.check_conditions_early().await?;
             let sync = intake.spool().sync(&name).err_into();
             let staged =
@@ -206,6 +212,11 @@ impl Upload {
                 return Err(marker_too_large());
             }
             body.extend_from_slice(&chunk);
+        }
+        if self.spec.needs_encryption() && !body.is_empty() {
+            return Err(S3Code::InvalidArgument.error(
+                "a key that ends in \"/\" is a folder marker, which must be empty with encryption",
+            ));
         }
         self.record_digests(&payload);
         let (store, spec) = (&self.s3.records.store, &self.spec);

@@ -10,7 +10,7 @@ use wcdn_store::{
     sites::model::{Deploy, DeployProgress, Site},
 };
 
-use super::{find as find_site, manifest};
+use super::{find as find_site, manifest, passwords};
 use crate::{
     auth::Caller,
     files::ops::names::notify_edges,
@@ -33,8 +33,27 @@ pub async fn create(
     }
     let mut hosts = super::verified_domains(records, &site).await?;
     hosts.push(format!("{}.{}", site.name, sites.config.domain));
-    let (new, warnings) = manifest::parse(request, &hosts)?;
+    let (mut new, mut warnings) = manifest::parse(request, &hosts)?;
+    if new.has_passwords {
+        if !site.vault.settings.server_side_encryption {
+            // The first rule permanently enables encryption for production too.
+            caller.needs(Scope::SitesDeploy)?;
+        }
+        new.headers = passwords::hash_rules(records, sites, &site, new.headers).await?;
+    }
+    warnings.extend(passwords::rule_warnings(records, &site, &new).await?);
     let mut deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
+    let is_protected = new.has_passwords || deploy.is_protected;
+    if is_protected {
+        let count = super::count_plain_text_files(records, &site).await?;
+        warnings.extend((count > 0).then(|| {
+            format!("earlier deploys stored {count} of the site's files on Walrus in plain text, where no password protects them")
+        }));
+    }
+    if new.has_passwords {
+        // The vault may have just become private, which edges should learn before the first upload.
+        try_notify_edges(records, caller).await;
+    }
     let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id));
     let missing = store.in_turn(site.vault.owner_key(), missing).await?;
     let progress = progress(records, sites, &site, &mut deploy).await?;
@@ -42,6 +61,7 @@ pub async fn create(
         deploy: Some(to_wire(sites, &site, deploy, progress)),
         missing,
         warnings,
+        is_protected,
     })
 }
 
@@ -317,8 +337,13 @@ fn to_wire(
         false => DeployState::Ready,
     };
     let end_epoch = Some(progress.end_epoch).filter(|epoch| *epoch > 0);
+    let url = if deploy.is_published && !site.serves_deploy_host(&deploy) {
+        String::new()
+    } else {
+        sites.url(&format!("{}--{}", deploy.id, site.name))
+    };
     admin::Deploy {
-        url: sites.url(&format!("{}--{}", deploy.id, site.name)),
+        url,
         id: deploy.id,
         site: site.name.clone(),
         state: state.into(),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_site::{HEADERS, Ignored, REDIRECTS, Rules, Severity, checks};
+use wcdn_site::{HEADERS, Ignored, REDIRECTS, Rules, Severity, checks, passwords};
 use wcdn_store::{
     files::model::FileName,
     sites::model::{MAX_DEPLOY_FILES, NewDeploy, NewDeployFile},
@@ -21,7 +21,7 @@ const MAX_VIOLATIONS: usize = 20;
 const MAX_WARNINGS: usize = 100;
 const MAX_ALLOWED_PATHS: usize = 1_000;
 
-/// Returns the deploy of a site with these hosts, and its warnings.
+/// Returns the deploy of a site with these hosts, and its warnings. Its passwords are not hashed yet.
 pub(super) fn parse(
     request: admin::CreateDeployRequest,
     hosts: &[String],
@@ -103,6 +103,7 @@ pub(super) fn parse(
         files,
         redirects: request.redirects.to_vec(),
         headers: request.headers.to_vec(),
+        has_passwords: passwords::first_rule_line(&request.headers).is_some(),
         message: parse::text("message", subject.to_owned())?,
         is_preview: request.preview,
     };

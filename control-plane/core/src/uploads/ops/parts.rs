@@ -2,8 +2,6 @@
 
 use std::{collections::HashSet, pin::pin};
 
-use bytes::Bytes;
-use futures_util::stream;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     files::model::File,
@@ -42,10 +40,14 @@ pub async fn start_upload(
 ) -> Result<UploadWriter, Refusal> {
     let ResumableUploadParams { head: description, metadata, length, is_part } = params;
     let mut owner = caller.share_name().to_owned();
+    // A partial upload does not name its vault, which may be any encrypted one.
+    let mut is_sealed =
+        is_part && records.store.in_time(records.store.has_encrypted_vaults()).await?;
     if !is_part {
         // Fail early, before the client sends any data.
         let vault = head::parse_upload_spec(records, caller, description.clone()).await?.vault;
         head::check_fits_quota(&vault, length)?;
+        is_sealed = vault.settings.server_side_encryption;
         owner = vault.settings.owner;
     } else if caller.key.settings.owners.is_empty()
         && let Ok(vault) = vaults::ops::find(records, caller, &owner).await
@@ -56,8 +58,17 @@ pub async fn start_upload(
     let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
     let kind = if is_part { UploadConcatRole::Part } else { UploadConcatRole::Whole };
     let max_file = caller.key.settings.max_file;
-    let new_upload =
-        NewUpload { id, key, owner, head: description, metadata, length, kind, max_file };
+    let new_upload = NewUpload {
+        id,
+        key,
+        owner,
+        head: description,
+        metadata,
+        length,
+        kind,
+        max_file,
+        is_sealed,
+    };
     intake.create_resumable(new_upload).await?.ok_or(Refusal::UploadBusy)
 }
 
@@ -130,7 +141,9 @@ pub async fn concatenate(
     }
     let description = admin::UploadHead { size: Some(length), ..params.head.clone() };
     let spec = head::parse_upload_spec(records, caller, description).await?;
-    let bytes = pin!(concat_stream(intake, &parts));
+    let bytes = pin!(
+        intake.read_entries(parts.iter().map(|part| (part.spool.clone(), part.received)).collect())
+    );
     // The parts hold their space in the owner's share already, unless they are in another share or are used twice.
     let is_held = parts.iter().all(|part| part.owner == spec.vault.settings.owner)
         && HashSet::<&String>::from_iter(&ids).len() == ids.len();
@@ -150,6 +163,7 @@ pub async fn concatenate(
         metadata: params.metadata,
         length: Some(length),
         received: length,
+        sealed_bytes: 0,
         kind: UploadConcatRole::Concatenated(ids),
         spool: String::new(),
         expires_at_ms: 0,
@@ -206,24 +220,4 @@ async fn finish_upload(
             Err(refusal)
         }
     }
-}
-
-/// Streams the bytes of `parts` in order.
-fn concat_stream<'a>(
-    intake: &'a UploadPipeline,
-    parts: &'a [Upload],
-) -> impl futures_util::Stream<Item = Result<Bytes, Refusal>> + Send + 'a {
-    stream::unfold((parts, 0), move |(mut parts, mut offset)| async move {
-        loop {
-            let (part, rest) = parts.split_first()?;
-            match intake.read_chunk(part, offset).await {
-                Ok(bytes) if bytes.is_empty() => (parts, offset) = (rest, 0),
-                Ok(bytes) => {
-                    offset += bytes.len() as u64;
-                    return Some((Ok(bytes), (parts, offset)));
-                }
-                Err(refusal) => return Some((Err(refusal), (parts, offset))),
-            }
-        }
-    })
 }

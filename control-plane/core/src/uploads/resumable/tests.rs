@@ -1,7 +1,9 @@
+use bytes::Bytes;
 use futures_util::stream;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use wcdn_config::Uploads;
+use wcdn_crypto::content::KeyTransport;
 use wcdn_store::Store;
 use wcdn_walrus::Encoding;
 
@@ -9,6 +11,7 @@ use super::*;
 use crate::{
     jobs::Jobs,
     lifecycle::Lifecycle,
+    master_key::MasterKey,
     testing::{Backend, TestStore, on_both},
     uploads::{ContentHasher, UploadPipelineDeps},
 };
@@ -38,6 +41,7 @@ fn intake_of(store: Store, spool: Spool) -> UploadPipeline {
         on_ingested: Box::new(|| {}),
         max_batched_bytes: 16 << 20,
         names: Default::default(),
+        master_key: MasterKey::new(&Default::default(), Vec::new(), KeyTransport::new([&[0; 32]])),
     };
     UploadPipeline::start(&config, parts, &jobs)
 }
@@ -52,6 +56,7 @@ async fn begin(intake: &UploadPipeline, length: u64) -> UploadWriter {
         length: Some(length),
         kind: UploadConcatRole::Whole,
         max_file: 0,
+        is_sealed: false,
     };
     intake.create_resumable(new).await.unwrap().unwrap()
 }
@@ -75,7 +80,10 @@ async fn upload_restarts_from_zero_if_its_spooled_bytes_are_lost(on: Backend) {
     assert!(matches!(refused, Err(Refusal::UploadOffset { offset: 0 })), "{refused:?}");
     send(&mut writing, 0, "some words").await.unwrap();
     assert!(writing.is_complete());
-    assert_eq!(intake.read_chunk(writing.upload_state(), 0).await.unwrap(), "some words");
+    assert_eq!(
+        intake.spool().read(&writing.upload_state().spool, 0, 1 << 20).await.unwrap(),
+        "some words"
+    );
 }
 
 /// What becomes of the second of three parts of an upload.

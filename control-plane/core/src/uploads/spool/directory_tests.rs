@@ -138,6 +138,7 @@ async fn lost_entries_are_replaced_by_duplicates_or_marked_as_failed(on: Backend
         author: Author::internal("command line"),
         headers: Default::default(),
         remaining_files: None,
+        encryption: None,
     };
     let add = async |name: &str| {
         let mut new = template.clone();

@@ -118,7 +118,7 @@ impl DirectorySpool {
     pub(super) fn write_entry(&self, name: &str, bytes: &[u8]) -> Result<(), SpoolError> {
         let (file, number) = self.create(name)?;
         let write = || {
-            self.append(&file, 0, bytes)?;
+            self.append(&file, 0, bytes, self.max_bytes)?;
             file.sync_data()?;
             Ok(self.sync_directory(number)?)
         };
@@ -142,14 +142,20 @@ impl DirectorySpool {
         Ok(())
     }
 
-    pub(super) fn append(&self, file: &File, offset: u64, bytes: &[u8]) -> Result<(), SpoolError> {
+    pub(super) fn append(
+        &self,
+        file: &File,
+        offset: u64,
+        bytes: &[u8],
+        max_bytes: u64,
+    ) -> Result<(), SpoolError> {
         let old_len = file.metadata()?.len();
         if offset > old_len {
             // The file was removed externally, and a hole would read as zeros.
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         let new_len = old_len.max(offset.saturating_add(bytes.len() as u64));
-        self.reserve_bytes(new_len - old_len)?;
+        self.reserve_bytes(new_len - old_len, max_bytes)?;
         file.write_all_at(bytes, offset).map_err(|error| {
             // A partial write counts towards the limit until the file is removed.
             let actual_len = file.metadata().map_or(old_len, |metadata| metadata.len());
@@ -258,10 +264,10 @@ impl DirectorySpool {
         Ok(())
     }
 
-    fn reserve_bytes(&self, bytes: u64) -> Result<(), SpoolError> {
+    fn reserve_bytes(&self, bytes: u64, max_bytes: u64) -> Result<(), SpoolError> {
         let reserved = self.used_bytes.try_update(AcqRel, Acquire, |used| {
             let used = used.checked_add(signed(bytes))?;
-            (bytes == 0 || used <= signed(self.max_bytes)).then_some(used)
+            (bytes == 0 || used <= signed(max_bytes)).then_some(used)
         });
         reserved.map(drop).map_err(|_| SpoolError::Full)
     }

@@ -49,7 +49,7 @@ impl Spool {
         }
         let folder = Arc::new(folder);
         let backend = SpoolBackend::Folder(Arc::clone(&folder));
-        let spool = Self { backend, shared: None, store: store.clone() };
+        let spool = Self { backend, shared: None, store: store.clone(), ignores_limit: false };
         spool.reconcile(&folder).await.map_err(io::Error::other)?;
         Ok(spool)
     }
@@ -65,7 +65,12 @@ impl Spool {
         let Some(path) = directory else {
             return match identity::recorded(store).await? {
                 Some(recorded) => Err(identity::not_configured(&recorded)),
-                None => Ok(Self { backend: table, shared: None, store: store.clone() }),
+                None => Ok(Self {
+                    backend: table,
+                    shared: None,
+                    store: store.clone(),
+                    ignores_limit: false,
+                }),
             };
         };
         let identity = identity::claim(store, path, false).await?;
@@ -74,7 +79,7 @@ impl Spool {
         let shared = SharedDirectory::new(store.clone(), Arc::clone(&folder), identity);
         shared.recount_usage(&files).await.map_err(io::Error::other)?;
         let (backend, shared) = (SpoolBackend::Folder(folder), Some((Arc::new(shared), table)));
-        Ok(Self { backend, shared, store: store.clone() })
+        Ok(Self { backend, shared, store: store.clone(), ignores_limit: false })
     }
 
     /// Reconciles the database with the directory. One may have been restored without the other, and a killed process

@@ -36,6 +36,9 @@ pub(crate) fn check_vault_quota(
 
 /// Returns the type that a quilt or Tusky stores with the bytes, where no file name completes it.
 pub(crate) fn blob_media_type(vault: &Vault, new: &NewVersion) -> String {
+    if new.encryption.is_some() {
+        return "application/octet-stream".to_owned();
+    }
     let name = new.name.as_str().as_bytes();
     media_type::served_type(&new.media_type, name, vault.settings.is_encrypted)
 }
@@ -65,7 +68,7 @@ pub(crate) fn audit_draft(
         "name": new.name.as_str(),
         "version": version,
         "blob": blob,
-        "bytes": new.blob.length,
+        "bytes": new.size(),
     });
     AuditDraft { target: file.to_string(), detail, ..draft }
 }

@@ -45,6 +45,7 @@ async fn a_placeholder_goes_into_a_quilt_and_is_never_shown(on: Backend) {
         author: author.clone(),
         headers: Default::default(),
         remaining_files: None,
+        encryption: None,
     };
     let assert_pending = async || {
         assert!(scene.open_at(BackendKind::Tusky).await.is_empty());

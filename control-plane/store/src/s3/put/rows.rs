@@ -154,7 +154,7 @@ pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result
         row.bind(*number).bind(latest).bind(now).bind(now).bind(0_i64).bind(1_i64);
         row.bind(write.map_or(0, |_| *number))
             .bind(write.map_or("", |write| &write.details.etag))
-            .bind(sql(put.new.blob.length));
+            .bind(sql(put.new.size()));
         row.bind((key != name).then(|| key.to_vec())).bind((key != name).then(|| name.to_vec()));
     });
     upsert.push(
@@ -185,7 +185,7 @@ pub(super) async fn write_versions(
     let mut upsert = Statement::new(
         tx,
         "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by, served_at_ms, from_s3, \
-         etag, s3_details) VALUES ",
+         etag, s3_details, key_id, master_key_id, wrapped_key, plain_size, plain_digest, plain_cid) VALUES ",
     );
     let now = sql(now_ms());
     upsert.rows(
@@ -202,6 +202,13 @@ pub(super) async fn write_versions(
                 .bind(served_at_ms)
                 .bind(i64::from(write.is_some()));
             row.bind(write.map_or("", |write| &write.details.etag)).bind(&fields.details);
+            let encryption = new.encryption.as_deref();
+            row.bind(encryption.map(|it| it.key.id.clone()))
+                .bind(encryption.map(|it| it.key.master_key_id.clone()));
+            row.bind(encryption.map(|it| it.key.bytes.clone()))
+                .bind(encryption.map(|it| sql(it.size)));
+            row.bind(encryption.map(|it| it.digest.to_vec()))
+                .bind(encryption.map(|it| it.cid.to_string()));
         },
     );
     // S3 must not prune a version that another API has uploaded again.

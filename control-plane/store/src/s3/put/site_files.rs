@@ -11,6 +11,7 @@ use crate::{
         model::FileRefused,
     },
     s3::versions::LiveFile,
+    vaults::model::Vault,
 };
 
 /// Applies [`deployed::check`] to a write that changes the bytes or the media type. Sites ignore a file's stored headers.
@@ -19,14 +20,17 @@ use crate::{
 /// the deployed type instead of being rejected.
 pub(super) async fn check(
     tx: &mut Tx,
+    vault: &Vault,
     put: &mut Cow<'_, Put>,
     site_file: &SiteFile,
     existing: Option<&LiveFile>,
 ) -> Result<Result<String, FileRefused>, StoreError> {
-    if site_file.digest == put.new.blob.digest {
+    // A site without encryption cannot serve an encrypted version.
+    let is_usable = put.new.encryption.is_none() || vault.settings.server_side_encryption;
+    if is_usable && site_file.digest == put.new.digest() {
         let served: Option<String> = sqlx::query_scalar(
             "SELECT r.media_type FROM versions r CROSS JOIN blobs b WHERE r.file = $1 \
-             AND b.id = r.blob AND b.digest = $2 ORDER BY r.number DESC LIMIT 1",
+             AND b.id = r.blob AND COALESCE(r.plain_digest, b.digest) = $2 ORDER BY r.number DESC LIMIT 1",
         )
         .bind(existing.map_or("", |file| file.id.as_str()))
         .bind(site_file.digest.clone())

@@ -41,7 +41,7 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT f.id, f.name, f.vault, v.name AS vault_name, v.encrypted, v.owner, r.number, r.media_type, \
-             b.length, b.content, b.state, b.problem, b.cost_frost, b.estimated_cost_frost \
+             COALESCE(r.plain_size, b.length) AS length, b.content, b.state, b.problem, b.cost_frost, b.estimated_cost_frost \
              FROM versions r JOIN files f ON f.id = r.file \
              JOIN vaults v ON v.id = f.vault JOIN blobs b ON b.id = r.blob WHERE ",
             $rest

@@ -840,6 +840,25 @@ class Operations(BaseClient):
         )
         return result
 
+    def export_file_key(self, id: str, body: api.FileKeyRequest | None = None) -> api.FileKey:
+        """Export a file's encryption key
+
+        Returns the key of a version with server-side encryption. With it, the `age` tool decrypts the version's blob from any
+        Walrus aggregator. Only an owner of the vault can export a key, and each export is recorded in the audit log.
+
+        An exported key cannot be revoked. It still decrypts the blob after the file is deleted.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
+        """
+        result: api.FileKey = self._call(
+            "POST",
+            f"/files/{quote_segment(id)}/export-key",
+            body=body,
+        )
+        return result
+
     def restore_file(self, id: str) -> api.ChangedFile:
         """Restore a file from the trash
 
@@ -866,7 +885,8 @@ class Operations(BaseClient):
     def trash_file(self, id: str, *, force: bool | None = None) -> api.ChangedFile:
         """Move a file to the trash
 
-        The file can be restored for 30 days, and is then deleted permanently.
+        The file can be restored for 30 days, and is then deleted permanently. A file with server-side encryption keeps its
+        key until then.
 
         Requires an API key with the scope `files:write`.
 
@@ -1624,7 +1644,7 @@ class Operations(BaseClient):
     def update_site(self, site: str, body: api.SiteUpdate) -> api.ChangedSite:
         """Update a site
 
-        Sets the primary domain, and the redirect from HTTP to HTTPS.
+        Sets the primary domain, the redirect from HTTP to HTTPS, and password protection.
 
         Requires an API key with the scope `files:write`.
 

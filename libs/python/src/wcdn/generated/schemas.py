@@ -319,6 +319,10 @@ class Version(TypedDict):
     """Name of the publisher (upload server) that wrote the version to Walrus."""
     served: list[str]
     """Regions that have fetched this version."""
+    serverSideEncryption: NotRequired[bool]
+    """True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
+    only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
+    """
     size: int
     status: str
     """Storage status of the version:
@@ -392,8 +396,13 @@ class Site(TypedDict):
     """Name of the site, which is the first label of its host name."""
     owner: str
     """Owner (tenant) of the site."""
+    plainTextFiles: int
+    """Number of files that were stored on Walrus in plain text before the site's vault had server-side encryption. 0 if
+    it does not have it.
+    """
     primaryDomain: NotRequired[str | None]
     """Domain that the site's other host names redirect to, except those of single deploys."""
+    protection: SiteProtection
     url: NotRequired[str | None]
     """URL of the site. Null if the operator has not set `sites.domain`."""
     vaultId: str
@@ -441,7 +450,7 @@ class Vault(TypedDict):
     files: int
     """Number of files, including those in the trash."""
     hostedSite: NotRequired[str]
-    """Name of the site whose deploys the vault holds, if any. That site is always public, and is deleted with the vault."""
+    """Name of the site whose deploys the vault holds, if any. That site ignores `access`, and is deleted with the vault."""
     id: str
     maxAge: int
     """How long browsers can cache a file requested by name before revalidating it, in seconds."""
@@ -453,8 +462,16 @@ class Vault(TypedDict):
     """Owner (tenant) of the vault. To limit an API key to one owner's vaults, add that owner to the key's `owners`
     field.
     """
+    plainTextFiles: NotRequired[int]
+    """Number of files with a version that is stored in plain text on Walrus. Present only if the vault has server-side
+    encryption, and never in lists.
+    """
     renew: bool
     """Whether WCDN automatically renews the Walrus storage for each file's current version before it expires."""
+    serverSideEncryption: NotRequired[bool]
+    """Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
+    it for named and signed URLs.
+    """
     site: bool
     """Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
     apply the rules in the `_redirects` and `_headers` files.
@@ -536,7 +553,7 @@ class CreatedDeploy(Deploy):
     missing: list[MissingFile]
     """The files whose content the site does not have yet. Content that several paths share is listed once."""
     warnings: list[str]
-    """Descriptions of the rules that have no effect."""
+    """Descriptions of the rules that have no effect, and of files that a password cannot protect."""
 
 
 class DailyReport(TypedDict):
@@ -839,6 +856,24 @@ class FileForm(TypedDict):
     """Tag to add to the files. Repeat the `tag` field to add up to 50 tags."""
     vault: str
     """ID or name of the destination vault."""
+
+
+class FileKey(TypedDict):
+    """The key of a file version with server-side encryption."""
+
+    content: NotRequired[str | None]
+    """Blob ID or quilt patch ID of the ciphertext on Walrus. Null until the version has one."""
+    identity: str
+    """The secret key. Save it in a file, and pass that file to `age --decrypt --identity`."""
+    version: int
+    """Number of the version that the key decrypts."""
+
+
+class FileKeyRequest(TypedDict):
+    """The file version whose key is exported."""
+
+    version: NotRequired[int | None]
+    """Version number. Defaults to the current version."""
 
 
 class FileList(TypedDict):
@@ -1357,7 +1392,9 @@ class NewDeploy(TypedDict):
     files: list[DeployFile]
     """Up to 50,000 files, excluding `_redirects` and `_headers`. `index.html` is required, unless a rule covers `/`."""
     headers: NotRequired[str | None]
-    """Content of the `_headers` file, up to 256 KiB. A malformed line or an access rule is an error."""
+    """Content of the `_headers` file, up to 256 KiB. A malformed line is an error. A `Basic-Auth` rule permanently enables
+    server-side encryption for the site's vault, and its passwords are replaced by hashes.
+    """
     message: NotRequired[str | None]
     """Description of the deploy, such as a commit message. Only the first line is kept, up to 1,000 characters."""
     preview: NotRequired[bool]
@@ -1633,6 +1670,11 @@ class NewVault(TypedDict):
     """
     renew: NotRequired[bool]
     """Whether to automatically renew the Walrus storage for each file's current version before it expires."""
+    serverSideEncryption: NotRequired[bool]
+    """Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
+    combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
+    `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
+    """
     site: NotRequired[bool]
     """Whether to serve the vault as a website."""
     tags: NotRequired[list[str]]
@@ -2075,6 +2117,8 @@ class RemainingContent(TypedDict):
     """Estimated expiry. Other files with the same content or in the same batch can extend it."""
     file: str
     """The deleted file, as "vault/name"."""
+    serverSideEncryption: NotRequired[bool]
+    """True if the content is ciphertext. Its key is destroyed, unless another file with the same content uses it."""
     url: NotRequired[str | None]
     """The content's URL on one edge. Null if the content was blocked."""
 
@@ -2237,13 +2281,20 @@ class Silence(TypedDict):
     until: NotRequired[str | None]
 
 
+SiteProtection: TypeAlias = "Literal[\"none\", \"previews\", \"all\"]"
+"""The host names that require the site's password: `none`, those of single deploys (`previews`), or `all`."""
+
+
 class SiteUpdate(TypedDict):
     """Changes to the settings of a site. Absent fields are not changed."""
 
     forceHttps: NotRequired[bool | None]
     """Whether edges redirect HTTP requests to HTTPS."""
+    password: NotRequired[str | None]
+    """New password, of 1 to 256 bytes. Required to protect a site that has none. It is never returned."""
     primaryDomain: NotRequired[str | None]
     """A verified custom domain of the site. An empty string removes the setting."""
+    protection: NotRequired[SiteProtection | None]
 
 
 class Standing(TypedDict):
@@ -2471,6 +2522,10 @@ class VaultPatch(TypedDict):
     owner: NotRequired[str | None]
     """New owner (tenant) of the vault. Requires an API key that is not restricted to specific vaults or owners."""
     renew: NotRequired[bool | None]
+    serverSideEncryption: NotRequired[bool | None]
+    """Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
+    encryption cannot be turned off again.
+    """
     site: NotRequired[bool | None]
     tags: NotRequired[list[str] | None]
 

@@ -55,6 +55,7 @@ fn lead(
         is_signed_url: false,
         overrides: said,
         etag_id: None,
+        key: None,
     }
 }
 

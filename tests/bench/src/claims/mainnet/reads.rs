@@ -2,6 +2,8 @@
 //!
 //! Three networks run concurrently, because reads mostly wait. Within a network, only one edge reads at a time.
 
+pub(crate) mod encrypted;
+
 use std::collections::HashMap;
 
 use anyhow::{Context as _, ensure};

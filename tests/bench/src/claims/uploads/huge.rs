@@ -21,9 +21,34 @@ const MEMORY: f64 = 100.0;
 /// What a form has behind its last file.
 const END: &str = "\r\n--frontier--\r\n";
 
-/// Sends one of so many MiB to a control plane that has done nothing before.
+/// The measurements of one upload.
+pub(crate) struct Upload {
+    /// Time until the response.
+    pub(crate) seconds: f64,
+    /// Memory growth until the last byte was sent.
+    receiving_mib: f64,
+    /// Memory growth until the response.
+    pub(crate) peak_mib: f64,
+}
+
 pub(super) fn measure(runtime: &Runtime, mib: usize) -> anyhow::Result<Figures> {
-    let plane = Plane::start(runtime)?;
+    let upload = send(runtime, mib, false)?;
+    let mut figures =
+        Figures::new(format!("uploads: one {mib} MiB file, generated while it is sent"));
+    figures.note("memory growth while receiving the file", upload.receiving_mib, Unit::MiB);
+    figures.at_most(
+        "memory growth including blob ID computation",
+        upload.peak_mib,
+        MEMORY,
+        Unit::MiB,
+    );
+    figures.note("time until the response", upload.seconds, Unit::Seconds);
+    Ok(figures)
+}
+
+/// Uploads a file of `mib` MiB to a new control plane.
+pub(crate) fn send(runtime: &Runtime, mib: usize, is_encrypted: bool) -> anyhow::Result<Upload> {
+    let plane = Plane::start_with(runtime, is_encrypted)?;
     let form = form(VAULT, "huge", &[]);
     let (begin, end) = form.split_at(form.len() - END.len());
     let head = format!(
@@ -48,15 +73,5 @@ pub(super) fn measure(runtime: &Runtime, mib: usize) -> anyhow::Result<Figures> 
     let took = began.elapsed().as_secs_f64();
     let most = plane.process.resident("VmHWM:")?;
     ensure!(answer == *b"HTTP/1.1 201", "{}", String::from_utf8_lossy(&answer));
-    let mut figures =
-        Figures::new(format!("uploads: one {mib} MiB file, generated while it is sent"));
-    figures.note("memory growth while receiving the file", sent - before, Unit::MiB);
-    figures.at_most(
-        "memory growth including blob ID computation",
-        most - before,
-        MEMORY,
-        Unit::MiB,
-    );
-    figures.note("time until the response", took, Unit::Seconds);
-    Ok(figures)
+    Ok(Upload { seconds: took, receiving_mib: sent - before, peak_mib: most - before })
 }

@@ -9,11 +9,11 @@ use std::{
 
 use anyhow::ensure;
 use http::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
-use wcdn_dev::{Topology, standin::Standin, walrus};
+use wcdn_dev::{Topology, redis::write_cluster_key, standin::Standin, walrus};
 use wcdn_tests::client::Client;
 use wcdn_walrus::Encoding;
 
@@ -51,6 +51,11 @@ pub(crate) struct Plane {
 impl Plane {
     /// Starts both, and makes the vault.
     pub(crate) fn start(runtime: &Runtime) -> anyhow::Result<Self> {
+        Self::start_with(runtime, false)
+    }
+
+    /// Like [`Self::start`], with a choice of server-side encryption for the vault.
+    pub(super) fn start_with(runtime: &Runtime, is_encrypted: bool) -> anyhow::Result<Self> {
         let topology =
             Topology { encoding: Encoding::PUBLIC, max_body: MOST_STORED, ..Topology::for_tests() };
         let (shutdown, home) = (CancellationToken::new(), tempfile::tempdir()?);
@@ -62,6 +67,13 @@ impl Plane {
         fs::write(&config, text(home.path(), http, s3_port, admin, &publisher)?)?;
         let mut command = Command::new(sibling("wcdn-control-plane")?);
         command.args(["--log", "error", "--config"]).arg(config);
+        let mut vault = json!({"name": VAULT});
+        if is_encrypted {
+            let master_key = home.path().join("master.key");
+            write_cluster_key(&master_key)?;
+            command.env("WCDN_ENCRYPTION__MASTER_KEY_FILE", master_key);
+            vault["serverSideEncryption"] = true.into();
+        }
         let process = Process::start(&mut command)?;
         wait_until("the control plane is ready", || Viewer::text(admin, "/readyz").is_ok())?;
         let api = format!("http://127.0.0.1:{http}/api/v1");
@@ -75,15 +87,15 @@ impl Plane {
             _standin: standin,
             home,
         };
-        runtime.block_on(plane.make_vault())?;
+        runtime.block_on(plane.make_vault(&vault))?;
         Ok(plane)
     }
 
-    async fn make_vault(&self) -> anyhow::Result<()> {
+    async fn make_vault(&self, vault: &Value) -> anyhow::Result<()> {
         let client = Client::default();
         let asking = client.request(Method::POST, &format!("{}/vaults", self.api));
         let asking = asking.header("x-api-key", KEY).header("content-type", "application/json");
-        let reply = asking.body(json!({"name": VAULT}).to_string()).send().await;
+        let reply = asking.body(vault.to_string()).send().await;
         ensure!(reply.status.is_success(), "cannot create the vault: {reply:?}");
         Ok(())
     }

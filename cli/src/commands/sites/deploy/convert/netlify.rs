@@ -10,6 +10,12 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
     out.for_each(config, "redirects", |out, _, rule| convert_redirect(rule, out));
     out.for_each(config, "headers", |out, _, rule| {
         report_other_fields(rule, "for values", out);
+        // Joining a list with commas would change its passwords.
+        let mut values = rule["values"].as_object().into_iter().flatten();
+        if values.any(|(name, value)| name.eq_ignore_ascii_case("basic-auth") && !value.is_string())
+        {
+            return Err("Basic-Auth must be one string, with spaces between its pairs".into());
+        }
         out.headers(&rooted(string(rule, &["for"])?), &rule["values"])
     });
     out.for_each(config, "edge_functions", |_, _, _| Err("WCDN runs no functions".into()));

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use http::StatusCode;
 use tokio::time::Instant;
+use wcdn_crypto::content::Decryptor;
 use wcdn_proto::{RemovalTarget, link::SignedUrlScope, pb::edge::v1::Ask};
 use wcdn_site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, Rules, Step};
 use wcdn_store::vaults::model::VaultId;
@@ -81,6 +82,28 @@ impl UrlResolver<'_> {
         Err(TOO_MANY_REDIRECTS.into())
     }
 
+    /// Parses the stored bytes of the site's `_redirects` file, which may be encrypted.
+    async fn parse_stored_rules(
+        &self,
+        vault: &VaultId,
+        stored: &[u8],
+    ) -> Result<Rules, ResolveError> {
+        const CHANGED: &str =
+            "depends on the site's _redirects file, which has just changed; retry";
+        let store = &self.records.store;
+        let names = store.in_time(store.resolve_file_paths(vault, &[REDIRECTS.to_owned()])).await?;
+        let Some(encryption) = names.first().and_then(wcdn_proto::Name::encryption) else {
+            return Ok(Rules::parse(stored, b""));
+        };
+        let key =
+            store.in_time(store.content_key(vault, &encryption.key_id)).await?.ok_or(CHANGED)?;
+        let key = self.records.master_key.unwrap_key(&key)?.payload_key();
+        let mut decryptor = Decryptor::new(key, encryption.size, 0..encryption.size);
+        let chunks =
+            usize::try_from(decryptor.needed().start).ok().and_then(|start| stored.get(start..));
+        Ok(Rules::parse(&decryptor.update(chunks.unwrap_or_default()).map_err(|_| CHANGED)?, b""))
+    }
+
     /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
     async fn fetch_redirect_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
         let store = &self.records.store;
@@ -93,7 +116,7 @@ impl UrlResolver<'_> {
             if let Ok(redirects) =
                 self.context.spool.read_range(&upload.entry, 0..upload.size).await
             {
-                return Ok(Rules::parse(&redirects, b""));
+                return self.parse_stored_rules(vault, &redirects).await;
             }
         }
         let file = store.in_time(store.content_for_name(vault, REDIRECTS, None)).await;
@@ -110,7 +133,7 @@ impl UrlResolver<'_> {
             let response =
                 self.context.nodes.sessions.request(&node.who.node, request, READ_TIMEOUT).await;
             if let Some(redirects) = response.ok().and_then(|response| response.rules) {
-                return Ok(Rules::parse(&redirects, b""));
+                return self.parse_stored_rules(vault, &redirects).await;
             }
         }
         Err("depends on the site's _redirects file, and no edge returned that file; \

@@ -1,7 +1,4 @@
-//! Encryption at rest for third-party secrets, so that a copy of the database does not reveal them.
-//!
-//! The key is derived from the cluster key, which is stored in a file. During a rotation, both cluster keys can
-//! decrypt.
+//! Authenticated encryption of small secrets, with a random nonce. During a rotation, both keys can decrypt.
 
 use std::{fmt, sync::Arc};
 
@@ -16,16 +13,25 @@ pub struct Sealer(Arc<[LessSafeKey]>);
 /// A decrypted secret.
 #[derive(PartialEq, Eq)]
 pub struct UnsealedSecret {
+    /// The plaintext.
     pub bytes: Vec<u8>,
     /// Whether an older key decrypted the secret, so that it should be re-encrypted.
     pub needs_reseal: bool,
 }
 
 impl Sealer {
-    /// Derives the keys from the cluster keys. The first one encrypts, and any of them can decrypt.
+    /// Derives the keys for third-party secrets from the cluster keys. The first one encrypts, and any of them can decrypt.
     pub fn new<'a>(keys: impl IntoIterator<Item = &'a [u8; 32]>) -> Self {
+        Self::with_context(KEY_DERIVATION_CONTEXT, keys)
+    }
+
+    /// Like [`Self::new`], with keys that are independent of those for any other `context`.
+    pub fn with_context<'a>(
+        context: &'static str,
+        keys: impl IntoIterator<Item = &'a [u8; 32]>,
+    ) -> Self {
         let key = |key: &[u8; 32]| {
-            let derived = blake3::derive_key(KEY_DERIVATION_CONTEXT, key);
+            let derived = blake3::derive_key(context, key);
             let unbound = UnboundKey::new(&AES_256_GCM, &derived);
             LessSafeKey::new(unbound.expect("a key of this cipher has 32 bytes"))
         };

@@ -1,0 +1,91 @@
+//! Checks that the master key can unwrap the key of every encrypted version.
+
+use wcdn_proto::pb::admin::v1::Check;
+use wcdn_store::{Store, StoreError};
+
+use super::check::{CheckBuilder, format_count};
+use crate::master_key::{MasterKey, MasterKeyStatus};
+
+const CHECK_NAME: &str = "master-key";
+
+/// The control plane keeps no record of backups, so this is a reminder and not a warning.
+const BACKUP_REMINDER: &str = "back up the master key and the database separately, because losing either loses every encrypted file";
+
+/// Returns `None` for a deployment that has no master key and does not need one.
+pub(super) async fn check(master_key: &MasterKey, store: &Store) -> Option<Check> {
+    let (status, is_needed) = match store.in_time(read_usage(master_key, store)).await {
+        Ok(usage) => usage,
+        Err(error) => {
+            return master_key.is_configured().then(|| {
+                CheckBuilder::new(CHECK_NAME, "").warn(
+                    format!("cannot count the encrypted versions: {error}"),
+                    "Check the database, and run `wcdn doctor` again.",
+                )
+            });
+        }
+    };
+    let problem = master_key.verify(store).await.err().map(|refusal| refusal.message());
+    let mut check = evaluate(problem, &status);
+    let ids = ["current", "previous"].iter().zip(master_key.ids());
+    check.message.extend(ids.map(|(role, id)| format!("; {role} key ID: {id}")));
+    (is_needed || master_key.is_configured()).then_some(check)
+}
+
+/// Returns the counts of encrypted versions, and whether anything needs a master key.
+async fn read_usage(
+    master_key: &MasterKey,
+    store: &Store,
+) -> Result<(MasterKeyStatus, bool), StoreError> {
+    let status = master_key.status(store).await?;
+    let has_versions = status.current > 0 || status.previous > 0 || status.unreadable > 0;
+    Ok((status, has_versions || store.has_encrypted_vaults().await?))
+}
+
+fn evaluate(problem: Option<String>, status: &MasterKeyStatus) -> Check {
+    let check = CheckBuilder::new(CHECK_NAME, "");
+    let versions = |count: u64| {
+        format_count(usize::try_from(count).unwrap_or(usize::MAX), "encrypted version")
+    };
+    if let Some(problem) = problem.filter(|_| status.current + status.previous == 0) {
+        check.fail(
+            problem,
+            "Restore the master key from its backup, set encryption.master_key_file, and restart the control plane.",
+        )
+    } else if status.unreadable > 0 {
+        check.fail(
+            format!("no configured master key can decrypt {}", versions(status.unreadable)),
+            "Set encryption.previous_master_key_file to the missing key, and restart the control plane.",
+        )
+    } else if status.previous > 0 {
+        let remaining = versions(status.previous);
+        check.warn(
+            format!("master key rotation is in progress, with {remaining} remaining; {BACKUP_REMINDER}"),
+            "Keep encryption.previous_master_key_file until this check passes and unfinished uploads have ended.",
+        )
+    } else if status.current > 0 {
+        let all = versions(status.current);
+        check.pass(format!("the current master key protects {all}; {BACKUP_REMINDER}"))
+    } else {
+        check.pass("the master key is loaded, and no file is encrypted yet")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::pb::admin::v1::CheckStatus;
+
+    use super::*;
+
+    #[test]
+    fn unreadable_keys_fail_and_a_rotation_warns() {
+        for (previous, unreadable, expected, text) in [
+            (0, 0, CheckStatus::Pass, "back up the master key and the database"),
+            (2, 0, CheckStatus::Warn, "2 encrypted versions remaining"),
+            (2, 1, CheckStatus::Fail, "1 encrypted version"),
+        ] {
+            let check = evaluate(None, &MasterKeyStatus { current: 5, previous, unreadable });
+            assert_eq!(check.status(), expected);
+            assert!(check.message.contains(text), "{check:?}");
+        }
+    }
+}

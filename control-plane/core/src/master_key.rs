@@ -1,0 +1,241 @@
+//! The master key, which wraps the keys of files with server-side encryption.
+//!
+//! A missing or wrong key does not stop the control plane, because everything unencrypted still works.
+
+use std::{
+    error::Error,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use data_encoding::HEXLOWER;
+use tokio::time::sleep;
+use wcdn_config::Config;
+use wcdn_crypto::{
+    content::{ContentKey, KeyTransport},
+    sealing::Sealer,
+};
+use wcdn_daemon::secret::Key;
+use wcdn_proto::pb::edge::v1::SealedContentKey;
+use wcdn_store::{Store, StoreError, base32, files::model::WrappedKey, jobs::FencingToken};
+
+use crate::{jobs::Jobs, refusal::Refusal, secrets::create_key};
+
+/// Interval between checks for keys that another control plane has wrapped with the previous master key.
+const REWRAP_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Handle to the current and the previous master key. Clones share them.
+#[derive(Debug, Clone)]
+pub struct MasterKey(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    /// The current key comes first. Empty if it cannot be read.
+    keys: Vec<Key>,
+    ids: Vec<String>,
+    wrapper: Sealer,
+    transport: KeyTransport,
+    is_configured: bool,
+    encrypts_private_vaults: bool,
+    /// Whether the database has a key that neither master key wraps.
+    is_wrong: AtomicBool,
+}
+
+/// The numbers of encrypted versions, by the master key that wraps their key.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct MasterKeyStatus {
+    pub current: u64,
+    pub previous: u64,
+    pub unreadable: u64,
+}
+
+impl MasterKey {
+    /// Reads the key files. Creates the master key if the configuration allows it and nothing is encrypted yet.
+    pub async fn open(
+        config: &Config,
+        transport: KeyTransport,
+        store: &Store,
+    ) -> Result<Self, StoreError> {
+        let (files, is_in_use) = (
+            &config.encryption,
+            !store.master_key_ids().await?.is_empty() || store.has_encrypted_vaults().await?,
+        );
+        let read = |path: &Path, may_create: bool| {
+            read_key(config, path, may_create)
+                .inspect_err(|error| tracing::error!(path = %path.display(), error = &**error, "cannot use the master key"))
+                .ok()
+        };
+        let may_create = config.cluster.create_keys && !is_in_use;
+        let mut keys = Vec::from_iter(
+            files.master_key_file.as_deref().and_then(|path| read(path, may_create)),
+        );
+        if let (Some(current), Some(path)) = (keys.first(), &files.previous_master_key_file) {
+            let previous = read(path, false).filter(|previous| previous != current);
+            keys.extend(previous);
+        }
+        let master_key = Self::new(config, keys, transport);
+        if is_in_use && let Err(refusal) = master_key.verify(store).await {
+            tracing::error!(
+                problem = refusal.message(),
+                "encrypted files cannot be read or written"
+            );
+        }
+        Ok(master_key)
+    }
+
+    pub(crate) fn new(config: &Config, keys: Vec<Key>, transport: KeyTransport) -> Self {
+        let id = |key: &Key| {
+            HEXLOWER.encode(&blake3::derive_key("wcdn 2026 master key ID", key.expose())[..8])
+        };
+        Self(Arc::new(Inner {
+            ids: keys.iter().map(id).collect(),
+            wrapper: Sealer::with_context(
+                "wcdn 2026 wrapped content keys",
+                keys.iter().map(Key::expose),
+            ),
+            keys,
+            transport,
+            is_configured: config.encryption.master_key_file.is_some(),
+            encrypts_private_vaults: config.uploads.encrypt_private,
+            is_wrong: AtomicBool::new(false),
+        }))
+    }
+
+    /// Returns whether `encryption.master_key_file` is set.
+    pub fn is_configured(&self) -> bool {
+        self.0.is_configured
+    }
+
+    /// Returns the IDs of the loaded keys, the current one first. An ID is not secret.
+    pub(crate) fn ids(&self) -> &[String] {
+        &self.0.ids
+    }
+
+    /// Returns the value of `uploads.encrypt_private`.
+    pub fn encrypts_private_vaults(&self) -> bool {
+        self.0.encrypts_private_vaults
+    }
+
+    /// Checks that new content can be encrypted.
+    pub fn check(&self) -> Result<(), Refusal> {
+        match self.0.keys.is_empty() || self.0.is_wrong.load(Relaxed) {
+            true => Err(self.unavailable()),
+            false => Ok(()),
+        }
+    }
+
+    /// Like [`Self::check`], after comparing the key with the database, which another control plane may have written.
+    pub(crate) async fn verify(&self, store: &Store) -> Result<(), Refusal> {
+        let used = store.in_time(store.master_key_ids()).await?;
+        self.0.is_wrong.store(!used.iter().all(|id| self.0.ids.contains(id)), Relaxed);
+        self.check()
+    }
+
+    /// Returns the error for data that these keys cannot open.
+    fn unavailable(&self) -> Refusal {
+        let problem = match (self.0.is_configured, self.0.keys.is_empty()) {
+            (false, _) => {
+                "this control plane has no master key; the operator must set encryption.master_key_file"
+            }
+            (true, true) => {
+                "the master key is missing or unusable; the operator must restore the file in \
+                encryption.master_key_file and restart the control plane"
+            }
+            (true, false) => {
+                "the master key is wrong, because the stored data was encrypted with another one; the \
+                operator must put the original key in encryption.master_key_file and restart the control plane"
+            }
+        };
+        Refusal::MasterKeyUnavailable { problem: problem.to_owned() }
+    }
+
+    /// Generates the key for a new content.
+    pub(crate) fn new_key(&self) -> Result<(ContentKey, WrappedKey), Refusal> {
+        let key = ContentKey::random();
+        let wrapped = self.wrap(base32::encode(&rand::random::<[u8; 15]>()), &key)?;
+        Ok((key, wrapped))
+    }
+
+    fn wrap(&self, id: String, key: &ContentKey) -> Result<WrappedKey, Refusal> {
+        let master_key_id = self.0.ids.first().ok_or_else(|| self.unavailable())?.clone();
+        Ok(WrappedKey { bytes: key.wrap(&self.0.wrapper, &id), id, master_key_id })
+    }
+
+    /// Decrypts a version's key.
+    pub fn unwrap_key(&self, wrapped: &WrappedKey) -> Result<ContentKey, Refusal> {
+        ContentKey::from_wrapped(&self.0.wrapper, &wrapped.id, &wrapped.bytes)
+            .ok_or_else(|| self.unavailable())
+    }
+
+    /// Converts a version's key to the form that edges receive.
+    pub(crate) fn seal_for_edges(&self, wrapped: WrappedKey) -> SealedContentKey {
+        let sealed = self.unwrap_key(&wrapped).map(|key| self.0.transport.seal(&wrapped.id, &key));
+        SealedContentKey { key_id: wrapped.id, sealed: sealed.unwrap_or_default().into() }
+    }
+
+    /// Returns the keys of one sealed spool entry.
+    pub(crate) fn spool_sealer(&self, entry: &str) -> Result<Sealer, Refusal> {
+        self.check()?;
+        let derive =
+            |key: &Key| <[u8; 32]>::from(blake3::keyed_hash(key.expose(), entry.as_bytes()));
+        Ok(Sealer::with_context(
+            "wcdn 2026 sealed spool entries",
+            &Vec::from_iter(self.0.keys.iter().map(derive)),
+        ))
+    }
+
+    /// Counts the encrypted versions.
+    pub async fn status(&self, store: &Store) -> Result<MasterKeyStatus, StoreError> {
+        let mut status = MasterKeyStatus::default();
+        for id in store.master_key_ids().await? {
+            let count = store.count_keys_wrapped_by(&id).await?;
+            match self.0.ids.iter().position(|known| *known == id) {
+                Some(0) => status.current += count,
+                Some(_) => status.previous += count,
+                None => status.unreadable += count,
+            }
+        }
+        Ok(status)
+    }
+
+    /// Starts the job that moves keys from the previous master key to the current one.
+    pub fn start_rotation(&self, store: &Store, jobs: &Jobs) {
+        let Some(previous) = self.0.ids.get(1).cloned() else { return };
+        let (master_key, store) = (self.clone(), store.clone());
+        jobs.run_as_singleton("key_rotation", move |fence| {
+            master_key.clone().rewrap(store.clone(), previous.clone(), fence)
+        });
+    }
+
+    async fn rewrap(self, store: Store, previous: String, fence: FencingToken) {
+        loop {
+            let old =
+                store.retry_forever("read wrapped keys", || store.keys_wrapped_by(&previous)).await;
+            let rewrap =
+                |old: &WrappedKey| self.wrap(old.id.clone(), &self.unwrap_key(old).ok()?).ok();
+            let new = Vec::from_iter(old.iter().filter_map(rewrap));
+            if new.is_empty() {
+                sleep(REWRAP_INTERVAL).await;
+            } else {
+                store
+                    .retry_forever("rewrap keys", || store.replace_wrapped_keys(fence, &new))
+                    .await;
+            }
+        }
+    }
+}
+
+fn read_key(config: &Config, path: &Path, may_create: bool) -> Result<Key, Box<dyn Error>> {
+    if may_create && create_key(path)? {
+        tracing::info!(path = %path.display(), "generated the master key; back it up separately from the database");
+    }
+    let key = Key::read(path)?;
+    if Key::read(&config.cluster.key_file).is_ok_and(|cluster_key| cluster_key == key) {
+        return Err("it equals the cluster key, which every edge has; use a separate key".into());
+    }
+    Ok(key)
+}

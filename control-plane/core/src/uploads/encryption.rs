@@ -1,0 +1,200 @@
+//! Server-side encryption of an upload. The plaintext is checked and hashed in memory, and only the age file is spooled.
+
+use std::{mem, pin::pin};
+
+use bytes::Bytes;
+use wcdn_crypto::content::{ContentKey, Encryptor, ciphertext_len};
+use wcdn_ipfs::{Cid, import};
+use wcdn_site::media_type::{EncodingScan, TextEncoding};
+use wcdn_store::files::model::{Encryption, NewVersion};
+
+use super::{
+    UploadPipeline, UploadSpec, UploadStream,
+    identity::{HashTask, UploadProgress},
+    media::SNIFF_LEN,
+    share::SpoolReservation,
+    spool::{Spool, run_blocking},
+    spool_writer::next_chunk,
+};
+use crate::refusal::Refusal;
+
+/// Plaintext bytes that are encrypted and written at once.
+const BATCH_BYTES: usize = 256 << 10;
+
+/// The properties of the plaintext of a spooled age file.
+struct Plaintext {
+    size: u64,
+    digest: [u8; 32],
+    cid: Cid,
+    media_type: String,
+}
+
+/// Everything that must see the plaintext in order.
+struct PlaintextPass {
+    encryptor: Encryptor,
+    digest: blake3::Hasher,
+    cid: import::Hasher,
+    encoding: Option<EncodingScan>,
+}
+
+impl PlaintextPass {
+    /// Returns the ciphertext that is complete.
+    fn update(&mut self, plaintext: &[u8]) -> Vec<u8> {
+        self.digest.update(plaintext);
+        self.cid.update(plaintext);
+        if let Some(scan) = &mut self.encoding {
+            scan.update(plaintext);
+        }
+        self.encryptor.update(plaintext)
+    }
+}
+
+impl UploadPipeline {
+    /// Encrypts complete entries, which are kept, into one new entry. Each is given as its name and its plaintext length.
+    pub(crate) async fn stage_entries_encrypted(
+        &self,
+        spec: &UploadSpec,
+        entries: Vec<(String, u64)>,
+    ) -> Result<NewVersion, Refusal> {
+        self.stage_encrypted(spec, Spool::new_entry_name(), None, pin!(self.read_entries(entries)))
+            .await
+    }
+
+    /// Like [`Self::stage_stream`], with encryption. The version may name another entry than `name`. No entry is left after an error.
+    pub(super) async fn stage_encrypted(
+        &self,
+        spec: &UploadSpec,
+        mut name: String,
+        share: Option<&mut SpoolReservation>,
+        bytes: UploadStream<'_>,
+    ) -> Result<NewVersion, Refusal> {
+        let staged = Box::pin(self.encrypt_and_check(spec, &mut name, share, bytes)).await;
+        if staged.is_err() {
+            self.remove_spooled(&name).await;
+        }
+        staged
+    }
+
+    async fn encrypt_and_check(
+        &self,
+        spec: &UploadSpec,
+        name: &mut String,
+        share: Option<&mut SpoolReservation>,
+        bytes: UploadStream<'_>,
+    ) -> Result<NewVersion, Refusal> {
+        let (store, master_key) = (&self.0.store, &self.0.master_key);
+        master_key.verify(store).await?;
+        let (mut key, mut wrapped) = master_key.new_key()?;
+        let (Plaintext { size, digest, cid, media_type }, mut hash_task) =
+            self.write_age_file(spec, name, &key, share, bytes).await?;
+        if store.in_time(store.is_plaintext_blocked(&cid)).await? {
+            return Err(Refusal::ContentBlocked);
+        }
+        // The same key turns the same plaintext into the same blob, which is not bought again.
+        if let Some(earlier) =
+            store.in_time(store.key_of_plaintext(&spec.vault.id, &cid, &digest)).await?
+            && let Ok(earlier_key) = master_key.unwrap_key(&earlier)
+        {
+            drop(hash_task);
+            let first = mem::replace(name, Spool::new_entry_name());
+            let plaintext = self.read_age_file(&first, &key, size);
+            let written =
+                self.write_age_file(spec, name, &earlier_key, None, pin!(plaintext)).await;
+            self.remove_spooled(&first).await;
+            (key, wrapped, hash_task) = (earlier_key, earlier, written?.1);
+        }
+        let (name, length) = (name.as_str(), ciphertext_len(size));
+        let ((), (), hashes) = tokio::try_join!(
+            async { Ok(self.0.spool.sync(name).await?) },
+            self.scan_for_viruses(self.read_age_file(name, &key, size)),
+            Box::pin(self.hash_entry(spec, name, length, hash_task)),
+        )?;
+        let encryption =
+            Encryption { key: wrapped, size, digest, cid, ciphertext_digest: hashes.digest };
+        Ok(NewVersion {
+            encryption: Some(encryption.into()),
+            ..spec.to_version(name, length, media_type, hashes)
+        })
+    }
+
+    /// Applies the size and media type rules to a stream, and encrypts it into a new entry. Without `share`, the entry replaces
+    /// others and may exceed the spool's limit.
+    async fn write_age_file(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        key: &ContentKey,
+        mut share: Option<&mut SpoolReservation>,
+        mut bytes: UploadStream<'_>,
+    ) -> Result<(Plaintext, Option<HashTask>), Refusal> {
+        let spool =
+            if share.is_some() { self.0.spool.clone() } else { self.0.spool.without_limit() };
+        let _turn = match share.is_none() && spool.free_bytes().await? <= spec.size.unwrap_or(0) {
+            true => Some(self.0.oversized_copy.lock().await),
+            false => None,
+        };
+        let mut batch = self.read_batch(&mut bytes, Vec::new()).await?;
+        let prefix = batch[..batch.len().min(SNIFF_LEN)].to_vec();
+        let detected = self.check_media_type(spec, &prefix)?;
+        let mut pass = Box::new(PlaintextPass {
+            encryptor: Encryptor::new(key),
+            digest: blake3::Hasher::new(),
+            cid: import::Hasher::default(),
+            encoding: detected.needs_text_encoding().then(EncodingScan::default),
+        });
+        let max_length = ciphertext_len(self.size_limit(spec.max_file));
+        let mut progress =
+            UploadProgress { written: 0, length: spec.size.map(ciphertext_len), max_length };
+        let (mut size, mut early_hashing) = (0, self.early_hashing_for(spec, progress.length));
+        let mut tail = loop {
+            size += batch.len() as u64;
+            self.check_size_limits(&spec.vault, spec.max_file, size)?;
+            if let Some(share) = &mut share {
+                self.grow_reservation(share, size, None).await?;
+            }
+            let ciphertext;
+            (ciphertext, pass, batch) =
+                run_blocking(move || Ok((pass.update(&batch), pass, batch))).await?;
+            if batch.len() < BATCH_BYTES {
+                break ciphertext;
+            }
+            let offset = progress.written;
+            progress.written += ciphertext.len() as u64;
+            // The write is never abandoned, because it could create the entry after its removal.
+            let (written, next) = tokio::join!(
+                spool.append(name, offset, Bytes::from(ciphertext)),
+                self.read_batch(&mut bytes, batch)
+            );
+            written?;
+            batch = next?;
+            early_hashing.on_progress(self, name, progress);
+        };
+        if spec.size.is_some_and(|declared| declared != size) {
+            return Err(Refusal::UploadBroken);
+        }
+        let PlaintextPass { encryptor, digest, cid, encoding } = *pass;
+        tail.extend(encryptor.finish());
+        let encoding = encoding.map_or(TextEncoding::Other, |scan| scan.finish());
+        let media_type =
+            detected.media_type_to_store(&prefix, encoding, spec.name_for_media_type());
+        let plaintext =
+            Plaintext { size, digest: digest.finalize().into(), cid: cid.finish(), media_type };
+        spool.append(name, progress.written, tail.into()).await?;
+        Ok((plaintext, early_hashing.take()))
+    }
+
+    /// Refills `batch`. It stays below [`BATCH_BYTES`] only at the end of the stream.
+    async fn read_batch(
+        &self,
+        bytes: &mut UploadStream<'_>,
+        mut batch: Vec<u8>,
+    ) -> Result<Vec<u8>, Refusal> {
+        batch.clear();
+        while batch.len() < BATCH_BYTES
+            && let Some(chunk) = next_chunk(bytes, self.0.stall_timeout).await?
+        {
+            batch.extend_from_slice(&chunk);
+        }
+        Ok(batch)
+    }
+}

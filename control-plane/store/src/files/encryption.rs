@@ -1,0 +1,115 @@
+//! The wrapped keys of versions with server-side encryption.
+
+use wcdn_ipfs::Cid;
+
+use super::model::WrappedKey;
+use crate::{Commit, Store, StoreError, jobs::FencingToken, number, vaults::model::VaultId};
+
+type KeyRow = (String, String, Vec<u8>);
+
+/// Selects the keys of versions `r`.
+macro_rules! select {
+    ($rest:literal) => {
+        sqlx::query_as(concat!(
+            "SELECT r.key_id, r.master_key_id, r.wrapped_key FROM versions r ",
+            $rest
+        ))
+    };
+}
+
+fn to_key((id, master_key_id, bytes): KeyRow) -> WrappedKey {
+    WrappedKey { id, master_key_id, bytes }
+}
+
+impl Store {
+    /// Returns a key, if a version in this vault uses it.
+    pub async fn content_key(
+        &self,
+        vault: &VaultId,
+        id: &str,
+    ) -> Result<Option<WrappedKey>, StoreError> {
+        let select = select!(
+            "WHERE r.key_id = $1 AND (SELECT f.vault FROM files f WHERE f.id = r.file) = $2 LIMIT 1"
+        );
+        Ok(select.bind(id).bind(vault.as_str()).fetch_optional(&self.readers).await?.map(to_key))
+    }
+
+    /// Returns the key with which this vault has encrypted the same plaintext.
+    pub async fn key_of_plaintext(
+        &self,
+        vault: &VaultId,
+        cid: &Cid,
+        digest: &[u8; 32],
+    ) -> Result<Option<WrappedKey>, StoreError> {
+        let select = select!(
+            "WHERE r.plain_cid = $1 AND r.plain_digest = $2 \
+             AND (SELECT f.vault FROM files f WHERE f.id = r.file) = $3 LIMIT 1"
+        );
+        let select = select.bind(cid.to_string()).bind(&digest[..]).bind(vault.as_str());
+        Ok(select.fetch_optional(&self.readers).await?.map(to_key))
+    }
+
+    /// Returns the IDs of the master keys that wrap any key.
+    pub async fn master_key_ids(&self) -> Result<Vec<String>, StoreError> {
+        let mut ids: Vec<String> = Vec::new();
+        loop {
+            let next = sqlx::query_scalar(
+                "SELECT master_key_id FROM versions WHERE master_key_id > $1 ORDER BY master_key_id LIMIT 1",
+            );
+            match next
+                .bind(ids.last().cloned().unwrap_or_default())
+                .fetch_optional(&self.readers)
+                .await?
+            {
+                Some(id) => ids.push(id),
+                None => return Ok(ids),
+            }
+        }
+    }
+
+    /// Counts the versions whose key this master key wraps.
+    pub async fn count_keys_wrapped_by(&self, master_key_id: &str) -> Result<u64, StoreError> {
+        let count = sqlx::query_scalar("SELECT COUNT(*) FROM versions WHERE master_key_id = $1");
+        Ok(number(count.bind(master_key_id).fetch_one(&self.readers).await?))
+    }
+
+    /// Returns up to 200 keys that this master key wraps.
+    pub async fn keys_wrapped_by(
+        &self,
+        master_key_id: &str,
+    ) -> Result<Vec<WrappedKey>, StoreError> {
+        let select = select!("WHERE r.master_key_id = $1 LIMIT 200").bind(master_key_id);
+        Ok(select.fetch_all(&self.readers).await?.into_iter().map(to_key).collect())
+    }
+
+    /// Replaces the wrapping of these keys in every version that has them.
+    pub async fn replace_wrapped_keys(
+        &self,
+        fence: FencingToken,
+        keys: &[WrappedKey],
+    ) -> Result<(), StoreError> {
+        self.transaction(fence, |mut tx| async {
+            for key in keys {
+                let update = sqlx::query("UPDATE versions SET master_key_id = $1, wrapped_key = $2 WHERE key_id = $3 AND master_key_id <> $1");
+                update.bind(&key.master_key_id).bind(&key.bytes[..]).bind(&key.id).execute(&mut *tx).await?;
+            }
+            Ok(Commit(tx, ()))
+        })
+        .await
+    }
+
+    /// Counts the files of a vault that have an unencrypted version, including those in the trash.
+    pub async fn count_plain_text_files(&self, vault: &VaultId) -> Result<u64, StoreError> {
+        let count = sqlx::query_scalar(
+            "SELECT COUNT(*) FROM files f WHERE f.vault = $1 \
+             AND EXISTS (SELECT 1 FROM versions r WHERE r.file = f.id AND r.key_id IS NULL)",
+        );
+        Ok(number(count.bind(vault.as_str()).fetch_one(&self.readers).await?))
+    }
+
+    /// Returns whether any vault has server-side encryption.
+    pub async fn has_encrypted_vaults(&self) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT id FROM vaults WHERE server_side_encryption = 1 LIMIT 1");
+        Ok(select.fetch_optional(&self.readers).await?.is_some())
+    }
+}

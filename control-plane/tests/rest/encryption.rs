@@ -1,0 +1,120 @@
+//! Server-side encryption: the vault setting, key export and the master key check.
+
+use serde_json::{Value, json};
+
+use crate::{
+    files::upload,
+    stage::{Answer, Stage},
+};
+
+const SSE: &str = "serverSideEncryption";
+const EXPORT: &str = "/files/docs%2Fa.txt/export-key";
+
+async fn post(stage: &Stage, path: &str, body: Value) -> Answer {
+    stage.ask("POST", path).json(&body).send().await
+}
+
+async fn update(stage: &Stage, vault: &str, body: Value) -> Answer {
+    stage.ask("PATCH", &format!("/vaults/{vault}")).header("if-match", "*").json(&body).send().await
+}
+
+async fn master_key_check(stage: &Stage) -> Option<Value> {
+    let diagnosis = post(stage, "/doctor", json!({})).await.json();
+    diagnosis["checks"].as_array().unwrap().iter().find(|it| it["name"] == "master-key").cloned()
+}
+
+#[tokio::test]
+async fn encryption_is_private_by_default_permanent_and_not_end_to_end() {
+    let stage = Stage::begin().await;
+    let vault = post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await.json();
+    assert_eq!(
+        json!([vault[SSE], vault["access"], vault["plainTextFiles"]]),
+        json!([true, "private", 0])
+    );
+    assert_eq!(update(&stage, "docs", json!({SSE: false})).await.status, 400);
+    assert_eq!(update(&stage, "docs", json!({"access": "public"})).await.json()[SSE], true);
+    let both = json!({"name": "sealed", "encrypted": true, SSE: true});
+    assert_eq!(post(&stage, "/vaults", both).await.status, 400);
+    post(&stage, "/vaults", json!({"name": "sealed", "encrypted": true})).await;
+    assert_eq!(update(&stage, "sealed", json!({SSE: true})).await.status, 400);
+}
+
+#[tokio::test]
+async fn enabling_encryption_later_affects_only_new_versions() {
+    let stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs"})).await;
+    let plain = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    let vault = update(&stage, "docs", json!({SSE: true})).await.json();
+    assert_eq!(vault["plainTextFiles"], 1);
+    assert!(vault["change"].is_object(), "{vault}");
+    let file = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    assert_eq!(json!([file[SSE], file["version"], file["size"]]), json!([true, 2, 4]));
+    assert_ne!(file["blobId"], plain["blobId"]);
+    for (version, status) in [(1, 400), (2, 200), (3, 404), (u32::MAX, 404)] {
+        assert_eq!(post(&stage, EXPORT, json!({"version": version})).await.status, status);
+    }
+}
+
+#[tokio::test]
+async fn encrypt_private_skips_public_and_end_to_end_encrypted_vaults() {
+    let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
+    for (settings, expected) in [
+        (json!({"name": "a"}), false),
+        (json!({"name": "b", "access": "key"}), true),
+        (json!({"name": "c", "access": "private", SSE: false}), true),
+        (json!({"name": "d", "access": "private", "encrypted": true}), false),
+    ] {
+        let vault = post(&stage, "/vaults", settings).await.json();
+        assert_eq!(vault[SSE], expected, "{vault}");
+    }
+}
+
+#[tokio::test]
+async fn site_vault_is_not_encrypted_by_default_and_never_public_once_it_is() {
+    let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
+    let site = post(&stage, "/sites", json!({"name": "blog"})).await.json();
+    let vault = site["vaultId"].as_str().unwrap();
+    assert_eq!(update(&stage, vault, json!({"access": "private"})).await.json()[SSE], false);
+    assert_eq!(update(&stage, vault, json!({SSE: true})).await.status, 200);
+    assert_eq!(update(&stage, vault, json!({"access": "public"})).await.status, 400);
+}
+
+#[tokio::test]
+async fn only_an_owner_exports_a_key_and_the_export_is_audited() {
+    let stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
+    let file = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    let settings = json!({"name": "member", "scopes": ["files:write"], "memberOnly": true});
+    let member = post(&stage, "/keys", settings).await.json();
+    let export_as = async |role: &str| {
+        post(&stage, "/vaults/docs/members", json!({"key": "member", "role": role})).await;
+        stage.ask("POST", EXPORT).header("x-api-key", member["key"].as_str().unwrap()).send().await
+    };
+    assert_eq!(export_as("contributor").await.status, 403);
+    let exported = export_as("owner").await;
+    assert_eq!(exported.header("cache-control"), "no-store");
+    let key = exported.json();
+    assert!(key["identity"].as_str().unwrap().starts_with("AGE-SECRET-KEY-1"));
+    assert_eq!(key["content"], file["blobId"]);
+    let log = stage.ask("GET", "/audit/export").send().await.body;
+    let log = str::from_utf8(&log).unwrap();
+    assert!(log.contains("file.export_key") && !log.contains("AGE-SECRET-KEY"));
+}
+
+#[tokio::test]
+async fn missing_master_key_is_reported_only_if_it_is_needed() {
+    let unused = Stage::with(|config| config.encryption.master_key_file = None).await;
+    assert_eq!(master_key_check(&unused).await, None);
+
+    let mut stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
+    upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    assert_eq!(master_key_check(&stage).await.unwrap()["status"], "pass");
+    stage.config.encryption.master_key_file = None;
+    let stage = stage.restart().await;
+    assert_eq!(master_key_check(&stage).await.unwrap()["status"], "fail");
+    for (path, body) in [(EXPORT, json!({})), ("/vaults", json!({"name": "new", SSE: true}))] {
+        let response = post(&stage, path, body).await;
+        assert_eq!((response.status.as_u16(), &*response.code()), (503, "MASTER_KEY_UNAVAILABLE"));
+    }
+}

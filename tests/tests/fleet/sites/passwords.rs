@@ -1,0 +1,127 @@
+//! Site passwords and `Basic-Auth` rules, from the CLI to the edges.
+
+use std::fs;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use http::Method;
+use wcdn_tests::{Fleet, sites, uploader::Uploader};
+
+use super::{FIRST, HOST, SECOND, assert_serves, assert_status};
+use crate::cli_transfers::User;
+
+/// Asserts that every edge serves `content` only with this `USER:PASSWORD`.
+async fn assert_requires(fleet: &Fleet, host: &str, path: &str, login: &str, content: &str) {
+    assert_status(fleet, host, path, 401).await;
+    let header = format!("Basic {}", STANDARD.encode(login));
+    for edge in 0..fleet.cluster.edges().len() {
+        let reply =
+            sites::request(fleet, edge, host, path).header("authorization", &header).send().await;
+        assert_eq!(
+            (reply.status.as_u16(), &reply.body[..]),
+            (200, content.as_bytes()),
+            "{host}{path}"
+        );
+        assert!(!reply.headers.contains_key("basic-auth"));
+    }
+}
+
+#[tokio::test]
+async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() {
+    let (fleet, deployer) = sites::fleet(|_| {}).await;
+    let (user, api) = (User::of(&fleet), Uploader::of(&fleet));
+    deployer.create_site("blog").await;
+    let first = format!("{}--{HOST}", deployer.deploy("blog", FIRST).await.id);
+    for body in [
+        r#"{"protection": "all"}"#,
+        r#"{"password": "a"}"#,
+        r#"{"protection": "all", "password": ""}"#,
+    ] {
+        assert_eq!(
+            api.ask(Method::PATCH, "/sites/blog", "application/json", body).await.status,
+            400,
+            "{body}"
+        );
+    }
+
+    user.write("password", "open sesame\r\n");
+    let (_, warnings) =
+        user.succeed("sites protect blog --previews-only --password-file password --wait").await;
+    assert!(warnings.contains("3 files in plain text"), "{warnings}");
+    assert!(warnings.contains("stored encrypted"), "{warnings}");
+    assert_serves(&fleet, HOST, "/", "first page").await;
+    assert_requires(&fleet, &first, "/", "anyone:open sesame", "first page").await;
+
+    let (_, warnings) = user.succeed("sites protect blog --password-file password --wait").await;
+    assert!(
+        warnings.contains("need the password too") && !warnings.contains("stored encrypted"),
+        "{warnings}"
+    );
+    assert!(user.succeed("sites").await.0.contains("PROTECTION"));
+    let second = format!("{}--{HOST}", deployer.deploy("blog", SECOND).await.id);
+    deployer.deploy("blog", &[("index.html", "launch")]).await;
+    assert_requires(&fleet, HOST, "/app-2.js", ":open sesame", "second script").await;
+
+    assert!(user.succeed("sites unprotect blog --wait").await.1.contains("return 404"));
+    let deploys = api.ask(Method::GET, "/sites/blog/deploys", "text/plain", "").await.json();
+    assert!(
+        deploys["items"][0]["url"].is_string() && deploys["items"][1]["url"].is_null(),
+        "{deploys}"
+    );
+    assert_serves(&fleet, HOST, "/", "launch").await;
+    for host in [HOST, second.as_str()] {
+        assert_status(&fleet, host, "/app-2.js", 404).await;
+    }
+    let audit = api.ask(Method::GET, "/audit", "text/plain", "").await.json().to_string();
+    assert!(
+        audit.contains("passwordChanged") && !audit.contains("sesame") && !audit.contains("pbkdf2"),
+        "{audit}"
+    );
+}
+
+#[tokio::test]
+async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
+    let (fleet, deployer) = sites::fleet(|_| {}).await;
+    let user = User::of(&fleet);
+    deployer.create_site("blog").await;
+    deployer.deploy("blog", &[("index.html", "home")]).await;
+    user.write("dist/index.html", "home");
+    user.write("dist/staff/app.js", "private");
+    user.write("dist/plan.html", "private");
+    user.write("dist/_redirects", "/alias /staff/app.js 200");
+    user.write("dist/_headers", "/staff/*\r\n  Basic-Auth: bob:other ann:sesame\r\n");
+    user.write(
+        "dist/netlify.toml",
+        "[[headers]]\nfor='/plan.html'\nvalues={Basic-Auth='ann:sesame'}",
+    );
+    let (summary, warnings) = user.succeed("deploy dist --site blog").await;
+    assert!(
+        summary.contains("3 uploaded") && warnings.contains("1 file in plain text"),
+        "{summary}{warnings}"
+    );
+    assert!(
+        warnings.contains("stay public") && !warnings.contains("matches no file"),
+        "{warnings}"
+    );
+
+    user.succeed("sites download blog").await;
+    let headers = fs::read_to_string(user.home.path().join("blog/_headers")).unwrap();
+    assert!(headers.contains("ann:$pbkdf2-sha256$") && !headers.contains("sesame"), "{headers}");
+    assert!(user.succeed("deploy blog --site blog --strict").await.0.contains("0 uploaded"));
+    assert_serves(&fleet, HOST, "/", "home").await;
+    for path in ["/staff/app.js", "/alias", "/plan", "/plan.html"] {
+        assert_requires(&fleet, HOST, path, "ann:sesame", "private").await;
+    }
+    assert!(!user.run("vaults update site-blog --access public").await.status.success());
+
+    for (headers, expected) in [
+        ("/Staff/*\nBasic-Auth: a:b", "matches no file"),
+        ("/*\nBasic-Auth: a:b", "stay public"),
+        ("", "this deploy has none"),
+    ] {
+        let request = sites::manifest("blog", &[("index.html", "home"), ("_headers", headers)]);
+        let warnings = deployer.create_deploy(request).await.warnings;
+        assert!(warnings.iter().any(|it| it.contains(expected)), "{warnings:?}");
+    }
+    deployer.deploy("blog", SECOND).await;
+    assert_status(&fleet, HOST, "/staff/app.js", 404).await;
+}
