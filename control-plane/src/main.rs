@@ -18,11 +18,10 @@ use wcdn_daemon::{
 };
 use wcdn_proto::{Scope, Scopes};
 
+mod allocator;
+
 /// The file name that means standard input or output.
 const STDIO: &str = "-";
-
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Run the WCDN control plane, which serves the API and dashboard and distributes changes to the edges.
 ///
