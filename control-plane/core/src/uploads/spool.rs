@@ -182,6 +182,14 @@ impl Spool {
         }
     }
 
+    /// Returns the smallest write that is worth its cost. Each write to the table is a commit.
+    pub(super) fn min_write_bytes(&self) -> usize {
+        match self.backend {
+            SpoolBackend::Folder(_) => 64 << 10,
+            SpoolBackend::Table(_) => 256 << 10,
+        }
+    }
+
     /// Returns the backend that has an entry.
     async fn locate(&self, name: &str) -> Result<&SpoolBackend, SpoolError> {
         let (SpoolBackend::Folder(folder), Some((_, table))) = (&self.backend, &self.shared) else {

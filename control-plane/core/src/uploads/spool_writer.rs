@@ -14,8 +14,8 @@ use crate::refusal::Refusal;
 /// The bytes of an upload, from a request body, a form part or gRPC messages. An error says why they stopped.
 pub type UploadStream<'a> = Pin<&'a mut (dyn Stream<Item = Result<Bytes, Refusal>> + Send + 'a)>;
 
-/// Buffered size at which a chunk is written, and the maximum size of a chunk.
-const FLUSH_THRESHOLD: usize = 256 << 10;
+/// Largest buffered size at which a chunk is written, and the maximum size of a chunk.
+const MAX_FLUSH_BYTES: usize = 768 << 10;
 const MAX_CHUNK_BYTES: usize = 1 << 20;
 
 /// Buffered writer for one spooled file.
@@ -96,14 +96,21 @@ impl<'a> SpoolWriter<'a> {
     pub(super) fn append_to_buffer(&mut self, bytes: &[u8]) {
         if self.buffered.is_empty() {
             // Reserve a whole chunk plus the overflow: growing gradually would double the memory per upload.
-            self.buffered.reserve(FLUSH_THRESHOLD + bytes.len());
+            self.buffered.reserve(self.flush_threshold() + bytes.len());
         }
         self.buffered.extend_from_slice(bytes);
     }
 
+    /// Returns the size of a full chunk. It grows with the file, so that small uploads need little memory and large ones few writes.
+    fn flush_threshold(&self) -> usize {
+        usize::try_from(self.written / 8)
+            .unwrap_or(usize::MAX)
+            .clamp(self.spool.min_write_bytes(), MAX_FLUSH_BYTES)
+    }
+
     /// Writes the buffer if it holds a full chunk.
     pub(super) async fn flush_if_full(&mut self) -> Result<(), SpoolError> {
-        if self.buffered.len() < FLUSH_THRESHOLD { Ok(()) } else { self.flush().await }
+        if self.buffered.len() < self.flush_threshold() { Ok(()) } else { self.flush().await }
     }
 
     /// Writes all buffered bytes. This also creates the file if it is empty.

@@ -94,12 +94,14 @@ impl HashProgress {
         threads: usize,
     ) -> Result<ContentHashes, Refusal> {
         let hashing = self.blob_id_state(length).await?;
-        let Self { file, mut sequential, io_error, .. } = self;
+        let Self { file, mut sequential, io_error, hashing: scratch, .. } = self;
         let sequential_task = run_blocking(move || {
             Ok(sequential.hash_file_until(&file, length).map(|()| sequential)?)
         });
         let (sequential, hashes) =
             tokio::try_join!(sequential_task, compute_sliver_hashes(hashing, threads))?;
+        // Closing a large temporary file is slow, and the response need not wait for it.
+        tokio::task::spawn_blocking(move || drop(scratch));
         check_io_error(&io_error)?;
         Ok(sequential.finish(hashes.blob_id()))
     }
