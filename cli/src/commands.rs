@@ -4,7 +4,10 @@ use clap::CommandFactory as _;
 use clap_complete::Shell;
 
 use crate::{
-    args::{Args, AuditArgs, AuditCommand, BlocksArgs, BlocksCommand, Command, ConnectionArgs},
+    args::{
+        Args, AuditArgs, AuditCommand, BlocksArgs, BlocksCommand, CacheCommand, Command,
+        ConnectionArgs, PinsCommand, VaultsArgs, VaultsGroup,
+    },
     client::Client,
     config::Connection,
     failure::Failure,
@@ -63,71 +66,32 @@ pub(crate) async fn run(
     let output = &output;
     match command {
         Command::Login(args) => Box::pin(login::run(&connection, output, args)).await,
+        Command::Logout => login::log_out(&connection, output),
+        Command::Whoami => keys::whoami(&mut connect().await?, output).await,
         Command::Hosting(command) => Box::pin(sites::run(connect, output, command)).await,
         // What can be wrong with the arguments is told before there is a connection.
         Command::Upload(args) => {
-            let asked = upload::PreparedUpload::prepare(*args)?;
+            let asked = upload::PreparedUpload::prepare(*args, output).await?;
             asked.execute(&mut connect().await?, output).await
         }
         Command::Files(args) => files::run(&mut connect().await?, output, *args).await,
-        Command::Vaults(args) => vaults::run(&mut connect().await?, output, *args).await,
-        Command::Members(args) => members::run(&mut connect().await?, output, *args).await,
-        Command::Join { code } => members::join(&mut connect().await?, output, &code).await,
+        Command::Vaults(args) => Box::pin(run_vaults(connect, output, *args)).await,
         Command::Download(args) => download::run(&mut connect().await?, output, args).await,
-        // Nobody is asked.
-        Command::Identity => identity::show(output),
-        Command::Link(args) => links::create(&mut connect().await?, output, args).await,
         Command::Links(args) => links::run(&mut connect().await?, output, args).await,
-        Command::Import(args) => {
-            let asked = import::ImportAction::from_args(args)?;
-            asked.execute(&mut connect().await?, output).await
-        }
-        Command::Export(args) => export::run(&mut connect().await?, output, args).await,
         Command::Purge(args) => {
             let asked = purge::PurgeCommand::from_args(*args)?;
             asked.confirm()?;
             asked.execute(&mut connect().await?, output).await
         }
-        Command::Block(args) => {
-            let asked = Asked::block(&args)?;
-            asked.make(&mut connect().await?, output, &args.wait).await
-        }
-        Command::Unblock(args) => {
-            let asked = Asked::unblock(&args)?;
-            asked.make(&mut connect().await?, output, &args.wait).await
-        }
-        Command::Pin(args) => {
-            let asked = pins::Pin::read(&args)?;
-            asked.make(&mut connect().await?, output).await
-        }
-        Command::Unpin(args) => {
-            let asked = Asked::unpin(&args)?;
-            asked.make(&mut connect().await?, output, &args.wait).await
-        }
-        Command::Pins(args) => pins::list(&mut connect().await?, output, args.state).await,
-        Command::Preload(args) => {
-            let asked = preload::Preload::read(&args)?;
-            asked.make(&mut connect().await?, output).await
-        }
-        Command::Barrier(wait) => Asked::Barrier.make(&mut connect().await?, output, &wait).await,
-        Command::Receipt(args) => change::receipt(&mut connect().await?, output, &args).await,
-        Command::Blocks(BlocksArgs { command: None }) => {
-            blocks::list(&mut connect().await?, output).await
-        }
-        Command::Blocks(BlocksArgs { command: Some(BlocksCommand::Import(args)) }) => {
-            let asked = blocks::Import::read(args)?;
-            asked.make(&mut connect().await?, output).await
-        }
-        Command::Nodes(args) => nodes::run(&mut connect().await?, output, args).await,
+        Command::Blocks(args) => Box::pin(run_blocks(connect, output, args)).await,
+        Command::Cache(command) => Box::pin(run_cache(connect, output, command)).await,
+        Command::Edges(args) => Box::pin(nodes::run(&mut connect().await?, output, args)).await,
         Command::Alerts(args) => alerts::run(&mut connect().await?, output, *args).await,
         Command::Origins(args) => {
             let asked = origins::Asked::read(args)?;
             origins::run(&mut connect().await?, output, asked).await
         }
-        Command::Events(args) => events::tail(&mut connect().await?, output, &args).await,
-        Command::Explain(args) => explain::id(&mut connect().await?, output, args.id).await,
         Command::Keys(args) => keys::run(&mut connect().await?, output, args).await,
-        Command::Hooks(args) => hooks::run(&mut connect().await?, output, args).await,
         Command::Webhooks(args) => webhooks::run(&mut connect().await?, output, *args).await,
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
         Command::Usage { owner } => {
@@ -143,18 +107,85 @@ pub(crate) async fn run(
     }
 }
 
+async fn run_vaults(
+    connect: impl AsyncFnOnce() -> Result<Client, Failure>,
+    output: &Output,
+    args: VaultsArgs,
+) -> Result<CommandOutcome, Failure> {
+    use VaultsGroup as C;
+    let Some(command) = args.command else {
+        return vaults::list(&mut connect().await?, output, args.list).await;
+    };
+    match command {
+        C::Manage(command) => vaults::run(&mut connect().await?, output, *command).await,
+        C::Export(args) => export::run(&mut connect().await?, output, args).await,
+        C::Import(args) => {
+            let import = import::ImportAction::from_args(args)?;
+            import.execute(&mut connect().await?, output).await
+        }
+        C::Members(args) => members::run(&mut connect().await?, output, args).await,
+        C::Invitations(args) => members::run_invitations(&mut connect().await?, output, args).await,
+        C::Join { code } => members::join(&mut connect().await?, output, &code).await,
+        C::Identity => identity::show(output),
+    }
+}
+
+async fn run_blocks(
+    connect: impl AsyncFnOnce() -> Result<Client, Failure>,
+    output: &Output,
+    args: BlocksArgs,
+) -> Result<CommandOutcome, Failure> {
+    match args.command.unwrap_or(BlocksCommand::List) {
+        BlocksCommand::List => blocks::list(&mut connect().await?, output).await,
+        BlocksCommand::Create(args) => {
+            Asked::block(&args)?.make(&mut connect().await?, output, &args.wait).await
+        }
+        BlocksCommand::Delete(args) => {
+            Asked::unblock(&args)?.make(&mut connect().await?, output, &args.wait).await
+        }
+        BlocksCommand::Import(args) => {
+            blocks::Import::read(args)?.make(&mut connect().await?, output).await
+        }
+    }
+}
+
+async fn run_cache(
+    connect: impl AsyncFnOnce() -> Result<Client, Failure>,
+    output: &Output,
+    command: CacheCommand,
+) -> Result<CommandOutcome, Failure> {
+    match command {
+        CacheCommand::Explain(args) => explain::id(&mut connect().await?, output, args.id).await,
+        CacheCommand::Preload(args) => {
+            preload::Preload::read(&args)?.make(&mut connect().await?, output).await
+        }
+        CacheCommand::Hooks(args) => hooks::run(&mut connect().await?, output, args).await,
+        CacheCommand::Pins { command, list } => match command.unwrap_or(PinsCommand::List(list)) {
+            PinsCommand::List(args) => pins::list(&mut connect().await?, output, args.state).await,
+            PinsCommand::Create(args) => {
+                pins::Pin::read(&args)?.make(&mut connect().await?, output).await
+            }
+            PinsCommand::Delete(args) => {
+                Asked::unpin(&args)?.make(&mut connect().await?, output, &args.wait).await
+            }
+        },
+    }
+}
+
 async fn audit_log(
     connect: impl AsyncFnOnce() -> Result<Client, Failure>,
     output: &Output,
     args: AuditArgs,
 ) -> Result<CommandOutcome, Failure> {
-    match args.command {
-        None => audit::list(&mut connect().await?, output, args.filter, args.limit).await,
-        Some(AuditCommand::Export { filter, format, to }) => {
+    match args.command.unwrap_or(AuditCommand::List(args.list)) {
+        AuditCommand::List(list) => {
+            audit::list(&mut connect().await?, output, list.filter, list.limit).await
+        }
+        AuditCommand::Export { filter, format, to } => {
             audit::export(&mut connect().await?, output, filter, format, to).await
         }
         // Nobody is asked.
-        Some(AuditCommand::Verify { file, issuer_key, after, max_age }) => {
+        AuditCommand::Verify { file, issuer_key, after, max_age } => {
             let expected = Expected { issuer_key, after, max_age };
             audit::verify::run(output, &file, &expected)
         }

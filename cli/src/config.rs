@@ -20,6 +20,7 @@ use wcdn_proto::written;
 use crate::{args::ConnectionArgs, files, output::complain};
 
 pub(crate) mod profile;
+pub(crate) mod project;
 #[cfg(test)]
 mod tests;
 
@@ -44,7 +45,7 @@ pub(crate) struct Way {
 #[derive(Clone)]
 pub(crate) struct ApiKey(MetadataValue<Ascii>);
 
-/// Why there is no [`Connection`].
+/// An invalid or missing setting.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConfigError {
     #[error("cannot read {}", path.display())]
@@ -70,6 +71,12 @@ pub(crate) enum ConfigError {
     },
     #[error("no API key: run `wcdn login URL`, set WCDN_API_KEY, or pass --api-key-file")]
     NoKey,
+    #[error("logged out; run `wcdn login URL{}`", if name == DEFAULT_PROFILE { String::new() } else { format!(" --profile {name}") })]
+    LoggedOut { name: String },
+    #[error(
+        "profile {name:?} is not for {endpoint}, so its key was kept; to remove it, run `wcdn logout --profile {name}`"
+    )]
+    OtherEndpoint { name: String, endpoint: String },
     #[error(
         "invalid API key in {place}: it is empty, or contains whitespace or non-ASCII characters"
     )]
@@ -78,6 +85,12 @@ pub(crate) enum ConfigError {
     ProfileName { name: String },
     #[error("cannot update profile {name:?} in {}; rewrite it as a [profile.{name}] section", path.display())]
     ProfileLayout { name: String, path: PathBuf },
+    #[error("{}: {problem}", path.display())]
+    Project { path: PathBuf, problem: String },
+    #[error(
+        "missing {argument}; pass it, or set `{key}` in wcdn.toml, as `wcdn deploy DIR --site NAME --save` does"
+    )]
+    NotInProject { argument: &'static str, key: &'static str },
     #[error("cannot write {}", path.display())]
     Unwritable {
         path: PathBuf,
@@ -178,19 +191,31 @@ fn places(
         api_key: text("WCDN_API_KEY"),
     };
     let is_named = args.profile.is_some();
-    let (profile, head) = match file_path(&variable) {
+    let name = args.profile.clone().unwrap_or_else(|| DEFAULT_PROFILE.to_owned());
+    let (mut profile, head) = match file_path(&variable) {
         Some(path) => settings(&path, args.profile)?,
         None if is_named => return Err(ConfigError::NoHome),
         None => Default::default(),
     };
-    if is_named {
-        return Ok(vec![flags, profile, environment, head]);
-    }
     // The key and CA of a login belong to its endpoint, and must not be used for another one.
     let requested = flags.endpoint.as_ref().or(environment.endpoint.as_ref());
-    Ok(match requested.is_none() || requested == profile.endpoint.as_ref() {
-        true => vec![flags, environment, profile, head],
-        false => vec![flags, environment, head],
+    if !is_named && requested.is_some() && requested != profile.endpoint.as_ref() {
+        return Ok(vec![flags, environment, head]);
+    }
+    let key_file =
+        file_path(&variable).map(|path| path.with_file_name(profile::key_file_path(&name)));
+    if profile.api_key_file == key_file
+        && key_file.is_some_and(|path| matches!(path.try_exists(), Ok(false)))
+    {
+        // The top-level key may belong to another control plane.
+        if flags.api_key_file.is_none() && environment.api_key.is_none() {
+            return Err(ConfigError::LoggedOut { name });
+        }
+        profile.api_key_file = None;
+    }
+    Ok(match is_named {
+        true => vec![flags, profile, environment, head],
+        false => vec![flags, environment, profile, head],
     })
 }
 

@@ -54,7 +54,7 @@ pub(crate) enum Failure {
     },
     #[error("cannot connect to {address} within {waited:?}")]
     Silent { address: String, waited: Duration },
-    #[error("{}", said(status))]
+    #[error("{}", said(status, false))]
     Refused { what: &'static str, address: String, status: Box<Status> },
     #[error("timed out after {waited:?} waiting for a response from {address} (request: {what})")]
     Overdue { what: &'static str, address: String, waited: Duration },
@@ -117,17 +117,30 @@ impl Failure {
 
     /// What, where, why, and what to do about it.
     pub(crate) fn line(&self) -> String {
+        self.describe(false)
+    }
+
+    /// Returns [`Self::line`] with both the gRPC code and the error code, for results that scripts read.
+    pub(crate) fn line_for_scripts(&self) -> String {
+        self.describe(true)
+    }
+
+    fn describe(&self, has_both_codes: bool) -> String {
         if let Self::Doubtful { failure, token } = self {
             let again = "the change may have been applied; to retry without applying it twice, add";
-            return plain(&format!("{}; {again} --idempotency-token {token}", failure.line()));
+            let line = failure.describe(has_both_codes);
+            return plain(&format!("{line}; {again} --idempotency-token {token}"));
         }
         if let Self::Partly { failure, sent, of } = self {
-            let line = failure.line();
+            let line = failure.describe(has_both_codes);
             return plain(&format!(
                 "{line}; {sent} of {of} IDs were sent; run the same command again to resume"
             ));
         }
-        let mut line = self.to_string();
+        let mut line = match self {
+            Self::Refused { status, .. } => said(status, has_both_codes),
+            _ => self.to_string(),
+        };
         let mut cause = self.source();
         while let Some(error) = cause {
             let text = error.to_string();
@@ -268,7 +281,7 @@ impl Failure {
                      key's --max-file",
                 ),
                 Code::OutOfRange if *what == EVENTS || self.is_refused_for("LOG_TRUNCATED") => {
-                    Some("`wcdn status` shows the oldest sequence number that is still retained")
+                    Some("`wcdn status --verbose` shows the oldest retained sequence number")
                 }
                 Code::Aborted => Some(
                     "another client made a change at the same time; fetch the latest version and try again",
@@ -281,16 +294,20 @@ impl Failure {
 }
 
 /// The message, code and details of a status.
-fn said(status: &Status) -> String {
+fn said(status: &Status, has_both_codes: bool) -> String {
     let details = status.get_error_details();
     let message = if status.message().is_empty() { "the request failed" } else { status.message() };
-    let mut said = vec![format!("{message} ({})", name(status.code()))];
+    let code = match details.error_info() {
+        Some(info) if !has_both_codes && !info.reason.is_empty() => info.reason.clone(),
+        _ => name(status.code()),
+    };
+    let mut said = vec![format!("{message} ({code})")];
     if let Some(wrong) = details.bad_request() {
         let is_new = |description: &str| !status.message().contains(description);
         let violations = wrong.field_violations.iter().filter(|at| is_new(&at.description));
         said.extend(violations.map(|at| format!("{}: {}", at.field, at.description)));
     }
-    if let Some(info) = details.error_info() {
+    if let Some(info) = details.error_info().filter(|_| has_both_codes) {
         said.push(format!("error code {}", info.reason));
     }
     if let Some(delay) = details.retry_info().and_then(|info| info.retry_delay) {

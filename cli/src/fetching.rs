@@ -8,6 +8,7 @@ use std::{
     collections::HashMap,
     io::{self, BufReader, Read, Seek, SeekFrom, Write},
     path::PathBuf,
+    sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
 
@@ -67,6 +68,11 @@ impl FileDownloader {
         let verifier = VerifyingDownloader::new(http.clone(), scratch);
         let signer = SignedUrlProvider::new(signing);
         Self { http, keys: HashMap::new(), nearest: None, verifier, signer, needs_signing: false }
+    }
+
+    /// Returns the counter of bytes received from edges.
+    pub(crate) fn received(&self) -> Arc<AtomicU64> {
+        Arc::clone(&self.http.received)
     }
 
     /// Writes the current version of a file to `writer`, and returns it. Only verified bytes are written.

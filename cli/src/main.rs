@@ -2,8 +2,6 @@
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
-
 use crate::{args::Args, failure::Failure, outcome::CommandOutcome, output::Output};
 
 mod args;
@@ -14,6 +12,7 @@ mod encryption;
 mod failure;
 mod fetching;
 mod files;
+mod fit;
 mod ids;
 mod list;
 mod outcome;
@@ -24,7 +23,7 @@ mod table;
 mod text;
 
 fn main() -> ExitCode {
-    let args = Args::parse_from(args::escape_dash_ids(std::env::args_os()));
+    let args = Args::read(std::env::args_os()).unwrap_or_else(|error| error.exit());
     match run(args) {
         Ok(outcome) => outcome.exit_code(),
         Err(failure) => {

@@ -1,8 +1,17 @@
 //! How far a change has come, on standard error while it is waited for.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::{
+    io::{self, Write as _},
+    pin::Pin,
+    sync::atomic::{AtomicBool, Ordering},
+};
 
-use crate::text::plain;
+use tokio::time::{Duration, Instant, timeout};
+
+use crate::{fit, text::plain};
+
+/// Whether the terminal's current line shows progress.
+static IS_SHOWN: AtomicBool = AtomicBool::new(false);
 
 /// One line that is rewritten on a terminal; elsewhere a line now and then.
 #[derive(Debug)]
@@ -14,15 +23,30 @@ pub(crate) enum Progress {
 
 impl Progress {
     pub(crate) fn new(is_quiet: bool) -> Self {
-        let stderr = io::stderr();
         if is_quiet {
             return Self::Hidden;
         }
-        match rustix::termios::tcgetwinsize(&stderr) {
-            Ok(size) if stderr.is_terminal() && size.ws_col > 0 => {
-                Self::Terminal { width: size.ws_col.into() }
+        fit::terminal_width(io::stderr()).map_or(Self::Lines, |width| Self::Terminal { width })
+    }
+
+    /// Runs work that reports no progress itself. After a second, a terminal shows `activity` and the elapsed time.
+    pub(crate) async fn during<F: Future>(&self, activity: &str, work: Pin<Box<F>>) -> F::Output {
+        self.during_with(|| activity.to_owned(), work).await
+    }
+
+    /// Like [`Self::during`], but calls `activity` for each update.
+    pub(crate) async fn during_with<F: Future>(
+        &self,
+        activity: impl Fn() -> String,
+        mut work: Pin<Box<F>>,
+    ) -> F::Output {
+        let started = Instant::now();
+        loop {
+            if let Ok(result) = timeout(Duration::from_secs(1), work.as_mut()).await {
+                self.clear();
+                return result;
             }
-            _ => Self::Lines,
+            self.changed(&format!("{} ({} s)", activity(), started.elapsed().as_secs()));
         }
     }
 
@@ -40,7 +64,8 @@ impl Progress {
             Self::Hidden => {}
             Self::Lines => write(&format!("{line}\n")),
             Self::Terminal { width } => {
-                let line: String = line.chars().take(width - 1).collect();
+                let line = fit::clip(&line, width - 1);
+                IS_SHOWN.store(true, Ordering::Relaxed);
                 write(&format!("\r\x1b[K{line}"));
             }
         }
@@ -49,8 +74,15 @@ impl Progress {
     /// Makes place for what is printed next.
     pub(crate) fn clear(&self) {
         if matches!(self, Self::Terminal { .. }) {
-            write("\r\x1b[K");
+            erase();
         }
+    }
+}
+
+/// Erases the progress line, if there is one, so that a message starts on an empty line.
+pub(crate) fn erase() {
+    if IS_SHOWN.swap(false, Ordering::Relaxed) {
+        write("\r\x1b[K");
     }
 }
 

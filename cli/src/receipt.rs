@@ -44,7 +44,7 @@ pub(crate) async fn committed(
     change: Change,
     wait: &WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
-    announce(output, &change)?;
+    announce(output, &change, wait.wait)?;
     if wait.wait {
         return settled(client, output, &change.id, wait, Some(&change)).await;
     }
@@ -54,13 +54,21 @@ pub(crate) async fn committed(
     Ok(CommandOutcome::Done)
 }
 
-/// Tells people which change was committed.
-pub(crate) fn announce(output: &Output, change: &Change) -> io::Result<()> {
-    match (output.is_json(), output.is_quiet()) {
-        (true, _) => Ok(()),
-        (false, true) => output.line(&text::plain(&change.id)),
-        (false, false) => output.line(&sentence(change)),
+/// Prints a committed change. By default, an awaited change prints nothing, because its result follows.
+pub(crate) fn announce(output: &Output, change: &Change, is_awaited: bool) -> io::Result<()> {
+    if output.is_json() || is_awaited && !output.shows_details() {
+        return Ok(());
     }
+    if output.is_quiet() {
+        return output.line(&text::plain(&change.id));
+    }
+    let details = match wcdn_json::position(change.last).filter(|_| change.committed_at_ms > 0) {
+        _ if !output.is_verbose() => String::new(),
+        Some(position) => format!(" (change {}, log position {position})", change.id),
+        None => format!(" (change {})", change.id),
+    };
+    let hint = if is_awaited { String::new() } else { format!("; {}", check_hint(&change.id)) };
+    output.remark(&format!("{}{details}{hint}", capitalize(&sentence(change))))
 }
 
 /// Waits for the receipt of a change, and prints it as far as it came.
@@ -77,7 +85,11 @@ pub(crate) async fn settled(
         (None, Some(change)) if output.is_json() => output.document(&Committed::from(change)),
         (None, _) => Ok(()),
     };
-    wait_and_show(client, output, change, wait, show).await
+    follow_and_show(client, output, change, wait, show).await.inspect_err(|failure| {
+        if committed.is_some() {
+            report_unconfirmed(output, change, failure);
+        }
+    })
 }
 
 /// Waits for the receipt of a change, and passes its latest state to `show` even if the wait fails.
@@ -88,7 +100,26 @@ pub(crate) async fn wait_and_show(
     wait: &WaitArgs,
     show: impl FnOnce(Option<&Receipt>) -> io::Result<()>,
 ) -> Result<CommandOutcome, Failure> {
+    let outcome = follow_and_show(client, output, change, wait, show).await;
+    outcome.inspect_err(|failure| report_unconfirmed(output, change, failure))
+}
+
+/// Reports that an error ended only the wait, not the change. Scripts have the change in their output.
+fn report_unconfirmed(output: &Output, change: &str, failure: &Failure) {
+    if !output.is_json() && !output.is_quiet() && !failure.is_closed_pipe() {
+        complain(&format!("the change was accepted, but is not confirmed; {}", check_hint(change)));
+    }
+}
+
+async fn follow_and_show(
+    client: &mut Client,
+    output: &Output,
+    change: &str,
+    wait: &WaitArgs,
+    show: impl FnOnce(Option<&Receipt>) -> io::Result<()>,
+) -> Result<CommandOutcome, Failure> {
     let progress = Progress::new(output.is_quiet());
+    progress.changed("waiting for the edges");
     let mut waiting = Wait { client, change, progress, receipt: None };
     let ended = waiting.follow(wait.timeout.duration()).await;
     waiting.progress.clear();
@@ -97,18 +128,24 @@ pub(crate) async fn wait_and_show(
     let standing =
         known.map_or_else(|| "no acknowledgements received yet".to_owned(), table::standing);
     match ended? {
-        Ended::Settled => Ok(outcome(known)),
+        Ended::Settled => {
+            if !known.is_some_and(table::is_clean) && !output.is_json() {
+                output.remark(&capitalize(&check_hint(change)))?;
+            }
+            Ok(outcome(known))
+        }
         Ended::Elapsed => {
             let waited = wait.timeout;
             complain(&format!(
                 "timed out after {waited} waiting for change {change}: {standing}; to keep waiting, run: wcdn \
-                 receipt {change} --wait"
+                 edges receipt {change} --wait"
             ));
             Ok(CommandOutcome::Incomplete)
         }
         Ended::Interrupted => {
             complain(&format!(
-                "interrupted, but change {change} continues: {standing}; to check it, run: wcdn receipt {change}"
+                "interrupted, but change {change} continues: {standing}; {}",
+                check_hint(change)
             ));
             Ok(CommandOutcome::Interrupted)
         }
@@ -117,11 +154,26 @@ pub(crate) async fn wait_and_show(
 
 /// Prints a receipt as it stands.
 pub(crate) fn print(output: &Output, receipt: &Receipt) -> io::Result<()> {
+    let result = match receipt.change.as_ref().map(|change| change.kind.as_str()) {
+        Some("purge") => "Purged",
+        Some("block") => "Blocked",
+        Some("unblock") => "Unblocked",
+        Some("pin") => "Pinned",
+        Some("unpin") => "Unpinned",
+        _ => "Applied",
+    };
+    print_as(output, receipt, result)
+}
+
+/// Prints "`result` on 3 of 3 edges", after a row for each edge if one has a problem or the user asked for details.
+pub(crate) fn print_as(output: &Output, receipt: &Receipt, result: &str) -> io::Result<()> {
     if output.is_json() {
         return output.document(&ReceiptDocument::from(receipt));
     }
-    output.table(&table::of(receipt))?;
-    output.remark(&table::summary(receipt))
+    if output.shows_details() || !table::is_clean(receipt) {
+        output.table(&table::of(receipt))?;
+    }
+    output.remark(&table::summary(receipt, result, output.is_verbose()))
 }
 
 /// What a receipt means for scripts.
@@ -130,12 +182,13 @@ pub(crate) fn outcome(receipt: Option<&Receipt>) -> CommandOutcome {
     if is_complete { CommandOutcome::Done } else { CommandOutcome::Incomplete }
 }
 
-/// What was asked for, and under which name its receipt is found.
+/// Describes a change that edges may not have applied yet.
 fn sentence(change: &Change) -> String {
     let what = match change.kind.as_str() {
         "purge" if change.ids == 0 => "purge of everything".to_owned(),
         "origins" => "origin update".to_owned(),
         "file.delete" => "file deletion".to_owned(),
+        "barrier" => "ping".to_owned(),
         "names" => "edge update".to_owned(),
         kind @ ("purge" | "block" | "unblock" | "pin" | "unpin") => {
             format!("{kind} of {}", text::count(change.ids, "ID"))
@@ -143,14 +196,21 @@ fn sentence(change: &Change) -> String {
         "key.revoke" => "API key revocation".to_owned(),
         kind => kind.to_owned(),
     };
-    let at = wcdn_json::position(change.last);
-    let at = at.as_deref().unwrap_or(text::NOTHING);
     if change.committed_at_ms == 0 {
         // Its count is still provisional.
         let what = if change.kind == "purge" { "purge" } else { &what };
-        return text::plain(&format!("{what} is running in the background (change {})", change.id));
+        return format!("{what} is running in the background");
     }
-    text::plain(&format!("{what} committed (change {}, log position {at})", change.id))
+    format!("{what} accepted")
+}
+
+fn check_hint(change: &str) -> String {
+    format!("to check the edges, run: wcdn edges receipt {change}")
+}
+
+fn capitalize(sentence: &str) -> String {
+    let mut letters = sentence.chars();
+    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
 impl Wait<'_> {
@@ -194,21 +254,17 @@ impl Wait<'_> {
                     Some(message) => {
                         let receipt = message.receipt;
                         let receipt = self.client.present(WHAT, receipt, "no receipt")?;
-                        self.progress.changed(&line(self.change, &receipt));
+                        self.progress.changed(&table::standing(&receipt));
                         self.receipt = Some(receipt);
                     }
                     None => return Ok(()),
                 },
                 _ = seconds.tick() => {
                     if let Some(receipt) = &self.receipt {
-                        self.progress.elapsed(&line(self.change, receipt));
+                        self.progress.elapsed(&table::standing(receipt));
                     }
                 }
             }
         }
     }
-}
-
-fn line(change: &str, receipt: &Receipt) -> String {
-    format!("{change}: {}", table::standing(receipt))
 }

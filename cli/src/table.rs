@@ -2,7 +2,10 @@
 
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::text::plain;
+use crate::{
+    fit,
+    text::{NOTHING, plain},
+};
 
 /// What a cell says, beyond its text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,87 +39,178 @@ impl<T: AsRef<str>> From<T> for Cell {
 pub(crate) struct Look {
     pub(crate) has_headings: bool,
     pub(crate) has_colour: bool,
+    /// Whether a table that is too wide may omit its secondary columns, and those without values.
+    pub(crate) is_compact: bool,
     /// Columns of the terminal, if it is one.
     pub(crate) width: Option<usize>,
 }
 
-/// Rows under headings. What does not fit into the terminal is cut off the last column.
+/// Rows under headings.
+///
+/// On a narrow terminal, cells wrap at words, and secondary columns are omitted. If that is not enough,
+/// each row becomes a record with one field per line.
+/// Without headings, each row stays on one line, and its last cell is cut.
 #[derive(Debug)]
 pub(crate) struct Table<const N: usize> {
     headings: [&'static str; N],
+    hidden: &'static [&'static str],
+    secondary: &'static [&'static str],
     rows: Vec<[Cell; N]>,
+}
+
+/// The layout of a visible column.
+#[derive(Debug, Clone)]
+struct Column {
+    index: usize,
+    width: usize,
 }
 
 const GAP: usize = 2;
 
+/// Narrowest column of wrapped text that is still easy to read.
+const MIN_WRAPPED_WIDTH: usize = 20;
+
 impl<const N: usize> Table<N> {
     pub(crate) fn new(headings: [&'static str; N]) -> Self {
-        Self { headings, rows: Vec::new() }
+        Self { headings, hidden: &[], secondary: &[], rows: Vec::new() }
     }
 
     pub(crate) fn row(&mut self, cells: [Cell; N]) {
         self.rows.push(cells);
     }
 
-    /// One line of text for each row; without rows none at all.
+    /// Omits the columns with these headings.
+    pub(crate) fn hide(&mut self, headings: &'static [&'static str]) {
+        self.hidden = headings;
+    }
+
+    /// Sets the columns that a narrow terminal may omit, least important first.
+    pub(crate) fn set_secondary(&mut self, headings: &'static [&'static str]) {
+        self.secondary = headings;
+    }
+
+    /// Returns the table as text, which is empty if there are no rows.
     pub(crate) fn render(&self, look: Look) -> String {
         if self.rows.is_empty() {
             return String::new();
         }
-        let widths = self.widths(look.has_headings);
-        let mut text = String::new();
-        if look.has_headings {
-            line(&mut text, &self.headings.map(Cell::from), &widths, look);
+        let all = self.columns(look.has_headings);
+        let Some(width) = look.width.filter(|_| look.has_headings) else {
+            return self.grid(&all, look);
+        };
+        let secondary = if look.is_compact { self.secondary } else { &[] };
+        for count in 0..=secondary.len() {
+            let mut columns = all.clone();
+            columns.retain(|column| !secondary[..count].contains(&self.headings[column.index]));
+            if self.shrink(&mut columns, width, look) {
+                let hint = if count > 0 { "(--verbose shows more columns)\n" } else { "" };
+                return self.grid(&columns, look) + hint;
+            }
         }
+        self.records(&all, width, look)
+    }
+
+    fn grid(&self, columns: &[Column], look: Look) -> String {
+        let headings = look.has_headings.then(|| self.headings.map(Cell::from));
+        headings.iter().chain(&self.rows).map(|row| render_row(row, columns, look)).collect()
+    }
+
+    fn texts(&self, index: usize) -> impl Iterator<Item = &str> {
+        self.rows.iter().map(move |row| row[index].text.as_str())
+    }
+
+    fn columns(&self, has_headings: bool) -> Vec<Column> {
+        let column = |index: usize| {
+            let heading = if has_headings { self.headings[index].len() } else { 0 };
+            let width = self.texts(index).map(|text| text.width()).fold(heading, usize::max);
+            Column { index, width }
+        };
+        (0..N).filter(|index| !self.hidden.contains(&self.headings[*index])).map(column).collect()
+    }
+
+    /// Drops empty columns and narrows the others from the right, if needed. Returns whether the table then fits.
+    fn shrink(&self, columns: &mut Vec<Column>, width: usize, look: Look) -> bool {
+        let excess_of = |columns: &[Column]| {
+            columns.iter().map(|it| it.width + GAP).sum::<usize>().saturating_sub(width + GAP)
+        };
+        if excess_of(columns) == 0 {
+            return true;
+        }
+        let is_blank = |text: &str| text.is_empty() || look.is_compact && text == NOTHING;
+        columns.retain(|column| !self.texts(column.index).all(is_blank));
+        let mut excess = excess_of(columns);
+        for column in columns.iter_mut().rev() {
+            let least =
+                self.texts(column.index).map(fit::min_width).fold(MIN_WRAPPED_WIDTH, usize::max);
+            let removed = column.width.saturating_sub(least).min(excess);
+            column.width -= removed;
+            excess -= removed;
+        }
+        excess == 0
+    }
+
+    /// Renders each row as `HEADING  value` lines, with an empty line between rows.
+    fn records(&self, columns: &[Column], width: usize, look: Look) -> String {
+        let used = columns.iter().filter(|it| !self.texts(it.index).all(str::is_empty));
+        let indent = used.map(|it| self.headings[it.index].len()).max().unwrap_or(0) + GAP;
+        let mut lines = Vec::new();
         for row in &self.rows {
-            line(&mut text, row, &widths, look);
+            for column in columns.iter().filter(|it| !row[it.index].text.is_empty()) {
+                let (heading, cell) = (self.headings[column.index], &row[column.index]);
+                let field = format!("{heading:<indent$}{}", cell.text);
+                let field = fit::wrap(&field, width, indent).join("\n");
+                let value = field.strip_prefix(heading).unwrap_or(&field).trim_start();
+                let label = field.strip_suffix(value).unwrap_or_default();
+                lines.push(format!("{label}{}", coloured(value, cell.tone, look)));
+            }
+            lines.push(String::new());
         }
-        text
-    }
-
-    fn widths(&self, has_headings: bool) -> [usize; N] {
-        std::array::from_fn(|column| {
-            let rows = self.rows.iter().map(|row| row[column].text.width());
-            let heading = if has_headings { self.headings[column].len() } else { 0 };
-            rows.max().unwrap_or(0).max(heading)
-        })
+        lines.join("\n")
     }
 }
 
-fn line(text: &mut String, cells: &[Cell], widths: &[usize], look: Look) {
-    let begin = text.len();
+fn render_row(row: &[Cell], columns: &[Column], look: Look) -> String {
+    let mut cells: Vec<Vec<String>> = Vec::new();
     let mut used = 0;
-    for (column, (cell, width)) in cells.iter().zip(widths).enumerate() {
-        let is_last = column + 1 == cells.len();
-        let shown = if is_last { cut(&cell.text, look.width, used) } else { cell.text.clone() };
-        let length = shown.width();
-        text.push_str(&coloured(&shown, if look.has_colour { cell.tone } else { Tone::Plain }));
-        if !is_last {
-            let padding = width.saturating_sub(length) + GAP;
-            text.push_str(&" ".repeat(padding));
-            used += length + padding;
-        }
+    for column in columns {
+        let (text, is_last) = (&row[column.index].text, cells.len() + 1 == columns.len());
+        cells.push(match look.width {
+            Some(width) if is_last && !look.has_headings => vec![cut(text, width, used)],
+            _ if text.width() > column.width => fit::wrap(text, column.width, 0),
+            _ => vec![text.clone()],
+        });
+        used += column.width + GAP;
     }
-    let end = text.trim_end().len().max(begin);
-    text.truncate(end);
-    text.push('\n');
+    let mut text = String::new();
+    for number in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
+        let mut line = String::new();
+        for (column, parts) in columns.iter().zip(&cells) {
+            let mut padding = column.width;
+            if let Some(part) = parts.get(number) {
+                line.push_str(&coloured(part, row[column.index].tone, look));
+                padding = padding.saturating_sub(part.width());
+            }
+            line.push_str(&" ".repeat(padding + GAP));
+        }
+        text.push_str(line.trim_end());
+        text.push('\n');
+    }
+    text
 }
 
-fn cut(text: &str, width: Option<usize>, used: usize) -> String {
+fn cut(text: &str, width: usize, used: usize) -> String {
     // A terminal that narrow is left to wrap.
     const LEAST: usize = 8;
-    let room = width.map_or(usize::MAX, |width| width.saturating_sub(used).max(LEAST));
     // Half an id or half a URL is of no use: those wrap.
-    if text.width() <= room || !text.contains(' ') {
+    if !text.contains(' ') {
         return text.to_owned();
     }
-    let prefixes = text.char_indices().map(|(at, _)| text.split_at(at).0);
-    let kept = prefixes.take_while(|prefix| prefix.width() < room).last();
-    format!("{}…", kept.unwrap_or_default())
+    fit::clip(text, width.saturating_sub(used).max(LEAST))
 }
 
-fn coloured(text: &str, tone: Tone) -> String {
+fn coloured(text: &str, tone: Tone, look: Look) -> String {
     let code = match tone {
+        _ if !look.has_colour => return text.to_owned(),
         Tone::Plain => return text.to_owned(),
         Tone::Good => 32,
         Tone::Doubtful => 33,
@@ -129,10 +223,11 @@ fn coloured(text: &str, tone: Tone) -> String {
 mod tests {
     use super::*;
 
-    const PLAIN: Look = Look { has_headings: true, has_colour: false, width: None };
+    const PLAIN: Look =
+        Look { has_headings: true, has_colour: false, is_compact: true, width: None };
 
     fn table() -> Table<3> {
-        let mut table = Table::new(["NODE", "STATE", "WHY"]);
+        let mut table = Table::new(["EDGE", "STATE", "WHY"]);
         table.row(["a".into(), Cell::toned("applied", Tone::Good), "".into()]);
         table.row(["eu-west-1".into(), Cell::toned("lost", Tone::Bad), "it is gone now".into()]);
         table
@@ -141,7 +236,7 @@ mod tests {
     #[test]
     fn columns_are_aligned_and_lines_end_where_their_text_does() {
         let text =
-            "NODE       STATE    WHY\na          applied\neu-west-1  lost     it is gone now\n";
+            "EDGE       STATE    WHY\na          applied\neu-west-1  lost     it is gone now\n";
         assert_eq!(table().render(PLAIN), text);
     }
 
@@ -157,8 +252,45 @@ mod tests {
         let mut table = Table::new(["NAME", "NOTE"]);
         table.row(["写真集".into(), "東京 の写真と動画".into()]);
         table.row(["cafe\u{301}".into(), "ok".into()]);
-        let text = table.render(Look { width: Some(17), ..PLAIN });
-        assert_eq!(text, "NAME    NOTE\n写真集  東京 の…\ncafe\u{301}    ok\n");
+        let text = table.render(Look { width: Some(17), has_headings: false, ..PLAIN });
+        assert_eq!(text, "写真集  東京 の…\ncafe\u{301}    ok\n");
+    }
+
+    #[test]
+    fn a_narrow_terminal_gets_wrapped_cells_and_then_records() {
+        let mut table = Table::new(["ID", "NOTE", "BY", "ERROR"]);
+        table.row(["fil_1".into(), "a note that needs two lines".into(), "ci".into(), "".into()]);
+        table.row(["fil_2".into(), "".into(), "ci".into(), "".into()]);
+        let render = |width| table.render(Look { width: Some(width), ..PLAIN });
+        let wrapped = "\
+ID     NOTE                  BY
+fil_1  a note that needs     ci
+       two lines
+fil_2                        ci
+";
+        assert_eq!(render(31), wrapped);
+        let records = "\
+ID    fil_1
+NOTE  a note that needs two
+      lines
+BY    ci
+
+ID    fil_2
+BY    ci
+";
+        assert_eq!(render(30), records);
+    }
+
+    #[test]
+    fn blank_and_then_secondary_columns_are_omitted_as_needed() {
+        let mut table = Table::new(["ID", "BY", "URL", "CPU"]);
+        table.set_secondary(&["URL", "BY"]);
+        table.row(["a", "ci", "http://a.test/", "-"].map(Cell::from));
+        let render =
+            |width, is_compact| table.render(Look { width: Some(width), is_compact, ..PLAIN });
+        assert_eq!(render(22, true), "ID  BY  URL\na   ci  http://a.test/\n");
+        assert_eq!(render(8, true), "ID  BY\na   ci\n(--verbose shows more columns)\n");
+        assert_eq!(render(22, false), "ID   a\nBY   ci\nURL  http://a.test/\nCPU  -\n");
     }
 
     #[test]
@@ -184,6 +316,6 @@ mod tests {
 
     #[test]
     fn a_table_without_rows_has_no_headings() {
-        assert_eq!(Table::new(["NODE"]).render(PLAIN), "");
+        assert_eq!(Table::new(["EDGE"]).render(PLAIN), "");
     }
 }

@@ -11,11 +11,13 @@ mod cli {
     mod keys;
     mod lists;
     mod login;
+    mod logout;
     mod origin_health;
     mod origins;
     mod pins;
     mod preload;
     mod program;
+    mod project;
     mod secrecy;
     mod server_side_encryption;
     mod sites;

@@ -321,7 +321,7 @@ impl<'a> Banner<'a> {
             let key = control_plane.key;
             commands.extend([
                 ("Purge the sample blob from every edge", format!("wcdn purge {id} --wait")),
-                ("List the edges and their status", "wcdn nodes".to_owned()),
+                ("List the edges and their status", "wcdn edges list".to_owned()),
                 (
                     "List the edges with the REST API",
                     format!(

@@ -23,6 +23,8 @@ mod bad_input;
 mod block;
 #[path = "fleet/cached_aggregators.rs"]
 mod cached_aggregators;
+#[path = "fleet/cli_grammar.rs"]
+mod cli_grammar;
 #[path = "fleet/cli_sites.rs"]
 mod cli_sites;
 #[path = "fleet/cli_transfers.rs"]

@@ -11,6 +11,12 @@ use crate::text;
 pub(crate) struct AlertsArgs {
     #[command(subcommand)]
     pub(crate) command: Option<AlertsCommand>,
+    #[command(flatten)]
+    pub(crate) list: AlertsListArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct AlertsListArgs {
     /// Include resolved alerts
     #[arg(long = "all", alias = "ended")]
     pub(crate) ended: bool,
@@ -21,73 +27,88 @@ pub(crate) struct AlertsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AlertsCommand {
-    /// List alert rules, including the built-in ones
-    #[command(after_long_help = examples(&["wcdn alerts rules"]))]
-    Rules,
+    /// List firing alerts
+    #[command(after_long_help = examples(&["wcdn alerts list --all"]))]
+    List(AlertsListArgs),
+    /// List and manage alert rules
+    #[command(after_long_help = examples(&["wcdn alerts rules list"]))]
+    Rules {
+        #[command(subcommand)]
+        command: Option<RulesCommand>,
+    },
+    /// List and manage silences, which mute notifications
+    #[command(after_long_help = examples(&["wcdn alerts silences list"]))]
+    Silences {
+        #[command(subcommand)]
+        command: Option<SilencesCommand>,
+    },
     /// List the metrics that alert rules can watch
     #[command(name = "metrics", alias = "figures")]
     #[command(after_long_help = examples(&["wcdn alerts metrics"]))]
     Figures,
+    /// List and manage notification channels, such as Slack or email
+    #[command(after_long_help = examples(&["wcdn alerts channels list"]))]
+    Channels(ChannelsArgs),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum RulesCommand {
+    /// List alert rules, including the built-in ones
+    #[command(after_long_help = examples(&["wcdn alerts rules list"]))]
+    List,
     /// Create an alert rule. The command fails if a rule with this name exists
     #[command(mut_arg("figure", |metric| metric.required(true)))]
     #[command(after_long_help = examples(&[
-        "wcdn alerts create errors --metric error_rate --by region --above 5 --for 2m",
-        "wcdn alerts create disk-filling --kind trend --metric disk --by node --above 95 --for 6h",
-        "wcdn alerts create bad-keys --kind pattern --metric key.refused --above 500 --for 10m",
+        "wcdn alerts rules create errors --metric error_rate --by region --above 5 --for 2m",
+        "wcdn alerts rules create disk-filling --kind trend --metric disk --by node --above 95 --for 6h",
+        "wcdn alerts rules create bad-keys --kind pattern --metric key.refused --above 500 --for 10m",
     ]))]
     Create(Box<RuleArgs>),
     /// Update an existing or built-in alert rule. Settings that you omit are unchanged
     #[command(after_long_help = examples(&[
-        "wcdn alerts update region-busy --above 70",
-        "wcdn alerts update errors --severity critical --channel on-call",
+        "wcdn alerts rules update region-busy --above 70",
+        "wcdn alerts rules update errors --severity critical --channel on-call",
     ]))]
     Update(Box<RuleArgs>),
     /// Create an alert rule, or update it if it exists
-    #[command(after_long_help = examples(&["wcdn alerts set few-nodes --metric nodes_live --below 3"]))]
+    #[command(after_long_help = examples(&["wcdn alerts rules set few-nodes --metric nodes_live --below 3"]))]
     Set(Box<RuleArgs>),
     /// Delete an alert rule, or reset a built-in rule to its defaults
-    #[command(after_long_help = examples(&["wcdn alerts delete few-nodes"]))]
+    #[command(after_long_help = examples(&["wcdn alerts rules delete few-nodes"]))]
     Delete {
         /// Rule name
         rule: String,
     },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SilencesCommand {
+    /// List active silences
+    #[command(after_long_help = examples(&["wcdn alerts silences list"]))]
+    List,
     /// Mute alert notifications for a period of time
     #[command(after_long_help = examples(&[
-        "wcdn alerts silence node-lost --subject eu-west --for 2h --reason 'disk replacement'",
+        "wcdn alerts silences create node-lost --subject eu-west --for 2h --reason 'disk replacement'",
     ]))]
-    Silence {
+    Create {
         /// Rule to silence [default: all rules]
         #[arg(value_parser = NonEmptyStringValueParser::new())]
         rule: Option<String>,
-        /// Silence only alerts about this subject, such as a node or region [default: all subjects]
+        /// Silence only alerts about this subject, such as an edge or region [default: all subjects]
         #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
         subject: Option<String>,
         /// Duration of the silence, such as 2h; at most 30d
         #[arg(long = "for", value_name = "DURATION")]
         time: Span,
-        /// Reason for the silence, shown by `wcdn alerts silences`
+        /// Reason for the silence, shown by `wcdn alerts silences list`
         #[arg(long, value_name = "TEXT", value_parser = text::parse_words)]
         reason: String,
     },
-    /// List active silences
-    #[command(after_long_help = examples(&["wcdn alerts silences"]))]
-    Silences,
     /// Delete a silence, so that notifications resume
-    #[command(after_long_help = examples(&["wcdn alerts unsilence \"$SILENCE_ID\""]))]
-    Unsilence {
-        /// Silence ID (sil_…), from `wcdn alerts silences`
+    #[command(after_long_help = examples(&["wcdn alerts silences delete \"$SILENCE_ID\""]))]
+    Delete {
+        /// Silence ID (sil_…), from `wcdn alerts silences list`
         id: String,
-    },
-    /// List and manage notification channels, such as Slack or email
-    #[command(after_long_help = examples(&["wcdn alerts channels"]))]
-    Channels(ChannelsArgs),
-    /// Send a test notification to a channel, and show the response
-    ///
-    /// The exit code is 5 if the notification was not delivered.
-    #[command(after_long_help = examples(&["wcdn alerts test ops"]))]
-    Test {
-        /// Channel name
-        channel: String,
     },
 }
 
@@ -122,7 +143,7 @@ pub(crate) struct RuleArgs {
     /// Severity of the rule's alerts [default for a new rule: warning]
     #[arg(long, value_enum)]
     pub(crate) severity: Option<SeverityArg>,
-    /// Channel to notify, from `wcdn alerts channels`; can be repeated [default for a new rule: all channels]
+    /// Channel to notify, from `wcdn alerts channels list`; can be repeated [default for a new rule: all channels]
     #[arg(long = "channel", value_name = "NAME")]
     pub(crate) channels: Vec<String>,
     /// Clear the rule's channel list, so that all channels are notified
@@ -147,6 +168,9 @@ pub(crate) struct ChannelsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ChannelsCommand {
+    /// List notification channels
+    #[command(after_long_help = examples(&["wcdn alerts channels list"]))]
+    List,
     /// Create a notification channel. The command fails if a channel with this name exists
     #[command(mut_arg("kind", |kind| kind.required(true)))]
     #[command(after_long_help = examples(&[
@@ -167,6 +191,14 @@ pub(crate) enum ChannelsCommand {
     /// Delete a notification channel
     #[command(after_long_help = examples(&["wcdn alerts channels delete ops"]))]
     Delete {
+        /// Channel name
+        channel: String,
+    },
+    /// Send a test notification to a channel, and show the response
+    ///
+    /// The exit code is 5 if the notification was not delivered.
+    #[command(after_long_help = examples(&["wcdn alerts channels test ops"]))]
+    Test {
         /// Channel name
         channel: String,
     },

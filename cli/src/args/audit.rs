@@ -14,6 +14,12 @@ pub(crate) struct AuditArgs {
     #[command(subcommand)]
     pub(crate) command: Option<AuditCommand>,
     #[command(flatten)]
+    pub(crate) list: AuditListArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct AuditListArgs {
+    #[command(flatten)]
     pub(crate) filter: FilterArgs,
     /// Maximum number of entries to list, starting with the most recent
     #[arg(long, value_name = "N", default_value_t = 50)]
@@ -22,6 +28,9 @@ pub(crate) struct AuditArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditCommand {
+    /// List the most recent entries that match all of the filters
+    #[command(after_long_help = examples(&["wcdn audit list --from 24h"]))]
+    List(AuditListArgs),
     /// Export audit log entries, oldest first
     ///
     /// Only a JSON Lines export without filters can be checked with `wcdn audit verify`.
@@ -86,7 +95,7 @@ pub(crate) struct FilterArgs {
     /// Filter by the name or ID of the API key that made the request
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// Filter by the object of the action, such as a change, an API key or a node
+    /// Filter by the object of the action, such as a change, an API key or an edge
     #[arg(long)]
     pub(crate) target: Option<String>,
     /// Filter by request ID, to match audit entries with lines in other logs

@@ -12,7 +12,7 @@ use crate::text;
 #[derive(Debug, ClapArgs)]
 pub(crate) struct IdArgs {
     /// Content to act on, given as VAULT/NAME, a URL (signed or not), or the Walrus ID of a blob or batched file. The
-    /// purge, block and unblock commands also accept IPFS CIDs
+    /// purge and blocks commands also accept IPFS CIDs
     #[arg(value_name = "ID")]
     pub(crate) ids: Vec<String>,
     /// Read IDs from this file, or "-" for standard input. The input can be a table with an "id" column, or any list
@@ -66,7 +66,7 @@ pub(crate) struct PurgeArgs {
 pub(crate) struct BlockArgs {
     #[command(flatten)]
     pub(crate) ids: IdArgs,
-    /// Reason for the block, shown by `wcdn blocks`
+    /// Reason for the block, shown by `wcdn blocks list`
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = text::parse_words)]
     pub(crate) reason: String,
     #[command(flatten)]

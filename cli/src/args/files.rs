@@ -35,6 +35,10 @@ pub(crate) struct FilesListArgs {
     /// files, or one file in a batch
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) blob: Option<String>,
+    /// List only files whose paid storage ends within this time, such as 30d, or has ended. Files in a vault with
+    /// --renew are listed too, although their storage is extended automatically
+    #[arg(long, value_name = "DURATION")]
+    pub(crate) expires_within: Option<Span>,
     /// List only files that are in the trash
     #[arg(long)]
     pub(crate) trashed: bool,
@@ -91,7 +95,8 @@ pub(crate) enum FilesCommand {
         version: Option<u32>,
     },
     /// Rename a file, or move it to another vault
-    #[command(after_long_help = examples(&["wcdn files mv photos/cat.jpg archive/2026/cat.jpg --wait"]))]
+    #[command(name = "move")]
+    #[command(after_long_help = examples(&["wcdn files move photos/cat.jpg archive/2026/cat.jpg --wait"]))]
     Mv {
         /// File ID or VAULT/NAME
         file: String,
@@ -131,7 +136,7 @@ pub(crate) enum FilesCommand {
     /// Restore files from the trash
     #[command(after_long_help = examples(&["wcdn files restore \"$FILE_ID\""]))]
     Restore {
-        /// File IDs, from `wcdn files --trashed`
+        /// File IDs, from `wcdn files list --trashed`
         #[arg(value_name = "ID", required = true)]
         files: Vec<String>,
         #[command(flatten)]
@@ -155,7 +160,8 @@ pub(crate) enum FilesCommand {
     /// serves it, and the expiry date. Pins that no other file needs are removed.
     ///
     /// With server-side encryption, only ciphertext stays on Walrus. The file's key is destroyed, unless a copy uses it.
-    #[command(after_long_help = examples(&["wcdn files rm photos/cat.jpg --wait"]))]
+    #[command(name = "delete")]
+    #[command(after_long_help = examples(&["wcdn files delete photos/cat.jpg --wait"]))]
     Rm {
         /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required = true)]
@@ -163,7 +169,7 @@ pub(crate) enum FilesCommand {
         /// Also block the content, so that edges serve it under no URL and for no tenant; requires the blocks:write scope
         #[arg(long)]
         block: bool,
-        /// Skip the confirmation prompt, which appears only on a terminal
+        /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes
         #[arg(long, short)]
         yes: bool,
         /// Proceed even if a site's live deploy uses a file; this can break the site
@@ -174,7 +180,7 @@ pub(crate) enum FilesCommand {
     },
 }
 
-/// The destination of `wcdn files mv`.
+/// The destination of `wcdn files move`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Destination {
     /// Name or ID of the destination vault.

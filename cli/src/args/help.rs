@@ -44,10 +44,14 @@ pub(super) const LOGIN: &str = "\
 JSON output:
   {profile, endpoint, keyName, path}";
 
+pub(super) const LOGOUT: &str = "\
+JSON output:
+  {profile, removed}";
+
 pub(super) const CHANGE: &str = "\
 JSON output:
   {change: {id, kind, first, last, committedAt, ids, by}}
-  With --wait, the output is the same as for `wcdn receipt`.";
+  With --wait, the output is the same as for `wcdn edges receipt`.";
 
 pub(super) const UPLOAD: &str = "\
 JSON output:
@@ -68,10 +72,10 @@ JSON output:
   trashedAt}
   list: {files: [FILE]}
   versions: {versions: [{version, blobId, …}]}
-  trash, restore, rm: {results: [{file, id, problem}], change}
+  trash, restore, delete: {results: [{file, id, problem}], change}
 
   Commands that affect what a file's URL serves also print the change that was sent to the edges. With --wait, commands that \
-  send a change print the same output as `wcdn receipt`.
+  send a change print the same output as `wcdn edges receipt`.
 
   A file's `status` is received (by the control plane), storing, certified (stored on Walrus), failed or expired. `urls` has \
   one URL per region for this exact version of the file. `urlsByName` has the URLs that always serve the file's current \
@@ -89,15 +93,18 @@ JSON output:
   release: {released: [NAME]}
 
   If a vault update must be sent to the edges, the output also has a `change` field. With --wait, such a vault update prints \
-  the same output as `wcdn receipt`.";
+  the same output as `wcdn edges receipt`.";
 
 pub(super) const MEMBERS: &str = "\
 JSON output:
   A member: {keyId, key, role, until, recipient, opens, createdAt, createdBy}
-  No subcommand: {members: [MEMBER]}
-  remove, in an encrypted vault: {vault, recovery, sealedTo: [{key, recipient}]}
-  invite: {code, invitation}
-  invitations: {invitations: [{id, role, until, expiresAt, uses, createdAt, createdBy}]}";
+  list: {members: [MEMBER]}
+  delete, in an encrypted vault: {vault, recovery, sealedTo: [{key, recipient}]}";
+
+pub(super) const INVITATIONS: &str = "\
+JSON output:
+  create: {code, invitation}
+  list: {invitations: [{id, role, until, expiresAt, uses, createdAt, createdBy}]}";
 
 pub(super) const JOIN: &str = "\
 JSON output:
@@ -115,7 +122,7 @@ JSON output:
 
 pub(super) const LINKS: &str = "\
 JSON output:
-  rotate: {number, change: {id, kind, …}}; with --wait, the same as for `wcdn receipt`
+  rotate: {number, change: {id, kind, …}}; with --wait, the same as for `wcdn edges receipt`
   secret: {secret, number}; the secret has 64 hexadecimal digits";
 
 pub(super) const IMPORT_TUSKY: &str = "\
@@ -125,7 +132,7 @@ JSON output:
 
 pub(super) const IMPORT_LIST: &str = "\
 List format:
-  The import list is a table, such as the one that `wcdn export --list` writes. Cells are separated by commas, semicolons, \
+  The import list is a table, such as the one that `wcdn vaults export --list` writes. Cells are separated by commas, semicolons, \
   tabs or \"|\". The file name column can be named name, path or file. The ID column can be named quiltPatchId, blobId, id \
   or url. The content type column is named type. Without a header row, columns are recognized by their content. Title rows \
   above the header are skipped. A line that starts with # is a comment, unless one of its cells is an ID or a column header. \
@@ -199,47 +206,47 @@ JSON output:
 
 pub(super) const NODES: &str = "\
 JSON output:
-  A node: {node, region, state, applied, confirmedAgoMs, version, hasSession, strict, edgeUrl, cordoned, cordonReason, load: \
+  An edge: {node, region, state, applied, confirmedAgoMs, version, hasSession, strict, edgeUrl, cordoned, cordonReason, load: \
   {cpu, memoryBytes, memoryLimitBytes, diskBytes, diskFreeBytes, cacheBytes, cacheLimitBytes, connections, uptimeS}, \
   diskCache: {state, error, capacityBytes, usedBytes}}
-  No subcommand: {head, nodes: [NODE]}
-  forget: {node, forgotten}
+  list: {head, nodes: [EDGE]}
+  delete: {node, forgotten}
 
-  A node's `state` is one of:
-    live         The node is in contact with the control plane
-    unconfirmed  The node is out of contact, but still serves public content
-    fenced       The node is out of contact, and has stopped serving content
-    lost         The node is offline or unreachable
+  An edge's `state` is one of:
+    live         The edge is in contact with the control plane
+    unconfirmed  The edge is out of contact, but still serves public content
+    fenced       The edge is out of contact, and has stopped serving content
+    lost         The edge is offline or unreachable
 
-  `cpu` ranges from 0 to 1000, where 1000 means that all cores are busy. `load` is null if the node has not reported its load \
-  for three seconds. `diskCache` is also null if the node has no disk cache. Its `state` is loading, ready, locked (in use by \
+  `cpu` ranges from 0 to 1000, where 1000 means that all cores are busy. `load` is null if the edge has not reported its load \
+  for three seconds. `diskCache` is also null if the edge has no disk cache. Its `state` is loading, ready, locked (in use by \
   another process) or failing.";
 
 pub(super) const ALERTS: &str = "\
 JSON output:
-  No subcommand: {alerts: [{id, rule, subject, severity, summary, value, beganAt, endedAt, told, silenced}]}
-  rules, create, update, set: {rules: [{name, kind, figure, by, below, bound, for, severity, channels, enabled, builtIn, note}]}
+  list: {alerts: [{id, rule, subject, severity, summary, value, beganAt, endedAt, told, silenced}]}
+  rules: {rules: [{name, kind, figure, by, below, bound, for, severity, channels, enabled, builtIn, note}]}
   metrics: {figures: [{name, unit, by, note}]}
   channels: {channels: [{name, kind, settings, least, enabled, problem}]}
-  silence, silences: {silences: [{id, rule, subject, until, reason, createdBy}]}
-  test: {delivered, answer}
+  silences: {silences: [{id, rule, subject, until, reason, createdBy}]}
+  channels test: {delivered, answer}
 
   In the JSON output, `figure` is the metric, `bound` is the threshold, `least` is the minimum severity, and `told` lists the \
   notified channels.";
 
 pub(super) const ORIGINS: &str = "\
 JSON output:
-  No subcommand, show: {revision, origins: [{name, kind, url, state, reason, since, score, successPercent, p50Ms, probedAt, \
+  list, show: {revision, origins: [{name, kind, url, state, reason, since, score, successPercent, p50Ms, probedAt, \
   liedAt, trusted, weight, automatic, operator, probes: [{at, asked, result, reason, tookMs}], strip: [{from, good, bad}], \
   regions: [{region, requests, unreachable, timedOut, refused, throttled, broken, slow, lies, bytes, headP50Ms, headP95Ms}], \
   changes: [{at, from, to, reason}]}]}
   probe, one line per result: {name, kind, at, asked, result, reason, tookMs}
-  get: {revision, origins: [{name, url, trusted}], publishers}
+  export: {revision, origins: [{name, url, trusted}], publishers}
   refresh: {change, added, removed, altered, skipped}
-  Other subcommands: {change: {…}, pool: {…}}; with --wait, the same as for `wcdn receipt`
+  Other subcommands: {change: {…}, pool: {…}}; with --wait, the same as for `wcdn edges receipt`
 
   An origin's `kind` is aggregator (for reads) or publisher (for uploads). An origin's `state` is healthy, degraded, unhealthy \
-  or ejected (taken out of service). `wcdn origins get` includes the fields `weight`, `ejected`, `reason`, `automatic` and \
+  or ejected (taken out of service). `wcdn origins export` includes the fields `weight`, `ejected`, `reason`, `automatic` and \
   `operator` only if they differ from their defaults.";
 
 pub(super) const EVENTS: &str = "\
@@ -256,7 +263,7 @@ JSON output:
     key        An API key changed
     certified  An upload was stored on Walrus
     names      The file names that edges serve changed
-    barrier    A test event from `wcdn barrier`
+    barrier    A test event from `wcdn edges ping`
     unknown    An event type that this CLI does not recognize";
 
 pub(super) const EXPLAIN: &str = "\
@@ -290,7 +297,7 @@ pub(super) const KEYS: &str = "\
 JSON output:
   A key: {id, name, scopes, vaults, owners, networks, perMinute, expiresAt, maxFile, maxBytes, uploadedBytes, createdAt, \
   createdBy, rotatedAt, rotateEveryDays, endsIfNotRotated, rotateAt, previousUntil, revokedAt, usedAt, usedFrom}
-  No subcommand: {keys: [KEY]}
+  list: {keys: [KEY]}
   create, rotate: {key: SECRET, about: KEY}";
 
 pub(super) const SCOPES: &str = "\
@@ -309,8 +316,8 @@ Scopes:
   files:write       Upload and manage files, vaults and members
   hooks:admin       Manage purge hooks and webhooks
   keys:admin        Manage API keys
-  nodes:admin       Manage nodes and alerts, and run diagnostics
-  nodes:read        List nodes, and view the control plane's status
+  nodes:admin       Manage edges and alerts, and run diagnostics
+  nodes:read        List edges, and view the control plane's status
   origins:read      View origins
   origins:write     Manage origins
   pins:read         List pins
@@ -323,7 +330,7 @@ Scopes:
 
 pub(super) const HOOKS: &str = "\
 JSON output:
-  No subcommand: {hooks: [{id, name, all, force, createdAt, createdBy, usedAt}]}
+  list: {hooks: [{id, name, all, force, createdAt, createdBy, usedAt}]}
   create: {path, secret, hook}";
 
 pub(super) const HOOK_REQUESTS: &str = "\
@@ -350,7 +357,7 @@ JSON output:
 pub(super) const WEBHOOKS: &str = "\
 JSON output:
   A webhook: {id, name, url, events, vaults, enabled, disabledReason, createdAt, createdBy, lastSuccessAt, failures, waiting}
-  No subcommand: {webhooks: [WEBHOOK]}
+  list: {webhooks: [WEBHOOK]}
   create: {secret, webhook}
   rotate: {secret}
   send: {webhooks}
@@ -359,7 +366,7 @@ JSON output:
 
 pub(super) const AUDIT: &str = "\
 JSON output:
-  No subcommand: {entries: [{seq, at, class, action, outcome, keyId, keyName, address, requestId, target, count, detail, previous, hash}]}
+  list: {entries: [{seq, at, class, action, outcome, keyId, keyName, address, requestId, target, count, detail, previous, hash}]}
   verify: {first, last, hash, issuerKey, isKeyGiven}";
 
 pub(super) const DOCTOR: &str = "\

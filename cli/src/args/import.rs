@@ -1,4 +1,4 @@
-//! Arguments of `wcdn import`.
+//! Arguments of `wcdn vaults import`.
 
 use std::path::PathBuf;
 
@@ -20,17 +20,18 @@ pub(crate) enum ImportCommand {
     /// service has not stored on Walrus are copied. No file is imported twice, so you can rerun the command to watch a
     /// running import or to resume an interrupted one.
     #[command(after_long_help = examples(&[
-        "wcdn import tusky old-account --dry-run",
-        "wcdn import tusky old-account --vault-prefix tusky-",
+        "wcdn vaults import tusky old-account --dry-run",
+        "wcdn vaults import tusky old-account --vault-prefix tusky-",
     ]) + help::IMPORT_TUSKY)]
     Tusky(ImportAccountArgs),
     /// Add files that are already on Walrus to a vault, from a list of names and IDs
     ///
     /// If a file name already exists in the vault, that file gets a new version. To add local files, use `wcdn upload`.
-    #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
+    #[command(name = "blobs")]
+    #[command(after_long_help = examples(&["wcdn vaults import blobs files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
     List(ImportListArgs),
     /// Cancel a running import. Files that were already imported are kept
-    #[command(after_long_help = examples(&["wcdn import stop \"$IMPORT_ID\""]))]
+    #[command(after_long_help = examples(&["wcdn vaults import stop \"$IMPORT_ID\""]))]
     Stop {
         /// Import ID (imp_…)
         import: String,

@@ -1,4 +1,4 @@
-//! Arguments of `wcdn keys` and `wcdn hooks`.
+//! Arguments of `wcdn keys` and `wcdn cache hooks`.
 
 use clap::{Args as ClapArgs, Subcommand};
 use wcdn_proto::{ByteSize, Scope, Span};
@@ -14,6 +14,12 @@ use crate::text::{self, Moment};
 pub(crate) struct KeysArgs {
     #[command(subcommand)]
     pub(crate) command: Option<KeysCommand>,
+    #[command(flatten)]
+    pub(crate) list: KeysListArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct KeysListArgs {
     /// Include revoked and expired keys
     #[arg(long = "all", alias = "ended")]
     pub(crate) ended: bool,
@@ -21,6 +27,9 @@ pub(crate) struct KeysArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeysCommand {
+    /// List API keys
+    #[command(after_long_help = examples(&["wcdn keys list --all"]))]
+    List(KeysListArgs),
     /// Create an API key, and print its secret, which is shown only once
     ///
     /// At least one --scope is required. Use --vault or --owner to restrict the key to certain vaults or to a tenant's
@@ -70,7 +79,8 @@ pub(crate) enum KeysCommand {
         at: Option<Moment>,
     },
     /// Permanently revoke an API key on all control planes and edges
-    #[command(after_long_help = examples(&["wcdn keys revoke ci --reason 'leaked in a build log' --wait"]))]
+    #[command(name = "delete", alias = "revoke")]
+    #[command(after_long_help = examples(&["wcdn keys delete ci --reason 'leaked in a build log' --wait"]))]
     Revoke {
         /// API key name or ID
         key: String,
@@ -89,9 +99,6 @@ pub(crate) enum KeysCommand {
         /// API key name or ID
         key: String,
     },
-    /// Show the API key that you are currently using
-    #[command(after_long_help = examples(&["wcdn keys me"]))]
-    Me,
 }
 
 /// Permissions and limits of an API key.
@@ -172,8 +179,11 @@ pub(crate) struct HooksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum HooksCommand {
+    /// List purge hooks
+    #[command(after_long_help = examples(&["wcdn cache hooks list"]))]
+    List,
     /// Create a purge hook (a URL that triggers a purge). The hook's URL path and signing secret are printed only once
-    #[command(after_long_help = examples(&["wcdn hooks create cms"]) + help::HOOK_REQUESTS)]
+    #[command(after_long_help = examples(&["wcdn cache hooks create cms"]) + help::HOOK_REQUESTS)]
     Create {
         /// Unique name for the hook
         name: String,
@@ -185,7 +195,7 @@ pub(crate) enum HooksCommand {
         force: bool,
     },
     /// Delete a purge hook
-    #[command(after_long_help = examples(&["wcdn hooks delete cms"]))]
+    #[command(after_long_help = examples(&["wcdn cache hooks delete cms"]))]
     Delete {
         /// Hook name or ID
         id: String,

@@ -1,9 +1,12 @@
-//! Arguments of `wcdn link` and `wcdn links`.
+//! Arguments of `wcdn links`.
 
 use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
 use wcdn_proto::{Region, Span};
 
-use super::{WaitArgs, help::examples};
+use super::{
+    WaitArgs,
+    help::{self, examples},
+};
 use crate::text::{self, Moment};
 
 #[derive(Debug, ClapArgs)]
@@ -63,6 +66,19 @@ pub(crate) struct LinksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LinksCommand {
+    /// Create a signed URL, which gives temporary access to a file or folder without an API key
+    ///
+    /// Prints one URL per region. A signed URL for a folder covers every file in it, so relative links in HTML pages
+    /// and playlists work. In a public vault, edges ignore a signed URL's expiry and restrictions, because the files
+    /// are public anyway.
+    ///
+    /// Signed URLs are not stored, so you cannot list or revoke them individually. `wcdn links rotate VAULT` revokes
+    /// all signed URLs of a vault.
+    #[command(after_long_help = examples(&[
+        "wcdn links create photos/cat.jpg --expires 7d",
+        "wcdn links create films/2026/ --region eu-west",
+    ]) + help::LINK)]
+    Create(LinkArgs),
     /// Revoke all signed URLs of a vault by replacing its signing secret
     #[command(after_long_help = examples(&["wcdn links rotate photos --grace 24h --wait"]))]
     Rotate {

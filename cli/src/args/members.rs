@@ -1,4 +1,4 @@
-//! Arguments of `wcdn members`.
+//! Arguments of `wcdn vaults members` and `wcdn vaults invitations`.
 
 use clap::{Args as ClapArgs, Subcommand, ValueEnum};
 use wcdn_proto::pb::admin::v1::MemberRole;
@@ -8,25 +8,29 @@ use crate::text::{self, Moment};
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct MembersArgs {
-    /// Vault name or ID
-    pub(crate) vault: String,
+    #[command(flatten)]
+    pub(crate) of: VaultOption,
     #[command(subcommand)]
     pub(crate) command: Option<MembersCommand>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MembersCommand {
+    /// List a vault's members
+    #[command(after_long_help = examples(&["wcdn vaults members list --vault photos"]))]
+    List,
     /// Share the vault with an API key, or update an existing member
     ///
     /// For an existing member, settings that you omit are unchanged.
-    #[command(after_long_help = examples(&["wcdn members photos add ann --role contributor --until 90d"]))]
+    #[command(name = "create")]
+    #[command(after_long_help = examples(&["wcdn vaults members create ann --vault photos --role contributor --until 90d"]))]
     Add {
         /// Name or ID of the API key to add. If you are logged in with an API key that is restricted to certain vaults,
         /// KEY must be an ID, not a name
         key: String,
         #[command(flatten)]
         share: ShareArgs,
-        /// The member's public key (age1…), from `wcdn identity` on their machine. The public key is used to share the
+        /// The member's public key (age1…), from `wcdn vaults identity` on their machine. The public key is used to share the
         /// vault's encryption keys with the member. If you omit this flag, the member's public key is fetched from the
         /// control plane
         #[arg(long, value_name = "PUBLIC_KEY")]
@@ -37,21 +41,39 @@ pub(crate) enum MembersCommand {
     /// Invitations that the removed member created or accepted are revoked. Removing a member from an encrypted vault
     /// also generates new encryption keys for future uploads. The command lists the members who receive the new
     /// encryption keys.
-    #[command(name = "remove", alias = "rm")]
-    #[command(after_long_help = examples(&["wcdn members photos remove ann"]))]
+    #[command(name = "delete")]
+    #[command(after_long_help = examples(&["wcdn vaults members delete ann --vault photos"]))]
     Rm {
         /// API key name or ID
         key: String,
         /// Do not rotate an encrypted vault's keys, even though the removed member still has them
         #[arg(long)]
         keep_keys: bool,
+        /// Rotate the keys without a confirmation prompt. It appears only on a terminal: scripts delete without --yes
+        #[arg(long, short)]
+        yes: bool,
     },
     /// Leave a vault that is shared with you; requires only the files:read scope
-    #[command(after_long_help = examples(&["wcdn members photos leave"]))]
+    #[command(after_long_help = examples(&["wcdn vaults members leave --vault photos"]))]
     Leave,
-    /// Create an invitation code for `wcdn join`. The code is shown only once
-    #[command(after_long_help = examples(&["wcdn members photos invite --role contributor --expires 2d"]))]
-    Invite {
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct InvitationsArgs {
+    #[command(flatten)]
+    pub(crate) of: VaultOption,
+    #[command(subcommand)]
+    pub(crate) command: Option<InvitationsCommand>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum InvitationsCommand {
+    /// List the invitations that can still be accepted
+    #[command(after_long_help = examples(&["wcdn vaults invitations list --vault photos"]))]
+    List,
+    /// Create an invitation code for `wcdn vaults join`. The code is shown only once
+    #[command(after_long_help = examples(&["wcdn vaults invitations create --vault photos --role contributor --expires 2d"]))]
+    Create {
         #[command(flatten)]
         share: ShareArgs,
         /// When the invitation code expires: a timestamp or a duration, at most a month from now [default: 7d]
@@ -61,15 +83,20 @@ pub(crate) enum MembersCommand {
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
         uses: u32,
     },
-    /// List the invitations that can still be accepted
-    #[command(after_long_help = examples(&["wcdn members photos invitations"]))]
-    Invitations,
     /// Revoke an invitation
-    #[command(after_long_help = examples(&["wcdn members photos uninvite \"$INVITATION_ID\""]))]
-    Uninvite {
-        /// Invitation ID, from `wcdn members VAULT invitations`
+    #[command(after_long_help = examples(&["wcdn vaults invitations delete --vault photos \"$INVITATION_ID\""]))]
+    Delete {
+        /// Invitation ID, from `wcdn vaults invitations list --vault VAULT`
         id: String,
     },
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct VaultOption {
+    /// Vault name or ID (required)
+    // Clap cannot require a global option. Parsing still fails without it, because the field is not an `Option`.
+    #[arg(id = "--vault", long = "vault", global = true, required = false, value_name = "VAULT")]
+    pub(crate) vault: String,
 }
 
 /// The role and expiry of a vault membership.

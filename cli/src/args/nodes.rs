@@ -1,8 +1,11 @@
-//! Arguments of `wcdn nodes`.
+//! Arguments of `wcdn edges`.
 
 use clap::{Args as ClapArgs, Subcommand};
 
-use super::help::examples;
+use super::{
+    EventsArgs, ReceiptArgs, WaitArgs,
+    help::{self, examples},
+};
 use crate::text;
 
 #[derive(Debug, ClapArgs)]
@@ -13,28 +16,51 @@ pub(crate) struct NodesArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodesCommand {
-    /// Take a node out of service, so that load balancers stop sending it traffic
+    /// List edges, including offline ones
+    #[command(after_long_help = examples(&["wcdn edges list"]))]
+    List,
+    /// Show an edge's state, version and load
+    #[command(after_long_help = examples(&["wcdn edges show us-west-1"]))]
+    Show {
+        /// Edge name
+        edge: String,
+    },
+    /// Take an edge out of service, so that load balancers stop sending it traffic
     ///
-    /// A cordoned node fails its readiness check, but still serves the requests that reach it.
-    #[command(after_long_help = examples(&["wcdn nodes cordon us-west-1 --reason 'disk replacement'"]))]
+    /// A cordoned edge fails its readiness check, but still serves the requests that reach it.
+    #[command(after_long_help = examples(&["wcdn edges cordon us-west-1 --reason 'disk replacement'"]))]
     Cordon(CordonArgs),
-    /// Return a cordoned node to service
-    #[command(after_long_help = examples(&["wcdn nodes uncordon us-west-1"]))]
+    /// Return a cordoned edge to service
+    #[command(after_long_help = examples(&["wcdn edges uncordon us-west-1"]))]
     Uncordon(CordonArgs),
-    /// Hide an offline node until it reconnects. A hidden node is left out of the node list, alerts and the results of
+    /// Hide an offline edge until it reconnects. A hidden edge is left out of the edge list, alerts and the results of
     /// changes such as purges
-    #[command(after_long_help = examples(&["wcdn nodes forget us-west-1"]))]
+    #[command(name = "delete", alias = "forget")]
+    #[command(after_long_help = examples(&["wcdn edges delete us-west-1"]))]
     Forget {
-        /// Node name
+        /// Edge name
+        #[arg(value_name = "EDGE")]
         node: String,
     },
+    /// Send a test message to every edge, to check that purges and other changes can reach them
+    #[command(after_long_help = examples(&["wcdn edges ping --wait"]) + help::CHANGE)]
+    Ping(WaitArgs),
+    /// Show whether the edges have applied a change, such as a purge; --verbose lists each edge and its latency
+    ///
+    /// The exit code is 5 if any edge has not applied the change.
+    #[command(after_long_help = examples(&["wcdn edges receipt \"$CHANGE_ID\" --wait"]) + help::RECEIPT)]
+    Receipt(ReceiptArgs),
+    /// Show the event log, which records every change that is sent to the edges
+    #[command(after_long_help = examples(&["wcdn edges events", "wcdn edges events --after 1:42 --follow"]) + help::EVENTS)]
+    Events(EventsArgs),
 }
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct CordonArgs {
-    /// Node name
+    /// Edge name
+    #[arg(value_name = "EDGE")]
     pub(crate) node: String,
-    /// Reason to record. If you cordon a node again without --reason, the earlier reason is kept
+    /// Reason to record. If you cordon an edge again without --reason, the earlier reason is kept
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = text::parse_words)]
     pub(crate) reason: String,
 }

@@ -47,21 +47,9 @@ pub(crate) struct OneArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OriginsCommand {
-    /// Print the origin configuration. With --json, the output can be edited and passed to `wcdn origins set`
-    #[command(after_long_help = examples(&["wcdn origins get --json > origins.json"]))]
-    Get,
-    /// Replace all origins with an edited copy of the output of `wcdn origins get --json`
-    ///
-    /// If someone has changed the origins since you ran `wcdn origins get`, the command fails and changes nothing. To
-    /// change one origin without conflicting with other users' edits, use a command such as `wcdn origins add`, which
-    /// retries automatically.
-    #[command(after_long_help = examples(&["wcdn origins set origins.json --wait"]))]
-    Set {
-        /// JSON file, or "-" for standard input
-        file: PathBuf,
-        #[command(flatten)]
-        wait: WaitArgs,
-    },
+    /// List origins and their health
+    #[command(after_long_help = examples(&["wcdn origins list --healthy"]))]
+    List(ListArgs),
     /// Show an origin's recent health probes, traffic by region and state changes
     ///
     /// An origin's traffic data comes from the edges, and covers about the last 15 minutes.
@@ -78,9 +66,10 @@ pub(crate) enum OriginsCommand {
         names: Vec<OriginName>,
     },
     /// Add a Walrus aggregator (for reads) or publisher (for uploads)
+    #[command(name = "create")]
     #[command(after_long_help = examples(&[
-        "wcdn origins add my-aggregator https://aggregator.example.com --weight 200 --wait",
-        "wcdn origins add my-publisher https://publisher.example.com --publisher",
+        "wcdn origins create my-aggregator https://aggregator.example.com --weight 200 --wait",
+        "wcdn origins create my-publisher https://publisher.example.com --publisher",
     ]))]
     Add {
         /// Name for the origin
@@ -108,7 +97,8 @@ pub(crate) enum OriginsCommand {
         wait: WaitArgs,
     },
     /// Remove an origin
-    #[command(after_long_help = examples(&["wcdn origins remove my-aggregator --wait"]))]
+    #[command(name = "delete")]
+    #[command(after_long_help = examples(&["wcdn origins delete my-aggregator --wait"]))]
     Remove {
         #[command(flatten)]
         one: OneArgs,
@@ -118,7 +108,7 @@ pub(crate) enum OriginsCommand {
     Eject {
         #[command(flatten)]
         one: OneArgs,
-        /// Reason for the ejection, shown by `wcdn origins`. If you eject an origin again without --reason, the earlier
+        /// Reason for the ejection, shown by `wcdn origins list`. If you eject an origin again without --reason, the earlier
         /// reason is kept
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
@@ -131,12 +121,13 @@ pub(crate) enum OriginsCommand {
         one: OneArgs,
     },
     /// Set an origin's load balancing weight, which divides requests among origins of similar speed
-    #[command(after_long_help = examples(&["wcdn origins weight my-aggregator 200"]))]
+    #[command(name = "update")]
+    #[command(after_long_help = examples(&["wcdn origins update my-aggregator --weight 200"]))]
     Weight {
         /// Origin name
         name: OriginName,
         /// New weight, from 1 to 1000. An origin's default weight is 100
-        #[arg(value_name = "WEIGHT", value_parser = weight())]
+        #[arg(long, value_name = "WEIGHT", value_parser = weight())]
         weight: u32,
         #[command(flatten)]
         wait: WaitArgs,
@@ -154,6 +145,23 @@ pub(crate) enum OriginsCommand {
         /// Stop trusting the origin
         #[arg(long)]
         off: bool,
+    },
+    /// Print the origin configuration. With --json, the output can be edited and passed to `wcdn origins import`
+    #[command(name = "export", alias = "get")]
+    #[command(after_long_help = examples(&["wcdn origins export --json > origins.json"]))]
+    Get,
+    /// Replace all origins with an edited copy of the output of `wcdn origins export --json`
+    ///
+    /// If someone has changed the origins since you ran `wcdn origins export`, the command fails and changes nothing. To
+    /// change one origin without conflicting with other users' edits, use a command such as `wcdn origins create`, which
+    /// retries automatically.
+    #[command(name = "import", alias = "set")]
+    #[command(after_long_help = examples(&["wcdn origins import origins.json --wait"]))]
+    Set {
+        /// JSON file, or "-" for standard input
+        file: PathBuf,
+        #[command(flatten)]
+        wait: WaitArgs,
     },
     /// Update the origins from a published list of public Walrus aggregators and publishers
     #[command(after_long_help = examples(&["wcdn origins refresh operators.json --dry-run"]))]

@@ -1,4 +1,4 @@
-//! Arguments of `wcdn pin`, `unpin`, `pins` and `preload`.
+//! Arguments of `wcdn cache pins` and `wcdn cache preload`.
 
 use clap::{Args as ClapArgs, ValueEnum};
 use wcdn_proto::{Region, Span};
@@ -10,7 +10,7 @@ use crate::text::parse_words;
 pub(crate) struct PinArgs {
     #[command(flatten)]
     pub(crate) ids: IdArgs,
-    /// Note about the pin's purpose, shown by `wcdn pins`
+    /// Note about the pin's purpose, shown by `wcdn cache pins list`
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, value_parser = parse_words)]
     pub(crate) note: String,
     #[command(flatten)]

@@ -50,7 +50,7 @@ pub(crate) struct StatsFilterArgs {
     #[arg(long, value_name = "REGION", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) region: Option<String>,
     /// Count only traffic served by this edge
-    #[arg(long, value_name = "NODE", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long = "edge", alias = "node", value_name = "EDGE", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) node: Option<String>,
     /// Count only traffic for this vault (name or ID)
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
@@ -83,6 +83,7 @@ pub(crate) enum TopKindArg {
     /// Rank regions
     Region,
     /// Rank edges
+    #[value(name = "edge", alias = "node")]
     Node,
 }
 

@@ -7,7 +7,7 @@ use super::{WaitArgs, help::examples};
 
 pub(super) const CHANGE_HELP: &str = "\
 JSON output:
-  {limits: LIMITS, change}; with --wait, the same as for `wcdn receipt`
+  {limits: LIMITS, change}; with --wait, the same as for `wcdn edges receipt`
   `wcdn usage --help` lists the fields of LIMITS.";
 
 pub(super) const USAGE_HELP: &str = "\
@@ -20,13 +20,25 @@ JSON output:
 pub(crate) enum OwnersCommand {
     /// Make all sites and vaults of an owner return 451, including those that it creates later; for operators
     #[command(after_long_help = examples(&["wcdn owners suspend shop --reason 'unpaid invoice' --wait"]) + CHANGE_HELP)]
-    Suspend(SuspendArgs),
+    Suspend {
+        #[command(flatten)]
+        subject: SubjectArgs,
+        #[command(flatten)]
+        args: SuspendArgs,
+    },
     /// Lift an owner's suspension; for operators
     #[command(after_long_help = examples(&["wcdn owners resume shop"]) + CHANGE_HELP)]
-    Resume(SubjectArgs),
+    Resume {
+        #[command(flatten)]
+        subject: SubjectArgs,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
     /// Set an owner's monthly traffic cap or daily storage budget
     #[command(after_long_help = examples(&["wcdn owners limit shop --traffic 2TiB --budget 5"]) + CHANGE_HELP)]
     Limit {
+        #[command(flatten)]
+        subject: SubjectArgs,
         #[command(flatten)]
         cap: CapArgs,
         /// WAL that the owner may spend on storage in any 24 hours, or 0 for no budget; for operators
@@ -37,17 +49,15 @@ pub(crate) enum OwnersCommand {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct SubjectArgs {
-    /// Name, or any URL that the site, vault or owner serves
+    /// Name, or any URL that the vault or owner serves
     #[arg(value_parser = NonEmptyStringValueParser::new())]
     pub(crate) name: String,
-    #[command(flatten)]
-    pub(crate) wait: WaitArgs,
 }
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct SuspendArgs {
     #[command(flatten)]
-    pub(crate) subject: SubjectArgs,
+    pub(crate) wait: WaitArgs,
     /// Reason for the suspension, which the owner can read
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     pub(crate) reason: String,
@@ -57,7 +67,7 @@ pub(crate) struct SuspendArgs {
 #[command(group(ArgGroup::new("limits").required(true).multiple(true)))]
 pub(crate) struct CapArgs {
     #[command(flatten)]
-    pub(crate) subject: SubjectArgs,
+    pub(crate) wait: WaitArgs,
     /// Traffic per calendar month (UTC) after which viewers get 429, such as 500GiB, or 0 for no cap
     ///
     /// The operator and the tenant each have their own cap, and the lower one applies.

@@ -1,12 +1,12 @@
 use std::ffi::OsString;
 
-use clap::CommandFactory as _;
 use proptest::prelude::*;
 use wcdn_proto::BlobId;
 
 use super::*;
 
 mod help_text;
+mod spellings;
 
 proptest! {
     #[test]
@@ -28,7 +28,7 @@ proptest! {
 
 #[test]
 fn the_description_of_the_command_line_holds_together() {
-    Args::command().debug_assert();
+    Args::parser().debug_assert();
 }
 
 #[test]
@@ -59,6 +59,10 @@ fn a_list_is_not_of_everything_because_a_filter_is_empty() {
         "stats --site",
         "domains --site",
         "rollback blog",
+        "sites suspend --reason x",
+        "sites resume",
+        "sites resume --site",
+        "sites limit --traffic 1TiB",
         "stats --content",
         "stats --key",
         "link a/b --network",
@@ -67,7 +71,7 @@ fn a_list_is_not_of_everything_because_a_filter_is_empty() {
     ] {
         let asked = |text| {
             let words = ["wcdn"].into_iter().chain(line.split(' ')).chain([text]);
-            Args::try_parse_from(words)
+            Args::read(words.map(OsString::from))
         };
         assert!(asked("").is_err(), "{line}");
         assert!(asked("x").is_ok(), "{line}");

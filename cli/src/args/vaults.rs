@@ -6,8 +6,8 @@ use clap::{Args as ClapArgs, Subcommand, ValueEnum, builder::NonEmptyStringValue
 use wcdn_proto::{ByteSize, Span, pb::admin::v1::VaultAccess};
 
 use super::{
-    WaitArgs,
-    help::examples,
+    ExportArgs, ImportFilesArgs, InvitationsArgs, MembersArgs, WaitArgs,
+    help::{self, examples},
     tenants::{CHANGE_HELP, CapArgs, SubjectArgs, SuspendArgs},
 };
 
@@ -15,7 +15,7 @@ use super::{
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct VaultsArgs {
     #[command(subcommand)]
-    pub(crate) command: Option<VaultsCommand>,
+    pub(crate) command: Option<VaultsGroup>,
     #[command(flatten)]
     pub(crate) list: VaultsListArgs,
 }
@@ -34,6 +34,54 @@ pub(crate) struct VaultsListArgs {
     pub(crate) tag: Option<String>,
 }
 
+/// The verbs of `wcdn vaults`, and the nouns below it.
+#[derive(Debug, Subcommand)]
+pub(crate) enum VaultsGroup {
+    #[command(flatten)]
+    Manage(Box<VaultsCommand>),
+    /// Export a vault's files, or a list of all their versions
+    ///
+    /// The exported list has one row per file version, oldest first, with the current version last. `wcdn vaults import blobs`
+    /// can import the list into this or another WCDN network. Files in the trash are not exported.
+    ///
+    /// --to downloads each file's current version from the nearest region, and verifies its content. If you export to
+    /// the same folder again, files that are already fully downloaded are skipped. The checksums of downloaded files
+    /// are saved in FOLDER/.wcdn-export. If a file's name is invalid on the local file system, the command reports it
+    /// and saves the file as .wcdn-aside/FILE_ID.
+    #[command(after_long_help = examples(&[
+        "wcdn vaults export photos --list photos.csv --to photos/",
+    ]) + help::EXPORT)]
+    Export(ExportArgs),
+    /// Import files from the Tusky storage service, or add files that are already on Walrus
+    #[command(after_long_help = examples(&["wcdn vaults import blobs files.csv --vault photos"]))]
+    Import(ImportFilesArgs),
+    /// List and manage the API keys that a vault is shared with
+    ///
+    /// Without a subcommand, lists the vault's members. A member's permissions are limited both by its role and by the
+    /// scopes of its API key.
+    #[command(after_long_help = examples(&[
+        "wcdn vaults members list --vault photos",
+        "wcdn vaults members create ann --vault photos --role contributor --until 90d",
+    ]) + help::MEMBERS)]
+    Members(MembersArgs),
+    /// List, create and delete invitations to a vault
+    #[command(after_long_help = examples(&["wcdn vaults invitations create --vault photos"]) + help::INVITATIONS)]
+    Invitations(InvitationsArgs),
+    /// Accept an invitation to become a member of a vault
+    #[command(after_long_help = examples(&["wcdn vaults join \"$INVITATION_CODE\""]) + help::JOIN)]
+    Join {
+        /// Invitation code printed by `wcdn vaults invitations create --vault VAULT`
+        code: String,
+    },
+    /// Show your public key, which a vault owner needs in order to share an encrypted vault with you
+    ///
+    /// Your private key is generated on first use and stored next to the configuration file. If you lose your private
+    /// key, you can no longer decrypt your vaults. To regain access to a vault, ask its owner to add your new public
+    /// key, or run `wcdn vaults recover` with the recovery code.
+    #[command(after_long_help = examples(&["wcdn vaults identity"]) + help::IDENTITY)]
+    Identity,
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum VaultsCommand {
     /// List vaults that match all of the filters
@@ -45,7 +93,7 @@ pub(crate) enum VaultsCommand {
     /// Create a vault
     #[command(after_long_help = examples(&[
         "wcdn vaults create photos --owner shop --epochs 10 --renew",
-        "wcdn vaults create site --site --batch",
+        "wcdn vaults create www --website --batch",
         "wcdn vaults create invoices --server-side-encryption",
         "wcdn vaults create backups --encrypted --recovery-file recovery-code.txt",
     ]))]
@@ -119,7 +167,7 @@ pub(crate) enum VaultsCommand {
     Empty {
         /// Vault name or ID
         vault: String,
-        /// Skip the confirmation prompt, which appears only on a terminal
+        /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes
         #[arg(long, short)]
         yes: bool,
         /// Proceed even if a site's live deploy uses a file; this can break the site
@@ -129,7 +177,7 @@ pub(crate) enum VaultsCommand {
         wait: WaitArgs,
     },
     /// Delete a vault
-    #[command(name = "delete", alias = "rm")]
+    #[command(name = "delete")]
     #[command(after_long_help = examples(&["wcdn vaults delete photos --files"]))]
     Rm {
         /// Vault name or ID
@@ -137,7 +185,7 @@ pub(crate) enum VaultsCommand {
         /// Also permanently delete the vault's files. Without this flag, only an empty vault can be deleted
         #[arg(long)]
         files: bool,
-        /// Skip the confirmation prompt, which appears only on a terminal
+        /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes
         #[arg(long, short)]
         yes: bool,
         #[command(flatten)]
@@ -147,13 +195,28 @@ pub(crate) enum VaultsCommand {
     ///
     /// Nothing is deleted. The owner cannot lift the suspension, even by deleting the vault and creating it again.
     #[command(after_long_help = examples(&["wcdn vaults suspend photos --reason phishing --wait"]) + CHANGE_HELP)]
-    Suspend(SuspendArgs),
+    Suspend {
+        #[command(flatten)]
+        subject: SubjectArgs,
+        #[command(flatten)]
+        args: SuspendArgs,
+    },
     /// Lift a vault's suspension; for operators
     #[command(after_long_help = examples(&["wcdn vaults resume photos"]) + CHANGE_HELP)]
-    Resume(SubjectArgs),
+    Resume {
+        #[command(flatten)]
+        subject: SubjectArgs,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
     /// Set a vault's monthly traffic cap
     #[command(after_long_help = examples(&["wcdn vaults limit photos --traffic 500GiB"]) + CHANGE_HELP)]
-    Limit(CapArgs),
+    Limit {
+        #[command(flatten)]
+        subject: SubjectArgs,
+        #[command(flatten)]
+        cap: CapArgs,
+    },
     /// List the former names of renamed and deleted vaults; requires an API key that has access to all vaults
     ///
     /// Other tenants cannot use a vault's former name until an operator runs `wcdn vaults release`.
@@ -198,7 +261,7 @@ pub(crate) struct VaultSettingsArgs {
     /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,
-    /// Store the vault's files in this account at the Tusky storage service. Use the account's name from `wcdn origins
+    /// Store the vault's files in this account at the Tusky storage service. Use the account's name from `wcdn origins list
     /// --publishers`. You cannot combine this flag with --epochs, --renew or --batch. By default, or if NAME is empty,
     /// files are stored on Walrus without a third-party storage service
     #[arg(long, value_name = "NAME")]
@@ -218,7 +281,7 @@ pub(crate) struct VaultSettingsArgs {
     pub(crate) max_age: Option<Span>,
     /// Serve the vault as a static website: use index.html for folders, and apply the rules in its _redirects and
     /// _headers files [default for a new vault: false]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(long = "website", alias = "site", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) site: Option<bool>,
     /// Compress responses to named and signed URLs with Brotli or gzip. A compressed response has a different ETag
     /// [default for a new vault: false]

@@ -6,7 +6,7 @@ use wcdn_proto::Span;
 /// Options for waiting until edges have applied a change.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WaitArgs {
-    /// Wait until every edge has applied the change or is considered unreachable, then print each edge's result
+    /// Wait until every edge has applied the change or is considered unreachable, then print the result
     #[arg(long)]
     pub(crate) wait: bool,
     /// Maximum time to wait with --wait

@@ -13,6 +13,9 @@ pub(crate) struct WebhooksArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhooksCommand {
+    /// List webhooks
+    #[command(after_long_help = examples(&["wcdn webhooks list"]))]
+    List,
     /// Create a webhook, and print its signing secret, which is shown only once
     #[command(after_long_help = examples(&[
         "wcdn webhooks create cms https://cms.example.com/wcdn --event 'file.*' --vault photos",

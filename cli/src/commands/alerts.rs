@@ -13,7 +13,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use self::save_mode::SaveMode;
 use crate::{
-    args::{AlertsArgs, AlertsCommand, SeverityArg},
+    args::{AlertsArgs, AlertsCommand, RulesCommand, SeverityArg, SilencesCommand},
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
@@ -39,18 +39,30 @@ pub(super) async fn run(
     output: &Output,
     args: AlertsArgs,
 ) -> Result<CommandOutcome, Failure> {
-    use AlertsCommand as C;
-    match args.command {
-        None => list(client, output, args.ended, args.limit).await,
-        Some(C::Rules) => rules::list(client, output).await,
-        Some(C::Figures) => rules::list_metrics(client, output).await,
-        Some(C::Create(args)) => rules::save_rule(client, output, *args, SaveMode::Create).await,
-        Some(C::Update(args)) => rules::save_rule(client, output, *args, SaveMode::Update).await,
-        Some(C::Set(args)) => rules::save_rule(client, output, *args, SaveMode::Either).await,
-        Some(C::Delete { rule }) => rules::delete(client, output, rule).await,
-        Some(C::Channels(args)) => channels::run(client, output, args).await,
-        Some(C::Test { channel }) => channels::send_test_alert(client, output, channel).await,
-        Some(C::Silence { rule, subject, time, reason }) => {
+    use {AlertsCommand as C, RulesCommand as R};
+    match args.command.unwrap_or(C::List(args.list)) {
+        C::List(args) => list(client, output, args.ended, args.limit).await,
+        C::Figures => rules::list_metrics(client, output).await,
+        C::Rules { command } => match command.unwrap_or(R::List) {
+            R::List => rules::list(client, output).await,
+            R::Create(args) => rules::save_rule(client, output, *args, SaveMode::Create).await,
+            R::Update(args) => rules::save_rule(client, output, *args, SaveMode::Update).await,
+            R::Set(args) => rules::save_rule(client, output, *args, SaveMode::Either).await,
+            R::Delete { rule } => rules::delete(client, output, rule).await,
+        },
+        C::Channels(args) => channels::run(client, output, args).await,
+        C::Silences { command } => run_silences(client, output, command).await,
+    }
+}
+
+async fn run_silences(
+    client: &mut Client,
+    output: &Output,
+    command: Option<SilencesCommand>,
+) -> Result<CommandOutcome, Failure> {
+    use SilencesCommand as C;
+    match command.unwrap_or(C::List) {
+        C::Create { rule, subject, time, reason } => {
             let until_ms = Moment::now().unix_ms().saturating_add(text::millis(time.duration()));
             let (rule, subject) = (rule.unwrap_or_default(), subject.unwrap_or_default());
             let request = CreateSilenceRequest { rule, subject, until_ms, reason };
@@ -61,12 +73,12 @@ pub(super) async fn run(
                 vec![client.present(SILENCE_LABEL, response.silence, "no silence")?],
             )
         }
-        Some(C::Silences) => {
+        C::List => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.list_silences(request).await;
             let response = client.call("the silence list", ListSilencesRequest {}, rpc).await?;
             print_silences(output, response.silences)
         }
-        Some(C::Unsilence { id }) => {
+        C::Delete { id } => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_silence(request).await;
             client.call(SILENCE_LABEL, DeleteSilenceRequest { id }, rpc).await?;
             output.remark("silence deleted")?;

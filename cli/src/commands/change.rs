@@ -14,6 +14,7 @@ use crate::{
     ids::{self, InvalidIds},
     outcome::CommandOutcome,
     output::{Output, complain},
+    progress::Progress,
     receipt,
 };
 
@@ -88,7 +89,8 @@ impl Asked {
     ) -> Result<CommandOutcome, Failure> {
         let (is_block, given) =
             (matches!(self, Self::Block(_) | Self::Unblock(_)), ids::count_distinct(self.ids()));
-        let change = self.surely(client).await?;
+        let progress = Progress::new(output.is_quiet());
+        let change = progress.during("sending the change", Box::pin(self.surely(client))).await?;
         let is_expanded = is_block && change.ids > given as u64;
         let outcome = receipt::committed(client, output, change, wait).await?;
         if is_expanded && !output.is_json() {

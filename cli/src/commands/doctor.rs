@@ -11,6 +11,7 @@ use crate::{
     failure::Failure,
     outcome::CommandOutcome,
     output::Output,
+    progress::Progress,
     table::{Cell, Table, Tone},
     text::{NOTHING, count},
 };
@@ -27,9 +28,12 @@ pub(super) async fn run(
     let request =
         DiagnoseRequest { blob_id: args.blob.map(|id| id.to_string()).unwrap_or_default() };
     let rpc = async |admin: &mut Admin, request| admin.doctor.diagnose(request).await;
-    let mut checks = client.call("the doctor request", request, rpc).await?.checks;
+    let progress = Progress::new(output.is_quiet());
+    let diagnosis = Box::pin(client.call("the doctor request", request, rpc));
+    let mut checks = progress.during("checking the network", diagnosis).await?.checks;
     if let Some(vault) = args.upload {
-        checks.push(upload::check_upload(client, vault, args.timeout).await);
+        let check = Box::pin(upload::check_upload(client, output, vault, args.timeout));
+        checks.push(progress.during("storing a test file on Walrus", check).await);
     }
     let count_with_status = |status| checks.iter().filter(|check| check.status() == status).count();
     let (passed, warnings) =

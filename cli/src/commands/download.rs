@@ -3,7 +3,9 @@
 use std::{
     env,
     fs::{self, OpenOptions},
+    io::{self, IsTerminal as _},
     path::{Path, PathBuf},
+    sync::atomic::Ordering,
 };
 
 use serde::Serialize;
@@ -17,6 +19,8 @@ use crate::{
     files,
     outcome::CommandOutcome,
     output::{self, Output},
+    progress::Progress,
+    text,
 };
 
 const FILE_LABEL: &str = "the file";
@@ -41,7 +45,12 @@ pub(super) async fn run(
         args.range.map_or(DownloadRange::All, |(from, to)| DownloadRange::Part { from, to });
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
         let mut fetcher = FileDownloader::new(env::temp_dir(), SigningScope::File);
-        fetcher.fetch(client, &file, range, output::data()).await?;
+        // Progress would overwrite content that goes to the terminal.
+        let progress = Progress::new(output.is_quiet() || io::stdout().is_terminal());
+        let status = describe_progress(&fetcher, &file);
+        progress
+            .during_with(status, Box::pin(fetcher.fetch(client, &file, range, output::data())))
+            .await?;
         return Ok(CommandOutcome::Done);
     }
     let path = destination_path(args.output, &file.name)?;
@@ -51,7 +60,9 @@ pub(super) async fn run(
         Path::new(".").join(path.parent().unwrap_or(&path)),
         SigningScope::File,
     );
-    let bytes = write_download(&mut fetcher, client, &file, range, &partial_path).await;
+    let status = describe_progress(&fetcher, &file);
+    let download = Box::pin(write_download(&mut fetcher, client, &file, range, &partial_path));
+    let bytes = Progress::new(output.is_quiet()).during_with(status, download).await;
     let unwritable = |cause| FetchError::Unwritable { path: path.clone(), cause };
     let result = bytes.and_then(|bytes| {
         fs::rename(&partial_path, &path).map_err(unwritable)?;
@@ -71,6 +82,15 @@ pub(super) async fn run(
         output.remark(&format!("downloaded {}/{} to {}", file.vault, file.name, path.display()))?;
     }
     Ok(CommandOutcome::Done)
+}
+
+fn describe_progress(fetcher: &FileDownloader, file: &File) -> impl Fn() -> String + use<> {
+    let (received, size) = (fetcher.received(), file.current.as_ref().map_or(0, |it| it.size));
+    move || {
+        // A retry, or the rest of a quilt, can exceed the file's size.
+        let received = received.load(Ordering::Relaxed).min(size);
+        format!("downloading: {} of {}", text::bytes(received), text::bytes(size))
+    }
 }
 
 /// Returns the path to save a file to. Without `output`, or if that is a folder, the file keeps the last part of its name.

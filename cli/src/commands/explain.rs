@@ -76,7 +76,7 @@ pub(super) async fn id(
 
 fn table(output: &Output, nodes: &[NodeHolding]) -> Table<9> {
     let mut table = Table::new([
-        "NODE",
+        "EDGE",
         "REGION",
         "CACHE",
         "SIZE",
@@ -86,6 +86,9 @@ fn table(output: &Output, nodes: &[NodeHolding]) -> Table<9> {
         "FETCHED",
         "NOTE",
     ]);
+    if !output.shows_details() {
+        table.hide(&["FILL POS", "PURGE POS"]);
+    }
     for node in nodes {
         let (name, region) = ((&node.node).into(), (&node.region).into());
         let Some(holding) = &node.holding else {
@@ -138,7 +141,7 @@ fn cell(text: Option<String>) -> Cell {
 fn summary(found: &ExplainResponse) -> String {
     let holding = found.nodes.iter().filter_map(|node| node.holding.as_ref());
     let holders = holding.filter(|holding| holds(holding).is_some()).count();
-    let all = text::count(found.nodes.len() as u64, "node");
+    let all = text::count(found.nodes.len() as u64, "edge");
     let blocked = if found.blocked { "; the content is blocked" } else { "" };
     let pinned = if found.pinned { "; the content is pinned" } else { "" };
     let restricted = match found.restriction.as_str() {

@@ -1,4 +1,4 @@
-//! `wcdn export`: exports a vault as a list of all versions, as files, or both.
+//! `wcdn vaults export`: exports a vault as a list of all versions, as files, or both.
 //!
 //! - `list`: the manifest, with one row per version
 //! - `folder`: the downloaded files, under names that the file system accepts
@@ -45,7 +45,7 @@ pub(super) async fn run(
     args: ExportArgs,
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
-    let response = client.call(VAULT_LABEL, GetVaultRequest { vault: args.vault }, rpc).await?;
+    let response = client.call(VAULT_LABEL, GetVaultRequest { vault: args.vault() }, rpc).await?;
     let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
     let open = |path: &Path| ExportFolder::open(path).map_err(|failure| failure.at(path));
     let mut folder = args.to.as_deref().map(open).transpose()?;

@@ -10,13 +10,14 @@ use wcdn_proto::pb::admin::v1::{
     UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::{blocks, propagation, server_side_encryption};
+use super::{blocks, propagation, server_side_encryption, vaults};
 use crate::{
-    args::{Destination, FilesArgs, FilesCommand, FilesListArgs, WaitArgs},
+    args::{Destination, FilesArgs, FilesCommand, FilesListArgs, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, print_warning},
+    text::{self, Moment},
 };
 
 const FILE_LIST_LABEL: &str = "the list of files";
@@ -98,6 +99,14 @@ async fn list(
     args: FilesListArgs,
 ) -> Result<CommandOutcome, Failure> {
     let max_files = args.limit.map_or(usize::MAX, |limit| limit as usize);
+    let expires_before = args
+        .expires_within
+        .map(|span| Moment::now().unix_ms().saturating_add(text::millis(span.duration())));
+    // An older control plane ignores this filter.
+    let is_due = |file: &File| {
+        let ends_at_ms = file.current.as_ref().map_or(0, |version| version.ends_at_ms);
+        expires_before.is_none_or(|limit| (1..limit).contains(&ends_at_ms))
+    };
     let (mut files, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
         let remaining = u32::try_from(max_files.saturating_sub(files.len())).unwrap_or(PAGE_SIZE);
@@ -110,14 +119,22 @@ async fn list(
             tag: args.tag.clone().unwrap_or_default(),
             trashed: args.trashed,
             content_id: args.blob.clone().unwrap_or_default(),
-            ids: Vec::new(),
+            expires_before: expires_before.unwrap_or(0),
+            ..ListFilesRequest::default()
         };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
         let page = client.call(FILE_LIST_LABEL, req, rpc).await?;
-        files.extend(page.files);
+        files.extend(page.files.into_iter().filter(is_due));
         page_token = page.next_page_token;
         if page_token.is_empty() || files.len() >= max_files {
-            return Ok(print::print_file_list(output, files, !page_token.is_empty())?);
+            let vaults = if expires_before.is_some() && !output.is_json() && !output.is_quiet() {
+                // The files are listed even if their vaults cannot be read.
+                let all = VaultsListArgs { search: None, owner: None, tag: None };
+                vaults::fetch_all(client, all).await.unwrap_or_default()
+            } else {
+                Vec::new()
+            };
+            return Ok(print::print_file_list(output, files, &vaults, !page_token.is_empty())?);
         }
     }
     client.present(FILE_LIST_LABEL, None, "no last page")

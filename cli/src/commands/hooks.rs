@@ -25,7 +25,7 @@ pub(super) async fn run(
     args: HooksArgs,
 ) -> Result<CommandOutcome, Failure> {
     match args.command {
-        None => list(client, output).await,
+        None | Some(HooksCommand::List) => list(client, output).await,
         Some(HooksCommand::Create { name, all, force }) => {
             create(client, output, CreateHookRequest { name, all, force }).await
         }

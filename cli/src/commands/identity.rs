@@ -1,4 +1,4 @@
-//! `wcdn identity`: the user's key pair for encrypted vaults.
+//! `wcdn vaults identity`: the user's key pair for encrypted vaults.
 
 use std::path::PathBuf;
 

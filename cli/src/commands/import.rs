@@ -1,4 +1,4 @@
-//! `wcdn import`: imports files from other services.
+//! `wcdn vaults import`: imports files from other services.
 //!
 //! - `account`: a whole account, imported by the control plane in the background
 //! - `listed`: a list of files that are already on Walrus

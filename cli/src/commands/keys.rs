@@ -50,7 +50,8 @@ pub(super) async fn run(
     args: KeysArgs,
 ) -> Result<CommandOutcome, Failure> {
     match args.command {
-        None => list(client, output, args.ended).await,
+        None => list(client, output, args.list.ended).await,
+        Some(KeysCommand::List(args)) => list(client, output, args.ended).await,
         Some(KeysCommand::Create { name, settings }) => {
             create(client, output, name, settings).await
         }
@@ -68,13 +69,20 @@ pub(super) async fn run(
             revoke(client, output, RevokeKeyRequest { key, reason }, &wait).await
         }
         Some(KeysCommand::S3 { key }) => s3::run(client, output, key).await,
-        Some(KeysCommand::Me) => {
-            let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
-            let told = client.call(KEY, GetCallerRequest {}, rpc).await?;
-            let key = client.present(KEY, told.key, "no key")?;
-            show(output, key)
-        }
     }
+}
+
+pub(super) async fn whoami(
+    client: &mut Client,
+    output: &Output,
+) -> Result<CommandOutcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
+    let response = client.call(KEY, GetCallerRequest {}, rpc).await?;
+    let key = client.present(KEY, response.key, "no key")?;
+    if !output.is_json() {
+        output.remark(&format!("using API key {:?} at {}", key.name, client.address()))?;
+    }
+    show(output, key)
 }
 
 async fn all(client: &mut Client, ended: bool) -> Result<Vec<ApiKey>, Failure> {
@@ -104,10 +112,10 @@ async fn list(
         return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "NAME", "STATE", "LAST USED", "LAST IP", "SCOPES"]);
+    table.set_secondary(&["ID", "LAST IP", "LAST USED"]);
     for key in keys {
-        let (state, used) = (state(output, &key), time(key.used_at_ms));
+        let (state, used) = (state(output, &key), output.time(key.used_at_ms));
         let scopes = key.settings.unwrap_or_default().scopes.join(" ");
-        let used = used.as_deref().unwrap_or(NOTHING);
         let from = if key.used_from.is_empty() { NOTHING } else { &key.used_from };
         table.row([
             (&key.id).into(),
@@ -184,6 +192,10 @@ async fn revoke(
     let rpc = async |admin: &mut Admin, request| admin.keys.revoke_key(request).await;
     let told = client.call(KEY, question, rpc).await?;
     let change = client.present(KEY, told.change, "no change")?;
+    let name = told.key.unwrap_or_default().name;
+    if !output.is_json() {
+        output.remark(&format!("revoked API key {name:?}"))?;
+    }
     let done = receipt::committed(client, output, change, wait).await?;
     if !told.channels.is_empty() {
         let channels = told.channels.join(", ");
@@ -192,7 +204,7 @@ async fn revoke(
              with `wcdn alerts channels delete`"
         ));
     }
-    name_those_made_by(client, told.key.unwrap_or_default().name).await;
+    name_those_made_by(client, name).await;
     Ok(done)
 }
 
@@ -212,7 +224,7 @@ async fn name_those_made_by(client: &mut Client, name: String) {
     if !good.is_empty() {
         let good = good.join(", ");
         complain(&format!(
-            "API keys created with this key are still valid: {good}; revoke them with `wcdn keys revoke`"
+            "API keys created with this key are still valid: {good}; revoke them with `wcdn keys delete`"
         ));
     }
 }
@@ -274,12 +286,16 @@ fn show(output: &Output, key: ApiKey) -> Result<CommandOutcome, Failure> {
         (false, true) => NOTHING,
         (false, false) => "all",
     };
+    let no_vaults = match document.owners.is_empty() {
+        true => others,
+        false => output.wording("all vaults of the owners below", others),
+    };
     for (what, value) in [
         ("id", document.id),
         ("name", document.name),
         ("state", state),
         ("scopes", list(document.scopes, NOTHING)),
-        ("vaults", list(document.vaults, others)),
+        ("vaults", list(document.vaults, no_vaults)),
         ("owners", list(document.owners, others)),
         ("networks", list(document.networks, "all")),
         (output.wording("requests/minute", "per minute"), per_minute),

@@ -1,4 +1,4 @@
-//! `wcdn link` and `wcdn links`: creates and revokes signed URLs, and shows the signing secret.
+//! `wcdn links`: creates and revokes signed URLs, and shows the signing secret.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ struct RotatedKeyJson {
 }
 
 /// Creates a signed URL, and prints it for every region or for the selected one.
-pub(super) async fn create(
+async fn create(
     client: &mut Client,
     output: &Output,
     args: LinkArgs,
@@ -132,6 +132,7 @@ pub(super) async fn run(
     args: LinksArgs,
 ) -> Result<CommandOutcome, Failure> {
     match args.command {
+        LinksCommand::Create(args) => create(client, output, args).await,
         LinksCommand::Rotate { vault, grace, wait } => {
             // Round up, so that no URL expires before the grace period ends.
             let grace_s = text::millis(grace.duration()).div_ceil(1_000);

@@ -1,4 +1,4 @@
-//! `wcdn login`: verifies an API key, and saves it with the control plane's address as a profile.
+//! `wcdn login` and `wcdn logout`: save a verified API key in a profile, and remove it.
 
 use std::{
     env,
@@ -70,6 +70,26 @@ pub(super) async fn run(
     if name == DEFAULT_PROFILE {
         warn_if_env_overrides_login("WCDN_ENDPOINT", endpoint.as_bytes());
         warn_if_env_overrides_login("WCDN_API_KEY", key.header().as_bytes());
+    }
+    Ok(CommandOutcome::Done)
+}
+
+pub(super) fn log_out(flags: &ConnectionArgs, output: &Output) -> Result<CommandOutcome, Failure> {
+    let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
+    let from_env = env_var("WCDN_ENDPOINT").filter(|_| flags.profile.is_none());
+    let endpoint = flags.endpoint.clone().or(from_env).map(|url| split_login_url(&url).0);
+    let removed =
+        Profile::locate(name, |name| env::var_os(name))?.remove_key(endpoint.as_deref())?;
+    if output.is_json() {
+        output.document(&serde_json::json!({"profile": name, "removed": removed}))?;
+    } else if removed {
+        output.remark(&format!("logged out: removed the saved API key of profile {name:?}"))?;
+        output.remark("the key stays valid until it is revoked with `wcdn keys delete NAME`; an operator may have to do that")?;
+    } else {
+        output.remark(&format!("profile {name:?} has no API key that `wcdn login` saved"))?;
+    }
+    if env_var("WCDN_API_KEY").is_some() {
+        complain("WCDN_API_KEY is set and still applies; run `unset WCDN_API_KEY`");
     }
     Ok(CommandOutcome::Done)
 }

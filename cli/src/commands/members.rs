@@ -12,7 +12,7 @@ use super::{
     secrets::{self, MEMBERS_LABEL},
 };
 use crate::{
-    args::{MembersArgs, MembersCommand, ShareArgs},
+    args::{InvitationsArgs, InvitationsCommand, MembersArgs, MembersCommand, ShareArgs},
     client::{Admin, Client},
     encryption::{self, Identity, PrivateKey, PublicKey, unlock_with_identity, unlock_with_key},
     failure::{EncryptionError, Failure},
@@ -60,15 +60,26 @@ pub(super) async fn run(
     args: MembersArgs,
 ) -> Result<CommandOutcome, Failure> {
     use MembersCommand as C;
-    let vault = args.vault;
-    match args.command {
-        None => list(client, output, &vault).await,
-        Some(C::Add { key, share, recipient }) => {
+    let vault = args.of.vault;
+    match args.command.unwrap_or(C::List) {
+        C::List => list(client, output, &vault).await,
+        C::Add { key, share, recipient } => {
             add(client, output, vault, key, &share, recipient).await
         }
-        Some(C::Rm { key, keep_keys }) => remove(client, output, vault, key, keep_keys).await,
-        Some(C::Leave) => leave(client, output, vault).await,
-        Some(C::Invite { share, expires, uses }) => {
+        C::Rm { key, keep_keys, yes } => remove(client, output, vault, key, keep_keys, yes).await,
+        C::Leave => leave(client, output, vault).await,
+    }
+}
+
+pub(super) async fn run_invitations(
+    client: &mut Client,
+    output: &Output,
+    args: InvitationsArgs,
+) -> Result<CommandOutcome, Failure> {
+    use InvitationsCommand as C;
+    let vault = args.of.vault;
+    match args.command.unwrap_or(C::List) {
+        C::Create { share, expires, uses } => {
             let expires_at_ms = expires.map_or(0, Moment::unix_ms);
             let req = CreateInvitationRequest {
                 vault,
@@ -80,8 +91,8 @@ pub(super) async fn run(
             };
             invite(client, output, req).await
         }
-        Some(C::Invitations) => show_invitations(client, output, vault).await,
-        Some(C::Uninvite { id }) => {
+        C::List => show_invitations(client, output, vault).await,
+        C::Delete { id } => {
             let delete_request = DeleteInvitationRequest { vault, invitation: id };
             let rpc =
                 async |admin: &mut Admin, request| admin.members.delete_invitation(request).await;
@@ -171,7 +182,7 @@ async fn add(
     if can_decrypt == Some(false) {
         complain(&format!(
             "vault {vault:?} is encrypted, so {} can list its files but not decrypt them; add the member \
-             again with --recipient and the public key that `wcdn identity` prints on their computer",
+             again with --recipient and the public key that `wcdn vaults identity` prints on their computer",
             member.key
         ));
     }
@@ -194,6 +205,7 @@ async fn remove(
     vault: String,
     key: String,
     keep_keys: bool,
+    yes: bool,
 ) -> Result<CommandOutcome, Failure> {
     let question = RemoveMemberRequest { vault: vault.clone(), key: key.clone() };
     let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
@@ -214,7 +226,8 @@ async fn remove(
     let question = format!(
         "{key} still has the vault's encryption keys. This creates new keys for future uploads."
     );
-    match confirm(&question, &warning) {
+    let confirmation = if yes { Ok(()) } else { confirm(&question, &warning) };
+    match confirmation {
         Ok(()) => return secrets::rotate_vault_keys(client, output, &vault, None).await,
         Err(Failure::Declined { told: message }) => complain(&message),
         Err(failure) => return Err(failure),
@@ -270,7 +283,7 @@ async fn invite(
     output.line(&code)?;
     let until = time(invitation.expires_at_ms).unwrap_or_default();
     output
-        .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn join CODE` until {until}"))?;
+        .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn vaults join CODE` until {until}"))?;
     Ok(CommandOutcome::Done)
 }
 

@@ -1,4 +1,4 @@
-//! The nodes, how far each is, and whether it takes viewers.
+//! `wcdn edges`: lists, cordons and deletes edges.
 
 use serde::Serialize;
 use wcdn_json::fleet as json;
@@ -7,6 +7,10 @@ use wcdn_proto::pb::{
     event::v1::Position,
 };
 
+use super::{
+    change::{self, Asked},
+    events,
+};
 use crate::{
     args::{NodesArgs, NodesCommand},
     client::{Admin, Client},
@@ -29,15 +33,19 @@ pub(super) async fn run(
     args: NodesArgs,
 ) -> Result<CommandOutcome, Failure> {
     let (args, cordoned) = match args.command {
-        None => return list(client, output).await,
+        None | Some(NodesCommand::List) => return list(client, output, None).await,
+        Some(NodesCommand::Show { edge }) => return list(client, output, Some(&edge)).await,
+        Some(NodesCommand::Ping(wait)) => return Asked::Barrier.make(client, output, &wait).await,
+        Some(NodesCommand::Receipt(args)) => return change::receipt(client, output, &args).await,
+        Some(NodesCommand::Events(args)) => return events::tail(client, output, &args).await,
         Some(NodesCommand::Forget { node }) => return forget(client, output, node).await,
         Some(NodesCommand::Cordon(args)) => (args, true),
         Some(NodesCommand::Uncordon(args)) => (args, false),
     };
     let request = CordonNodeRequest { node: args.node, cordoned, reason: args.reason };
     let rpc = async |admin: &mut Admin, request| admin.cordon_node(request).await;
-    let told = client.call("the node", request, rpc).await?;
-    let node = client.present("the node", told.node, "no node")?;
+    let told = client.call("the edge", request, rpc).await?;
+    let node = client.present("the edge", told.node, "no edge")?;
     if output.is_json() {
         output.document(&json::Node::from(node))?;
         return Ok(CommandOutcome::Done);
@@ -66,15 +74,35 @@ async fn forget(
     Ok(CommandOutcome::Done)
 }
 
-async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
+/// Prints every edge, or only the named one.
+async fn list(
+    client: &mut Client,
+    output: &Output,
+    only: Option<&str>,
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.list_nodes(request).await;
-    let known = client.call("the list of nodes", ListNodesRequest {}, rpc).await?;
+    let mut known = client.call("the list of edges", ListNodesRequest {}, rpc).await?;
+    if let Some(name) = only {
+        known.nodes.retain(|node| node.node == name);
+        let Some(node) = known.nodes.first() else {
+            let told = format!("edge {name} not found; run `wcdn edges list` to list edges");
+            return Err(Failure::Declined { told });
+        };
+        if output.is_json() {
+            output.document(&json::Node::from(node.clone()))?;
+            return Ok(CommandOutcome::Done);
+        }
+    }
     if output.is_json() {
         let nodes = known.nodes.into_iter().map(json::Node::from).collect();
         output.document(&Document { head: wcdn_json::position(known.head), nodes })?;
         return Ok(CommandOutcome::Done);
     }
-    output.table(&table(output, &known.nodes, known.head))?;
+    let mut table = table(output, &known.nodes, known.head);
+    if only.is_none() {
+        table.set_secondary(&["URL", "DISK CACHE", "DISK", "MEMORY", "CPU", "VERSION"]);
+    }
+    output.table(&table)?;
     for node in known.nodes.iter().filter(|node| node.cordoned) {
         output.remark(&format!("{} is cordoned: {}", node.node, node.cordon_reason))?;
     }
@@ -84,13 +112,15 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
                 .remark(&format!("the disk cache of {} is failing: {}", node.node, disk.error))?;
         }
     }
-    output.remark(&summary(&known.nodes, known.head))?;
+    if only.is_none() {
+        output.remark(&summary(&known.nodes, known.head.filter(|_| output.is_verbose())))?;
+    }
     Ok(CommandOutcome::Done)
 }
 
 fn table(output: &Output, nodes: &[Node], head: Option<Position>) -> Table<13> {
     let mut table = Table::new([
-        "NODE",
+        "EDGE",
         "REGION",
         "STATE",
         "APPLIED",
@@ -104,6 +134,9 @@ fn table(output: &Output, nodes: &[Node], head: Option<Position>) -> Table<13> {
         "DISK",
         "DISK CACHE",
     ]);
+    if !output.shows_details() {
+        table.hide(&["APPLIED", "CONFIRMED", "SESSION"]);
+    }
     for node in nodes {
         let applied = wcdn_json::position(node.applied);
         let confirmed = format!("{} ago", text::after(node.confirmed_ago_ms.saturating_mul(1_000)));
@@ -168,12 +201,9 @@ fn behind(applied: Option<Position>, head: Option<Position>) -> String {
 
 fn summary(nodes: &[Node], head: Option<Position>) -> String {
     let live = nodes.iter().filter(|node| node.state == "live").count();
-    let head = wcdn_json::position(head);
-    let all = text::count(nodes.len() as u64, "node");
-    format!(
-        "{live} of {all} live; latest event log position: {}",
-        head.as_deref().unwrap_or(NOTHING)
-    )
+    let head = wcdn_json::position(head).map(|head| format!("; latest event log position: {head}"));
+    let all = text::count(nodes.len() as u64, "edge");
+    format!("{live} of {all} live{}", head.unwrap_or_default())
 }
 
 fn state(node: &Node) -> Cell {

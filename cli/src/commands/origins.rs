@@ -42,6 +42,7 @@ impl Asked {
             wait: one.wait,
         };
         Ok(match command {
+            C::List(args) => Self::List(args),
             C::Get => Self::Print,
             C::Set { file, wait } => Self::Replace { pool: pool::read(&file)?, wait },
             C::Show { names } => Self::Show(names),

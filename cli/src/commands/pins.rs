@@ -69,7 +69,7 @@ impl Pin {
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
         let change = self.asked.surely(client).await?;
-        receipt::announce(output, &change)?;
+        receipt::announce(output, &change, self.wait.is_some())?;
         let Some((ids, limit)) = self.wait else {
             if output.is_json() {
                 output.document(&Committed::from(&change))?;
@@ -101,14 +101,14 @@ fn outcome(
         Ended::Elapsed => {
             complain(&format!(
                 "timed out after {limit:?} waiting for the pins of {}: {standing}; edges keep fetching them; \
-                 check with `wcdn pins`",
+                 check with `wcdn cache pins list`",
                 change.id
             ));
             CommandOutcome::Incomplete
         }
         Ended::Interrupted => {
             complain(&format!(
-                "interrupted, but the pins of {} remain in effect: {standing}; check with `wcdn pins`",
+                "interrupted, but the pins of {} remain in effect: {standing}; check with `wcdn cache pins list`",
                 change.id
             ));
             CommandOutcome::Interrupted

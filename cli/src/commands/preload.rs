@@ -97,6 +97,9 @@ impl Preload {
                 if self.wait.is_none() {
                     if output.is_json() {
                         output.document(&Document::from(&job))?;
+                    } else {
+                        let command = format!("wcdn cache preload --job {}", job.id);
+                        output.remark(&format!("to check it, run: {command}"))?;
                     }
                     return Ok(CommandOutcome::Done);
                 }
@@ -145,7 +148,7 @@ fn outcome(ended: &Ended, job: &PreloadJob) -> CommandOutcome {
     };
     let (id, standing) = (&job.id, standing(job));
     complain(&format!(
-        "{told}, but preload {id} continues: {standing}; to check it, run: wcdn preload --job {id}"
+        "{told}, but preload {id} continues: {standing}; to check it, run: wcdn cache preload --job {id}"
     ));
     match ended {
         Ended::Interrupted => CommandOutcome::Interrupted,

@@ -25,7 +25,7 @@ pub(super) async fn report_change(
     }
     let Some(change) = change else { return Ok(CommandOutcome::Done) };
     if !output.is_quiet() {
-        receipt::announce(output, &change)?;
+        receipt::announce(output, &change, is_awaited)?;
     }
     if !is_awaited {
         return Ok(CommandOutcome::Done);

@@ -1,5 +1,7 @@
 //! `wcdn files export-key`, and the notices that other commands print about server-side encryption.
 
+use std::io;
+
 use wcdn_json::file_keys::FileKey;
 use wcdn_proto::{
     ContentId,
@@ -78,4 +80,12 @@ pub(super) fn print_deletion_notice() {
         "the ciphertext and its size stay on Walrus; wrapped keys stay in database backups until those expire or \
          their master key is destroyed; exported keys still work",
     );
+}
+
+/// Explains what the deletion of unencrypted files leaves behind.
+pub(super) fn print_unencrypted_notice(output: &Output) -> io::Result<()> {
+    if output.is_json() {
+        return Ok(());
+    }
+    output.remark("unencrypted content stays readable on Walrus until its storage expires")
 }

@@ -11,7 +11,7 @@ mod walrus_sites;
 use std::io;
 
 use serde::Serialize;
-use wcdn_json::sites as json;
+use wcdn_json::{sites as json, tenants::TenantLimits};
 use wcdn_proto::pb::admin::v1::{
     Change, CreateSiteRequest, DeleteSiteRequest, GetSiteRequest, ListSitesRequest, Site,
     UpdateSiteRequest,
@@ -19,8 +19,9 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    propagation, reserved_names,
+    propagation, reserved_names, server_side_encryption,
     tenants::{self, Kind},
+    usage,
 };
 use crate::{
     args::{
@@ -28,6 +29,7 @@ use crate::{
         sites::{DeletionArgs, HostingCommand, SitesCommand},
     },
     client::{Admin, Client},
+    config::project::{self, SITE_OPTION},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
@@ -43,12 +45,16 @@ const SITE_LIST_LABEL: &str = "the list of sites";
 const PAGE_SIZE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
-const NO_URL_WARNING: &str = "warning: sites have no URL, because the operator has not set sites.domain in the \
-                              control plane's configuration";
-
 #[derive(Debug, Serialize)]
 struct SiteListJson {
     sites: Vec<json::Site>,
+}
+
+#[derive(Debug, Serialize)]
+struct SiteDetailsJson {
+    #[serde(flatten)]
+    site: json::Site,
+    limits: Option<Vec<TenantLimits>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -63,36 +69,51 @@ pub(super) async fn run(
     command: HostingCommand,
 ) -> Result<CommandOutcome, Failure> {
     use HostingCommand as C;
+    let site_or_default = |given, argument| project::site_or_default(given, argument, output);
     match command {
-        C::Deploy(args) => {
-            let deploy = deploy::PreparedDeploy::prepare(args, output)?;
-            Box::pin(deploy.execute(&mut connect().await?, output)).await
+        C::Deploy(args) => Box::pin(deploy::run(connect, output, *args)).await,
+        C::Deploys(args) => {
+            let site = site_or_default(args.site, SITE_OPTION)?;
+            deployments::run(&mut connect().await?, output, site, args.command).await
         }
-        C::Deployments(args) => deployments::run(&mut connect().await?, output, args).await,
-        C::Rollback(args) => deployments::roll_back(&mut connect().await?, output, args).await,
-        C::Domains(args) => domains::run(&mut connect().await?, output, args).await,
+        C::Promote(args) => deployments::make_live(connect, output, args.into()).await,
+        C::Rollback(args) => deployments::make_live(connect, output, args).await,
+        C::Domains(mut args) => {
+            if let Some(site) = args.required_site() {
+                *site = Some(site_or_default(site.take(), "--site <NAME>|--walrus-site <ID>")?);
+            }
+            domains::run(&mut connect().await?, output, args).await
+        }
         C::WalrusSites { command } => {
             walrus_sites::run(&mut connect().await?, output, command).await
         }
-        C::Sites { command: None } => list(&mut connect().await?, output).await,
-        C::Sites { command: Some(command) } => {
-            run_sites(&mut connect().await?, output, command).await
+        C::Sites { command } => {
+            let command = command.unwrap_or(SitesCommand::List);
+            let name = match command.site() {
+                Some(site) => site_or_default(site.given(), SITE_OPTION)?,
+                None => String::new(),
+            };
+            run_sites(&mut connect().await?, output, name, command).await
         }
     }
 }
 
+/// Runs a verb of `wcdn sites`. `name` is empty if the verb is not about one site.
 async fn run_sites(
     client: &mut Client,
     output: &Output,
+    name: String,
     command: SitesCommand,
 ) -> Result<CommandOutcome, Failure> {
     use SitesCommand as C;
     match command {
-        C::Create { name, owner } => {
+        C::List => list(client, output).await,
+        C::Show(_) => show(client, output, &name).await,
+        C::Create { owner, .. } => {
             print_site(output, create_site(client, name, owner).await?)?;
             Ok(CommandOutcome::Done)
         }
-        C::Update { name, primary_domain, force_https, wait } => {
+        C::Update { primary_domain, force_https, wait, .. } => {
             let primary_domain =
                 primary_domain.map(|host| if host == "none" { String::new() } else { host });
             update(
@@ -108,15 +129,15 @@ async fn run_sites(
             )
             .await
         }
-        C::Protect(args) => Box::pin(protection::protect(client, output, args)).await,
-        C::Unprotect { name, wait } => {
+        C::Protect(args) => Box::pin(protection::protect(client, output, name, args)).await,
+        C::Unprotect { wait, .. } => {
             Box::pin(protection::unprotect(client, output, name, &wait)).await
         }
-        C::Download(args) => Box::pin(download::run(client, output, args)).await,
-        C::Rm { name, deletion } => delete(client, output, &name, &deletion).await,
-        C::Suspend(args) => tenants::suspend(client, output, Kind::Site, args).await,
-        C::Resume(args) => tenants::resume(client, output, Kind::Site, args).await,
-        C::Limit(args) => tenants::limit(client, output, Kind::Site, args, None).await,
+        C::Download(args) => Box::pin(download::run(client, output, name, args)).await,
+        C::Rm { deletion, .. } => delete(client, output, &name, &deletion).await,
+        C::Suspend { args, .. } => tenants::suspend(client, output, Kind::Site, name, args).await,
+        C::Resume { wait, .. } => tenants::resume(client, output, Kind::Site, name, wait).await,
+        C::Limit { cap, .. } => tenants::limit(client, output, Kind::Site, name, cap, None).await,
         C::Reserved { owner } => {
             reserved_names::list(client, output, "site", owner.unwrap_or_default()).await
         }
@@ -160,27 +181,29 @@ async fn update(
 
 async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let sites = fetch_pages(client, SITE_LIST_LABEL, async |client, page_token| {
-        let request = ListSitesRequest { page_size: PAGE_SIZE, page_token };
+        let request = ListSitesRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
         let rpc = async |admin: &mut Admin, request| admin.sites.list_sites(request).await;
         let page = client.call(SITE_LIST_LABEL, request, rpc).await?;
         Ok((page.sites, page.next_page_token))
     })
     .await?;
-    if sites.iter().any(|site| site.url.is_empty()) {
-        complain(NO_URL_WARNING);
-    }
+    sites.iter().for_each(warn_if_no_url);
     if output.is_json() {
         output.document(&SiteListJson { sites: sites.into_iter().map(Into::into).collect() })?;
         return Ok(CommandOutcome::Done);
     }
     let mut table =
         Table::new(["NAME", "OWNER", "LIVE DEPLOY", "DEPLOYED", "VAULT", "URL", "PROTECTION"]);
+    table.set_secondary(&["LIVE DEPLOY", "OWNER", "DEPLOYED"]);
+    if !output.shows_details() {
+        table.hide(&["VAULT"]);
+    }
     for site in &sites {
         table.row([
             (&site.name).into(),
             or_dash(&site.owner).into(),
             or_dash(&site.live_deploy).into(),
-            time_or_dash(site.deployed_at_ms).into(),
+            output.time(site.deployed_at_ms).into(),
             (&site.vault_id).into(),
             or_dash(&site.url).into(),
             or_dash(protection::label(site)).into(),
@@ -195,11 +218,39 @@ async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Fa
     Ok(CommandOutcome::Done)
 }
 
+/// Prints a site, with the suspensions and caps of the site and of its owner.
+async fn show(client: &mut Client, output: &Output, name: &str) -> Result<CommandOutcome, Failure> {
+    let site = fetch_site(client, name).await?;
+    let limits = match usage::fetch(client, site.owner.clone()).await {
+        Err(failure) if failure.is_forbidden() => None,
+        summary => {
+            let mut limits = summary?.limits;
+            limits.retain(|it| match it.kind.as_str() {
+                "owner" => it.name == site.owner,
+                kind => kind == "site" && it.name == site.name,
+            });
+            Some(limits)
+        }
+    };
+    if output.is_json() {
+        let limits = limits.map(|all| all.into_iter().map(Into::into).collect());
+        output.document(&SiteDetailsJson { site: site.into(), limits })?;
+        return Ok(CommandOutcome::Done);
+    }
+    print_site(output, site)?;
+    output.remark("")?;
+    match limits {
+        _ if output.is_quiet() => {}
+        None => output.remark("this API key cannot read suspensions and traffic caps")?,
+        Some(limits) if limits.is_empty() => output.remark("not suspended; no traffic cap")?,
+        Some(limits) => output.table(&usage::limits_table(&limits))?,
+    }
+    Ok(CommandOutcome::Done)
+}
+
 /// Prints one site, or only its name in quiet mode.
 fn print_site(output: &Output, site: Site) -> io::Result<()> {
-    if site.url.is_empty() {
-        complain(NO_URL_WARNING);
-    }
+    warn_if_no_url(&site);
     if output.is_json() {
         return output.document(&json::Site::from(site));
     }
@@ -207,7 +258,20 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
         return output.line(&text::plain(&site.name));
     }
     let scope = protection::label(&site);
-    let Site { name, owner, vault_id, url, primary_domain, force_https, .. } = site;
+    let message = site.live_deploy_message.lines().next().unwrap_or_default();
+    let live = format!("{} {message}", site.live_deploy).trim_end().to_owned();
+    let Site {
+        name,
+        owner,
+        vault_id,
+        url,
+        primary_domain,
+        force_https,
+        domains,
+        deployed_at_ms,
+        renews,
+        ..
+    } = site;
     let http = if force_https {
         "redirects to HTTPS on port 443, except on custom domains without a certificate"
     } else {
@@ -220,9 +284,13 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
             ("owner", owner),
             ("vault", vault_id),
             ("URL", url),
+            ("live", live),
+            ("deployed", output.time(deployed_at_ms)),
+            ("domains", domains.join(", ")),
             ("primary", primary_domain),
             ("HTTP", http.to_owned()),
             ("protection", scope.to_owned()),
+            ("renewal", if renews { "automatic" } else { "off" }.to_owned()),
         ],
     )
 }
@@ -237,7 +305,11 @@ async fn delete(
     confirm_deletion(args, &format!("site {name:?} with its deploys, domains and files"))?;
     let rpc = async |admin: &mut Admin, request| admin.sites.delete_site(request).await;
     let response = client.call(SITE_LABEL, DeleteSiteRequest { site: name.clone() }, rpc).await?;
-    report_deletion(client, output, &format!("site {name:?}"), response.change, &args.wait).await
+    let outcome =
+        report_deletion(client, output, &format!("site {name:?}"), response.change, &args.wait)
+            .await?;
+    server_side_encryption::print_unencrypted_notice(output)?;
+    Ok(outcome)
 }
 
 fn confirm_deletion(args: &DeletionArgs, subject: &str) -> Result<(), Failure> {
@@ -297,7 +369,10 @@ fn or_dash(value: &str) -> &str {
     if value.is_empty() { NOTHING } else { value }
 }
 
-/// Formats a Unix time in milliseconds, where 0 means none.
-fn time_or_dash(unix_ms: u64) -> String {
-    text::time(unix_ms).filter(|_| unix_ms > 0).unwrap_or_else(|| NOTHING.to_owned())
+fn warn_if_no_url(Site { name, url, .. }: &Site) {
+    if url.is_empty() {
+        complain(&format!(
+            "warning: site {name} has no URL yet; to add one, run: wcdn domains create HOST --site {name}"
+        ));
+    }
 }

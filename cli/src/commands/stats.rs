@@ -134,9 +134,12 @@ fn top_list_kind_from_arg(arg: TopKindArg) -> TopKind {
 fn print_summary(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
     let total = traffic.total.unwrap_or_default();
     let previous = traffic.before.unwrap_or_default();
-    output.line(&health_summary(output, &total))?;
+    if shows_outcomes(output, &total) {
+        output.line(&health_summary(output, &total))?;
+    }
     let counts = traffic.points.iter().map(|point| point.figures.unwrap_or_default().requests);
-    output.line(&sparkline(&counts.collect::<Vec<_>>(), SPARKLINE_WIDTH))?;
+    let width = output.width().map_or(SPARKLINE_WIDTH, |width| width.min(SPARKLINE_WIDTH));
+    output.line(&sparkline(&counts.collect::<Vec<_>>(), width))?;
     for (label, value) in summary_lines(output, &total, &previous) {
         output.line(&format!("{label:<10} {value}"))?;
     }
@@ -146,6 +149,13 @@ fn print_summary(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Fa
         [from, complete_until].map(|time| time.unwrap_or_else(|| NOTHING.to_owned()));
     output.remark(&format!("data since {from}; complete up to {complete_until}"))?;
     Ok(())
+}
+
+/// Returns whether to show errors and origin traffic. They are not recorded for a tenant, vault, key or file, and neither is latency.
+fn shows_outcomes(output: &Output, total: &Figures) -> bool {
+    output.is_quiet()
+        || total.requests == 0
+        || total.p99_us + total.client_errors + total.server_errors + total.origin_bytes > 0
 }
 
 /// Summarizes the success rate and the cache hit rate in one sentence.
@@ -178,6 +188,9 @@ fn summary_lines(
     let change_suffix = |now, previous| {
         describe_percent_change(now, previous).map(|it| format!(", {it}")).unwrap_or_default()
     };
+    let shows_outcomes = shows_outcomes(output, total);
+    let from_origins =
+        shows_outcomes.then(|| format!("; {} from origins", bytes(total.origin_bytes)));
     let mut lines = vec![
         (
             "requests",
@@ -190,10 +203,10 @@ fn summary_lines(
         (
             "bytes",
             format!(
-                "{}{}; {} from origins",
+                "{}{}{}",
                 bytes(total.bytes),
                 change_suffix(total.bytes, previous.bytes),
-                bytes(total.origin_bytes)
+                from_origins.unwrap_or_default()
             ),
         ),
     ];
@@ -206,7 +219,12 @@ fn summary_lines(
     let (client, server) = (format_count(total.client_errors), format_count(total.server_errors));
     let [server_label, client_label] =
         output.wording(["server errors", "client errors"], ["by edges", "by viewers"]);
-    lines.push(("errors", format!("{client} {client_label} (4xx), {server} {server_label} (5xx)")));
+    if shows_outcomes {
+        lines.push((
+            "errors",
+            format!("{client} {client_label} (4xx), {server} {server_label} (5xx)"),
+        ));
+    }
     if total.viewers > 0 {
         lines.push(("viewers", format!("about {}", text::count(total.viewers, "network"))));
     }
@@ -222,7 +240,7 @@ mod tests {
     use super::*;
 
     fn output() -> Output {
-        Output::new(crate::args::OutputArgs { json: false, quiet: false })
+        Output::new(crate::args::OutputArgs { json: false, quiet: false, verbose: false })
     }
 
     #[test]
@@ -270,6 +288,7 @@ mod tests {
             lines.iter().map(|(name, _)| *name).collect::<Vec<_>>()
         };
         assert_eq!(names(&Figures::default()), ["requests", "bytes", "errors"]);
+        assert_eq!(names(&Figures { requests: 330, ..Figures::default() }), ["requests", "bytes"]);
         let all = Figures { p99_us: 5, viewers: 2, uploads: 1, ..Figures::default() };
         let all = names(&all);
         assert_eq!(all, ["requests", "bytes", "latency", "errors", "viewers", "uploads"]);

@@ -47,7 +47,10 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Command
         return Ok(CommandOutcome::Done);
     }
     let mut table =
-        Table::new(["CONTROL PLANE", "VERSION", "LOG POSITION", "OLDEST SEQ", "LIVE NODES"]);
+        Table::new(["CONTROL PLANE", "VERSION", "LOG POSITION", "OLDEST SEQ", "LIVE EDGES"]);
+    if !output.shows_details() {
+        table.hide(&["LOG POSITION", "OLDEST SEQ"]);
+    }
     table.row([
         client.address().into(),
         (&status.version).into(),

@@ -12,7 +12,7 @@ use super::{propagation, usage};
 use crate::{
     args::{
         WaitArgs,
-        tenants::{CapArgs, OwnersCommand, SubjectArgs, SuspendArgs},
+        tenants::{CapArgs, OwnersCommand, SuspendArgs},
     },
     client::{Admin, Client},
     failure::Failure,
@@ -48,10 +48,14 @@ pub(super) async fn run_owners(
     command: OwnersCommand,
 ) -> Result<CommandOutcome, Failure> {
     match command {
-        OwnersCommand::Suspend(args) => suspend(client, output, Kind::Owner, args).await,
-        OwnersCommand::Resume(args) => resume(client, output, Kind::Owner, args).await,
-        OwnersCommand::Limit { cap, budget } => {
-            limit(client, output, Kind::Owner, cap, budget).await
+        OwnersCommand::Suspend { subject, args } => {
+            suspend(client, output, Kind::Owner, subject.name, args).await
+        }
+        OwnersCommand::Resume { subject, wait } => {
+            resume(client, output, Kind::Owner, subject.name, wait).await
+        }
+        OwnersCommand::Limit { subject, cap, budget } => {
+            limit(client, output, Kind::Owner, subject.name, cap, budget).await
         }
     }
 }
@@ -60,44 +64,47 @@ pub(super) async fn suspend(
     client: &mut Client,
     output: &Output,
     kind: Kind,
-    SuspendArgs { subject, reason }: SuspendArgs,
+    name: String,
+    SuspendArgs { wait, reason }: SuspendArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let request = SuspendRequest { subject: kind.subject(subject.name), reason };
+    let request = SuspendRequest { subject: kind.subject(name), reason };
     let rpc = async |admin: &mut Admin, request| admin.tenants.suspend(request).await;
     let response = client.call(LABEL, request, rpc).await?;
     if !output.is_quiet() {
         complain("note: blob URLs keep working, unless content.only is \"names\"");
     }
-    report(client, output, response.limits, response.change, &subject.wait).await
+    report(client, output, response.limits, response.change, &wait).await
 }
 
 pub(super) async fn resume(
     client: &mut Client,
     output: &Output,
     kind: Kind,
-    subject: SubjectArgs,
+    name: String,
+    wait: WaitArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let request = ResumeRequest { subject: kind.subject(subject.name) };
+    let request = ResumeRequest { subject: kind.subject(name) };
     let rpc = async |admin: &mut Admin, request| admin.tenants.resume(request).await;
     let response = client.call(LABEL, request, rpc).await?;
-    report(client, output, response.limits, response.change, &subject.wait).await
+    report(client, output, response.limits, response.change, &wait).await
 }
 
 pub(super) async fn limit(
     client: &mut Client,
     output: &Output,
     kind: Kind,
-    CapArgs { subject, traffic }: CapArgs,
+    name: String,
+    CapArgs { wait, traffic }: CapArgs,
     max_frost_per_day: Option<u64>,
 ) -> Result<CommandOutcome, Failure> {
     let request = SetLimitsRequest {
-        subject: kind.subject(subject.name),
+        subject: kind.subject(name),
         traffic_cap_bytes: traffic.map(ByteSize::bytes),
         max_frost_per_day,
     };
     let rpc = async |admin: &mut Admin, request| admin.tenants.set_limits(request).await;
     let response = client.call(LABEL, request, rpc).await?;
-    report(client, output, response.limits, response.change, &subject.wait).await
+    report(client, output, response.limits, response.change, &wait).await
 }
 
 async fn report(

@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::Instant;
+use tokio::{task::spawn_blocking, time::Instant};
 use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
 pub(super) use self::scan::LocalFile;
@@ -89,12 +89,19 @@ struct UploadResults {
 
 impl PreparedUpload {
     /// Finds and inspects the files.
-    pub(super) fn prepare(mut args: UploadArgs) -> Result<Self, UploadError> {
+    pub(super) async fn prepare(
+        mut args: UploadArgs,
+        output: &Output,
+    ) -> Result<Self, UploadError> {
         // The old pages need the old files until the new pages are live.
         args.wait |= args.delete;
-        let selection = scan::collect_files(&args)?;
-        let inspection = inspect::inspect_files(selection.files.values());
-        Ok(Self { args, selection, inspection })
+        let scan = Box::pin(spawn_blocking(move || {
+            let selection = scan::collect_files(&args)?;
+            let inspection = inspect::inspect_files(selection.files.values());
+            Ok(Self { args, selection, inspection })
+        }));
+        let prepared = Progress::new(output.is_quiet()).during("scanning files", scan).await;
+        prepared.expect("scanning does not panic, and is not aborted")
     }
 
     /// Uploads all files and prints the result for each.
@@ -112,7 +119,10 @@ impl PreparedUpload {
         // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
         let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
         if self.args.max_cost.is_some() {
-            estimate::check(&self.estimate(client, keys.is_some()).await?, self.args.max_cost)?;
+            estimate::check(
+                &self.estimate(client, output, keys.is_some()).await?,
+                self.args.max_cost,
+            )?;
         }
         if self.print_warnings(keys.is_some(), vault.as_ref()) && !self.args.yes {
             let prompt = match vault.as_ref().is_some_and(|vault| vault.server_side_encryption) {
@@ -171,7 +181,7 @@ impl PreparedUpload {
             true => prune::find_stale_files(client, &self.args.vault, &self.selection).await?,
             false => Vec::new(),
         };
-        let estimate = match self.estimate(client, is_encrypted).await {
+        let estimate = match self.estimate(client, output, is_encrypted).await {
             // A dry run also works with a key that cannot upload, and with an older control plane.
             Err(_) if self.args.max_cost.is_none() => Default::default(),
             estimate => estimate?,
@@ -194,9 +204,11 @@ impl PreparedUpload {
         let exposure = match vault.map(|it| (it.server_side_encryption, it.access())) {
             Some((true, access)) if signed::is_needed(access) => return false,
             Some((true, _)) => "is public, so edges decrypt its files for anyone",
-            Some(_) => "is not encrypted, so its files are public and permanent on Walrus",
+            Some(_) => {
+                "is not encrypted, so its files are public on Walrus until their storage expires"
+            }
             None => {
-                "keeps files public and permanent on Walrus, unless it has server-side encryption"
+                "keeps files public on Walrus until their storage expires, unless it has server-side encryption"
             }
         };
         print_sensitive_files(sensitive);
@@ -249,8 +261,10 @@ impl PreparedUpload {
             return Ok(CommandOutcome::Incomplete);
         }
         if let Some(trashed) = results.trashed.as_mut().filter(|_| results.failed.is_empty()) {
-            let stale = prune::find_stale_files(client, &self.args.vault, &self.selection).await?;
-            prune::move_to_trash(client, &stale, self.args.force, trashed).await?;
+            let search = prune::find_stale_files(client, &self.args.vault, &self.selection);
+            let stale = progress.during("finding files to delete", Box::pin(search)).await?;
+            let removal = prune::move_to_trash(client, &stale, self.args.force, trashed);
+            progress.during("moving files to the trash", Box::pin(removal)).await?;
         }
         Ok(CommandOutcome::Done)
     }
@@ -371,7 +385,7 @@ fn report_failed_and_pending_files(files: &[File]) {
     if settled < files.len() {
         let total = count(files.len() as u64, "file");
         complain(&format!(
-            "{settled} of {total} finished; the rest continue in the background; to check them, run: wcdn files"
+            "{settled} of {total} finished; the rest continue in the background; to check them, run: wcdn files list"
         ));
     }
 }

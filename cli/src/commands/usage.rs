@@ -1,7 +1,9 @@
 //! `wcdn usage`: spending, limits and the next expiries.
 
 use wcdn_json::tenants::UsageSummary;
-use wcdn_proto::pb::admin::v1::{Budget, GetUsageSummaryRequest, Limits, NextExpiry};
+use wcdn_proto::pb::admin::v1::{
+    Budget, GetUsageSummaryRequest, GetUsageSummaryResponse, Limits, NextExpiry,
+};
 
 use crate::{
     client::{Admin, Client},
@@ -17,8 +19,7 @@ pub(super) async fn show(
     output: &Output,
     owner: String,
 ) -> Result<CommandOutcome, Failure> {
-    let rpc = async |admin: &mut Admin, request| admin.tenants.get_usage_summary(request).await;
-    let usage = client.call("the usage summary", GetUsageSummaryRequest { owner }, rpc).await?;
+    let usage = fetch(client, owner).await?;
     if output.is_json() {
         output.document(&UsageSummary::from(usage))?;
         return Ok(CommandOutcome::Done);
@@ -44,6 +45,14 @@ pub(super) async fn show(
         output.table(&expiry_table(&usage.expiries))?;
     }
     Ok(CommandOutcome::Done)
+}
+
+pub(super) async fn fetch(
+    client: &mut Client,
+    owner: String,
+) -> Result<GetUsageSummaryResponse, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.tenants.get_usage_summary(request).await;
+    client.call("the usage summary", GetUsageSummaryRequest { owner }, rpc).await
 }
 
 pub(super) fn limits_table(all: &[Limits]) -> Table<7> {

@@ -18,7 +18,7 @@ use super::{
     tenants::{self, Kind},
 };
 use crate::{
-    args::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
+    args::{VaultSettingsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
@@ -60,26 +60,25 @@ struct EmptiedVaultJson {
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
-    args: VaultsArgs,
+    command: VaultsCommand,
 ) -> Result<CommandOutcome, Failure> {
     use VaultsCommand as C;
-    match args.command {
-        None => list(client, output, args.list).await,
-        Some(C::List { list: args }) => list(client, output, args).await,
-        Some(C::Create { name, owner, encrypted, recovery_file, change }) => {
+    match command {
+        C::List { list: args } => list(client, output, args).await,
+        C::Create { name, owner, encrypted, recovery_file, change } => {
             let encryption = encrypted.then_some(recovery_file);
             create(client, output, name, owner, encryption, change).await
         }
-        Some(C::Rotate { vault, recovery_file }) => {
+        C::Rotate { vault, recovery_file } => {
             secrets::rotate_vault_keys(client, output, &vault, recovery_file.as_deref()).await
         }
-        Some(C::Recover { vault }) => secrets::recover_vault_keys(client, output, &vault).await,
-        Some(C::Show { vault }) => {
+        C::Recover { vault } => secrets::recover_vault_keys(client, output, &vault).await,
+        C::Show { vault } => {
             let vault = fetch_vault(client, vault).await?;
             print_vault(output, vault, None)?;
             Ok(CommandOutcome::Done)
         }
-        Some(C::Update { vault, name, owner, no_tags, change, wait }) => {
+        C::Update { vault, name, owner, no_tags, change, wait } => {
             let tags = no_tags || !change.tags.is_empty();
             let request = UpdateVaultRequest {
                 vault,
@@ -111,23 +110,27 @@ pub(super) async fn run(
             let show = |change: Option<&Change>| print_vault(output, vault, change);
             propagation::report_change(client, output, response.change, &wait, show).await
         }
-        Some(C::Reserved { owner }) => {
+        C::Reserved { owner } => {
             reserved_names::list(client, output, "vault", owner.unwrap_or_default()).await
         }
-        Some(C::Release { names }) => reserved_names::release(client, output, "vault", names).await,
-        Some(C::Suspend(args)) => tenants::suspend(client, output, Kind::Vault, args).await,
-        Some(C::Resume(args)) => tenants::resume(client, output, Kind::Vault, args).await,
-        Some(C::Limit(args)) => tenants::limit(client, output, Kind::Vault, args, None).await,
-        Some(C::Empty { vault, yes, force, wait }) => {
+        C::Release { names } => reserved_names::release(client, output, "vault", names).await,
+        C::Suspend { subject, args } => {
+            tenants::suspend(client, output, Kind::Vault, subject.name, args).await
+        }
+        C::Resume { subject, wait } => {
+            tenants::resume(client, output, Kind::Vault, subject.name, wait).await
+        }
+        C::Limit { subject, cap } => {
+            tenants::limit(client, output, Kind::Vault, subject.name, cap, None).await
+        }
+        C::Empty { vault, yes, force, wait } => {
             delete_all_files(client, output, vault, yes, force, &wait).await
         }
-        Some(C::Rm { vault, files, yes, wait }) => {
-            remove(client, output, vault, files, yes, &wait).await
-        }
+        C::Rm { vault, files, yes, wait } => remove(client, output, vault, files, yes, &wait).await,
     }
 }
 
-async fn list(
+pub(super) async fn list(
     client: &mut Client,
     output: &Output,
     args: VaultsListArgs,
@@ -157,11 +160,15 @@ async fn list(
     Ok(CommandOutcome::Done)
 }
 
-async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vault>, Failure> {
+pub(super) async fn fetch_all(
+    client: &mut Client,
+    args: VaultsListArgs,
+) -> Result<Vec<Vault>, Failure> {
     let (mut vaults, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
         let VaultsListArgs { search, owner, tag } = &args;
         let req = ListVaultsRequest {
+            exclude_sites: false,
             page_size: PAGE_SIZE,
             page_token,
             query: search.clone().unwrap_or_default(),
@@ -326,6 +333,9 @@ async fn report_deletion(
     }
     if !output.is_json() {
         output.remark(message)?;
+    }
+    if files > 0 {
+        server_side_encryption::print_unencrypted_notice(output)?;
     }
     match last {
         Some(last) => receipt::committed(client, output, last, wait).await,

@@ -39,7 +39,7 @@ pub(super) async fn run(
 ) -> Result<CommandOutcome, Failure> {
     use WebhooksCommand as C;
     match args.command {
-        None => list(client, output).await,
+        None | Some(C::List) => list(client, output).await,
         Some(C::Create { name, url, wanted: filters }) => {
             let (events, vaults) = (filters.events, filters.vaults);
             create(client, output, CreateWebhookRequest { name, url, events, vaults }).await

@@ -11,7 +11,7 @@ use std::{
 use tempfile::NamedTempFile;
 use toml::{Value, de::DeTable};
 
-use super::{ApiKey, ConfigError, ConfigFile, file_path, nonsense};
+use super::{ApiKey, ConfigError, ConfigFile, DEFAULT_PROFILE, file_path, nonsense};
 use crate::files;
 
 /// One profile of the configuration file. Neither has to exist yet.
@@ -80,6 +80,28 @@ impl Profile {
                 .map_err(write_error_mapper(&path))?;
         }
         Ok(())
+    }
+
+    /// Deletes the key that [`Self::save`] wrote, and returns whether there was one. Fails if it is not for `endpoint`.
+    ///
+    /// The setting that names the key stays, so that commands do not fall back to the top-level key.
+    pub(crate) fn remove_key(&self, endpoint: Option<&str>) -> Result<bool, ConfigError> {
+        let (name, key_file) = (self.name.clone(), PathBuf::from(key_file_path(&self.name)));
+        let saved = match self.read_config_file()?.1.profile.remove(&name) {
+            Some(saved) if saved.api_key_file.as_ref() == Some(&key_file) => saved,
+            None if name != DEFAULT_PROFILE => {
+                return Err(ConfigError::NoProfile { name, path: self.path.clone() });
+            }
+            _ => return Ok(false),
+        };
+        if let Some(endpoint) = endpoint.filter(|_| endpoint != saved.endpoint.as_deref()) {
+            return Err(ConfigError::OtherEndpoint { name, endpoint: endpoint.to_owned() });
+        }
+        let path = self.path.with_file_name(key_file);
+        match fs::remove_file(&path) {
+            Err(cause) if cause.kind() == io::ErrorKind::NotFound => Ok(false),
+            removed => removed.map(|()| true).map_err(write_error_mapper(&path)),
+        }
     }
 
     fn read_config_file(&self) -> Result<(String, ConfigFile), ConfigError> {

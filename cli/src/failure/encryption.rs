@@ -18,8 +18,8 @@ pub(crate) enum EncryptionError {
     #[error("{} contains no private key: expected a line that starts with AGE-SECRET-KEY-1", path.display())]
     InvalidIdentity { path: PathBuf },
     #[error(
-        "you do not have the encryption keys of vault {vault:?}; ask a vault owner to run `wcdn members \
-         {vault} add KEY --recipient {recipient}`, or run `wcdn vaults recover {vault}` with the recovery \
+        "you do not have the encryption keys of vault {vault:?}; ask a vault owner to run `wcdn vaults members \
+         create KEY --vault {vault} --recipient {recipient}`, or run `wcdn vaults recover {vault}` with the recovery \
          code"
     )]
     Locked { vault: String, recipient: String },
@@ -54,14 +54,14 @@ pub(crate) enum EncryptionError {
     RecoveryCodeMismatch { vault: String },
     #[error(
         "the recovery code is correct, but your new public key is not registered with the vault; ask a vault \
-         owner to run: wcdn members {vault} add KEY --recipient {recipient}"
+         owner to run: wcdn vaults members create KEY --vault {vault} --recipient {recipient}"
     )]
     UnregisteredIdentity { vault: String, recipient: String },
     #[error("invalid invitation code; check that you copied all of it")]
     InvalidInvitation,
     #[error(
         "invalid --recipient: expected a public key that starts with age1; the member can print their public \
-         key with `wcdn identity`"
+         key with `wcdn vaults identity`"
     )]
     InvalidRecipient,
 }

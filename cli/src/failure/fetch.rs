@@ -58,7 +58,7 @@ pub(crate) enum SignedUrlFallbackError {
          other files; download {id} from a Walrus aggregator instead"
     )]
     Quilt { id: String },
-    #[error("the edges serve only pinned content; pin the file with `wcdn pin {id}`")]
+    #[error("the edges serve only pinned content; pin the file with `wcdn cache pins create {id}`")]
     Unpinned { id: String },
     #[error(
         "a website does not serve its _headers and _redirects files; download {id} from a Walrus aggregator instead"

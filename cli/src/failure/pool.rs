@@ -13,7 +13,7 @@ pub(crate) enum OriginPoolError {
         #[source]
         cause: io::Error,
     },
-    #[error("{} is not in the format that `wcdn origins get --json` prints", path.display())]
+    #[error("{} is not in the format that `wcdn origins export --json` prints", path.display())]
     InvalidFormat {
         path: PathBuf,
         #[source]
@@ -23,7 +23,7 @@ pub(crate) enum OriginPoolError {
     InvalidUrl { url: String },
     #[error("origin {name} already exists with URL {url}; remove the existing origin first")]
     AlreadyExists { name: OriginName, url: String },
-    #[error("origin {name} not found; run `wcdn origins` to list origins")]
+    #[error("origin {name} not found; run `wcdn origins list` to list origins")]
     Missing { name: OriginName },
     #[error("cannot remove {name}, because it is the only origin; add another origin first")]
     LastOrigin { name: OriginName },

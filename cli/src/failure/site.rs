@@ -15,8 +15,8 @@ pub(crate) enum SiteError {
     )]
     EmptyFolder { path: PathBuf, all_skipped: bool },
     #[error(
-        "{} contains {marker}, so it looks like source code, which would become public and permanent on Walrus \
-         (--yes publishes it anyway); {}",
+        "{} contains {marker}, so it looks like source code, which would be public on Walrus until its storage \
+         expires (--yes publishes it anyway); {}",
         path.display(), suggest(suggestion.as_deref())
     )]
     SourceCode { path: PathBuf, marker: &'static str, suggestion: Option<PathBuf> },
@@ -32,7 +32,9 @@ pub(crate) enum SiteError {
     InvalidRules { errors: usize },
     #[error("found {} and --strict is set; nothing was deployed", count(*warnings as u64, "warning"))]
     Strict { warnings: usize },
-    #[error("site {site} has no live deploy; pass a deploy ID from `wcdn deployments {site}`")]
+    #[error(
+        "site {site} has no live deploy; pass a deploy ID from `wcdn deploys list --site {site}`"
+    )]
     NotLive { site: String },
     #[error("{} is not empty; choose another folder with --to", path.display())]
     FolderInUse { path: PathBuf },
@@ -41,8 +43,8 @@ pub(crate) enum SiteError {
     )]
     FileGone,
     #[error(
-        "sensitive files would become public and permanent on Walrus, so nothing was deployed; skip them with \
-         --exclude or .wcdnignore, publish one with --allow PATH, or publish all with --yes"
+        "sensitive files would be public on Walrus until their storage expires, so nothing was deployed; \
+         skip them with --exclude or .wcdnignore, publish one with --allow PATH, or publish all with --yes"
     )]
     Sensitive,
     #[error(
@@ -69,6 +71,11 @@ pub(crate) enum SiteError {
         "cannot prompt for the password without a terminal; pass --password-file FILE, or - for standard input"
     )]
     NoPassword,
+    #[error(
+        "--save cannot be used with --exclude or --rules, because later deploys would omit them; list the patterns in \
+         DIR/.wcdnignore, and put rule files in DIR"
+    )]
+    UnsavedOptions,
 }
 
 fn suggest(build_folder: Option<&Path>) -> String {

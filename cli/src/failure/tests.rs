@@ -13,8 +13,10 @@ fn details_of_a_refusal_are_told_in_one_line() {
     details.set_error_info("BAD_ID", "wcdn", std::collections::HashMap::new());
     details.set_retry_info(Some(Duration::from_secs(3)));
     let status = Status::with_error_details(Code::InvalidArgument, "some\nwrong", details);
+    let failure = refused(status);
+    assert_eq!(failure.line(), "some wrong (BAD_ID); ids[3]: no blob id; retry in 3s");
     assert_eq!(
-        refused(status).line(),
+        failure.line_for_scripts(),
         "some wrong (INVALID_ARGUMENT); ids[3]: no blob id; error code BAD_ID; retry in 3s"
     );
 }
@@ -48,7 +50,7 @@ fn who_may_not_is_sent_for_a_scope_only_where_no_other_reason_is_told() {
     let mut details = ErrorDetails::new();
     details.set_error_info("ROLE_MISSING", "wcdn", std::collections::HashMap::new());
     let line = refused(Status::with_error_details(Code::PermissionDenied, "no", details)).line();
-    assert!(line.ends_with("(PERMISSION_DENIED); error code ROLE_MISSING"), "{line}");
+    assert_eq!(line, "no (ROLE_MISSING)");
 }
 
 #[test]
@@ -77,7 +79,7 @@ fn a_hint_does_not_follow_from_the_wording_of_a_message() {
     let mut details = ErrorDetails::new();
     details.set_error_info("STORE_FAILED", "wcdn", std::collections::HashMap::new());
     let quoting = Status::with_error_details(Code::Internal, "invalid content-type", details);
-    assert!(refused(quoting).line().ends_with("error code STORE_FAILED"));
+    assert!(refused(quoting).line().ends_with("(STORE_FAILED)"));
     let too_long = refused(Status::out_of_range("encoded message length too large"));
     assert!(too_long.line().ends_with("(OUT_OF_RANGE)"), "{}", too_long.line());
 }

@@ -3,6 +3,10 @@
 use std::{
     fmt,
     io::{self, Read, Seek, SeekFrom},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -19,7 +23,12 @@ use tokio::{runtime::Handle, time::timeout};
 use wcdn_proto::VaultUrl;
 
 /// The HTTP client for edges. Clones share its connection pool.
-pub(super) type EdgeHttpClient = Client<HttpsConnector<HttpConnector>, Empty<Bytes>>;
+#[derive(Debug, Clone)]
+pub(super) struct EdgeHttpClient {
+    pool: Client<HttpsConnector<HttpConnector>, Empty<Bytes>>,
+    /// Bytes of content that all clones have received.
+    pub(super) received: Arc<AtomicU64>,
+}
 
 /// Timeout for the next bytes from an edge. It allows for a cache miss that is fetched from Walrus.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
@@ -59,7 +68,10 @@ pub(super) fn build_http_client() -> EdgeHttpClient {
         .https_or_http()
         .enable_http1()
         .build();
-    Client::builder(TokioExecutor::new()).build(connector)
+    EdgeHttpClient {
+        pool: Client::builder(TokioExecutor::new()).build(connector),
+        received: Arc::default(),
+    }
 }
 
 /// Whether an edge rejected the download because of `content.only`, before any byte was read.
@@ -143,6 +155,7 @@ impl EdgeReader {
         while let Some(frame) = body.frame().await {
             let data = frame.map_err(io::Error::other)?.into_data().unwrap_or_default();
             if !data.is_empty() {
+                self.http.received.fetch_add(data.len() as u64, Ordering::Relaxed);
                 return Ok(data);
             }
         }
@@ -161,7 +174,7 @@ impl EdgeReader {
             expected = StatusCode::PARTIAL_CONTENT;
         }
         let request = request.body(Empty::new()).map_err(io::Error::other)?;
-        let response = self.http.request(request).await.map_err(io::Error::other)?;
+        let response = self.http.pool.request(request).await.map_err(io::Error::other)?;
         let (url, status) = (redact_signature(url), response.status());
         if status == StatusCode::FORBIDDEN && self.position == 0 {
             return Err(match read_error(response.into_body()).await {

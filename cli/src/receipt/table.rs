@@ -13,7 +13,7 @@ use crate::{
 /// A line for each node.
 pub(super) fn of(receipt: &Receipt) -> Table<7> {
     let mut table =
-        Table::new(["NODE", "REGION", "STATE", "LATENCY", "MEMORY", "REDIS", "READ BACK"]);
+        Table::new(["EDGE", "REGION", "STATE", "LATENCY", "MEMORY", "REDIS", "READ BACK"]);
     for node in &receipt.nodes {
         let outcome = node.outcome.as_ref();
         let memory = outcome.map_or_else(nothing, |outcome| outcome.memory_removed.to_string());
@@ -31,24 +31,45 @@ pub(super) fn of(receipt: &Receipt) -> Table<7> {
     table
 }
 
-/// How many nodes, in what time, and which are missing.
-pub(super) fn summary(receipt: &Receipt) -> String {
-    let slowest = receipt.nodes.iter().filter_map(applied_after).max();
+/// Whether there are edges, and each has applied the change without a problem.
+pub(super) fn is_clean(receipt: &Receipt) -> bool {
+    !receipt.nodes.is_empty() && problems(receipt).is_empty()
+}
+
+/// Counts the edges that confirmed the change, and names those with a problem.
+pub(super) fn summary(receipt: &Receipt, result: &str, has_latency: bool) -> String {
+    if receipt.nodes.is_empty() {
+        return "Not confirmed: no edge was connected".to_owned();
+    }
+    let slowest = receipt.nodes.iter().filter_map(applied_after).max().filter(|_| has_latency);
     let within = slowest.map_or_else(String::new, |micros| format!(" in {}", text::after(micros)));
+    format!("{result} on {}{within}{}", applied(receipt), problems(receipt))
+}
+
+fn problems(receipt: &Receipt) -> String {
     let missing = receipt.nodes.iter().filter(|node| node.state() != NodeState::Applied);
-    format!("{}{within}{}", applied(receipt), listed("not applied:", missing.map(named)))
+    let reporting = |label: &str, test: fn(&Outcome) -> bool| {
+        let nodes = receipt.nodes.iter().filter(|node| node.outcome.as_ref().is_some_and(test));
+        listed(label, nodes.map(|node| node.node.clone()))
+    };
+    [
+        listed("not confirmed:", missing.map(named)),
+        reporting("stale copy found on", |outcome| outcome.read_back() == ReadBack::Stale),
+        reporting("Redis unreachable from", |outcome| outcome.redis() == RedisOutcome::Unreachable),
+    ]
+    .concat()
 }
 
 /// How many nodes so far, and who is waited for.
 pub(super) fn standing(receipt: &Receipt) -> String {
     let pending = receipt.nodes.iter().filter(|node| node.state() == NodeState::Pending);
     let pending = pending.map(|node| node.node.clone());
-    format!("{}{}", applied(receipt), listed("waiting for", pending))
+    format!("applied on {}{}", applied(receipt), listed("waiting for", pending))
 }
 
 fn applied(receipt: &Receipt) -> String {
     let applied = receipt.nodes.iter().filter(|node| node.state() == NodeState::Applied).count();
-    format!("applied on {applied} of {}", count(receipt.nodes.len() as u64, "node"))
+    format!("{applied} of {}", count(receipt.nodes.len() as u64, "edge"))
 }
 
 /// `; what a, b and 7 more`, or nothing.

@@ -42,10 +42,10 @@ pub(crate) fn other(node: &str, state: NodeState) -> NodeReceipt {
 async fn a_purge_names_the_change_and_where_it_stands_in_the_log() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
-    let line = format!("purge {} {} --force --idempotency-token t1", id(1), id(2));
+    let line = format!("purge {} {} --force --idempotency-token t1 --verbose", id(1), id(2));
     assert_eq!(
         shell.run(&line).await.done(),
-        "purge of 2 IDs committed (change chg_1, log position 1:42)\n"
+        "Purge of 2 IDs accepted (change chg_1, log position 1:42); to check the edges, run: wcdn edges receipt chg_1\n"
     );
     let asked = control_plane.state().asked.join("\n");
     let expected = format!(
@@ -109,7 +109,7 @@ async fn a_time_that_is_no_longer_known_is_not_shown_as_none_at_all() {
     let shell = Shell::of(&control_plane);
     let printed = shell.run("purge --all --wait --json").await.json();
     assert_eq!(printed["nodes"][0]["appliedAfterMs"], json!(null));
-    let printed = shell.run("receipt chg_1").await.done();
+    let printed = shell.run("receipt chg_1 --verbose").await.done();
     assert!(!printed.contains(" ms"), "{printed}");
 }
 
@@ -137,7 +137,10 @@ async fn a_quiet_change_prints_only_its_id() {
 async fn a_purge_of_everything_says_so() {
     let control_plane = ControlPlane::start().await;
     let printed = Shell::of(&control_plane).run("purge --all").await.done();
-    assert_eq!(printed, "purge of everything committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        printed,
+        "Purge of everything accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     assert!(control_plane.state().asked[0].contains("ids: [], all: true, force: false"));
 }
 
@@ -168,7 +171,7 @@ async fn a_list_is_read_however_people_saved_it() {
     shell.file("list.csv", &rows);
     for command in ["purge", "pin", "unpin", "unblock"] {
         let told = shell.run(&format!("{command} --from-file list.csv")).await.done();
-        assert!(told.starts_with(&format!("{command} of 2 IDs ")), "{told}");
+        assert!(told.to_lowercase().starts_with(&format!("{command} of 2 ids ")), "{told}");
     }
     let ran = shell.run("block --from-file list.csv").await;
     assert_eq!(ran.code, Some(0));
@@ -203,7 +206,10 @@ async fn as_many_ids_as_a_purge_may_name_go_into_one_call() {
     };
     let mut list: Vec<String> = (0..100_000).map(numbered).collect();
     let printed = shell.pipe(&list.join("\n"), "purge --from-file -").await.done();
-    assert_eq!(printed, "purge of 100000 IDs committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        printed,
+        "Purge of 100000 IDs accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     list.push(numbered(100_000));
     let told = shell.pipe(&list.join("\n"), "purge --from-file -").await.failed(2);
     let most = "too many IDs: got 100001, but one change allows at most 100000; split them across several commands";
@@ -216,7 +222,10 @@ async fn an_id_that_looks_like_an_option_needs_no_quoting() {
     let dashed = id(0xfb);
     assert!(dashed.starts_with('-'), "{dashed}");
     let printed = Shell::of(&control_plane).run(&format!("purge {dashed} --force")).await.done();
-    assert_eq!(printed, "purge of 1 ID committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        printed,
+        "Purge of 1 ID accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
 }
 
 #[tokio::test]
@@ -224,9 +233,15 @@ async fn block_and_unblock_say_what_they_did() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     let blocked = shell.run(&format!("block {} --reason court-order", id(1))).await.done();
-    assert_eq!(blocked, "block of 1 ID committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        blocked,
+        "Block of 1 ID accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     let unblocked = shell.run(&format!("unblock {}", id(1))).await.done();
-    assert_eq!(unblocked, "unblock of 1 ID committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        unblocked,
+        "Unblock of 1 ID accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     let json = shell.run(&format!("unblock {} --json", id(1))).await.json();
     assert_eq!(json["change"]["kind"], "unblock");
     let asked = &control_plane.state().asked;
@@ -243,19 +258,23 @@ async fn a_receipt_has_a_line_for_each_node_and_a_summary() {
         applied("us-west-1", 37_400, RedisOutcome::None),
         applied("us-west-2", 12_000, RedisOutcome::Unreachable),
     ]);
-    let printed = shell.run(&format!("purge {} --wait", id(1))).await.done();
+    let printed = shell.run(&format!("purge {} --wait --verbose", id(1))).await.done();
     let expected = "\
-purge of 1 ID committed (change chg_1, log position 1:42)
-NODE       REGION   STATE    LATENCY  MEMORY  REDIS        READ BACK
+Purge of 1 ID accepted (change chg_1, log position 1:42)
+EDGE       REGION   STATE    LATENCY  MEMORY  REDIS        READ BACK
 eu-west-1  eu-west  applied  4.3 ms   1       2            clean
 us-west-1  us-west  applied  38 ms    1       none         clean
 us-west-2  us-west  applied  12 ms    1       unreachable  clean
-applied on 3 of 3 nodes in 38 ms
+Purged on 3 of 3 edges in 38 ms; Redis unreachable from us-west-2
 ";
-    assert_eq!(printed, expected);
+    let hint = "To check the edges, run: wcdn edges receipt chg_1\n";
+    assert_eq!(printed, format!("{expected}{hint}"));
     let (_, receipt) = expected.split_once('\n').expect("lines");
-    assert_eq!(shell.run("receipt chg_1").await.done(), receipt);
-    assert_eq!(shell.run("receipt chg_1 --wait").await.done(), receipt);
+    assert_eq!(shell.run("receipt chg_1 --verbose").await.done(), receipt);
+    assert_eq!(
+        shell.run("receipt chg_1 --wait --verbose").await.done(),
+        format!("{receipt}{hint}")
+    );
     assert_eq!(shell.run("barrier --wait -q").await.done(), "chg_1\n");
 }
 
@@ -287,13 +306,13 @@ async fn nodes_that_did_not_apply_are_named_and_exit_with_5() {
     ]);
     let ran = Shell::of(&control_plane).run("barrier --wait").await;
     let expected = "\
-barrier committed (change chg_1, log position 1:42)
-NODE       REGION   STATE        LATENCY  MEMORY  REDIS  READ BACK
+EDGE       REGION   STATE        LATENCY  MEMORY  REDIS  READ BACK
 eu-west-1  eu-west  applied      4.3 ms   1       2      clean
 eu-west-2  eu-west  lost         -        -       -      -
 us-west-1  us-west  unconfirmed  -        -       -      -
 us-west-2  us-west  fenced       -        -       -      -
-applied on 1 of 4 nodes in 4.3 ms; not applied: eu-west-2 (lost), us-west-1 (unconfirmed), us-west-2 (fenced)
+Applied on 1 of 4 edges; not confirmed: eu-west-2 (lost), us-west-1 (unconfirmed), us-west-2 (fenced)
+To check the edges, run: wcdn edges receipt chg_1
 ";
     assert_eq!((ran.code, ran.stdout.as_str(), ran.stderr.as_str()), (Some(5), expected, ""));
 }
@@ -307,7 +326,32 @@ async fn a_receipt_that_still_grows_exits_with_5() {
     let ran = shell.run("receipt chg_1").await;
     assert_eq!(ran.code, Some(5));
     assert!(
-        ran.stdout.ends_with("applied on 0 of 1 node; not applied: eu-west-1 (pending)\n"),
+        ran.stdout.ends_with("Applied on 0 of 1 edge; not confirmed: eu-west-1 (pending)\n"),
         "{ran:?}"
     );
+}
+
+#[tokio::test]
+async fn a_confirmed_change_prints_one_line() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    control_plane.tell(vec![applied("eu-1", 4_000, RedisOutcome::None)]);
+    for (command, result) in
+        [("purge", "Purged"), ("block", "Blocked"), ("unblock", "Unblocked"), ("unpin", "Unpinned")]
+    {
+        let printed = shell.run(&format!("{command} {} --wait", id(1))).await.done();
+        assert_eq!(printed, format!("{result} on 1 of 1 edge\n"));
+    }
+    let quiet = shell.run("receipt chg_1 -q").await.done();
+    assert_eq!(quiet, "eu-1  eu  applied  4.0 ms  1  none  clean\n");
+}
+
+#[tokio::test]
+async fn a_stale_copy_is_reported_without_verbose() {
+    let control_plane = ControlPlane::start().await;
+    let outcome = Some(Outcome { read_back: ReadBack::Stale.into(), ..Outcome::default() });
+    control_plane.tell(vec![NodeReceipt { outcome, ..other("eu-1", NodeState::Applied) }]);
+    let printed = Shell::of(&control_plane).run("purge --all --wait").await.done();
+    assert!(printed.starts_with("EDGE "), "{printed}");
+    assert!(printed.contains("; stale copy found on eu-1\n"), "{printed}");
 }

@@ -120,7 +120,7 @@ async fn events_that_are_no_longer_kept_are_said_to_be_gone() {
     let control_plane = ControlPlane::start().await;
     control_plane.state().refusal = Some(Status::new(Code::OutOfRange, "the log begins at 1:7"));
     let told = Shell::of(&control_plane).run("events --after 1:2 --follow").await.failed(1);
-    let expected = "the log begins at 1:7 (OUT_OF_RANGE); `wcdn status` shows the oldest sequence number that is still retained";
+    let expected = "the log begins at 1:7 (OUT_OF_RANGE); `wcdn status --verbose` shows the oldest retained sequence number";
     assert_eq!(told, expected);
 }
 

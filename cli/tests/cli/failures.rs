@@ -105,7 +105,7 @@ async fn details_of_a_refusal_are_shown() {
     control_plane.state().refusal = Some(status);
     assert_eq!(
         Shell::of(&control_plane).run("barrier").await.failed(1),
-        "too many (RESOURCE_EXHAUSTED); ids: more than a purge may name; error code TOO_MANY_IDS; retry in 3s"
+        "too many (TOO_MANY_IDS); ids: more than a purge may name; retry in 3s"
     );
 }
 

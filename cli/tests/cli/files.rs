@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use wcdn_proto::pb::{
-    admin::v1::{BlockedId, File, KeySettings},
+    admin::v1::{BlockedId, File, KeySettings, Vault},
     edge::v1::RedisOutcome,
 };
 
@@ -46,7 +46,7 @@ site/index.html  0 B    received  2026-11-25T12:00:00.250Z  fil_3  {}
     let line = "files --vault photos --prefix c --search CAT --tag new --trashed --blob abc --json";
     assert_eq!(shell.run(line).await.json(), json!({ "files": [] }));
     let asked = last_asked(&control_plane);
-    let expected = "vault: \"photos\", prefix: \"c\", query: \"CAT\", tag: \"new\", trashed: true, content_id: \"abc\", ids: [] }";
+    let expected = "vault: \"photos\", prefix: \"c\", query: \"CAT\", tag: \"new\", trashed: true, content_id: \"abc\", ids: [], expires_before: 0, exclude_sites: false }";
     assert!(asked.ends_with(expected), "{asked}");
 }
 
@@ -65,7 +65,7 @@ async fn a_file_is_shown_with_where_it_is_served_from() {
         "endEpoch": null, "endsAt": null, "costFrost": 0, "publisher": null,
         "uploadedAt": "2026-11-25T12:00:00.250Z", "uploadedBy": "ci", "versions": 1,
         "createdAt": "2026-11-25T12:00:00.250Z", "changedAt": "2026-11-25T12:00:00.250Z",
-        "trashedAt": null,
+        "trashedAt": null, "siteUrl": null,
     });
     assert_eq!(printed, expected);
     let told = shell.run("files show fil_1").await.done();
@@ -99,7 +99,7 @@ async fn a_private_file_explains_what_a_block_does_to_its_blob_urls() {
     let (_control_plane, shell) = control_plane().await;
     shell.run("vaults create photos --access private -q").await.done();
     let shown = shell.run("files show fil_1").await.done();
-    assert!(shown.contains("`wcdn block` stops them on your edges only\n"), "{shown}");
+    assert!(shown.contains("`wcdn blocks create` stops them on your edges only\n"), "{shown}");
 }
 
 #[tokio::test]
@@ -164,11 +164,11 @@ async fn a_file_moves_to_another_vault_under_the_same_name_or_another() {
 async fn file_move_with_wait_prints_the_receipt_from_the_edges() {
     let (control_plane, shell) = control_plane().await;
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
-    let told = shell.run("files mv fil_1 photos/2026/cat.png --wait").await.done();
+    let told = shell.run("files mv fil_1 photos/2026/cat.png --wait --verbose").await.done();
     assert!(told.starts_with("id              fil_1\n"), "{told}");
-    let committed = "\nedge update committed (change chg_1, log position 1:42)\nNODE ";
+    let committed = "\nEdge update accepted (change chg_1, log position 1:42)\nEDGE ";
     assert!(told.contains(committed), "{told}");
-    assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
+    assert!(told.ends_with("\nApplied on 1 of 1 edge in 4.3 ms\n"), "{told}");
     let printed = shell.run("files use fil_2 1 --json").await.json();
     assert_eq!((&printed["id"], &printed["change"]["id"]), (&json!("fil_2"), &json!("chg_1")));
     let receipt = shell.run("files use fil_2 1 --json --wait").await.json();
@@ -196,7 +196,7 @@ async fn bulk_file_command_continues_after_a_failure() {
     let (control_plane, shell) = control_plane().await;
     let ran = shell.run("files trash photos/cat.png fil_7").await;
     assert_eq!(ran.code, Some(1));
-    assert_eq!(ran.stdout, "1 file moved to the trash; to undo, run `wcdn files restore`\n");
+    assert_eq!(ran.stdout, "1 file moved to the trash; to undo, run `wcdn files restore fil_1`\n");
     let expected = "\
 wcdn: fil_7: there is no file \"fil_7\"
 wcdn: 1 of 2 files could not be moved to the trash
@@ -213,12 +213,12 @@ wcdn: 1 of 2 files could not be moved to the trash
 async fn deleted_files_are_proven_to_be_gone_from_every_edge() {
     let (control_plane, shell) = control_plane().await;
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::Removed)]);
-    let told = shell.run("files rm photos/cat.png fil_2 --wait").await.done();
+    let told = shell.run("files rm photos/cat.png fil_2 --wait --verbose").await.done();
     assert!(
-        told.starts_with("file deletion committed (change chg_1, log position 1:42)\nNODE "),
+        told.starts_with("File deletion accepted (change chg_1, log position 1:42)\nEDGE "),
         "{told}"
     );
-    assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
+    assert!(told.ends_with("\nApplied on 1 of 1 edge in 4.3 ms\n"), "{told}");
     let printed = shell.run("files rm fil_3 --json").await.json();
     assert_eq!(
         (&printed["results"][0]["id"], &printed["change"]["id"]),
@@ -231,7 +231,10 @@ async fn deleted_files_are_proven_to_be_gone_from_every_edge() {
 async fn files_are_purged_by_selector() {
     let (control_plane, shell) = control_plane().await;
     let told = shell.run("purge --vault photos --pattern *.png --owner shop").await.done();
-    assert_eq!(told, "purge of 3 IDs committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        told,
+        "Purge of 3 IDs accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     let selector = "FileSelector { vault: \"photos\", owner: \"shop\", tag: \"\", prefix: \"\", \
                     pattern: \"*.png\" }";
     let asked = last_asked(&control_plane);
@@ -252,8 +255,21 @@ async fn a_block_explains_why_it_has_more_ids_than_were_given() {
 
     let printed = shell.run(line).await.done();
 
-    assert!(printed.starts_with("block of 2 IDs committed"), "{printed}");
+    assert!(printed.starts_with("Block of 2 IDs accepted"), "{printed}");
     assert!(printed.contains("\nnote: this covers every ID of the content;"), "{printed}");
     assert_eq!(shell.run(&format!("{line} -q")).await.done(), "chg_1\n");
     assert_eq!(shell.run(&format!("{line} --json")).await.json()["change"]["ids"], 2);
+}
+
+#[tokio::test]
+async fn expiring_files_are_marked_if_their_vault_renews() {
+    let (control_plane, shell) = control_plane().await;
+    control_plane.state().shelf.files[0].current.as_mut().unwrap().ends_at_ms = 1;
+    for renew in [false, true] {
+        let vault = Vault { id: "vlt_1".to_owned(), renew, ..Vault::default() };
+        control_plane.state().vaults = vec![vault];
+        let table = shell.run("files list --expires-within 30d").await.done();
+        assert_eq!(table.contains("(renews)"), renew, "{table}");
+    }
+    assert!(!shell.run("files list --expires-within 30d -q").await.done().contains("renews"));
 }

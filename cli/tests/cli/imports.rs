@@ -45,7 +45,7 @@ async fn a_list_is_withheld_once_and_what_is_not_served_here_is_counted() {
     assert_eq!(withheld(&control_plane), []);
     let done = shell.run("blocks import ours.deny --reason law").await.done();
     let expected = format!(
-        "block of 2 IDs committed (change chg_1, log position 1:42)\n2 newly blocked, 0 already blocked; {counted}"
+        "Block of 2 IDs accepted; to check the edges, run: wcdn edges receipt chg_1\n2 newly blocked, 0 already blocked; {counted}"
     );
     assert_eq!(done, expected);
     let expected = [(id(1), "court order".to_owned()), (id(2), "law".to_owned())];

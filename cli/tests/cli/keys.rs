@@ -47,3 +47,12 @@ async fn s3_credentials_are_printed_as_json_or_as_client_settings() {
         assert!(settings.contains(lines), "{settings}");
     }
 }
+
+#[tokio::test]
+async fn an_owners_key_shows_that_it_covers_all_their_vaults() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.run("keys create web --scope files:read --owner acme").await.done();
+    assert!(shell.run("keys show web").await.done().contains("all vaults of the owners below"));
+    assert!(shell.run("keys show web -q").await.done().contains("\nvaults          -\n"));
+}

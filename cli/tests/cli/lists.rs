@@ -55,12 +55,12 @@ async fn nodes_are_listed_with_how_far_each_is() {
     control_plane.state().nodes = nodes();
     let shell = Shell::of(&control_plane);
     let expected = "\
-NODE       REGION   STATE          APPLIED  BEHIND  CONFIRMED   SESSION  VERSION  URL                   CPU   MEMORY  DISK  DISK CACHE
+EDGE       REGION   STATE          APPLIED  BEHIND  CONFIRMED   SESSION  VERSION  URL                   CPU   MEMORY  DISK  DISK CACHE
 eu-west-1  eu-west  live (strict)  1:42     0       350 ms ago  yes      0.1.0    http://10.0.0.5:8080  25 %  25 %    10 %  1 MiB of 4 GiB
 us-1       us       lost           1:30     12      61 s ago    no                                      -     -       -     -
-1 of 2 nodes live; latest event log position: 1:42
+1 of 2 edges live; latest event log position: 1:42
 ";
-    assert_eq!(shell.run("nodes").await.done(), expected);
+    assert_eq!(shell.run("nodes --verbose").await.done(), expected);
     let quiet = shell.run("nodes --quiet").await.done();
     assert_eq!(quiet.lines().count(), 2, "no headings, no summary: {quiet}");
     let printed = shell.run("nodes --json").await.json();
@@ -183,16 +183,18 @@ async fn explain_tells_what_each_node_holds_and_why_one_is_silent() {
     let shell = Shell::of(&control_plane);
     let expected = format!(
         "\
-NODE  REGION  CACHE            SIZE   VERIFIED  FILL POS  PURGE POS  FETCHED                   NOTE
+EDGE  REGION  CACHE            SIZE   VERIFIED  FILL POS  PURGE POS  FETCHED                   NOTE
 eu-1  eu      memory (pinned)  2 MiB  full      1:42      1:40       2026-11-25T12:00:00.250Z  image/png
 eu-2  eu      none             -      -         -         1:41       -                         blocked
 eu-3  eu      ?                -      -         -         -          -                         no response: no session
 eu-4  eu      none             -      -         -         -          -                         pin failed: no origin has the blob
-{} is cached on 1 of 4 nodes; the content is blocked; the content is pinned
+{} is cached on 1 of 4 edges; the content is blocked; the content is pinned
 ",
         id(1)
     );
-    assert_eq!(shell.run(&format!("explain {}", id(1))).await.done(), expected);
+    assert_eq!(shell.run(&format!("explain {} --verbose", id(1))).await.done(), expected);
+    let short = shell.run(&format!("explain {}", id(1))).await.done();
+    assert!(short.contains("VERIFIED  FETCHED") && !short.contains("1:42"), "{short}");
     let printed = shell.run(&format!("explain {} --json", id(1))).await.json();
     assert_eq!((&printed["id"], &printed["blocked"]), (&json!(id(1)), &json!(true)));
     assert_eq!(
@@ -217,13 +219,16 @@ async fn status_is_that_of_the_control_plane() {
     let shell = Shell::of(&control_plane);
     let url = control_plane.url();
     let expected = format!(
-        "{:<w$}  VERSION  LOG POSITION  OLDEST SEQ  LIVE NODES\n{url}  0.1.0    1:42          7           3\n\
+        "{:<w$}  VERSION  LOG POSITION  OLDEST SEQ  LIVE EDGES\n{url}  0.1.0    1:42          7           3\n\
          Walrus committee: 101 storage nodes in epoch 34, updated 5 min ago; 2 skipped\n\
          75 % of 4 blob verifications used hashes from storage nodes\n",
         "CONTROL PLANE",
         w = url.len()
     );
-    assert_eq!(shell.run("status").await.done(), expected);
+    assert_eq!(shell.run("status --verbose").await.done(), expected);
+    let short = shell.run("status").await.done();
+    assert!(short.contains(&format!("VERSION  LIVE EDGES\n{url}  0.1.0    3\n")), "{short}");
+    assert_eq!(shell.run("status -q").await.done(), format!("{url}  0.1.0  1:42  7  3\n"));
     let committee =
         json!({ "epoch": 34, "nodes": 101, "leftOut": 2, "ageMs": 300_000, "problem": "" });
     let document = json!({

@@ -49,7 +49,10 @@ async fn one_is_added_and_removed() {
     let control_plane = control_plane().await;
     let shell = Shell::of(&control_plane);
     let printed = shell.run("origins add b https://b.example --trusted --weight 7").await.done();
-    assert_eq!(printed, "origin update committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        printed,
+        "Origin update accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     let heavy = Origin { weight: 7, ..origin("b", true) };
     assert_eq!(control_plane.state().pool.origins, [origin("a", true), heavy]);
     shell.run("origins add a https://p.example --publisher").await.done();
@@ -80,7 +83,7 @@ async fn what_was_printed_and_edited_is_set_again() {
     let set = shell.run("origins set pool.json --wait").await.done();
     assert_eq!(
         set,
-        "origin update committed (change chg_1, log position 1:42)\napplied on 0 of 0 nodes\n"
+        "Not confirmed: no edge was connected\nTo check the edges, run: wcdn edges receipt chg_1\n"
     );
     assert_eq!(names(&control_plane), ["z"]);
     let again = shell.run("origins set pool.json").await.failed(1);
@@ -144,10 +147,10 @@ async fn what_makes_no_sense_is_not_sent() {
     shell.file("extra.json", r#"{"revision":3,"origins":[],"more":1}"#);
     let expected = [
         ("add a https://c.example", 1, "origin a already exists with URL https://a.example"),
-        ("remove b", 1, "origin b not found; run `wcdn origins` to list origins"),
+        ("remove b", 1, "origin b not found; run `wcdn origins list` to list origins"),
         ("remove a", 1, "cannot remove a, because it is the only origin; add another origin first"),
         ("eject a", 1, "cannot remove a, because it is the only origin; add another origin first"),
-        ("return a --publisher", 1, "origin a not found; run `wcdn origins` to list origins"),
+        ("return a --publisher", 1, "origin a not found; run `wcdn origins list` to list origins"),
         ("refresh missing.json", 2, "cannot read origins from missing.json: "),
         (
             "add c c.example",
@@ -158,12 +161,12 @@ async fn what_makes_no_sense_is_not_sent() {
         (
             "set list.json",
             2,
-            "list.json is not in the format that `wcdn origins get --json` prints: ",
+            "list.json is not in the format that `wcdn origins export --json` prints: ",
         ),
         (
             "set extra.json",
             2,
-            "extra.json is not in the format that `wcdn origins get --json` prints: ",
+            "extra.json is not in the format that `wcdn origins export --json` prints: ",
         ),
         ("set missing.json", 2, "cannot read origins from missing.json: "),
     ];

@@ -74,13 +74,16 @@ async fn pin_and_unpin_say_what_they_did() {
     let line = format!("pin {} --note front --idempotency-token t1", id(1));
     assert_eq!(
         shell.run(&line).await.done(),
-        "pin of 1 ID committed (change chg_1, log position 1:42)\n"
+        "Pin of 1 ID accepted; to check the edges, run: wcdn edges receipt chg_1\n"
     );
     let expected =
         format!("PinRequest {{ ids: [{:?}], note: \"front\", idempotency_token: \"t1\" }}", id(1));
     assert_eq!(control_plane.state().asked.join("\n"), expected);
     let printed = shell.run(&format!("unpin {} {}", id(1), id(2))).await.done();
-    assert_eq!(printed, "unpin of 2 IDs committed (change chg_1, log position 1:42)\n");
+    assert_eq!(
+        printed,
+        "Unpin of 2 IDs accepted; to check the edges, run: wcdn edges receipt chg_1\n"
+    );
     let printed = shell.run(&format!("pin {} --json", id(1))).await.json();
     assert_eq!(printed["change"]["kind"], "pin");
     let list = shell.file("ids", &format!("{} # the logo\n{}\n", id(1), id(2)));
@@ -99,10 +102,7 @@ async fn waiting_ends_once_every_pin_is_held() {
     control_plane.state().breaks = 1;
     let shell = Shell::of(&control_plane);
     let printed = shell.run(&format!("pin {} {} --wait", id(1), id(2))).await.done();
-    assert_eq!(
-        printed,
-        "pin of 2 IDs committed (change chg_1, log position 1:42)\n2 of 2 pins held in cache\n"
-    );
+    assert_eq!(printed, "2 of 2 pins held in cache\n");
     let printed = shell.run(&format!("pin {} --wait --json", id(1))).await.json();
     let counts = json!({
         "requested": 0, "filling": 0, "held": 2, "degraded": 0, "overBudget": 0, "unpinned": 0,
@@ -126,7 +126,7 @@ async fn a_pin_that_cannot_be_held_is_named_with_the_reason_and_exits_with_5() {
     }];
     let ran = Shell::of(&control_plane).run(&format!("pin {} {} --wait", id(1), id(2))).await;
     let expected = format!(
-        "pin of 2 IDs committed (change chg_1, log position 1:42)\n{:<43}  STATE        EDGES  REASON\n\
+        "{:<43}  STATE        EDGES  REASON\n\
          {}  over_budget  2/4    eu-1: 64 MiB are full\n1 of 2 pins held in cache; 1 over budget\n",
         "ID",
         id(2)
@@ -143,6 +143,6 @@ async fn waiting_for_pins_ends_when_its_time_is_over() {
     let ran = Shell::of(&control_plane).run(&format!("pin {} --wait --timeout 2s", id(1))).await;
     assert_eq!(ran.code, Some(5));
     let told = "wcdn: timed out after 2s waiting for the pins of chg_1: 0 of 1 pin held in cache; 1 filling; \
-                edges keep fetching them; check with `wcdn pins`";
+                edges keep fetching them; check with `wcdn cache pins list`";
     assert_eq!(ran.stderr.lines().last(), Some(told));
 }

@@ -33,7 +33,8 @@ async fn a_preload_is_named_so_that_it_can_be_looked_at_later() {
     let shell = Shell::of(&control_plane);
     let line = format!("preload {} {} --region eu --region us", id(1), id(2));
     let printed = shell.run(&line).await.done();
-    assert_eq!(printed, "started preload pre_1 for 2 blobs in 2 regions\n");
+    let hint = "to check it, run: wcdn cache preload --job pre_1";
+    assert_eq!(printed, format!("started preload pre_1 for 2 blobs in 2 regions\n{hint}\n"));
     let expected =
         format!("PreloadRequest {{ ids: [{:?}, {:?}], regions: [\"eu\", \"us\"] }}", id(1), id(2));
     assert_eq!(control_plane.state().asked.join("\n"), expected);

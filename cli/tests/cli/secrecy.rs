@@ -229,7 +229,10 @@ async fn non_owner_recovers_access_for_their_registered_key() {
     assert!(control_plane.state().safe.sealed_to(1).contains(&key));
     let stranger = Shell::of(&control_plane).set("WCDN_API_KEY", READER);
     let told = stranger.pipe(&code, "vaults recover safe").await.failed(1);
-    assert!(told.contains("wcdn members safe add KEY --recipient age1"), "{told}");
+    assert!(
+        told.contains("wcdn vaults members create KEY --vault safe --recipient age1"),
+        "{told}"
+    );
 }
 
 #[tokio::test]

@@ -19,7 +19,7 @@ use wcdn_proto::pb::{
 
 use super::{
     changes::{applied, other},
-    control_plane::{ControlPlane, file},
+    control_plane::{ControlPlane, KEY, file},
     program::{Shell, id},
 };
 
@@ -97,7 +97,7 @@ async fn progress_is_one_line_that_is_rewritten_and_then_gone() {
     let (text, code) = shown(&shell, "barrier --wait --timeout 2s").await;
     assert_eq!(code, Some(5));
     assert!(
-        text.contains("\r\x1b[Kchg_1: applied on 0 of 1 node; waiting for eu-1\r\x1b[KNODE"),
+        text.contains("\r\x1b[Kapplied on 0 of 1 edge; waiting for eu-1\r\x1b[KEDGE"),
         "{text:?}"
     );
 }
@@ -160,11 +160,12 @@ async fn sizes_are_rounded_on_a_terminal_and_exact_for_scripts() {
         assert!(text.contains(" 14.7 MiB"), "{text}");
         assert!(shell.run(line).await.done().contains(" 15366132 B"), "{line}");
     }
+    assert!(!shown(&shell, "files").await.0.contains(".250Z"));
     assert!(shown(&shell, "files -q").await.0.contains(" 15366132 B"));
 }
 
 #[tokio::test]
-async fn an_upload_summary_fits_100_columns_and_has_the_site_url() {
+async fn an_upload_summary_fits_the_terminal_and_has_the_site_url() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
     shell.run("vaults create www --site -q").await.done();
@@ -179,9 +180,88 @@ async fn an_upload_summary_fits_100_columns_and_has_the_site_url() {
 
     assert_eq!(code, Some(0), "{text}");
     let lines: Vec<&str> = text.lines().filter_map(|line| line.rsplit("\x1b[K").next()).collect();
-    assert!(lines.len() < 30 && lines.iter().all(|line| line.chars().count() <= 100), "{text}");
+    assert!(lines.len() < 35 && lines.iter().all(|line| line.chars().count() <= 60), "{text}");
     assert!(text.contains("aaa.js  241 KiB  certified"), "{text}");
     for line in ["and 5 more", "wcdn: site URL: https://eu.example/cdn/n/www/"] {
         assert!(lines.contains(&line), "{text}");
     }
+}
+
+#[tokio::test]
+async fn a_wide_table_keeps_all_its_text_on_a_terminal_and_its_rows_in_a_pipe() {
+    let control_plane = ControlPlane::start().await;
+    let reason = "a reason that goes on for longer than anybody would care to read";
+    let block = BlockedId { id: id(1), reason: reason.to_owned(), ..BlockedId::default() };
+    control_plane.state().blocks = vec![block];
+    let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
+
+    let (text, _) = shown(&shell, "blocks list").await;
+
+    assert!(text.lines().all(|line| line.chars().count() <= 60), "{text}");
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(words.contains(&format!("ID {}", id(1))) && words.contains(reason), "{text}");
+    let piped = shell.run("blocks list").await.done();
+    assert!(piped.lines().any(|row| row.starts_with(&id(1)) && row.ends_with(reason)), "{piped}");
+}
+
+#[tokio::test]
+async fn messages_and_progress_fit_but_suggested_commands_stay_whole() {
+    let control_plane = ControlPlane::start().await;
+    let pending = |number: u8| other(&format!("asia-pacific-{number}"), NodeState::Pending);
+    control_plane.tell((1..5).map(pending).collect());
+    let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
+
+    let (text, _) = shown(&shell, "edges ping --wait --timeout 2s").await;
+
+    let text = text.replace("\x1b[K", "");
+    assert!(text.split(['\r', '\n']).all(|line| line.chars().count() <= 60), "{text}");
+    assert!(text.contains("wcdn edges receipt chg_1 --wait\r\n"), "{text}");
+}
+
+#[tokio::test]
+async fn the_doctor_shows_progress_while_it_waits() {
+    const PROGRESS: &[u8] = b"\r\x1b[Kchecking the network (";
+    let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let url = format!("http://{}", silent.local_addr().expect("it is bound"));
+    let shell = Shell::bare().set("WCDN_API_KEY", KEY).set("WCDN_ENDPOINT", url);
+    let (mut shows, written) = terminal();
+
+    let _doctor = shell.command("doctor").stderr(written).spawn().expect("it runs");
+
+    let mut start = [0; PROGRESS.len()];
+    shows.read_exact(&mut start).expect("it prints progress");
+    assert_eq!(start, PROGRESS);
+}
+
+#[tokio::test]
+async fn a_slow_download_shows_progress() {
+    const PROGRESS: &[u8] = b"\r\x1b[Kdownloading: 4 B of 9 B (";
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.run("vaults create photos -q").await.done();
+    let edge = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut cat = file(1, "photos", "cat.png", 9);
+    let version = cat.current.as_mut().unwrap();
+    version.set_state(VersionState::Certified);
+    version.urls = [("eu".to_owned(), format!("http://{}/", edge.local_addr().unwrap()))].into();
+    control_plane.state().shelf.files = vec![cat];
+    let (mut shows, written) = terminal();
+    std::thread::spawn(move || {
+        // The first connection only measures the latency.
+        let mut stream = edge.incoming().nth(1).unwrap().unwrap();
+        stream.read_exact(&mut [0]).unwrap();
+        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\npart").unwrap();
+        stream.read_to_end(&mut Vec::new())
+    });
+
+    let _download = shell.command("download photos/cat.png").stderr(written).spawn().unwrap();
+
+    let reading = tokio::task::spawn_blocking(move || {
+        let (mut text, mut byte) = (Vec::new(), [0]);
+        while !text.ends_with(PROGRESS) {
+            assert!(shows.read_exact(&mut byte).is_ok(), "{}", text.escape_ascii());
+            text.extend(byte);
+        }
+    });
+    reading.await.unwrap();
 }

@@ -49,6 +49,19 @@ async fn upload_prints_the_file_id_and_urls() {
 }
 
 #[tokio::test]
+async fn one_file_prints_its_name_size_and_url_and_its_blob_id_only_with_verbose() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.file("cat.png", "cat");
+    let ran = shell.run("upload cat.png --vault photos").await;
+    let expected = "Uploaded photos/cat.png (3 B)\nURL: https://eu.example/cdn/n/photos/cat.png";
+    assert!(ran.stdout.starts_with(expected) && !ran.stdout.contains(&id(1)), "{ran:?}");
+    assert!(ran.stderr.contains("cost: ") && !ran.stderr.contains("https://"), "{ran:?}");
+    let ran = shell.run("upload cat.png --vault photos --verbose").await;
+    assert!(ran.stdout.contains("BLOB ID"), "{ran:?}");
+}
+
+#[tokio::test]
 async fn a_folder_is_sent_with_all_that_is_in_it() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
@@ -178,7 +191,7 @@ async fn rejected_file_does_not_block_other_uploads() {
     assert_eq!(ran.code, Some(1));
     let told: Vec<&str> = ran.stderr.lines().collect();
     assert!(
-        told[0].starts_with("wcdn: a.exe: MEDIA_TYPE_REFUSED (FAILED_PRECONDITION); "),
+        told[0].starts_with("wcdn: a.exe: MEDIA_TYPE_REFUSED (MEDIA_TYPE_REFUSED)"),
         "{told:?}"
     );
     assert_eq!(told[1..], ["wcdn: 1 of 2 files were not uploaded"]);
@@ -187,11 +200,15 @@ async fn rejected_file_does_not_block_other_uploads() {
         (&printed["files"][0]["name"], &printed["failed"][0]["name"]),
         (&json!("b.txt"), &json!("a.exe"))
     );
+    let problem = printed["failed"][0]["problem"].as_str().expect("it is text");
+    assert!(problem.starts_with("MEDIA_TYPE_REFUSED (FAILED_PRECONDITION); "), "{problem}");
 }
 
 #[tokio::test]
 async fn progress_shows_the_total_size_and_omits_an_unknown_one() {
-    for (source, expected) in [("film.mp4", " of 3.1 MiB"), ("empty", "uploaded 0 of 1 file")] {
+    for (source, expected) in
+        [("film.mp4", "uploading 1 file (3.1 MiB)"), ("empty", "uploading 1 file")]
+    {
         let control_plane = ControlPlane::start().await;
         let shell = Shell::of(&control_plane);
         film(&shell);
@@ -201,7 +218,7 @@ async fn progress_shows_the_total_size_and_omits_an_unknown_one() {
         let mut running = shell.start(&format!("upload {source} --vault photos"));
 
         let line = running.error_line().await;
-        assert!(line.starts_with("uploaded 0 of 1 file") && line.ends_with(expected), "{line}");
+        assert_eq!(line.split(':').next(), Some(expected), "{line}");
         running.interrupt();
         running.end().await;
     }

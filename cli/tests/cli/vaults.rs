@@ -60,7 +60,10 @@ site    ci     2      3 MiB  vlt_2  public  web
     let printed = shell.run("vaults list --search O --owner shop --tag new --json").await.json();
     assert_eq!(printed["vaults"].as_array().map(Vec::len), Some(2));
     let asked = control_plane.state().asked.last().cloned().unwrap_or_default();
-    assert!(asked.ends_with("query: \"O\", owner: \"shop\", tag: \"new\" }"), "{asked}");
+    assert!(
+        asked.ends_with("query: \"O\", owner: \"shop\", tag: \"new\", exclude_sites: false }"),
+        "{asked}"
+    );
     control_plane.state().vaults.clear();
     let told = shell.run("vaults").await.done();
     assert_eq!(told, "no matching vaults are visible to this API key\n");
@@ -89,14 +92,14 @@ async fn vault_update_keeps_omitted_fields() {
 async fn name_access_is_set_and_propagation_is_awaited() {
     let (control_plane, shell) = control_plane().await;
     control_plane.tell(vec![applied("eu-west-1", 4_210, RedisOutcome::None)]);
-    let line = "vaults update site --access key --max-age 5m --site --wait";
+    let line = "vaults update site --access key --max-age 5m --site --wait --verbose";
     let told = shell.run(line).await.done();
     for line in ["access          key", "max age         5m", "website         yes"] {
         assert!(told.contains(&format!("\n{line}\n")), "{told}");
     }
-    let committed = "\nedge update committed (change chg_1, log position 1:42)\nNODE ";
+    let committed = "\nEdge update accepted (change chg_1, log position 1:42)\nEDGE ";
     assert!(told.contains(committed), "{told}");
-    assert!(told.ends_with("\napplied on 1 of 1 node in 4.3 ms\n"), "{told}");
+    assert!(told.ends_with("\nApplied on 1 of 1 edge in 4.3 ms\n"), "{told}");
     let printed = shell.run("vaults update site --site=false --json").await.json();
     assert_eq!((&printed["maxAge"], &printed["site"]), (&json!(300), &json!(false)));
     let printed = shell.run("vaults update site --access private --json").await.json();
@@ -117,7 +120,8 @@ async fn deleting_a_nonempty_vault_requires_deleting_its_files() {
     let told = shell.run("vaults rm photos --files").await.done();
     let expected = "\
 deleted vault \"photos\" and its 2 files
-file deletion committed (change chg_1, log position 1:42)
+unencrypted content stays readable on Walrus until its storage expires
+File deletion accepted; to check the edges, run: wcdn edges receipt chg_1
 ";
     assert_eq!(told, expected);
     let told = shell.run("vaults empty site --json").await.json();

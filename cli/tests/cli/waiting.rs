@@ -14,7 +14,7 @@ async fn progress_goes_to_standard_error_a_line_each_second() {
     let pending = other("us-west-1", NodeState::Pending);
     control_plane.tell(vec![applied("eu-west-1", 4_000, RedisOutcome::None), pending]);
     let mut running = Shell::of(&control_plane).start(&format!("purge {} --wait --json", id(1)));
-    assert_eq!(running.error_line().await, "chg_1: applied on 1 of 2 nodes; waiting for us-west-1");
+    assert_eq!(running.error_line().await, "applied on 1 of 2 edges; waiting for us-west-1");
     control_plane.tell(vec![
         applied("eu-west-1", 4_000, RedisOutcome::None),
         applied("us-west-1", 1_100_000, RedisOutcome::None),
@@ -43,8 +43,8 @@ async fn waiting_ends_when_its_time_is_over_and_says_how_to_go_on() {
     let ran = Shell::of(&control_plane).run("barrier --wait --timeout 2s").await;
     assert_eq!(ran.code, Some(5));
     assert!(ran.stdout.contains("us-west-1  us-west  pending"), "{}", ran.stdout);
-    let told = "wcdn: timed out after 2s waiting for change chg_1: applied on 1 of 2 nodes; waiting for us-west-1; \
-                to keep waiting, run: wcdn receipt chg_1 --wait";
+    let told = "wcdn: timed out after 2s waiting for change chg_1: applied on 1 of 2 edges; waiting for us-west-1; \
+                to keep waiting, run: wcdn edges receipt chg_1 --wait";
     assert_eq!(ran.stderr.lines().last(), Some(told));
 }
 
@@ -52,15 +52,15 @@ async fn waiting_ends_when_its_time_is_over_and_says_how_to_go_on() {
 async fn an_interrupted_wait_names_the_change_and_exits_with_130() {
     let control_plane = ControlPlane::start().await;
     control_plane.tell(vec![other("us-west-1", NodeState::Pending)]);
-    let mut running = Shell::of(&control_plane).start("barrier --wait");
-    assert_eq!(running.line().await, "barrier committed (change chg_1, log position 1:42)");
-    assert_eq!(running.error_line().await, "chg_1: applied on 0 of 1 node; waiting for us-west-1");
+    let mut running = Shell::of(&control_plane).start("barrier --wait --verbose");
+    assert_eq!(running.line().await, "Ping accepted (change chg_1, log position 1:42)");
+    assert_eq!(running.error_line().await, "applied on 0 of 1 edge; waiting for us-west-1");
     running.interrupt();
     let ran = running.end().await;
     assert_eq!(ran.code, Some(130));
     let last = ran.stderr.lines().last();
-    let told = "wcdn: interrupted, but change chg_1 continues: applied on 0 of 1 node; waiting for us-west-1; \
-                to check it, run: wcdn receipt chg_1";
+    let told = "wcdn: interrupted, but change chg_1 continues: applied on 0 of 1 edge; waiting for us-west-1; \
+                to check the edges, run: wcdn edges receipt chg_1";
     assert_eq!(last, Some(told));
 }
 
@@ -76,7 +76,7 @@ async fn a_control_plane_that_breaks_off_is_asked_again() {
     control_plane.tell(vec![applied("eu-west-1", 4_000, RedisOutcome::None)]);
     let ran = running.end().await;
     assert_eq!(ran.code, Some(0));
-    assert!(ran.stdout.ends_with("applied on 1 of 1 node in 4.0 ms\n"), "{}", ran.stdout);
+    assert_eq!(ran.stdout, "Applied on 1 of 1 edge\n");
 }
 
 #[tokio::test]

@@ -64,7 +64,7 @@ async fn the_list_identifies_sites_by_object_id_and_prints_no_control_characters
             "{ID} a.b.sui, manual.sui 7 3 3 MiB 2023-11-14 too large; a blob has expired; 2 invalid or excess \
              items ignored"
         ),
-        site().url,
+        "http://manual.wal.test:4510/".to_owned(),
     ];
     assert_eq!(table.lines().map(single_spaced).collect::<Vec<_>>(), expected);
 

@@ -168,6 +168,13 @@ impl CommitteeTracker {
         Some(estimate_epoch_start_ms(epoch, current, ends_at_ms, self.shared.epoch_duration_ms()))
     }
 
+    /// Returns the first epoch for which [`Self::epoch_start_ms`] is not before `time_ms`, or `None` if the current epoch is unknown.
+    pub(crate) fn first_epoch_from(&self, time_ms: u64) -> Option<u32> {
+        let Epoch { number, ends_at_ms } = self.shared.state.borrow().epoch;
+        let epoch_ms = self.shared.epoch_duration_ms();
+        (number > 0).then(|| estimate_first_epoch_from(time_ms, number, ends_at_ms, epoch_ms))
+    }
+
     /// Returns the length of an epoch in seconds. On a local network with a full node, this is the one day that
     /// expiry dates assume.
     pub fn epoch_seconds(&self) -> Option<u64> {
@@ -304,6 +311,14 @@ fn estimate_epoch_start_ms(epoch: u32, current: u32, ends_at_ms: u64, epoch_ms: 
     ends_at_ms.saturating_add(span_ms(next, epoch)).saturating_sub(span_ms(epoch, next))
 }
 
+/// Inverts [`estimate_epoch_start_ms`], rounding up.
+fn estimate_first_epoch_from(time_ms: u64, current: u32, ends_at_ms: u64, epoch_ms: u64) -> u32 {
+    let ahead = time_ms.saturating_sub(ends_at_ms).div_ceil(epoch_ms);
+    let behind = ends_at_ms.saturating_sub(time_ms) / epoch_ms;
+    let epoch = (u64::from(current) + 1).saturating_add(ahead).saturating_sub(behind);
+    u32::try_from(epoch).unwrap_or(u32::MAX)
+}
+
 fn member_to_wire(member: &Member) -> edge::StorageNode {
     edge::StorageNode {
         name: member.name.clone(),
@@ -357,5 +372,16 @@ mod tests {
         let begins = |epoch| estimate_epoch_start_ms(epoch, 34, 1_000, 10);
         assert_eq!([35, 36, 61].map(begins), [1_000, 1_010, 1_260]);
         assert_eq!([34, 33, 1].map(begins), [990, 980, 660], "those before have begun");
+    }
+
+    #[test]
+    fn the_epoch_bound_for_a_time_agrees_with_every_epoch_start() {
+        for time_ms in (600..1_100).chain([1, u64::MAX]) {
+            let bound = estimate_first_epoch_from(time_ms, 34, 1_000, 10);
+            for epoch in 1..50 {
+                let start_ms = estimate_epoch_start_ms(epoch, 34, 1_000, 10);
+                assert_eq!(epoch < bound, start_ms < time_ms, "epoch {epoch} at {time_ms}");
+            }
+        }
     }
 }

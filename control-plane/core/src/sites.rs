@@ -57,13 +57,15 @@ impl SiteHosting {
         }
     }
 
-    /// Returns the URL of a subdomain of the sites domain; empty if there is no such domain.
     fn url(&self, label: &str) -> String {
-        let config::Sites { domain, url_scheme, url_port, .. } = &self.config;
-        match (domain.is_empty(), url_port) {
-            (true, _) => String::new(),
-            (false, 0) => format!("{url_scheme}://{label}.{domain}/"),
-            (false, port) => format!("{url_scheme}://{label}.{domain}:{port}/"),
+        site_url(&self.config, label)
+    }
+
+    /// Returns the URL of a site. Without a sites domain, it is served only at its custom domains.
+    fn home_url(&self, name: &str, custom_domain: Option<&String>) -> String {
+        match custom_domain {
+            Some(host) if self.config.domain.is_empty() => host_url(&self.config, host),
+            _ => self.url(name),
         }
     }
 
@@ -93,5 +95,20 @@ impl SiteHosting {
         if timeout(ANNOUNCEMENT_TIMEOUT, settled).await.is_err() {
             tracing::warn!(change, "an edge has not confirmed the next deploy; switching anyway");
         }
+    }
+}
+
+/// Returns the URL of a subdomain of the sites domain; empty if there is no such domain.
+pub(crate) fn site_url(config: &config::Sites, label: &str) -> String {
+    match config.domain.as_str() {
+        "" => String::new(),
+        domain => host_url(config, &format!("{label}.{domain}")),
+    }
+}
+
+fn host_url(config: &config::Sites, host: &str) -> String {
+    match config.url_port {
+        0 => format!("{}://{host}/", config.url_scheme),
+        port => format!("{}://{host}:{port}/", config.url_scheme),
     }
 }

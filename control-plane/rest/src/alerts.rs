@@ -155,23 +155,23 @@ pub(crate) async fn delete_silence(call: ApiCall, silence: Id) -> Result<StatusC
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Cordon a node
+/// Cordon an edge
 ///
-/// Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+/// Makes the edge fail its readiness check, so that load balancers stop sending it new traffic. A cordoned edge
 /// continues to serve viewers that are already connected.
 #[utoipa::path(post, path = "/nodes/{id}/cordon", tag = "system", operation_id = "cordonNode",
-    params(("id" = String, Path, description = "Node name.")),
+    params(("id" = String, Path, description = "Edge name.")),
     request_body(content = Option<CordonReason>),
     responses((status = 200, body = Node)))]
 pub(crate) async fn cordon(call: ApiCall, node: Id, body: Body) -> Result<Json<Node>, Problem> {
     change_cordon(call, node, body, true).await
 }
 
-/// Uncordon a node
+/// Uncordon an edge
 ///
-/// Returns a cordoned node to service, so that load balancers send it traffic again.
+/// Returns a cordoned edge to service, so that load balancers send it traffic again.
 #[utoipa::path(post, path = "/nodes/{id}/uncordon", tag = "system", operation_id = "uncordonNode",
-    params(("id" = String, Path, description = "Node name.")),
+    params(("id" = String, Path, description = "Edge name.")),
     request_body(content = Option<CordonReason>),
     responses((status = 200, body = Node)))]
 pub(crate) async fn uncordon(call: ApiCall, node: Id, body: Body) -> Result<Json<Node>, Problem> {

@@ -42,7 +42,7 @@ list_query! {
         #[serde(default)]
         #[param(required = false)]
         key: String,
-        /// Filter by the resource that the action applied to, such as a purge, an API key or a node.
+        /// Filter by the resource that the action applied to, such as a purge, an API key or an edge.
         #[serde(default)]
         #[param(required = false)]
         target: String,
@@ -84,7 +84,7 @@ pub(crate) struct ExportQuery {
     #[serde(default)]
     #[param(required = false)]
     key: String,
-    /// Filter by the resource that the action applied to, such as a purge, an API key or a node.
+    /// Filter by the resource that the action applied to, such as a purge, an API key or an edge.
     #[serde(default)]
     #[param(required = false)]
     target: String,

@@ -26,6 +26,7 @@ use wcdn_json::{
         ChangedFile, DeletedFiles, File, FileList, FilePage, FilePatch, FileResults, Version,
         VersionChoice,
     },
+    keys::moment,
     purge::Purged,
 };
 use wcdn_proto::pb::admin::v1 as admin;
@@ -64,7 +65,7 @@ list_query! {
         prefix: String,
         /// Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
         /// `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
-        /// `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
+        /// `delimiter` requires `vault`, and cannot be combined with `q`, `tag`, `blobId` or `expiresBefore`.
         #[serde(default)]
         #[param(required = false)]
         delimiter: String,
@@ -84,6 +85,15 @@ list_query! {
         #[serde(default)]
         #[param(required = false)]
         trashed: bool,
+        /// Only return files whose `endsAt` is before this time (RFC 3339). This includes files that have already expired,
+        /// and files that are renewed automatically. Files whose `endsAt` is null never match. A page can be short or
+        /// empty, so continue until `next` is null.
+        #[param(format = DateTime)]
+        expires_before: Option<String>,
+        /// Omit the files in the vaults of hosted sites.
+        #[serde(default)]
+        #[param(required = false)]
+        exclude_sites: bool,
     }
 }
 
@@ -94,6 +104,11 @@ list_query! {
     responses((status = 200, body = FilePage)))]
 pub(crate) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     let (caller, query) = call.admit_asking::<FilesQuery>(Operation::ListFiles).await?;
+    let expires_before = match query.expires_before {
+        None => 0,
+        // The start of 1970 must not disable the filter.
+        time => moment("expiresBefore", time)?.max(1),
+    };
     let request = admin::ListFilesRequest {
         page_size: query.limit.0,
         page_token: query.cursor,
@@ -104,6 +119,8 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
         trashed: query.trashed,
         content_id: query.blob_id,
         ids: Vec::new(),
+        expires_before,
+        exclude_sites: query.exclude_sites,
     };
     let Services { records, file_view: view, .. } = &*call.services;
     Ok(Json(match query.delimiter.as_str() {
@@ -181,7 +198,7 @@ async fn apply_patch(
 /// Delete a file permanently
 ///
 /// Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
-/// use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
+/// use elsewhere. To see which edges have applied the purge, get its receipt from `GET /purges/{id}`.
 #[utoipa::path(delete, path = "/files/{id}", tag = "files", operation_id = "deleteFile",
     params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery,
         ("If-Match" = Option<String>, Header, description = "Only apply the request if the file's current ETag is one of these ETags. Use * to match any ETag.")),

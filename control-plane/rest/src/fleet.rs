@@ -20,9 +20,9 @@ use crate::server::{
     request::ApiCall,
 };
 
-/// List nodes
+/// List edges
 ///
-/// The list includes unreachable nodes, in the state "lost". The list omits nodes that shut down cleanly or were
+/// The list includes unreachable edges, in the state "lost". The list omits edges that shut down cleanly or were
 /// removed.
 #[utoipa::path(get, path = "/nodes", tag = "system", operation_id = "listNodes",
     responses((status = 200, body = Nodes)))]
@@ -31,12 +31,12 @@ pub(crate) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
     Ok(Json(call.services.run(&caller, admin::ListNodesRequest {}).await?.into()))
 }
 
-/// Remove a node
+/// Remove an edge
 ///
-/// Removes an unreachable or stopped node from the node list, and stops reporting it in receipts and alerts. A removed
-/// node reappears if it connects again.
+/// Removes an unreachable or stopped edge from the edge list, and stops reporting it in receipts and alerts. A removed
+/// edge reappears if it connects again.
 #[utoipa::path(delete, path = "/nodes/{id}", tag = "system", operation_id = "forgetNode",
-    params(("id" = String, Path, description = "Node name.")),
+    params(("id" = String, Path, description = "Edge name.")),
     responses((status = 204)))]
 pub(crate) async fn forget_node(call: ApiCall, node: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::ForgetNode).await?;
@@ -53,9 +53,9 @@ pub(crate) async fn status(call: ApiCall) -> Result<Json<Status>, Problem> {
     Ok(Json(call.services.run(&caller, admin::GetStatusRequest {}).await?.into()))
 }
 
-/// Test event delivery to all nodes
+/// Test event delivery to all edges
 ///
-/// Sends every node a test event that changes nothing. To see which nodes received the test event, pass the response's
+/// Sends every edge a test event that changes nothing. To see which edges received the test event, pass the response's
 /// `change.id` to `GET /changes/{id}`.
 #[utoipa::path(post, path = "/barrier", tag = "system", operation_id = "barrier",
     responses((status = 202, body = Changed, headers(("location" = String)))))]

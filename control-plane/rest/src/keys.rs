@@ -135,7 +135,7 @@ async fn patched(
 
 /// Revoke an API key
 ///
-/// Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+/// Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
 /// created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
 /// and alert channels that stay active.
 #[utoipa::path(delete, path = "/keys/{id}", tag = "keys", operation_id = "revokeKey",

@@ -57,7 +57,7 @@ pub(crate) struct LogEvent {
     /// - `key`: an API key was created, updated or revoked.
     /// - `certified`: uploaded blobs are now stored on Walrus.
     /// - `names`: file names or vault settings changed.
-    /// - `barrier`: the event only tests delivery to the nodes.
+    /// - `barrier`: the event only tests delivery to the edges.
     /// - `unknown`: this server does not recognize the event type.
     /// - `begin`: the event is the first message of a stream.
     #[schema(example = "purge")]

@@ -70,7 +70,7 @@ pub(crate) struct Matched {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct Wait {
-    /// How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+    /// How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
     /// `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
     /// second.
     #[param(value_type = Option<String>, example = "2s")]
@@ -79,7 +79,7 @@ pub(crate) struct Wait {
 
 /// Purge content from every edge
 ///
-/// Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which nodes have applied
+/// Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which edges have applied
 /// the purge, get its receipt from `GET /purges/{id}`. If purging many files takes longer than 20 seconds, the response
 /// has `running: true` and the purge continues in the background.
 #[utoipa::path(post, path = "/invalidate", tag = "cache", operation_id = "purge",
@@ -156,7 +156,7 @@ pub(crate) fn purged_with_warning(done: admin::PurgeResponse, warning: Option<St
 
 /// Get a purge receipt
 ///
-/// Shows which nodes have applied the purge.
+/// Shows which edges have applied the purge.
 #[utoipa::path(get, path = "/purges/{id}", tag = "cache", operation_id = "getPurge",
     params(("id" = String, Path, description = "Purge ID."), Wait),
     responses((status = 200, body = Receipt)))]
@@ -166,7 +166,7 @@ pub(crate) async fn purge(call: ApiCall, id: Id) -> Result<Json<Receipt>, Proble
 
 /// Get a change receipt
 ///
-/// Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
+/// Shows which edges have applied a change, such as a purge, block, pin, origin update or API key update.
 #[utoipa::path(get, path = "/changes/{id}", tag = "cache", operation_id = "getReceipt",
     params(("id" = String, Path, description = "Change ID."), Wait),
     responses((status = 200, body = Receipt)))]
@@ -205,9 +205,9 @@ pub(crate) async fn blob(call: ApiCall, id: Id) -> Result<Json<Blob>, Problem> {
     Ok(Json(explained(call, id).await?.into()))
 }
 
-/// Inspect a blob on every live node
+/// Inspect a blob on every live edge
 ///
-/// Shows whether each node has the blob cached, blocked or pinned.
+/// Shows whether each edge has the blob cached, blocked or pinned.
 #[utoipa::path(get, path = "/blobs/{id}/explain", tag = "blobs", operation_id = "explain",
     params(("id" = String, Path, description = "The content's Walrus ID, IPFS CID or percent-encoded URL. \
         You can also identify content by a signed URL, or by a URL that contains the file's name (`/cdn/n/…`).")),

@@ -16,17 +16,31 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::server::{
-    error::Problem, id::PathParams, paths::HOME, read, read::Cursor, request::ApiCall,
+    error::Problem, id::PathParams, paths::HOME, read, read::list_query, request::ApiCall,
 };
+
+list_query! {
+    /// Query parameters for listing sites.
+    pub(crate) struct SitesQuery {
+        /// Only return sites that have this text in their name or in a verified custom domain (case-insensitive).
+        #[serde(default)]
+        #[param(required = false)]
+        q: String,
+    }
+}
 
 /// List sites
 ///
 /// Returns the sites that the API key can access, sorted by name.
-#[utoipa::path(get, path = "/sites", tag = "sites", operation_id = "listSites", params(Cursor),
+#[utoipa::path(get, path = "/sites", tag = "sites", operation_id = "listSites", params(SitesQuery),
     responses((status = 200, body = Page<Site>)))]
 pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Site>>, Problem> {
-    let (caller, query) = call.admit_asking::<Cursor>(Operation::ListSites).await?;
-    let request = admin::ListSitesRequest { page_size: query.limit.0, page_token: query.cursor };
+    let (caller, query) = call.admit_asking::<SitesQuery>(Operation::ListSites).await?;
+    let request = admin::ListSitesRequest {
+        page_size: query.limit.0,
+        page_token: query.cursor,
+        query: query.q,
+    };
     let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.sites, list.next_page_token)))
 }

@@ -34,6 +34,7 @@ const MAX_PATCH_ATTEMPTS: usize = 5;
 
 list_query! {
     /// Query parameters for listing vaults. All given filters must match.
+    #[serde(rename_all = "camelCase")]
     pub(crate) struct VaultsQuery {
         /// Only return vaults whose names contain this text (case-insensitive).
         #[serde(default)]
@@ -45,6 +46,10 @@ list_query! {
         #[serde(default)]
         #[param(required = false)]
         tag: String,
+        /// Omit the vaults of hosted sites.
+        #[serde(default)]
+        #[param(required = false)]
+        exclude_sites: bool,
     }
 }
 
@@ -61,6 +66,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
         query: query.q,
         owner: query.owner,
         tag: query.tag,
+        exclude_sites: query.exclude_sites,
     };
     let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.vaults, list.next_page_token)))

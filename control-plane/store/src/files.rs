@@ -37,6 +37,7 @@ from_row! {
         id: String,
         vault: String,
         vault_name: String,
+        hosted_site: String,
         name: Vec<u8>,
         tags: String,
         metadata: String,
@@ -74,6 +75,8 @@ plain_cid: Option<String>,
 }
 
 /// Builds a query over files `f` and their versions `r`. The caller joins the blobs as `b`.
+///
+/// The site is looked up only for names whose first folder is as long as a deploy's hash prefix, so other files skip that read.
 macro_rules! select {
     ($rest:literal) => {
         select!("f.tags, f.metadata", $rest)
@@ -87,6 +90,8 @@ macro_rules! select {
              r.created_by AS version_by, b.state, b.digest, b.cid, b.content, b.problem, \
              r.key_id, r.master_key_id, r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, \
              b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, \
+             COALESCE(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
+             THEN (SELECT s.name FROM sites s WHERE s.vault = f.vault LIMIT 1) END, '') AS hosted_site, \
              CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
              THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
              AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator \
@@ -159,6 +164,7 @@ impl Row {
             id: self.id.parse().map_err(|()| CORRUPT_FILE_ERROR)?,
             vault: self.vault.parse().map_err(|()| CORRUPT_FILE_ERROR)?,
             vault_name: self.vault_name,
+            hosted_site: self.hosted_site,
             name: name.ok_or(CORRUPT_FILE_ERROR)?,
             tags: tags::decode(&self.tags),
             metadata,

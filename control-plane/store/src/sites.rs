@@ -53,6 +53,7 @@ from_row! {
         name: String,
         vault: String,
         live: String,
+        live_message: String,
         content_tag: String,
         fallback_tag: String,
         created_at_ms: i64,
@@ -68,7 +69,8 @@ macro_rules! select {
     ($rest:literal) => {
         concat!(
             "SELECT s.name, s.vault, s.live, s.content_tag, s.fallback_tag, s.created_at_ms, \
-             s.deployed_at_ms, s.primary_domain, s.force_https, s.password_hash, s.previews_only \
+             s.deployed_at_ms, s.primary_domain, s.force_https, s.password_hash, s.previews_only, \
+             COALESCE((SELECT p.message FROM deploys p WHERE p.id = s.live), '') AS live_message \
              FROM sites s JOIN vaults v ON v.id = s.vault ",
             $rest
         )
@@ -81,6 +83,7 @@ impl Row {
             name: self.name,
             vault,
             live: self.live,
+            live_message: self.live_message,
             content_tag: self.content_tag,
             fallback_tag: self.fallback_tag,
             created_at_ms: number(self.created_at_ms),
@@ -103,10 +106,11 @@ impl Store {
         Ok(self.vault(&row.vault).await?.map(|vault| row.into_site(vault)))
     }
 
-    /// Lists the sites whose names sort after `after`, in name order.
+    /// Lists the sites whose names sort after `after`, in name order. `text` is a lowercase substring of the name or of a verified domain.
     pub async fn list_sites(
         &self,
         scope: &VaultScope,
+        text: &str,
         after: &str,
         limit: u32,
     ) -> Result<Vec<Site>, StoreError> {
@@ -114,6 +118,14 @@ impl Store {
         let mut list = Statement::new(&tx, select!("WHERE s.name > "));
         list.bind(after.to_owned());
         vaults::restrict_to_scope(&mut list, scope);
+        if !text.is_empty() {
+            let pattern = vaults::like_contains_pattern(text);
+            list.push(" AND (s.name LIKE ").bind(pattern.clone()).push(
+                " ESCAPE '\\' OR EXISTS (SELECT 1 FROM domains d CROSS JOIN verified_hosts h \
+                 WHERE d.vault = s.vault AND h.host = d.host AND h.vault = d.vault AND d.host LIKE ",
+            );
+            list.bind(pattern).push(" ESCAPE '\\'))");
+        }
         list.push(" ORDER BY s.name LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *tx).await?;
         let mut sites = Vec::with_capacity(rows.len());

@@ -52,7 +52,13 @@ pub struct VaultQuery {
     pub text: String,
     pub owner: String,
     pub tag: String,
+    /// Whether to omit the vaults of hosted sites.
+    pub exclude_sites: bool,
 }
+
+/// The condition that the vault `v` does not belong to a hosted site.
+pub(crate) const AND_HOSTS_NO_SITE: &str =
+    " AND NOT EXISTS (SELECT 1 FROM sites s WHERE s.vault = v.id)";
 
 from_row! {
     struct Row {
@@ -334,6 +340,9 @@ impl Store {
         if !query.tag.is_empty() {
             list.push(" AND EXISTS (SELECT 1 FROM tagged t WHERE t.subject = v.id AND t.tag = ");
             list.bind(query.tag.clone()).push(")");
+        }
+        if query.exclude_sites {
+            list.push(AND_HOSTS_NO_SITE);
         }
         list.push(" ORDER BY v.name LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;

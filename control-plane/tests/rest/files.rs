@@ -334,3 +334,17 @@ async fn any_key_can_read_the_retention_defaults() {
     assert_eq!(me["defaultEpochs"], 7);
     assert_eq!(me.get("epochSeconds"), None, "the epoch length of a local network is unknown");
 }
+
+#[tokio::test]
+async fn the_expiry_filter_validates_its_time_and_omits_files_without_an_expiry() {
+    let (stage, _) = with_files(&["a.txt"]).await;
+    for time in ["2999-01-01T00:00:00Z", "1970-01-01T00:00:00Z"] {
+        let list = stage.ask("GET", &format!("/files?expiresBefore={time}")).send().await;
+        assert!(names(&list).is_empty(), "{list:?}");
+    }
+    for query in ["soon", "2999-01-01&vault=photos&delimiter=/"] {
+        let rejected = stage.ask("GET", &format!("/files?expiresBefore={query}")).send().await;
+        assert_eq!(rejected.status, 400, "{rejected:?}");
+        assert!(rejected.json().to_string().contains("expiresBefore"), "{rejected:?}");
+    }
+}

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::{
+    files::upload,
     sites_fixture::{Files, Hosting, RETAINED_DEPLOYS, manifest, success, text},
     stage::Answer,
     webhooks::Receiver,
@@ -264,4 +265,50 @@ async fn compression_is_off_until_a_vault_enables_it() {
     let patch = hosting.stage.ask("PATCH", "/vaults/b").header("if-match", "*");
     let updated = success(&patch.json(&json!({"compress": false})).send().await);
     assert!(updated["compress"] == false && updated["change"].is_object(), "{updated}");
+}
+
+#[tokio::test]
+async fn site_search_stays_within_the_tenant_and_shows_the_live_message_and_renewal() {
+    let hosting = Hosting::start().await;
+    let (ann, _joanna) = (hosting.tenant("ann").await, hosting.tenant("joanna").await);
+    for name in ["blog", "planner"] {
+        success(&ann.post("/sites", json!({"name": name})).await);
+    }
+    let mut request = manifest(HOME_PAGE);
+    request["message"] = json!("Add a home page");
+    let deploy = success(&ann.create(request).await);
+    ann.complete(&deploy, HOME_PAGE).await;
+    assert_eq!(ann.get(&ann.site).await.get("liveDeployMessage"), Some(&Value::Null));
+    success(&ann.publish(&deploy).await);
+
+    let page = ann.get("/sites?q=ANN&limit=1").await;
+    assert_eq!(column(&page["items"], "liveDeployMessage"), ["Add a home page"]);
+    assert_eq!(page["items"][0]["renews"], true);
+    let page = ann.get(&format!("/sites?q=ANN&cursor={}", text(&page["next"]))).await;
+    assert_eq!(column(&page["items"], "name"), ["planner"]);
+    assert_eq!(ann.send("GET", "/sites?q=%00").await.status, 400);
+
+    let patch = hosting.stage.ask("PATCH", &format!("/vaults/{}", ann.vault));
+    success(&patch.header("if-match", "*").json(&json!({"renew": false})).send().await);
+    assert_eq!(ann.get(&ann.site).await["renews"], false);
+}
+
+#[tokio::test]
+async fn lists_show_the_urls_of_site_files_or_omit_them() {
+    let hosting = Hosting::start().await;
+    let (ann, bob) = (hosting.tenant("ann").await, hosting.tenant("bob").await);
+    ann.prepare(&[("index.html", "home"), ("docs/a b.txt", "text")]).await;
+    // These names only look like a site's.
+    for (tenant, vault) in [(&ann, "site-photos"), (&bob, "site-videos")] {
+        success(&tenant.post("/vaults", json!({"name": vault})).await);
+        upload(&hosting.stage, &tenant.key, vault, "0123456789abcdef/a.txt", vault).await;
+    }
+    let files = ann.get("/files?q=docs").await;
+    assert_eq!(column(&files["items"], "siteUrl"), ["https://ann.sites.test/docs/a%20b.txt"]);
+    let files = ann.get("/files?excludeSites=true").await;
+    assert_eq!(column(&files["items"], "vault"), ["site-photos"]);
+    assert_eq!(files["items"][0].get("siteUrl"), Some(&Value::Null));
+    let vaults = ann.get("/vaults?excludeSites=true&limit=1").await;
+    assert_eq!(column(&vaults["items"], "name"), ["site-photos"]);
+    assert_eq!(vaults["next"], Value::Null);
 }

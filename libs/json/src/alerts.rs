@@ -67,7 +67,7 @@ pub struct Alert {
     #[schema(example = "alr_01jd8m5x2q9v7k3w4r6t8y0z")]
     id: String,
     rule: String,
-    /// The resource that the alert is about, such as a node or a region. Null if the alert is about the whole
+    /// The resource that the alert is about, such as an edge or a region. Null if the alert is about the whole
     /// deployment.
     subject: Option<String>,
     /// Alert severity: "notice", "warning" or "critical".
@@ -201,7 +201,7 @@ pub struct Silence {
     pub id: String,
     /// Name of the silenced rule. Null for all rules.
     pub rule: Option<String>,
-    /// The resource whose alerts are muted, such as a node or a region. Null for all resources.
+    /// The resource whose alerts are muted, such as an edge or a region. Null for all resources.
     pub subject: Option<String>,
     #[schema(format = DateTime)]
     pub until: Option<String>,
@@ -216,7 +216,7 @@ pub struct NewSilence {
     /// Name of the alert rule whose notifications to mute. Default: all rules.
     #[serde(default)]
     rule: String,
-    /// Resource whose alerts to mute, such as a node or a region. Default: all resources.
+    /// Resource whose alerts to mute, such as an edge or a region. Default: all resources.
     #[serde(default)]
     #[schema(example = "eu-west-1")]
     subject: String,
@@ -232,7 +232,7 @@ pub struct NewSilence {
     reason: String,
 }
 
-/// The reason for taking a node out of service (cordon) or returning it to service (uncordon).
+/// The reason for taking an edge out of service (cordon) or returning it to service (uncordon).
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct CordonReason {

@@ -178,7 +178,7 @@ pub struct LiveNode {
     disk_cache: Option<DiskCache>,
 }
 
-/// The resource usage of a node.
+/// The resource usage of an edge.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLoad {

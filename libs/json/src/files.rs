@@ -31,6 +31,9 @@ pub struct File {
     /// Each URL serves the file's current version. A new version is served before Walrus certifies it, unless the operator
     /// has disabled `uploads.serve_pending`. Empty for a file in the trash.
     pub urls_by_name: BTreeMap<String, String>,
+    /// For a file of a hosted site, the site's URL plus the path at which the file was first deployed. The live deploy may
+    /// serve other content there. Null for other files, for a file in the trash, and if the site's `url` is null.
+    pub site_url: Option<String>,
     #[schema(format = DateTime)]
     pub created_at: Option<String>,
     #[schema(format = DateTime)]
@@ -241,6 +244,7 @@ impl From<admin::File> for File {
             current: file.current.unwrap_or_default().into(),
             versions: file.versions,
             urls_by_name: file.urls.into_iter().collect(),
+            site_url: some(file.site_url),
             created_at: time(file.created_at_ms),
             changed_at: time(file.changed_at_ms),
             trashed_at: time(file.trashed_at_ms),

@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{analytics::NodeLoad, disk_cache::DiskCache, position, some};
 
-/// All known nodes.
+/// All known edges.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Nodes {
@@ -18,38 +18,38 @@ pub struct Nodes {
     items: Vec<Node>,
 }
 
-/// An edge node.
+/// An edge (a cache server).
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Node {
     node: String,
     region: String,
     version: String,
-    /// Public URL at which viewers reach the node.
+    /// Public URL at which viewers reach the edge.
     edge_url: String,
-    /// Log position of the latest change, such as a purge, that the node has applied.
+    /// Log position of the latest change, such as a purge, that the edge has applied.
     applied: Option<String>,
-    /// State of the node:
+    /// State of the edge:
     ///
-    /// - `live`: the node has recently confirmed that it has all changes, such as purges.
-    /// - `unconfirmed`: the node may have missed changes, but continues to serve content.
-    /// - `fenced`: the node may have missed changes, and has stopped serving content.
-    /// - `lost`: the node is down or unreachable.
+    /// - `live`: the edge has recently confirmed that it has all changes, such as purges.
+    /// - `unconfirmed`: the edge may have missed changes, but continues to serve content.
+    /// - `fenced`: the edge may have missed changes, and has stopped serving content.
+    /// - `lost`: the edge is down or unreachable.
     #[schema(example = "live")]
     state: String,
-    /// Milliseconds since the node last confirmed that it had received all changes, such as purges.
+    /// Milliseconds since the edge last confirmed that it had received all changes, such as purges.
     confirmed_ago_ms: u64,
-    /// Whether the node is connected to this control plane.
+    /// Whether the edge is connected to this control plane.
     has_session: bool,
-    /// Whether the node stops serving content when it may have missed a change, such as a purge.
+    /// Whether the edge stops serving content when it may have missed a change, such as a purge.
     strict: bool,
-    /// Whether the node is cordoned: taken out of service so that it receives no new traffic.
+    /// Whether the edge is cordoned: taken out of service so that it receives no new traffic.
     cordoned: bool,
-    /// Reason why the node was taken out of service (cordoned). Null if the node is not cordoned.
+    /// Reason why the edge was taken out of service (cordoned). Null if the edge is not cordoned.
     cordon_reason: Option<String>,
-    /// Resource usage of the node. Null if the node has not reported its resource usage in the last three seconds.
+    /// Resource usage of the edge. Null if the edge has not reported its resource usage in the last three seconds.
     load: Option<NodeLoad>,
-    /// Status of the node's disk cache. Null if the node has none, or has not reported it in the last three seconds.
+    /// Status of the edge's disk cache. Null if the edge has none, or has not reported it in the last three seconds.
     disk_cache: Option<DiskCache>,
 }
 

@@ -15,7 +15,7 @@ use crate::{position, time, word};
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Change {
-    /// Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change.
+    /// Change ID. Pass the change ID to `GET /changes/{id}` to see which edges have applied the change.
     #[schema(example = "chg_01jd8m5x2q9v7k3w4r6t8y0z1a")]
     pub id: String,
     /// Type of the change, such as "purge".
@@ -86,58 +86,58 @@ pub struct Purged {
     pub running: bool,
 }
 
-/// A receipt, which shows which nodes have applied a change.
+/// A receipt, which shows which edges have applied a change.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
     change: Option<Change>,
     nodes: Vec<NodeReceipt>,
-    /// Whether every node has either applied the change or stopped responding.
+    /// Whether every edge has either applied the change or stopped responding.
     settled: bool,
-    /// Whether every node has applied the change.
+    /// Whether every edge has applied the change.
     complete: bool,
 }
 
-/// The status of a change on one node.
+/// The status of a change on one edge.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct NodeReceipt {
     node: String,
     region: String,
-    /// State of the change on the node:
+    /// State of the change on the edge:
     ///
-    /// - `pending`: the node has not acknowledged the change yet.
-    /// - `applied`: the node has applied the change.
-    /// - `unconfirmed`: the node did not respond in time, and may still serve old content.
-    /// - `fenced`: the node did not respond in time, and has stopped serving content.
-    /// - `lost`: the node is down or unreachable.
+    /// - `pending`: the edge has not acknowledged the change yet.
+    /// - `applied`: the edge has applied the change.
+    /// - `unconfirmed`: the edge did not respond in time, and may still serve old content.
+    /// - `fenced`: the edge did not respond in time, and has stopped serving content.
+    /// - `lost`: the edge is down or unreachable.
     #[schema(example = "applied")]
     state: String,
-    /// Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
-    /// this long to reach the node. Null if unknown.
+    /// Time from recording the change to receiving the edge's acknowledgement, in microseconds. The change took at most
+    /// this long to reach the edge. Null if unknown.
     applied_after_us: Option<u64>,
-    /// Effect of the change on the node's caches. Null until the node reports the result of the change.
+    /// Effect of the change on the edge's caches. Null until the edge reports the result of the change.
     outcome: Option<Outcome>,
 }
 
-/// The effect of a change on one node.
+/// The effect of a change on one edge.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Outcome {
     /// Number of entries removed from the memory cache.
     memory_removed: u64,
-    /// Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+    /// Number of fetches that were in progress when the edge applied the change, and whose content will therefore not
     /// be cached.
     fills_marked: u64,
-    /// Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis).
+    /// Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the edge does not use Redis).
     redis: String,
-    /// Number of blobs that this node removed from the region's Redis cache.
+    /// Number of blobs that this edge removed from the region's Redis cache.
     redis_removed: u64,
     /// Result of checking the caches again after the purge:
     ///
     /// - `clean`: the purged content is gone from memory and Redis.
-    /// - `stale`: a cached copy remained, but the node does not serve it.
-    /// - `unknown`: the node could not read its caches.
+    /// - `stale`: a cached copy remained, but the edge does not serve it.
+    /// - `unknown`: the edge could not read its caches.
     read_back: String,
 }
 

@@ -24,11 +24,15 @@ pub struct Site {
     /// ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys.
     #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
     pub vault_id: String,
-    /// URL of the site. Null if the operator has not set `sites.domain`.
+    /// URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null.
     #[schema(example = "https://blog.sites.example.com/")]
     pub url: Option<String>,
     /// ID of the live deploy. Null before the first deploy.
     pub live_deploy: Option<String>,
+    /// Message of the live deploy. Null if it has none, or before the first deploy.
+    pub live_deploy_message: Option<String>,
+    /// Whether the site's storage is renewed automatically.
+    pub renews: bool,
     #[schema(format = DateTime)]
     pub created_at: Option<String>,
     /// Time when the live deploy last changed. Null before the first deploy.
@@ -106,7 +110,8 @@ pub struct NewSite {
     /// Site name: 1 to 48 lowercase letters, digits and single hyphens, with no hyphen at either end.
     #[schema(example = "blog")]
     name: String,
-    /// Owner (tenant) of the site. The default is the same as for a new vault.
+    /// Owner (tenant) of the site. Default: the API key's owner if the key is restricted to one owner, or the key's
+    /// name if it is unrestricted. Required if the key has several owners.
     #[serde(default)]
     owner: Option<String>,
 }
@@ -131,7 +136,7 @@ pub struct Deploy {
     #[schema(example = "live")]
     pub state: String,
     /// URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
-    /// `sites.domain`.
+    /// `sites.domain`. Also null if the deploy was password-protected, is not live, and the site no longer has a password.
     pub url: Option<String>,
     /// Description of the deploy, such as a commit message.
     pub message: Option<String>,
@@ -263,6 +268,8 @@ impl From<admin::Site> for Site {
             vault_id: site.vault_id,
             url: some(site.url),
             live_deploy: some(site.live_deploy),
+            live_deploy_message: some(site.live_deploy_message),
+            renews: site.renews,
             created_at: time(site.created_at_ms),
             deployed_at: time(site.deployed_at_ms),
             domains: site.domains,

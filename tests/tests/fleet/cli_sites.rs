@@ -58,11 +58,10 @@ async fn a_folder_is_deployed_previewed_rolled_back_and_deleted() {
     user.write("dist/empty.css", "");
     let (text, notes) = user.succeed("deploy dist --site blog -m first").await;
     for part in [
-        "applied on 3 of 3",
+        "Live on 3 of 3 edges\n",
         "5 uploaded (11 B), 0 unchanged",
         " WAL\n",
-        "expires  about 20",
-        "renews automatically",
+        "storage  renews automatically; paid until about 20",
         "http://blog.localhost:",
     ] {
         assert!(text.contains(part), "{part}: {text}");

@@ -106,12 +106,12 @@ async fn a_private_vault_offers_a_signed_url_before_the_public_one() {
         let reply = fleet.client.get(url).await;
         assert_eq!((reply.status, &reply.body[..]), (StatusCode::OK, &b"private"[..]), "{url}");
         assert_eq!(text.find("http"), text.find(url), "{text}");
-        assert!(after(text, "blob URLs").contains("public and permanent"), "{text}");
+        assert!(after(text, "blob URLs").contains("public on Walrus until"), "{text}");
     }
     let user = User::uploading(&fleet, &operator).await;
     user.write("b.txt", "private too");
     let (_, summary) = user.succeed("upload b.txt --vault priv").await;
-    assert_eq!(after(&summary, "signed URL: "), "run `wcdn link priv/b.txt`");
+    assert_eq!(after(&summary, "signed URL: "), "run `wcdn links create priv/b.txt`");
 }
 
 #[tokio::test]

@@ -115,7 +115,9 @@ async fn signed_urls_are_created_only_when_needed() {
         }
         user.succeed("upload up/ --vault v --wait").await;
         if only == Some(Only::Pinned) {
-            assert!(error_of(&user, "download v/a").await.contains("with `wcdn pin "));
+            assert!(
+                error_of(&user, "download v/a").await.contains("with `wcdn cache pins create ")
+            );
             continue;
         }
         user.succeed("export --vault v --to out").await;
@@ -132,7 +134,7 @@ async fn uploads_the_doctor_and_renewals_need_no_blob_urls() {
     let (mut fleet, uploader, user) = start(Some(Only::Names)).await;
     uploader.has_vault(json!({"name": "v", "epochs": 9, "renew": true})).await;
     user.write("a.txt", "text");
-    let (_, summary) = user.succeed("upload a.txt --vault v --wait").await;
+    let (summary, _) = user.succeed("upload a.txt --vault v --wait").await;
     let url = summary.split_once("URL: ").unwrap().1.lines().next().unwrap();
     assert_eq!(fleet.client.get(url).await.status, StatusCode::OK, "{summary}");
 

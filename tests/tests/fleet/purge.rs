@@ -194,7 +194,7 @@ async fn the_command_line_prints_the_receipt() {
     let control_plane = fleet.cluster.control_plane().unwrap();
     let home = tempfile::tempdir().unwrap();
     let mut command = tokio::process::Command::new(program("wcdn"));
-    command.args(["purge", &id.to_string(), "--wait", "--timeout", "20s"]);
+    command.args(["purge", &id.to_string(), "--wait", "--verbose", "--timeout", "20s"]);
     command.env_clear().env("HOME", home.path());
     command
         .env("WCDN_ENDPOINT", format!("http://{}", control_plane.grpc))
@@ -207,7 +207,7 @@ async fn the_command_line_prints_the_receipt() {
         let words: Vec<_> = line.split_whitespace().collect();
         assert_eq!(words.get(2), Some(&"applied"), "{told}");
     }
-    assert!(told.contains("3 of 3 nodes"), "{told}");
+    assert!(told.contains("Purged on 3 of 3 edges"), "{told}");
     missed_by_all(&fleet, &id).await;
 }
 

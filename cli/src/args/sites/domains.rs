@@ -12,8 +12,8 @@ pub(super) const HELP: &str = "\
 JSON output:
   A domain: {host, site, state, records: [{type, name, expected, found, ok}], certificate: {issuer, expiresAt, uploaded}, \
   problem, createdAt, checkedAt, nextCheckAt}
-  No subcommand: {domains: [DOMAIN]}
-  delete: {change}; with --wait, the same as for `wcdn receipt`
+  list: {domains: [DOMAIN]}
+  delete: {change}; with --wait, the same as for `wcdn edges receipt`
 
   `site` is the name of the site, or the object ID of a Walrus Site.
 
@@ -28,23 +28,41 @@ JSON output:
 pub(crate) struct DomainsArgs {
     #[command(subcommand)]
     pub(crate) command: Option<DomainsCommand>,
-    /// List only this site's domains
+    #[command(flatten)]
+    pub(crate) list: DomainFilterArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DomainFilterArgs {
+    /// Include only this site's domains
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     site: Option<String>,
-    /// List only the domains of the Walrus Site with this object ID, in hexadecimal or base36
+    /// Include only the domains of the Walrus Site with this object ID, in hexadecimal or base36
     #[arg(long, value_name = "ID", value_parser = parse_walrus_site, conflicts_with = "site")]
     walrus_site: Option<ObjectId>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DomainsCommand {
+    /// List domains, with their state and DNS records
+    #[command(after_long_help = examples(&["wcdn domains list --site blog"]))]
+    List(DomainFilterArgs),
+    /// Show a domain's state, certificate and DNS records
+    #[command(after_long_help = examples(&["wcdn domains show www.example.com"]))]
+    Show {
+        /// Host name, such as www.example.com
+        host: String,
+        #[command(flatten)]
+        filter: DomainFilterArgs,
+    },
     /// Add a domain to a site, and print the DNS records to create
     ///
     /// The control plane checks the records periodically. Once the TXT record proves that you own the domain, edges
     /// serve the site at this host name, and the control plane orders a certificate.
+    #[command(name = "create")]
     #[command(after_long_help = examples(&[
-        "wcdn domains add www.example.com --site blog",
-        "wcdn domains add example.com --walrus-site 29gjzk8yjl1v7zm2etee1siyzaqfj9jaru5ufs6yyh1yqsgun2",
+        "wcdn domains create www.example.com --site blog",
+        "wcdn domains create example.com --walrus-site 29gjzk8yjl1v7zm2etee1siyzaqfj9jaru5ufs6yyh1yqsgun2",
     ]))]
     Add(DomainArgs),
     /// Check a domain's DNS records now
@@ -73,7 +91,7 @@ pub(crate) enum DomainsCommand {
         clear: bool,
     },
     /// Remove a domain from a site, and delete its certificate
-    #[command(name = "delete", alias = "rm")]
+    #[command(name = "delete")]
     #[command(after_long_help = examples(&["wcdn domains delete www.example.com --site blog --wait"]))]
     Rm {
         #[command(flatten)]
@@ -85,19 +103,33 @@ pub(crate) enum DomainsCommand {
 
 /// One domain of a site.
 #[derive(Debug, ClapArgs)]
-#[command(group = ArgGroup::new("target").args(["site", "walrus_site"]).required(true))]
+#[command(group = ArgGroup::new("target").args(["site", "walrus_site"]))]
 pub(crate) struct DomainArgs {
     /// Host name, such as www.example.com
     host: String,
-    /// Name of the site
+    /// Name of the site [default: `site` in wcdn.toml]
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     site: Option<String>,
-    /// Object ID of a Walrus Site, in hexadecimal or base36. `wcdn walrus-sites` lists the IDs
+    /// Object ID of a Walrus Site, in hexadecimal or base36. `wcdn walrus-sites list` lists the IDs
     #[arg(long, value_name = "ID", value_parser = parse_walrus_site)]
     walrus_site: Option<ObjectId>,
 }
 
 impl DomainsArgs {
+    /// Returns the value of `--site`, if the command cannot run without one.
+    pub(crate) fn required_site(&mut self) -> Option<&mut Option<String>> {
+        use DomainsCommand as C;
+        match self.command.as_mut()? {
+            C::List(_) | C::Show { .. } => None,
+            C::Add(domain)
+            | C::Check(domain)
+            | C::Certificate { domain, .. }
+            | C::Rm { domain, .. } => domain.walrus_site.is_none().then_some(&mut domain.site),
+        }
+    }
+}
+
+impl DomainFilterArgs {
     /// Returns the API's `site` filter, which is empty for all sites.
     pub(crate) fn site_filter(&self) -> String {
         site_field(self.site.clone(), self.walrus_site)
@@ -125,7 +157,7 @@ fn parse_walrus_site(text: &str) -> Result<ObjectId, String> {
              refresh {}",
             quoted(text.trim())
         )),
-        Err(_) => Err("expected a Sui object ID in hexadecimal (0x…) or base36; `wcdn walrus-sites` lists the IDs"
+        Err(_) => Err("expected a Sui object ID in hexadecimal (0x…) or base36; `wcdn walrus-sites list` lists the IDs"
             .to_owned()),
     }
 }

@@ -8,7 +8,7 @@ use crate::args::help::{self, examples};
 pub(super) const HELP: &str = "\
 JSON output:
   A site: {objectId, name, url, suinsNames, version, files, bytes, expiresAt, updatedAt, ignoredEntries, problem}
-  No subcommand: {domain, sites: [SITE]}
+  list: {domain, sites: [SITE]}
 
   `domain` is the value of walrus_sites.domain, or null if Walrus Sites are disabled.";
 
@@ -16,10 +16,13 @@ const REFRESH_HELP: &str = "\
 JSON output:
   {sites: [SITE], change, receipt}
 
-  `receipt` is the output of `wcdn receipt`, or null with --no-wait. `wcdn walrus-sites --help` lists the fields of a site.";
+  `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. `wcdn walrus-sites --help` lists the fields of a site.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WalrusSitesCommand {
+    /// List the Walrus Sites that this network serves
+    #[command(after_long_help = examples(&["wcdn walrus-sites list"]))]
+    List,
     /// Read a site from Sui now, and wait until every edge serves its current version
     ///
     /// The control plane also finds updates by polling. A site that is not listed yet is added. Without SITE, the command
@@ -46,7 +49,7 @@ pub(crate) enum WalrusSitesCommand {
     /// Fetch a site's files into each region's cache before viewers request them
     ///
     /// The command preloads the blobs and quilts of the site's current version. To see the status of the preload later,
-    /// run `wcdn preload --job JOB`. With --wait, the exit code is 5 if a blob could not be fetched or the preload is
+    /// run `wcdn cache preload --job JOB`. With --wait, the exit code is 5 if a blob could not be fetched or the preload is
     /// incomplete.
     #[command(after_long_help = examples(&[
         "wcdn walrus-sites preload docs.sui --region eu-west --wait",

@@ -1,6 +1,6 @@
 //! Checks the help of every command, and the former names that scripts may still use.
 
-use clap::{CommandFactory as _, Parser as _};
+use clap::CommandFactory as _;
 use wcdn_proto::Scope;
 
 use crate::args::{Args, help};
@@ -33,7 +33,7 @@ fn arguments(line: &str) -> Vec<String> {
 
 #[test]
 fn every_command_has_examples_that_parse_and_invoke_it() {
-    for (path, mut command) in tree(&Args::command(), Vec::new()) {
+    for (path, mut command) in tree(&Args::parser(), Vec::new()) {
         // Rendered at the real width, so that an example that wraps fails to parse.
         command = command.term_width(100);
         let help = command.render_long_help().to_string();
@@ -54,10 +54,43 @@ fn every_command_has_examples_that_parse_and_invoke_it() {
 
 #[test]
 fn every_command_and_argument_is_described() {
-    for (path, command) in tree(&Args::command(), Vec::new()) {
+    for (path, command) in tree(&Args::parser(), Vec::new()) {
         assert!(command.get_about().is_some(), "{path:?}");
         for argument in command.get_arguments() {
             assert!(argument.get_help().is_some(), "{path:?}: {}", argument.get_id());
+        }
+    }
+}
+
+#[test]
+fn the_overview_lists_every_command_in_a_titled_group() {
+    let help = Args::parser().render_long_help().to_string();
+    let groups: Vec<_> =
+        help.split("\n\n").filter_map(|part| part.split_once(" commands:\n")).collect();
+    let titles: Vec<_> = groups.iter().map(|(title, _)| *title).collect();
+    assert_eq!(titles, ["Site", "File", "Cache", "Account", "Network"], "{help}");
+    let lines = groups.iter().flat_map(|(_, list)| list.lines());
+    let mut listed: Vec<_> = lines
+        .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
+        .filter(|name| !name.is_empty())
+        .collect();
+    let root = Args::command();
+    let mut all: Vec<_> = root.get_subcommands().map(clap::Command::get_name).collect();
+    listed.sort_unstable();
+    all.sort_unstable();
+    assert_eq!(listed, all);
+    assert!(all.len() <= 30 && !help.contains("\nCommands:"), "{help}");
+}
+
+#[test]
+fn every_deleting_command_says_that_scripts_need_no_confirmation() {
+    for (path, command) in tree(&Args::parser(), Vec::new()) {
+        if matches!(command.get_name(), "delete" | "empty") {
+            let yes = command.get_arguments().find(|it| it.get_id() == "yes").unwrap();
+            assert!(
+                yes.get_help().unwrap().to_string().contains("scripts delete without --yes"),
+                "{path:?}"
+            );
         }
     }
 }
@@ -90,7 +123,7 @@ fn former_names_parse_like_the_current_ones() {
     ] {
         let parse = |name| {
             let words = arguments(&format!("wcdn {}", line.replace("{}", name)));
-            format!("{:?}", Args::try_parse_from(words).unwrap())
+            format!("{:?}", Args::read(words.into_iter().map(Into::into)).unwrap())
         };
         assert_eq!(parse(current), parse(former), "{line}");
     }

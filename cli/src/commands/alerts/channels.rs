@@ -48,7 +48,8 @@ pub(super) async fn run(
     args: ChannelsArgs,
 ) -> Result<CommandOutcome, Failure> {
     match args.command {
-        None => print_channels(output, fetch_channels(client).await?),
+        None | Some(ChannelsCommand::List) => print_channels(output, fetch_channels(client).await?),
+        Some(ChannelsCommand::Test { channel }) => send_test_alert(client, output, channel).await,
         Some(ChannelsCommand::Create(args)) => {
             save_channel(client, output, args, SaveMode::Create).await
         }
@@ -103,7 +104,7 @@ async fn save_channel(
     print_channels(output, vec![client.present(CHANNEL_LABEL, response.channel, "no channel")?])
 }
 
-pub(super) async fn send_test_alert(
+async fn send_test_alert(
     client: &mut Client,
     output: &Output,
     name: String,

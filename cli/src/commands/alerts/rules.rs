@@ -271,13 +271,16 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::args::{AlertsCommand, Args, Command};
+    use crate::args::{AlertsCommand, Args, Command, RulesCommand};
 
     fn said(line: &str) -> RuleArgs {
-        let line = format!("wcdn alerts set {line}");
+        let line = format!("wcdn alerts rules set {line}");
         let args = Args::try_parse_from(line.split(' ')).unwrap();
         let Command::Alerts(args) = args.command else { panic!("it is of alerts") };
-        let Some(AlertsCommand::Set(rule)) = args.command else { panic!("it sets a rule") };
+        let Some(AlertsCommand::Rules { command: Some(RulesCommand::Set(rule)) }) = args.command
+        else {
+            panic!("it sets a rule")
+        };
         *rule
     }
 
@@ -300,7 +303,8 @@ mod tests {
 
     #[test]
     fn rule_condition_is_described_in_readable_text() {
-        let output = Output::new(crate::args::OutputArgs { json: false, quiet: false });
+        let output =
+            Output::new(crate::args::OutputArgs { json: false, quiet: false, verbose: false });
         let when = |line| {
             let rule = AlertRule { kind: RuleKind::Threshold.into(), ..AlertRule::default() };
             RuleJson::from(apply_flags(rule, said(line))).describe_condition(&output)
@@ -324,7 +328,7 @@ mod tests {
         let status = Box::new(Status::with_error_details(Code::InvalidArgument, message, details));
         let failure = Failure::Refused { what: RULE_LABEL, address: String::new(), status };
         assert_eq!(
-            replace_field_names_with_flags(failure).line(),
+            replace_field_names_with_flags(failure).line_for_scripts(),
             "--for is too long; --metric is unknown (INVALID_ARGUMENT); error code INVALID_REQUEST"
         );
     }

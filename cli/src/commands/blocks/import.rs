@@ -188,7 +188,7 @@ impl Import {
             return output.document(&self.document(done));
         }
         for change in &done.changes {
-            receipt::announce(output, change)?;
+            receipt::announce(output, change, false)?;
         }
         output.remark(&self.summary(done))?;
         if self.list.damaged > 0 {

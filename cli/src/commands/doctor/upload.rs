@@ -13,12 +13,19 @@ use wcdn_proto::{
 use crate::{
     client::{Admin, Client},
     failure::Failure,
+    output::Output,
 };
 
 const CALL_LABEL: &str = "the test upload";
 
 /// Uploads a file, waits until every region has it, and deletes it so that it is never retried or renewed.
-pub(super) async fn check_upload(client: &mut Client, vault: String, time_limit: Span) -> Check {
+pub(super) async fn check_upload(
+    client: &mut Client,
+    output: &Output,
+    vault: String,
+    time_limit: Span,
+) -> Check {
+    let is_for_scripts = output.is_json() || output.is_quiet();
     // Unique content, so that the publisher has to pay instead of finding the blob already stored.
     let name = format!("wcdn-doctor-{:016x}.txt", rand::random::<u64>());
     let (path, mut version) = (format!("{vault}/{name}"), None);
@@ -28,14 +35,15 @@ pub(super) async fn check_upload(client: &mut Client, vault: String, time_limit:
     let (mut status, mut message, mut next_step) = match stored {
         Ok(Err(failure)) => (
             CheckStatus::Fail,
-            failure.line(),
+            if is_for_scripts { failure.line_for_scripts() } else { failure.line() },
             "Use an existing, unencrypted vault and a key with the files:write scope.".to_owned(),
         ),
         Ok(Ok(())) | Err(_) => evaluate_upload(&version.unwrap_or_default(), time_limit),
     };
     if was_accepted && !delete_test_file(client, &path).await.unwrap_or(false) {
         message.push_str("; the test file could not be deleted");
-        next_step = format!("{next_step} Run: wcdn files rm {path}").trim_start().to_owned();
+        let verb = if is_for_scripts { "rm" } else { "delete" };
+        next_step = format!("{next_step} Run: wcdn files {verb} {path}").trim_start().to_owned();
         status = status.max(CheckStatus::Warn);
     }
     Check { name: "upload".to_owned(), subject: vault, status: status.into(), message, next_step }

@@ -77,7 +77,7 @@ impl ManifestWriter {
         let current = file.current.as_ref().map(|current| current.number);
         let metadata: BTreeMap<_, _> = file.metadata.iter().collect();
         let is_csv = matches!(self.format, ManifestFormatWriter::Csv(_));
-        // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
+        // Escape user-supplied text against formula injection. `wcdn vaults import blobs` reverses this.
         let escape =
             |text: &str| if is_csv { escape_spreadsheet_formulas(text) } else { text.to_owned() };
         self.encrypted_rows += u64::from(version.server_side_encryption);
@@ -118,7 +118,7 @@ impl ManifestWriter {
         }
         if self.encrypted_rows > 0 {
             output::print_warning(&format!(
-                "the list has {} with server-side encryption, for which `wcdn import list` would import only \
+                "the list has {} with server-side encryption, for which `wcdn vaults import blobs` would import only \
                  ciphertext; download the files with --to, or get their keys with `wcdn files export-key`",
                 text::count(self.encrypted_rows, "version")
             ));

@@ -52,14 +52,19 @@ pub(super) async fn move_to_trash(
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
     let response = client.call(CALL_LABEL, TrashFilesRequest { files, force }, rpc).await?;
-    let action = "moved to the trash; to undo, run `wcdn files restore`";
-    let show = |change: Option<&Change>| print_results(output, &response.results, action, change);
+    let trashed = response.results.iter().filter(|result| succeeded(result));
+    let ids: Vec<&str> = trashed.map(|result| result.id.as_str()).collect();
+    let action = match ids.len() {
+        0 => "moved to the trash".to_owned(),
+        _ => format!("moved to the trash; to undo, run `wcdn files restore {}`", ids.join(" ")),
+    };
+    let show = |change: Option<&Change>| print_results(output, &response.results, &action, change);
     let outcome = propagation::report_change(client, output, response.change, wait, show).await?;
     print_problems(&response.results);
     if response.keeps_keys && !output.is_json() && !output.is_quiet() {
         complain(
-            "encrypted files keep their keys in the trash; to destroy a key now, run `wcdn files rm` with the file's \
-             ID from `wcdn files --trashed`",
+            "encrypted files keep their keys in the trash; to destroy a key now, run `wcdn files delete` with the file's \
+             ID from `wcdn files list --trashed`",
         );
     }
     require_all_succeeded(&response.results, "files could not be moved to the trash")
@@ -152,9 +157,10 @@ fn print_remaining(remaining: &[RemainingContent], is_blocked: bool) {
         (false, true) => {
             complain("the content is blocked on the edges; other Walrus aggregators still serve it")
         }
-        (false, false) => {
-            complain("to stop serving it, pass that URL to `wcdn block`; next time, add --block")
-        }
+        (false, false) => complain(
+            "to stop serving it, pass that URL to `wcdn blocks create`; next time, add --block (an operator may \
+             have to do either)",
+        ),
     }
 }
 

@@ -4,7 +4,7 @@ use std::{collections::HashMap, io};
 
 use serde::Serialize;
 use wcdn_json::files as json;
-use wcdn_proto::pb::admin::v1::{Change, File, Version, VersionState};
+use wcdn_proto::pb::admin::v1::{Change, File, Vault, Version, VersionState};
 
 use crate::{
     outcome::CommandOutcome,
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The label of blob-ID URLs.
-pub(in crate::commands) const BLOB_URLS: &str = "public and permanent on Walrus: anyone can use them; `wcdn block` stops them on your edges only";
+pub(in crate::commands) const BLOB_URLS: &str = "public on Walrus until the storage expires: anyone can use them; `wcdn blocks create` stops them on your edges only";
 
 /// The label of blob-ID URLs for a version with server-side encryption.
 pub(in crate::commands) const ENCRYPTED_BLOB_URLS: &str =
@@ -49,10 +49,11 @@ pub(super) struct FileDisplayDetails {
     pub(super) is_blocked: bool,
 }
 
-/// Prints a list of files.
+/// Prints a list of files, and marks those that one of `vaults` renews.
 pub(super) fn print_file_list(
     output: &Output,
     files: Vec<File>,
+    vaults: &[Vault],
     has_more: bool,
 ) -> io::Result<CommandOutcome> {
     if output.is_json() {
@@ -60,15 +61,29 @@ pub(super) fn print_file_list(
         output.document(&FileListJson { files })?;
         return Ok(CommandOutcome::Done);
     }
-    let mut table = Table::new(["FILE", "SIZE", "STATE", "MODIFIED", "ID", "BLOB ID", "ERROR"]);
+    let mut table =
+        Table::new(["FILE", "SIZE", "STATE", "MODIFIED", "EXPIRES", "ID", "BLOB ID", "ERROR"]);
+    if output.is_quiet() {
+        table.hide(&["EXPIRES"]);
+    } else if output.is_interactive() && !output.is_verbose() {
+        // Files in the trash are restored by ID.
+        let is_trash = files.iter().any(|file| file.trashed_at_ms > 0);
+        table.hide(if is_trash { &["BLOB ID"] } else { &["ID", "BLOB ID"] });
+    }
+    table.set_secondary(&["MODIFIED", "SIZE"]);
+    let renews: HashMap<_, _> = vaults.iter().map(|vault| (&vault.id, vault.renew)).collect();
     for file in &files {
         let version = file.current.clone().unwrap_or_default();
-        let changed = text::time(file.changed_at_ms);
+        let mut expires = text::date(version.ends_at_ms).unwrap_or_else(|| NOTHING.to_owned());
+        if file.trashed_at_ms == 0 && renews.get(&file.vault_id) == Some(&true) {
+            expires.push_str(" (renews)");
+        }
         table.row([
             path(file).into(),
             output.size(version.size).into(),
             state(&version),
-            changed.as_deref().unwrap_or(NOTHING).into(),
+            output.time(file.changed_at_ms).into(),
+            expires.into(),
             (&file.id).into(),
             blob(&version).into(),
             version.problem.into(),

@@ -30,7 +30,7 @@ pub(super) async fn run(
         output.remark("no failed uploads to retry")?;
     } else {
         let uploads = count(queued, "upload");
-        output.remark(&format!("{uploads} queued; `wcdn files` shows the progress"))?;
+        output.remark(&format!("{uploads} queued; `wcdn files list` shows the progress"))?;
     }
     Ok(CommandOutcome::Done)
 }

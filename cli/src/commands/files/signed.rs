@@ -51,5 +51,5 @@ pub(in crate::commands) async fn url_or_hint(client: &mut Client, files: &[File]
     let example = files.first().map(path).unwrap_or_default();
     let folder_hint =
         if files.len() > 1 { "; to sign a whole folder, end its path with /" } else { "" };
-    format!("run `wcdn link {}`{folder_hint}", text::quoted(&example))
+    format!("run `wcdn links create {}`{folder_hint}", text::quoted(&example))
 }

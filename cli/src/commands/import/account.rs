@@ -1,6 +1,6 @@
 //! Imports an account from another service. The control plane does the work; this module reports its progress.
 
-use std::{io, time::Duration};
+use std::{collections::BTreeSet, io, time::Duration};
 
 use serde::Serialize;
 use tokio::time::sleep;
@@ -71,7 +71,7 @@ pub(super) async fn import_account(
         let id = &import.id;
         complain(&format!(
             "import {id} continues in the background; run the same command to follow it, or stop it with: \
-             wcdn import stop {id}"
+             wcdn vaults import stop {id}"
         ));
         return Ok(CommandOutcome::Interrupted);
     }
@@ -130,6 +130,17 @@ async fn report_result(
 ) -> Result<CommandOutcome, Failure> {
     let failures = list_failed_files(client, &import.id).await?;
     print_import(output, import, &failures)?;
+    if !output.is_json() && !output.is_quiet() {
+        if let Err(failure) = print_vaults(client, output, &import.id).await {
+            complain(&format!("warning: cannot list the imported vaults: {}", failure.line()));
+        }
+        if import.linked.is_some_and(|linked| linked.files > 0) {
+            complain(
+                "warning: linked files are already public on Walrus, even in a private vault, and one file's ID gives \
+                 access to its whole batch; treat private files as disclosed if `wcdn doctor` reports their batch",
+            );
+        }
+    }
     let failed = import.failed.map_or(0, |count| count.files);
     match import.state() {
         ImportState::Done if failed == 0 || import.dry_run => Ok(CommandOutcome::Done),
@@ -156,23 +167,55 @@ async fn report_result(
 
 /// Lists the files that failed, or that would fail in a dry run.
 async fn list_failed_files(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Failure> {
-    let (mut files, mut page_token) = (Vec::new(), String::new());
-    while files.len() < MAX_REPORTED_FAILURES {
+    let mut files = Vec::new();
+    visit_pages(client, id, ImportOutcome::Failed, |page| {
+        files.extend(page);
+        files.len() < MAX_REPORTED_FAILURES
+    })
+    .await?;
+    Ok(files)
+}
+
+/// Names the vaults that received files, or that would in a dry run.
+async fn print_vaults(client: &mut Client, output: &Output, id: &str) -> Result<(), Failure> {
+    let mut vaults = BTreeSet::new();
+    let paging = visit_pages(client, id, ImportOutcome::Unspecified, |page| {
+        let imported = page.into_iter().filter(|file| file.outcome() != ImportOutcome::Failed);
+        vaults.extend(imported.map(|file| file.vault));
+        true
+    });
+    Progress::new(output.is_quiet())
+        .during("listing the destination vaults", Box::pin(paging))
+        .await?;
+    if !vaults.is_empty() {
+        let names = Vec::from_iter(vaults).join(", ");
+        output.remark(&format!("destination vaults (new ones are private): {names}"))?;
+    }
+    Ok(())
+}
+
+/// Passes each page of an import's files to `visit`, until it returns false.
+async fn visit_pages(
+    client: &mut Client,
+    id: &str,
+    outcome: ImportOutcome,
+    mut visit: impl FnMut(Vec<ImportFile>) -> bool,
+) -> Result<(), Failure> {
+    let mut page_token = String::new();
+    loop {
         let req = ListImportFilesRequest {
             id: id.to_owned(),
             page_size: PAGE_SIZE,
             page_token,
-            outcome: ImportOutcome::Failed.into(),
+            outcome: outcome.into(),
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.list_import_files(request).await;
         let page = client.call(CALL_LABEL, req, rpc).await?;
-        files.extend(page.files);
         page_token = page.next_page_token;
-        if page_token.is_empty() {
-            break;
+        if !visit(page.files) || page_token.is_empty() {
+            return Ok(());
         }
     }
-    Ok(files)
 }
 
 fn print_import(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Result<()> {

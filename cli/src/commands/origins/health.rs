@@ -121,6 +121,7 @@ fn table(origins: &[OriginHealth]) -> Table<9> {
     let mut table = Table::new([
         "NAME", "KIND", "STATE", "SCORE", "P50", "SUCCESS", "24 HOURS", "URL", "REASON",
     ]);
+    table.set_secondary(&["URL", "24 HOURS", "P50", "SUCCESS", "KIND"]);
     for health in origins {
         let Some(origin) = &health.origin else { continue };
         let known = |text: String| if health.probed_at_ms > 0 { text } else { NOTHING.to_owned() };

@@ -31,6 +31,7 @@ use crate::{
     args::sites::DeployArgs,
     client::{Admin, Client},
     commands::upload::{LocalFile, site_files},
+    config::project::{self, Project},
     failure::{Failure, SiteError},
     outcome::CommandOutcome,
     output::{Output, complain},
@@ -51,15 +52,61 @@ const POLL_INTERVALS: [Duration; 2] = [Duration::from_millis(50), Duration::from
 
 /// A deploy whose folder was validated and hashed.
 #[derive(Debug)]
-pub(super) struct PreparedDeploy {
+struct PreparedDeploy {
     args: DeployArgs,
     manifest: Manifest,
     progress: Progress,
 }
 
+/// Deploys the folder and site that the arguments or `wcdn.toml` name.
+pub(super) async fn run(
+    connect: impl AsyncFnOnce() -> Result<Client, Failure>,
+    output: &Output,
+    mut args: DeployArgs,
+) -> Result<CommandOutcome, Failure> {
+    if args.save && !(args.exclude.is_empty() && args.rules.is_empty()) {
+        return Err(SiteError::UnsavedOptions.into());
+    }
+    (args.site, args.folder) = match (args.given_site.take(), args.given_folder.take()) {
+        (Some(site), Some(folder)) => (site, folder),
+        (site, folder) => {
+            let project = Project::nearest()?;
+            let site = site.map_or_else(|| project.site_for(folder.as_deref()), Ok)?;
+            let folder = folder.map_or_else(|| project.folder(), Ok)?;
+            if !output.is_quiet() {
+                complain(&format!(
+                    "using {}: site {site}, folder {}",
+                    project.path.display(),
+                    folder.display()
+                ));
+            }
+            (site, folder)
+        }
+    };
+    let edited = args.save.then(|| Project::edited(&args.site, &args.folder)).transpose()?;
+    let deploy = PreparedDeploy::prepare(args, output)?;
+    let outcome = Box::pin(deploy.execute(&mut connect().await?, output)).await?;
+    if outcome != CommandOutcome::Done {
+        return Ok(outcome);
+    }
+    let DeployArgs { dry_run, exclude, rules, .. } = &deploy.args;
+    let can_save = !dry_run && exclude.is_empty() && rules.is_empty();
+    if let Some(project) = edited {
+        project.save()?;
+        if !output.is_quiet() {
+            complain(
+                "saved the site and folder in wcdn.toml for `wcdn deploy`; other options are not saved",
+            );
+        }
+    } else if output.is_interactive() && can_save && project::locate().is_none() {
+        complain("add --save to remember the site and folder in wcdn.toml");
+    }
+    Ok(outcome)
+}
+
 impl PreparedDeploy {
     /// Uploads and publishes the deploy, and prints the result.
-    pub(super) async fn execute(
+    async fn execute(
         &self,
         client: &mut Client,
         output: &Output,
@@ -314,7 +361,7 @@ async fn publish(
     };
     if result.as_ref().map_or_else(Failure::may_heal, Option::is_none) {
         complain(&format!(
-            "deploy {} may have been published; to check, run: wcdn deployments {}",
+            "deploy {} may have been published; to check, run: wcdn deploys list --site {}",
             deploy.id, deploy.site
         ));
     }

@@ -1,26 +1,28 @@
-//! `wcdn deployments` and `wcdn rollback`.
+//! `wcdn deploys`, `wcdn promote` and `wcdn rollback`.
 
 use serde::Serialize;
 use wcdn_json::sites as json;
 use wcdn_proto::pb::admin::v1::{
-    DeleteDeployRequest, DeployState, ListDeploysRequest, RollBackSiteRequest,
+    DeleteDeployRequest, Deploy, DeployState, GetDeployRequest, ListDeploysRequest,
+    RollBackSiteRequest,
 };
 
 use super::{
     PAGE_SIZE, confirm_deletion,
     deploy::{DEPLOY_LABEL, MIN_CALL_TIMEOUT},
-    fetch_pages, fetch_site, or_dash,
+    fetch_pages, fetch_site, or_dash, print_fields,
     published::{Published, state_label},
-    report_deletion, time_or_dash,
+    report_deletion, server_side_encryption,
 };
 use crate::{
-    args::sites::{DeploymentsArgs, DeploymentsCommand, RollbackArgs},
+    args::sites::{DeploysCommand, RollbackArgs},
     client::{Admin, Client},
+    config::project::{self, SITE_OPTION},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
     table::{Cell, Table},
-    text::quoted,
+    text::{self, quoted},
 };
 
 const DEPLOY_LIST_LABEL: &str = "the list of deploys";
@@ -34,17 +36,25 @@ struct DeployListJson {
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
-    args: DeploymentsArgs,
+    site: String,
+    command: Option<DeploysCommand>,
 ) -> Result<CommandOutcome, Failure> {
-    let Some(DeploymentsCommand::Rm { deploy, deletion }) = args.command else {
-        return list(client, output, &args.site).await;
+    let (deploy, deletion) = match command.unwrap_or(DeploysCommand::List) {
+        DeploysCommand::List => return list(client, output, &site).await,
+        DeploysCommand::Show { deploy } => {
+            return show(client, output, GetDeployRequest { site, deploy }).await;
+        }
+        DeploysCommand::Delete { deploy, deletion } => (deploy, deletion),
     };
-    let subject = format!("deploy {deploy} of site {:?}", args.site);
+    let subject = format!("deploy {deploy} of site {site:?}");
     confirm_deletion(&deletion, &subject)?;
-    let request = DeleteDeployRequest { site: args.site, deploy };
+    let request = DeleteDeployRequest { site, deploy };
     let rpc = async |admin: &mut Admin, request| admin.sites.delete_deploy(request).await;
     let response = client.call(DEPLOY_LABEL, request, rpc).await?;
-    report_deletion(client, output, &subject, response.change, &deletion.wait).await
+    let outcome =
+        report_deletion(client, output, &subject, response.change, &deletion.wait).await?;
+    server_side_encryption::print_unencrypted_notice(output)?;
+    Ok(outcome)
 }
 
 async fn list(client: &mut Client, output: &Output, site: &str) -> Result<CommandOutcome, Failure> {
@@ -62,23 +72,20 @@ async fn list(client: &mut Client, output: &Output, site: &str) -> Result<Comman
         return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "STATE", "CREATED", "BY", "FILES", "SIZE", "URL", "MESSAGE"]);
+    table.set_secondary(&["URL", "BY", "FILES", "SIZE"]);
     for deploy in &deploys {
         let (state, tone) = state_label(deploy.state());
-        let is_served = matches!(
-            deploy.state(),
-            DeployState::Live | DeployState::Superseded | DeployState::Preview
-        );
         let subject = deploy.message.lines().next().unwrap_or_default();
         let notes: Vec<&str> =
             [subject, &deploy.problem].into_iter().filter(|note| !note.is_empty()).collect();
         table.row([
             (&deploy.id).into(),
             Cell::toned(state, tone),
-            time_or_dash(deploy.created_at_ms).into(),
+            output.time(deploy.created_at_ms).into(),
             or_dash(&deploy.created_by).into(),
             deploy.files.to_string().into(),
             output.size(deploy.bytes).into(),
-            or_dash(if is_served { &deploy.url } else { "" }).into(),
+            or_dash(served_url(deploy)).into(),
             notes.join("; ").into(),
         ]);
     }
@@ -89,20 +96,70 @@ async fn list(client: &mut Client, output: &Output, site: &str) -> Result<Comman
     Ok(CommandOutcome::Done)
 }
 
-/// Switches a site to another deploy. The call is not retried, because a second one could go back a step further.
-pub(super) async fn roll_back(
+async fn show(
     client: &mut Client,
+    output: &Output,
+    request: GetDeployRequest,
+) -> Result<CommandOutcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.sites.get_deploy(request).await;
+    let response = client.call(DEPLOY_LABEL, request, rpc).await?;
+    let deploy = client.present(DEPLOY_LABEL, response.deploy, "no deploy")?;
+    if output.is_json() {
+        output.document(&json::Deploy::from(deploy))?;
+        return Ok(CommandOutcome::Done);
+    }
+    if output.is_quiet() {
+        output.line(&text::plain(&deploy.id))?;
+        return Ok(CommandOutcome::Done);
+    }
+    let url = served_url(&deploy).to_owned();
+    let storage =
+        if deploy.state() == DeployState::Live && fetch_site(client, &deploy.site).await?.renews {
+            "renews automatically".to_owned()
+        } else {
+            text::date(deploy.expires_at_ms)
+                .map(|date| format!("paid until about {date}"))
+                .unwrap_or_default()
+        };
+    let fields = [
+        ("deploy", format!("{} ({})", deploy.id, state_label(deploy.state()).0)),
+        ("site", deploy.site),
+        ("message", deploy.message),
+        ("created", format!("{} by {}", output.time(deploy.created_at_ms), deploy.created_by)),
+        ("files", format!("{} ({})", deploy.files, output.size(deploy.bytes))),
+        ("cost", text::wal(deploy.cost_frost)),
+        ("storage", storage),
+        ("problem", deploy.problem),
+        ("URL", url),
+    ];
+    print_fields(output, fields)?;
+    Ok(CommandOutcome::Done)
+}
+
+/// Returns the deploy's own URL, or an empty string if edges do not serve it.
+fn served_url(deploy: &Deploy) -> &str {
+    match deploy.state() {
+        DeployState::Live | DeployState::Superseded | DeployState::Preview => &deploy.url,
+        _ => "",
+    }
+}
+
+/// Switches a site to another deploy. The call is not retried, because a second one could go back a step further.
+pub(super) async fn make_live(
+    connect: impl AsyncFnOnce() -> Result<Client, Failure>,
     output: &Output,
     args: RollbackArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let site = fetch_site(client, &args.site).await?;
+    let name = project::site_or_default(args.site, SITE_OPTION, output)?;
+    let client = &mut connect().await?;
+    let site = fetch_site(client, &name).await?;
     client.raise_call_timeout(MIN_CALL_TIMEOUT);
-    let request = RollBackSiteRequest { site: args.site, deploy: args.deploy.unwrap_or_default() };
+    let request = RollBackSiteRequest { site: name, deploy: args.to.unwrap_or_default() };
     let rpc = async |admin: &mut Admin, request| admin.sites.roll_back_site(request).await;
     let response = client.call(ROLLBACK_LABEL, request, rpc).await.inspect_err(|failure| {
         if failure.may_heal() {
             complain(&format!(
-                "the rollback may have been applied; before you retry, run: wcdn deployments {}",
+                "the change may have been applied; before you retry, run: wcdn deploys list --site {}",
                 site.name
             ));
         }

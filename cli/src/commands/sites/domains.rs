@@ -46,9 +46,21 @@ pub(super) async fn run(
 ) -> Result<CommandOutcome, Failure> {
     use DomainsCommand as C;
     let is_check = matches!(args.command, Some(C::Check(_)));
-    let site_filter = args.site_filter();
     let domain = match args.command {
-        None => return list(client, output, &site_filter).await,
+        None => return list(client, output, &args.list.site_filter()).await,
+        Some(C::List(filter)) => return list(client, output, &filter.site_filter()).await,
+        Some(C::Show { host, filter }) => {
+            let mut domains = fetch_domains(client, &filter.site_filter()).await?;
+            domains.retain(|domain| domain.host.eq_ignore_ascii_case(host.trim_end_matches('.')));
+            if domains.len() != 1 {
+                let problem = match domains.len() {
+                    0 => "not found; run `wcdn domains list` to list domains",
+                    _ => "was added to several sites; select one with --site",
+                };
+                return Err(Failure::Declined { told: format!("domain {host} {problem}") });
+            }
+            domains.pop()
+        }
         Some(C::Add(domain)) => {
             let (host, site) = domain.into_host_and_site();
             if site.len() == OBJECT_ID_LENGTH {
@@ -102,22 +114,27 @@ fn read_pem(path: &Path) -> Result<String, Failure> {
     Ok(pem)
 }
 
-async fn list(client: &mut Client, output: &Output, site: &str) -> Result<CommandOutcome, Failure> {
-    let domains = fetch_pages(client, DOMAIN_LIST_LABEL, async |client, page_token| {
+async fn fetch_domains(client: &mut Client, site: &str) -> Result<Vec<Domain>, Failure> {
+    fetch_pages(client, DOMAIN_LIST_LABEL, async |client, page_token| {
         let request =
             ListDomainsRequest { site: site.to_owned(), page_size: PAGE_SIZE, page_token };
         let rpc = async |admin: &mut Admin, request| admin.domains.list_domains(request).await;
         let page = client.call(DOMAIN_LIST_LABEL, request, rpc).await?;
         Ok((page.domains, page.next_page_token))
     })
-    .await?;
+    .await
+}
+
+async fn list(client: &mut Client, output: &Output, site: &str) -> Result<CommandOutcome, Failure> {
+    let domains = fetch_domains(client, site).await?;
     if output.is_json() {
         let domains = domains.into_iter().map(Into::into).collect();
         output.document(&DomainListJson { domains })?;
     } else if domains.is_empty() {
         let option =
             if is_walrus_site(site) { site_option(site) } else { "--site NAME".to_owned() };
-        output.remark(&format!("no domains; to add one, run: wcdn domains add HOST {option}"))?;
+        output
+            .remark(&format!("no domains; to add one, run: wcdn domains create HOST {option}"))?;
     } else {
         print_tables(output, &domains)?;
     }

@@ -61,11 +61,12 @@ pub(super) async fn fetch_manifest(
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
+    name: String,
     args: DownloadSiteArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let site = fetch_site(client, &args.name).await?;
+    let site = fetch_site(client, &name).await?;
     let (deploy, folder) =
-        (args.deploy.unwrap_or(site.live_deploy), args.to.unwrap_or_else(|| args.name.into()));
+        (args.deploy.unwrap_or(site.live_deploy), args.to.unwrap_or_else(|| name.into()));
     if deploy.is_empty() {
         return Err(SiteError::NotLive { site: site.name }.into());
     }

@@ -25,9 +25,10 @@ const MAX_FILE_BYTES: u64 = 4_096;
 pub(super) async fn protect(
     client: &mut Client,
     output: &Output,
+    name: String,
     args: ProtectSiteArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let before = fetch_site(client, &args.name).await?;
+    let before = fetch_site(client, &name).await?;
     check_support(&before)?;
     // The warning precedes the prompt, where the user can still cancel.
     match (before.protection(), args.previews_only) {
@@ -45,7 +46,7 @@ pub(super) async fn protect(
     let protection =
         if args.previews_only { SiteProtection::Previews } else { SiteProtection::All };
     let request = UpdateSiteRequest {
-        site: args.name,
+        site: name,
         protection: protection.into(),
         password: Some(password),
         ..UpdateSiteRequest::default()

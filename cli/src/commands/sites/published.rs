@@ -6,7 +6,7 @@ use serde::Serialize;
 use wcdn_json::sites as json;
 use wcdn_proto::pb::admin::v1::{Change, Deploy, DeployState, Receipt, Site};
 
-use super::{NO_URL_WARNING, date, print_fields};
+use super::{date, print_fields, warn_if_no_url};
 use crate::{
     args::{WaitArgs, sites::NoWaitArgs},
     client::Client,
@@ -58,11 +58,15 @@ impl Published {
         output: &Output,
         args: &NoWaitArgs,
     ) -> Result<CommandOutcome, Failure> {
-        if self.url().is_empty() {
-            complain(NO_URL_WARNING);
+        if self.is_live() {
+            warn_if_no_url(&self.site);
+        } else if self.url().is_empty() {
+            complain(
+                "warning: this deploy has no URL; previews need the operator to set sites.domain",
+            );
         }
         if let Some(change) = self.change.as_ref().filter(|_| !output.is_quiet()) {
-            receipt::announce(output, change)?;
+            receipt::announce(output, change, !args.no_wait)?;
         }
         let renews = !output.is_json()
             && !output.is_quiet()
@@ -105,17 +109,14 @@ impl Published {
             return output.line(&text::plain(&deploy.id));
         }
         if let Some(receipt) = receipt {
-            receipt::print(output, receipt)?;
+            let result = match deploy.state() {
+                DeployState::Live => "Live",
+                DeployState::Preview => "Preview ready",
+                _ => "Applied",
+            };
+            receipt::print_as(output, receipt, result)?;
         }
-        let state = match deploy.state() {
-            DeployState::Preview => {
-                format!(
-                    "preview; to make it live, run: wcdn rollback {} {}",
-                    deploy.site, deploy.id
-                )
-            }
-            state => state_label(state).0.to_owned(),
-        };
+        let (state, _) = state_label(deploy.state());
         let mut fields = vec![("deploy", format!("{} ({state})", deploy.id))];
         if let Some(UploadSummary { uploaded, unchanged, uploaded_bytes, .. }) = upload {
             let size = bytes(*uploaded_bytes);
@@ -131,10 +132,18 @@ impl Published {
                 },
             ));
         }
-        let expiry = date(deploy.expires_at_ms)
-            .map_or_else(|| "not known yet".to_owned(), |date| format!("about {date}"));
-        let renewal = if renews { "; storage renews automatically" } else { "" };
-        fields.push(("expires", format!("{expiry}{renewal}")));
+        fields.push(match (renews, date(deploy.expires_at_ms)) {
+            (true, Some(date)) => {
+                ("storage", format!("renews automatically; paid until about {date}"))
+            }
+            (true, None) => ("storage", "renews automatically".to_owned()),
+            (false, Some(date)) => ("expires", format!("about {date}")),
+            (false, None) => ("expires", "not known yet".to_owned()),
+        });
+        if deploy.state() == DeployState::Preview {
+            let command = format!("wcdn promote {} --site {}", deploy.id, deploy.site);
+            fields.push(("next", format!("to make it live, run: {command}")));
+        }
         fields.push(("URL", self.url().to_owned()));
         print_fields(output, fields)
     }

@@ -4,9 +4,12 @@ use std::{cell::RefCell, io, time::Duration};
 
 use serde::Serialize;
 use wcdn_json::walrus_sites as json;
-use wcdn_proto::pb::admin::v1::{
-    ListWalrusSitesRequest, PreloadWalrusSiteRequest, Receipt, RefreshWalrusSitesRequest,
-    RefreshWalrusSitesResponse, WalrusSite,
+use wcdn_proto::{
+    pb::admin::v1::{
+        ListWalrusSitesRequest, PreloadWalrusSiteRequest, Receipt, RefreshWalrusSitesRequest,
+        RefreshWalrusSitesResponse, WalrusSite,
+    },
+    walrus_site::WalrusSiteName,
 };
 
 use super::{PAGE_SIZE, date, fetch_pages, or_dash};
@@ -46,9 +49,12 @@ pub(super) async fn run(
     output: &Output,
     command: Option<WalrusSitesCommand>,
 ) -> Result<CommandOutcome, Failure> {
-    let Some(command) = command else { return list(client, output).await };
-    client.raise_call_timeout(MIN_CALL_TIMEOUT);
+    let command = command.unwrap_or(WalrusSitesCommand::List);
+    if !matches!(command, WalrusSitesCommand::List) {
+        client.raise_call_timeout(MIN_CALL_TIMEOUT);
+    }
     match command {
+        WalrusSitesCommand::List => list(client, output).await,
         WalrusSitesCommand::Refresh { site, no_wait, timeout } => {
             let wait = WaitArgs { wait: !no_wait, timeout };
             refresh(client, output, site.unwrap_or_default(), &wait).await
@@ -103,7 +109,7 @@ async fn refresh(
         async |admin: &mut Admin, request| admin.walrus_sites.refresh_walrus_sites(request).await;
     let response = client.call(REFRESH_LABEL, RefreshWalrusSitesRequest { site }, rpc).await?;
     if let Some(change) = &response.change {
-        receipt::announce(output, change)?;
+        receipt::announce(output, change, wait.wait)?;
     }
     let show = |receipt: Option<&Receipt>| print_refresh(output, &response, receipt);
     let outcome = match &response.change {
@@ -173,9 +179,22 @@ fn print_table(output: &Output, sites: &[WalrusSite]) -> io::Result<()> {
             Cell::toned(or_dash(&expiry), if is_expired { Tone::Bad } else { Tone::Plain }),
             or_dash(&describe_problems(site, is_expired)).into(),
         ]);
-        table.row([&*site.url, "", "", "", "", "", ""].map(Cell::from));
+        let url = suins_url(site).filter(|_| !output.shows_details());
+        table.row([url.as_deref().unwrap_or(&site.url), "", "", "", "", "", ""].map(Cell::from));
     }
     output.uncut_table(&table)
+}
+
+/// Returns the site's URL with its shortest SuiNS name in place of the object ID. A URL that already has a name is not
+/// replaced, because the allow list may have only that name.
+fn suins_url(site: &WalrusSite) -> Option<String> {
+    let name = site.suins_names.iter().filter_map(|name| name.strip_suffix(".sui"));
+    // A wildcard certificate does not cover subnames.
+    let name = name.filter(|name| !name.contains('.')).min_by_key(|name| name.len())?;
+    let (scheme, host) = site.url.split_once("://")?;
+    let (label, domain) = host.split_once('.')?;
+    matches!(label.parse(), Ok(WalrusSiteName::Object(_)))
+        .then(|| format!("{scheme}://{name}.{domain}"))
 }
 
 fn describe_problems(site: &WalrusSite, is_expired: bool) -> String {

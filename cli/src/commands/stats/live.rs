@@ -129,14 +129,14 @@ impl AlternateScreen {
         let Some(height) = self.height else { return print_line(output, update) };
         output.write("\x1b[H\x1b[J")?;
         output.line(&summary_line(&update))?;
-        let mut table =
-            Table::new(["NODE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
         let max_rows = height - HEADER_AND_FOOTER_LINES;
-        for node in update.nodes.iter().take(max_rows) {
-            table.row(node_row(node));
+        let mut shown = update.nodes.len().min(max_rows);
+        // On a narrow terminal, an edge takes several lines.
+        while shown > 1 && output.table_height(&edge_table(&update.nodes[..shown])) > max_rows + 1 {
+            shown -= 1;
         }
-        output.table(&table)?;
-        match update.nodes.len().saturating_sub(max_rows) {
+        output.table(&edge_table(&update.nodes[..shown]))?;
+        match update.nodes.len() - shown {
             0 => output.line("press Ctrl-C to exit"),
             more => output.line(&format!("and {more} more; press Ctrl-C to exit")),
         }
@@ -174,6 +174,15 @@ fn summary_line(update: &WatchTrafficResponse) -> String {
 
 fn format_hits(metrics: &Figures) -> String {
     format_hit_rate(metrics).unwrap_or_else(|| NOTHING.to_owned())
+}
+
+fn edge_table(nodes: &[LiveNode]) -> Table<8> {
+    let mut table =
+        Table::new(["EDGE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
+    for node in nodes {
+        table.row(node_row(node));
+    }
+    table
 }
 
 fn node_row(node: &LiveNode) -> [Cell; 8] {

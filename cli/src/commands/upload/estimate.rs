@@ -7,6 +7,8 @@ use crate::{
     client::{Admin, Client},
     encryption::FileEncryptor,
     failure::{Failure, UploadError},
+    output::Output,
+    progress::Progress,
     text::{bytes, count, wal},
 };
 
@@ -66,17 +68,23 @@ impl PreparedUpload {
     pub(super) async fn estimate(
         &self,
         client: &mut Client,
+        output: &Output,
         is_encrypted: bool,
     ) -> Result<EstimateCostResponse, Failure> {
-        let mut files = Vec::new();
-        for file in self.inspection.assets.iter().chain(&self.inspection.pages) {
-            let (size, digest) = match file.stamp {
-                None => return Ok(EstimateCostResponse::default()),
-                Some(_) if is_encrypted => (FileEncryptor::ciphertext_len(file.size()), Vec::new()),
-                Some(_) => (file.size(), file.hash().await?.as_bytes().to_vec()),
-            };
-            files.push(PlannedFile { name: file.name.clone(), size, digest: digest.into() });
-        }
-        request(client, &self.args.vault, self.args.epochs, &files).await
+        let work = Box::pin(async {
+            let mut files = Vec::new();
+            for file in self.inspection.assets.iter().chain(&self.inspection.pages) {
+                let (size, digest) = match file.stamp {
+                    None => return Ok(EstimateCostResponse::default()),
+                    Some(_) if is_encrypted => {
+                        (FileEncryptor::ciphertext_len(file.size()), Vec::new())
+                    }
+                    Some(_) => (file.size(), file.hash().await?.as_bytes().to_vec()),
+                };
+                files.push(PlannedFile { name: file.name.clone(), size, digest: digest.into() });
+            }
+            request(client, &self.args.vault, self.args.epochs, &files).await
+        });
+        Progress::new(output.is_quiet()).during("estimating the cost", work).await
     }
 }

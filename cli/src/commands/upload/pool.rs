@@ -163,27 +163,31 @@ impl UploadPool<'_> {
     }
 
     fn progress_line(&self, shared: &UploadQueue<'_>) -> String {
-        let (results, (files, size)) = (shared.results.borrow(), self.total);
+        let results = shared.results.borrow();
         let sent = shared
             .sent_bytes
             .iter()
             .fold(results.processed_bytes, |sum, sent_bytes| sum + sent_bytes.get());
-        let failed = match results.failed.len() {
-            0 => String::new(),
-            failed => format!(", {failed} failed"),
-        };
-        // The size of standard input is unknown, and encryption adds a little.
-        let amount = match (sent, size) {
-            (0, 0) => String::new(),
-            _ if sent <= size => format!(": {} of {}", bytes(sent), bytes(size)),
-            _ => format!(": {}", bytes(sent)),
-        };
-        format!(
-            "uploaded {} of {}{failed}{amount}",
-            results.files.len(),
-            count(files as u64, "file")
-        )
+        describe_progress(self.total, sent, results.files.len(), results.failed.len())
     }
+}
+
+/// Describes an upload in progress. A file is done when the control plane confirms it, some time after its bytes are sent.
+fn describe_progress((files, size): (usize, u64), sent: u64, done: usize, failed: usize) -> String {
+    // The size of standard input is unknown, and encryption adds a little.
+    let amount = match sent.saturating_mul(100).checked_div(size) {
+        None if sent == 0 => String::new(),
+        None => format!(": {} sent", bytes(sent)),
+        Some(percent @ 0..100) => format!(" ({}): {percent} % sent", bytes(size)),
+        Some(_) => format!(" ({}): finishing", bytes(size)),
+    };
+    let mut line = format!("uploading {}{amount}", count(files as u64, "file"));
+    for (number, label) in [(done, "done"), (failed, "failed")] {
+        if number > 0 {
+            line = format!("{line}, {number} {label}");
+        }
+    }
+    line
 }
 
 impl<'a> UploadQueue<'a> {
@@ -223,4 +227,18 @@ fn affects_only_one_file(failure: &Failure) -> bool {
     matches!(failure, Failure::Upload(_))
         || failure.is_about("name")
         || REASONS.iter().any(|reason| failure.is_refused_for(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_does_not_look_complete_before_files_are_confirmed() {
+        let line = |sent, done, failed| describe_progress((8, 1_000), sent, done, failed);
+        assert_eq!(line(999, 2, 1), "uploading 8 files (1000 B): 99 % sent, 2 done, 1 failed");
+        assert_eq!(line(1_000, 0, 0), "uploading 8 files (1000 B): finishing");
+        assert_eq!(line(1_200, 7, 0), "uploading 8 files (1000 B): finishing, 7 done");
+        assert_eq!(describe_progress((1, 0), 5, 0, 0), "uploading 1 file: 5 B sent");
+    }
 }

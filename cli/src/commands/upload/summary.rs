@@ -2,15 +2,12 @@
 
 use wcdn_proto::pb::admin::v1::{File, VersionState};
 
-use super::{UploadResults, cost::StoragePurchases, waiting};
+use super::{UploadResults, cost::StoragePurchases, is_failed, waiting};
 use crate::{
     commands::files::print::{BLOB_URLS, ENCRYPTED_BLOB_URLS, path, url_by_name},
     output::{Output, complain},
     text::{self, bytes, count, wal},
 };
-
-/// Columns that a line may take on a terminal, after the program's name.
-const MAX_LINE_WIDTH: usize = 94;
 
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
 pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
@@ -37,15 +34,13 @@ pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
 /// Prints the files, bytes, cost, expiry date and URL.
 pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
     let Some(first) = results.files.first() else { return };
-    let show = |line: &str| match output.is_interactive() && line.len() > MAX_LINE_WIDTH {
-        true => line.split("; ").for_each(complain),
-        false => complain(line),
-    };
+    // The result of a single file already has its name, size and URL.
+    let is_single = single_file(output, results).is_some();
     let vault = text::quoted(&first.vault);
     let size =
         results.files.iter().filter_map(|file| file.current.as_ref()).map(|it| it.size).sum();
     let files = count(results.files.len() as u64, "file");
-    let mut line = format!("uploaded {files} ({}) to {}", bytes(size), first.vault);
+    let mut parts = vec![format!("uploaded {files} ({}) to {}", bytes(size), first.vault)];
     let versions = results.files.iter().filter_map(|file| file.current.as_ref());
     let unstored = versions.filter(|it| it.state() == VersionState::Failed).count();
     for (number, label) in [
@@ -56,14 +51,16 @@ pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
         (results.trashed.as_ref().map_or(0, Vec::len), "moved to the trash"),
     ] {
         if number > 0 {
-            line = format!("{line}; {number} {label}");
+            parts.push(format!("{number} {label}"));
         }
     }
-    show(&line);
+    if !is_single || parts.len() > 1 {
+        complain(&parts.join("; "));
+    }
     let new = results.files.iter().filter(|file| !results.already_stored.contains(&file.id));
     let purchases =
         StoragePurchases::new(new.filter_map(|file| file.current.as_ref()), results.terms);
-    show(&format!("cost: {}", purchases.describe()));
+    complain(&format!("cost: {}", purchases.describe()));
     let renewal = match results.terms.map(|terms| terms.renew) {
         Some(true) => "; the vault renews its files automatically".to_owned(),
         Some(false) if results.terms.is_some_and(|terms| terms.frost_per_mib > 0) => {
@@ -71,16 +68,24 @@ pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
         }
         _ => String::new(),
     };
-    show(&format!("expires: {}{renewal}", describe_expiry(results)));
-    show(&describe_url(results, first));
+    complain(&format!("expires: {}{renewal}", describe_expiry(results)));
+    if !is_single {
+        complain(&describe_url(results, first));
+    }
     if let Some((unbatched, batched)) = purchases.batching_savings() {
-        show(&format!(
+        complain(&format!(
             "hint: with batching these files would cost about {} instead of {}; for future uploads, run: \
              wcdn vaults update {vault} --batch",
             wal(batched),
             wal(unbatched)
         ));
     }
+}
+
+/// Returns the only uploaded file, if its name, size and URL replace the table.
+pub(super) fn single_file<'a>(output: &Output, results: &'a UploadResults) -> Option<&'a File> {
+    let [file] = results.files.as_slice() else { return None };
+    (!output.is_json() && !output.shows_details() && !is_failed(file)).then_some(file)
 }
 
 /// Describes the earliest expiry of the files.
@@ -100,7 +105,7 @@ fn describe_expiry(results: &UploadResults) -> String {
     }
 }
 
-fn describe_url(results: &UploadResults, first: &File) -> String {
+pub(super) fn describe_url(results: &UploadResults, first: &File) -> String {
     if let Some(url_or_hint) = &results.signed_url {
         return format!("signed URL: {url_or_hint}");
     }
@@ -117,8 +122,9 @@ fn describe_url(results: &UploadResults, first: &File) -> String {
             text::quoted(&path(first))
         );
     }
+    let is_one_asset = results.files.len() == 1 && !first.name.ends_with("index.html");
     match results.files.len() {
-        _ if results.terms.is_some_and(|terms| terms.site) => {
+        _ if !is_one_asset && results.terms.is_some_and(|terms| terms.site) => {
             format!("site URL: {}{pending_note}", site_url(results, first))
         }
         1 => format!("URL: {named_url}{pending_note}"),

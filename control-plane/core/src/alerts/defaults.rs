@@ -27,8 +27,8 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             "node-lost",
             Warning,
             threshold_above(AlertMetric::NodesLost, GroupBy::Region, 0.0, 2 * MINUTE_SECS),
-            "An edge has stopped responding. Run `wcdn nodes` to find it. If you removed it on purpose, run \
-             `wcdn nodes forget NODE`.",
+            "An edge has stopped responding. Run `wcdn edges list` to find it. If you removed it on purpose, run \
+             `wcdn edges delete EDGE`.",
         ),
         build_rule(
             "node-behind",
@@ -41,7 +41,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             "errors",
             Critical,
             threshold_above(AlertMetric::ErrorRate, GroupBy::Region, 5.0, 2 * MINUTE_SECS),
-            "Viewers are receiving 5xx responses. Run `wcdn origins` and `wcdn nodes` to see whether origins \
+            "Viewers are receiving 5xx responses. Run `wcdn origins list` and `wcdn edges list` to see whether origins \
              or edges are failing.",
         ),
         build_rule(
@@ -60,14 +60,14 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
                 50.0,
                 10 * MINUTE_SECS,
             ),
-            "Run `wcdn origins` to see why origins are failing. Edges keep serving cached content. If the \
+            "Run `wcdn origins list` to see why origins are failing. Edges keep serving cached content. If the \
              problem persists, add your own aggregator.",
         ),
         build_rule(
             "origin-lost",
             Warning,
             threshold_above(AlertMetric::OriginsLost, GroupBy::Origin, 0.0, 0),
-            "Run `wcdn origins` to see why this origin is down. Edges use the other origins in the meantime. \
+            "Run `wcdn origins list` to see why this origin is down. Edges use the other origins in the meantime. \
              If few remain, add your own aggregator.",
         ),
         build_rule(
@@ -80,7 +80,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             "disk-cache-failing",
             Warning,
             threshold_above(AlertMetric::DiskCachesFailing, GroupBy::Node, 0.0, 2 * MINUTE_SECS),
-            "The edge is serving without its disk cache, so origins get more requests. Run `wcdn nodes` to \
+            "The edge is serving without its disk cache, so origins get more requests. Run `wcdn edges list` to \
              see the cause, and check the disk that contains cache.disk.path.",
         ),
         build_rule(
@@ -99,14 +99,14 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
                 1_000.0,
                 15 * MINUTE_SECS,
             ),
-            "Run `wcdn origins` to check that the publishers are healthy, and check whether the daily budget \
+            "Run `wcdn origins list` to check that the publishers are healthy, and check whether the daily budget \
              (storing.max_frost_per_day) is used up.",
         ),
         build_rule(
             "uploads-failed",
             Warning,
             threshold_above(AlertMetric::UploadsFailed, GroupBy::Ungrouped, 0.0, 0),
-            "Run `wcdn files` to see why the uploads failed. Fix the cause, then run `wcdn files retry \
+            "Run `wcdn files list` to see why the uploads failed. Fix the cause, then run `wcdn files retry \
              --vault VAULT`.",
         ),
         build_rule(
@@ -114,13 +114,13 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             Warning,
             threshold_above(AlertMetric::UploadsRetained, GroupBy::Ungrouped, 0.0, HOUR_SECS),
             "Failed uploads use spool space until you retry them with `wcdn files retry` or delete them with \
-             `wcdn files rm`.",
+             `wcdn files delete`.",
         ),
         build_rule(
             "files-expiring",
             Warning,
             threshold_above(AlertMetric::FilesExpiring, GroupBy::Ungrouped, 0.0, 0),
-            "Run `wcdn audit --action vault.expiring` to list the affected vaults. To keep the files, run \
+            "Run `wcdn audit list --action vault.expiring` to list the affected vaults. To keep the files, run \
              `wcdn vaults update VAULT --renew`.",
         ),
         build_rule(
@@ -128,20 +128,20 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             Critical,
             threshold_above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),
             "These files expire at the end of the current Walrus epoch. Check the publishers (`wcdn \
-             origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
+             origins list`), their wallets, storing.max_frost_per_day and storing.at_once.",
         ),
         build_rule(
             "walrus-site-expiring",
             Warning,
             threshold_above(AlertMetric::WalrusSitesExpiring, GroupBy::Site, 0.0, 0),
-            "Run `wcdn walrus-sites` to see the expiry date. The site's owner must extend its storage with \
+            "Run `wcdn walrus-sites list` to see the expiry date. The site's owner must extend its storage with \
              `site-builder`, or publish it again if it has expired.",
         ),
         build_rule(
             "visited-walrus-sites-expiring",
             Notice,
             threshold_above(AlertMetric::VisitedWalrusSitesExpiring, GroupBy::Ungrouped, 0.0, 0),
-            "Run `wcdn walrus-sites` to see the expiry dates. Any viewer can add a site to this list by \
+            "Run `wcdn walrus-sites list` to see the expiry dates. Any viewer can add a site to this list by \
              requesting it. A site on the allow list or with a custom domain gets its own alert.",
         ),
         build_rule(
@@ -174,7 +174,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             "keys-guessed",
             Notice,
             audit_pattern_condition(AuditAction::KEY_REFUSED, 500.0, 10 * MINUTE_SECS),
-            "Many requests had an invalid API key. Run `wcdn audit --action key.refused` to see their source \
+            "Many requests had an invalid API key. Run `wcdn audit list --action key.refused` to see their source \
              addresses. The cause may be an attack or a client that uses an old key.",
         ),
         build_rule(
@@ -188,7 +188,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             "channel-failing",
             Critical,
             threshold_above(AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0, 0),
-            "Run `wcdn alerts channels` to see why notifications are failing, and `wcdn alerts test NAME` to \
+            "Run `wcdn alerts channels list` to see why notifications are failing, and `wcdn alerts channels test NAME` to \
              test the channel again.",
         ),
     ]

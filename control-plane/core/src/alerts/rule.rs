@@ -95,7 +95,8 @@ impl Rule {
         if let Some(n) = invalid_index
             .or((rule.channels.len() > MAX_CHANNELS_PER_RULE).then_some(MAX_CHANNELS_PER_RULE))
         {
-            let problem = "is not a valid channel; run `wcdn alerts channels` to list the channels";
+            let problem =
+                "is not a valid channel; run `wcdn alerts channels list` to list the channels";
             problems.push(&format!("channels[{n}]"), problem);
         }
         if rule.note.chars().count() > MAX_NOTE || rule.note.contains(char::is_control) {

@@ -56,7 +56,7 @@ pub(super) fn check_blob_read(edge: &TestedEdge, blob: Option<BlobId>) -> Check 
         subject.fail(
             format!("no aggregator is reachable and working from {node}{}", example.unwrap_or_default()),
             "For connection errors, check the edge's DNS and egress rules. For error responses, check \
-             the aggregators or add others: wcdn origins",
+             the aggregators or add others: wcdn origins list",
         )
     }
 }

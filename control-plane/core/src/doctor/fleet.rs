@@ -44,7 +44,7 @@ pub(super) fn check_nodes(statuses: &[NodeStatus], stopped: &[NodeStatus]) -> Ve
     let empty_regions = empty_regions.into_iter().map(|(region, node)| {
         CheckBuilder::new("nodes", region).fail(
             format!("no edge is running in this region; {node} has stopped"),
-            format!("Start an edge there. If the region is retired, run: wcdn nodes forget {node}"),
+            format!("Start an edge there. If the region is retired, run: wcdn edges delete {node}"),
         )
     });
     [summary]
@@ -71,7 +71,7 @@ fn node_problem(node: &NodeStatus) -> Option<Check> {
         ),
         State::Lost => subject.fail(
             "the edge is lost, so purge and block receipts are incomplete",
-            format!("Start the edge. If it was removed permanently, run: wcdn nodes forget {name}"),
+            format!("Start the edge. If it was removed permanently, run: wcdn edges delete {name}"),
         ),
     };
     Some(check)
@@ -93,7 +93,7 @@ pub(super) fn check_versions(statuses: &[NodeStatus]) -> Vec<Check> {
                 "the control plane runs {VERSION}, but {version} runs on {}",
                 format_name_list(nodes)
             ),
-            "Finish the upgrade, so that all nodes run the same version.",
+            "Finish the upgrade, so that all edges run the same version.",
         )
     };
     others.into_iter().map(warning).collect()

@@ -73,7 +73,7 @@ fn mixed_quilt_warning(quilt: &CrossVaultQuilt) -> Check {
             format_name_list(quilt.vaults.iter().map(vault))
         ),
         format!(
-            "Treat the private files as disclosed. `wcdn files --blob={}` lists them; see \"Mixed quilts\" in \
+            "Treat the private files as disclosed. `wcdn files list --blob={}` lists them; see \"Mixed quilts\" in \
              docs/security.md.",
             quilt.id
         ),

@@ -104,7 +104,7 @@ async fn run_on_edge(
         )),
         Err(Unanswered::Silent) => Err(subject.fail(
             format!("the edge did not finish its self-test within {timeout:?}"),
-            "Check the edge's CPU load (wcdn nodes) and its log, then run wcdn doctor again.",
+            "Check the edge's CPU load (wcdn edges list) and its log, then run wcdn doctor again.",
         )),
     }
 }

@@ -63,7 +63,7 @@ pub async fn cordon(
         if known.has_session && !cordons.node_supports_cordons(&id) {
             let version = &known.who.version;
             let problem = format!(
-                "runs version {version}, which does not support cordoning; upgrade the node first"
+                "runs version {version}, which does not support cordoning; upgrade the edge first"
             );
             return Err(Refusal::invalid("node", problem));
         }

@@ -110,7 +110,7 @@ impl HealthMetrics {
             tracing::warn!(
                 origins,
                 "not ejecting failing origins because less than half of the pool would remain; add more with \
-                 `wcdn origins add`"
+                 `wcdn origins create`"
             );
         }
         names.clone_into(&mut told);

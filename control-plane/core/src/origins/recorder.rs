@@ -253,7 +253,7 @@ impl Recorder {
                 tracing::warn!(
                     %node, %origin,
                     "automatic ejection is paused because an edge uses an origin that is not in this control \
-                     plane's configuration; set a shared pool with `wcdn origins set`"
+                     plane's configuration; set a shared pool with `wcdn origins import`"
                 );
                 false
             }

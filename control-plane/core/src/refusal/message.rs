@@ -65,7 +65,7 @@ impl Refusal {
                     "the request exceeds your API key's own permissions: {what}"
                 )
             }
-            Self::NoHook => "purge hook not found; `wcdn hooks` lists the hooks".into(),
+            Self::NoHook => "purge hook not found; `wcdn cache hooks list` lists the hooks".into(),
             Self::HookNameTaken { name } => {
                 format!("a purge hook named {name:?} already exists; choose another name")
             }
@@ -79,7 +79,7 @@ impl Refusal {
                  request, or create a hook that is allowed to force purges"
             ),
             Self::NoWebhook { webhook } => {
-                format!("webhook {webhook:?} not found for this API key; `wcdn webhooks` lists your webhooks")
+                format!("webhook {webhook:?} not found for this API key; `wcdn webhooks list` lists your webhooks")
             }
             Self::WebhookNameTaken { name } => {
                 format!("a webhook named {name:?} already exists, possibly for another API key; choose another name")
@@ -159,20 +159,20 @@ impl Refusal {
                 let known: Vec<&str> = known.iter().map(Region::as_str).collect();
                 let known = known.join(", ");
                 format!(
-                    "no node in region {region} is connected to this control plane; connected regions: {known}"
+                    "no edge in region {region} is connected to this control plane; connected regions: {known}"
                 )
             }
             Self::NoNodes { region: None, .. } => {
-                "no node is connected to this control plane".into()
+                "no edge is connected to this control plane".into()
             }
             Self::NoSite { site } => {
-                format!("site {site:?} does not exist, or this API key cannot access it; `wcdn sites` lists your sites")
+                format!("site {site:?} does not exist, or this API key cannot access it; `wcdn sites list` lists your sites")
             }
             Self::SiteNameTaken { name } => {
                 format!("the site name {name:?} is in use or reserved; choose another name")
             }
             Self::NoDeploy { deploy } => {
-                format!("deploy {deploy:?} does not exist; `wcdn deployments SITE` lists the retained deploys")
+                format!("deploy {deploy:?} does not exist; `wcdn deploys list --site SITE` lists the retained deploys")
             }
             Self::DeployNotReady { deploy, missing, storing, failed } => format!(
                 "deploy {deploy} is not ready: {missing} files are missing, {storing} are being stored and {failed} \
@@ -189,7 +189,7 @@ impl Refusal {
                 format!("deploy {deploy} is live; deploy or roll back first, or delete the site")
             }
             Self::NoEarlierDeploy { site } => format!(
-                "site {site:?} has no previous deploy to roll back to; name one from `wcdn deployments {site}`"
+                "site {site:?} has no previous deploy to roll back to; name one from `wcdn deploys list --site {site}`"
             ),
             Self::WalrusSitesDisabled => {
                 "Walrus Sites are disabled; set walrus_sites.domain in the control plane's configuration".into()
@@ -199,14 +199,14 @@ impl Refusal {
             | Self::FileDeployed { problem }
             | Self::SuiUnavailable { problem } => problem.clone(),
             Self::NoDomain { host } => {
-                format!("the site has no domain {host:?}; `wcdn domains` lists your domains")
+                format!("the site has no domain {host:?}; `wcdn domains list` lists your domains")
             }
             Self::DomainNotVerified { host } => format!(
-                "ownership of {host} is not verified yet; create the TXT record that `wcdn domains` shows"
+                "ownership of {host} is not verified yet; create the TXT record that `wcdn domains list` shows"
             ),
             Self::NoVault { vault } => {
                 format!(
-                    "vault {vault:?} does not exist, or this API key cannot access it; `wcdn vaults` lists \
+                    "vault {vault:?} does not exist, or this API key cannot access it; `wcdn vaults list` lists \
                      your vaults"
                 )
             }
@@ -286,16 +286,16 @@ impl Refusal {
                 format!("the file was modified and is now at revision {revision}; fetch it again and retry")
             }
             Self::NoRule { rule } => {
-                format!("alert rule {rule:?} not found; `wcdn alerts rules` lists the rules")
+                format!("alert rule {rule:?} not found; `wcdn alerts rules list` lists the rules")
             }
             Self::NoChannel { channel } => {
-                format!("alert channel {channel:?} not found; `wcdn alerts channels` lists the channels")
+                format!("alert channel {channel:?} not found; `wcdn alerts channels list` lists the channels")
             }
             Self::NoSilence => "the alert silence does not exist, or has expired".into(),
-            Self::NoNode { node } => format!("node {node:?} not found; `wcdn nodes` lists the nodes"),
+            Self::NoNode { node } => format!("edge {node:?} not found; `wcdn edges list` lists the edges"),
             Self::NodeNotLost { node, state } => format!(
-                "node {node:?} is {state} and may still be serving traffic; stop the node, or wait until \
-                 `wcdn nodes` shows it as lost"
+                "edge {node:?} is {state} and may still be serving traffic; stop the edge, or wait until \
+                 `wcdn edges list` shows it as lost"
             ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
             Self::NoFiles => "no stored file matches the filter; nothing was purged".into(),
@@ -336,7 +336,7 @@ Self::ScannerFailed => {
             }
             Self::TuskyFailed => {
                 "the Tusky storage service is unreachable or dropped the connection; check its health with `wcdn \
-                 origins`"
+                 origins list`"
                     .into()
             }
             Self::SpoolFull => {
@@ -362,16 +362,16 @@ Self::ScannerFailed => {
                 resumable"
                 .into(),
             Self::Unproven { applied, head } => format!(
-                "the node claims to be at event log position {}:{}, but the control plane's log ends at \
-                 {}:{}; check that the node uses the right control plane and that the database has not lost \
+                "the edge claims to be at event log position {}:{}, but the control plane's log ends at \
+                 {}:{}; check that the edge uses the right control plane and that the database has not lost \
                  data",
                 applied.epoch, applied.seq, head.epoch, head.seq
             ),
             Self::NameTaken { node } => {
-                format!("a newer instance of node {node:?} is already connected; check that no two nodes have the \
+                format!("a newer instance of edge {node:?} is already connected; check that no two edges have the \
                     same name")
             }
-            Self::Superseded => "this session was closed because the node opened a newer session".into(),
+            Self::Superseded => "this session was closed because the edge opened a newer session".into(),
             Self::EpochRaised => "the control plane started a new event log; reconnect".into(),
             Self::AuditRewritten { seq } => format!(
                 "cannot sign the audit log, because entry {seq} is missing or has changed (the log was \

@@ -54,7 +54,8 @@ pub async fn find(s3: &S3Api, caller: &Caller, bucket: &str) -> S3Result<Vault> 
 pub async fn list(s3: &S3Api, caller: &Caller) -> S3Result<Vec<Bucket>> {
     let store = &s3.records.store;
     let scope = caller.accessible_vaults(store).await?;
-    let query = VaultQuery { scope, text: String::new(), owner: String::new(), tag: String::new() };
+    let (text, owner, tag) = Default::default();
+    let query = VaultQuery { scope, text, owner, tag, exclude_sites: false };
     let (mut buckets, mut after) = (Vec::new(), String::new());
     loop {
         let vaults = store.in_time(store.list_vaults(&query, &after, BATCH_SIZE));

@@ -9,7 +9,7 @@ use wcdn_store::{
     base32, now_ms,
     sites::model::{Site, SiteChange, SiteRefused},
     vaults::{
-        VaultRefused,
+        VaultRefused, fold_for_search,
         model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
     },
 };
@@ -18,7 +18,7 @@ use super::SiteHosting;
 use crate::{
     auth::Caller,
     domains::DomainManager,
-    ops::page::PageBuilder,
+    ops::{page::PageBuilder, parse},
     records::Records,
     refusal::Refusal,
     vaults::{self, ops::try_notify_edges},
@@ -101,10 +101,13 @@ pub async fn list(
     request: admin::ListSitesRequest,
 ) -> Result<admin::ListSitesResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    parse::search_terms([("query", &request.query)])?;
+    let text = fold_for_search(&request.query);
     let scope = caller.accessible_vaults(&records.store).await?;
     while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
-        let batch = records.store.in_time(records.store.list_sites(&scope, &after, rows)).await?;
+        let batch =
+            records.store.in_time(records.store.list_sites(&scope, &text, &after, rows)).await?;
         let domains = records.store.in_time(records.store.site_domains(&batch)).await?;
         let mut items = Vec::with_capacity(batch.len());
         for (site, domains) in batch.iter().zip(domains) {
@@ -132,7 +135,7 @@ pub async fn update(
         *host = url::Host::parse(&given).map_or(given, |parsed| parsed.to_string());
         if !domains.contains(host) {
             let problem = format!(
-                "is {host:?}, which is not a verified domain of this site; check it with `wcdn domains`"
+                "is {host:?}, which is not a verified domain of this site; check it with `wcdn domains list`"
             );
             return Err(Refusal::invalid("primary_domain", problem));
         }
@@ -167,7 +170,7 @@ pub async fn delete(
         tracing::warn!(
             vault,
             reason,
-            "cannot delete the vault of a deleted site; delete it with `wcdn vaults`"
+            "cannot delete the vault of a deleted site; delete it with `wcdn vaults delete`"
         );
     }
     Ok(admin::DeleteSiteResponse { change })
@@ -212,19 +215,18 @@ async fn to_wire(
         true => count_plain_text_files(records, site).await?,
         false => 0,
     };
+    let primary_domain = domains.iter().find(|it| **it == site.primary_domain);
     Ok(admin::Site {
         name: site.name.clone(),
         owner: site.vault.settings.owner.clone(),
         vault_id: site.vault.id.to_string(),
-        url: sites.url(&site.name),
+        url: sites.home_url(&site.name, primary_domain.or(domains.first())),
         live_deploy: site.live.clone(),
+        live_deploy_message: site.live_message.clone(),
+        renews: site.vault.settings.renews,
         created_at_ms: site.created_at_ms,
         deployed_at_ms: site.deployed_at_ms,
-        primary_domain: domains
-            .iter()
-            .find(|it| **it == site.primary_domain)
-            .cloned()
-            .unwrap_or_default(),
+        primary_domain: primary_domain.cloned().unwrap_or_default(),
         force_https: site.force_https,
         domains,
         protection: site.protection().into(),

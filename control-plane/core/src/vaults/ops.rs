@@ -151,6 +151,7 @@ pub async fn list(
         text: fold_for_search(&request.query),
         owner: request.owner,
         tag: request.tag,
+        exclude_sites: request.exclude_sites,
     };
     while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;

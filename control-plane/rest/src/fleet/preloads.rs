@@ -14,7 +14,7 @@ use crate::server::{error::Problem, id::Id, paths::HOME, read, request::ApiCall}
 
 /// Preload blobs into the cache
 ///
-/// One node in each region fetches the blobs, and the region's other nodes get the blobs from that node. A preload's
+/// One edge in each region fetches the blobs, and the region's other edges get the blobs from that edge. A preload's
 /// progress is available for one hour, and only from the control plane instance that started the preload.
 #[utoipa::path(post, path = "/preload", tag = "cache", operation_id = "preload",
     request_body = NewPreload,

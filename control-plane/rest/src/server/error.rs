@@ -104,7 +104,9 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 42] = [
+const SENT_AS: [(&str, &str); 44] = [
+    ("exclude_sites", "excludeSites"),
+    ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
     ("filter", "query"),
     ("list", "body"),

@@ -32,6 +32,16 @@ pub struct SiteFile {
     pub(crate) digest: Vec<u8>,
 }
 
+impl File {
+    /// Returns the site that the file was uploaded for, and its first path there, with a leading slash. No deploy uses a trashed file.
+    pub fn site_and_path(&self) -> Option<(&str, &str)> {
+        if self.hosted_site.is_empty() || self.trashed_at_ms > 0 {
+            return None;
+        }
+        Some((self.hosted_site.as_str(), first_path(self.name.as_str())?))
+    }
+}
+
 impl SiteFile {
     pub(crate) fn is_locked_for(&self, author: &Author) -> bool {
         author.deploy_access < self.required

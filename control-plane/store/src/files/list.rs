@@ -35,6 +35,10 @@ pub struct FileQuery {
     pub trashed: bool,
     /// Only these files, unless it is empty.
     pub ids: Vec<FileId>,
+    /// Only files whose current version has a known end epoch below this one.
+    pub ends_before_epoch: Option<u32>,
+    /// Whether to omit the vaults of hosted sites.
+    pub exclude_sites: bool,
 }
 
 /// A list position: the vault, name and ID of the last file on a page.
@@ -51,6 +55,25 @@ pub struct FileBatch {
     pub files: Vec<File>,
     /// Set if the scan stopped before it had found enough files. The list continues after this position.
     pub resume: Option<ListPosition>,
+}
+
+#[cfg(test)]
+impl FileQuery {
+    /// Returns the query for all active files in `scope`.
+    pub(crate) fn all(scope: VaultScope) -> Self {
+        Self {
+            vault: None,
+            scope,
+            prefix: String::new(),
+            text: String::new(),
+            tag: String::new(),
+            content: None,
+            trashed: false,
+            ids: Vec::new(),
+            ends_before_epoch: None,
+            exclude_sites: false,
+        }
+    }
 }
 
 impl ListPosition {

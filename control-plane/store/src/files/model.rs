@@ -31,6 +31,8 @@ pub struct File {
     pub id: FileId,
     pub vault: VaultId,
     pub vault_name: String,
+    /// The site whose vault holds the file, if its name could be a deploy's. Read it with [`File::site_and_path`].
+    pub hosted_site: String,
     pub name: FileName,
     pub tags: Vec<String>,
     pub metadata: BTreeMap<String, String>,

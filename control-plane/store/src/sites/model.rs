@@ -22,6 +22,8 @@ pub struct Site {
     pub vault: Vault,
     /// ID of the live deploy; empty before the first one.
     pub live: String,
+    /// Message of the deploy that was live when the site was loaded.
+    pub live_message: String,
     /// Changes whenever a file that a published deploy uses changes.
     pub content_tag: String,
     /// Changes whenever the assets of other deploys that the site serves change.

@@ -27,6 +27,7 @@ on_both!(
     retention_trashes_only_content_that_no_deploy_uses,
     deleting_a_file_invalidates_the_manifest,
     a_protected_preview_lends_no_assets_while_it_is_announced,
+    search_matches_the_name_and_verified_domains_within_the_scope,
 );
 
 struct Scene {
@@ -214,4 +215,23 @@ async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) 
     scene.store.announce_deploy(&site, &next.id, &live.id).await.unwrap().unwrap();
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
     assert!(!scene.publish(&next).await.is_protected);
+}
+
+async fn search_matches_the_name_and_verified_domains_within_the_scope(on: Backend) {
+    let scene = Scene::new(on).await;
+    for insert in [
+        "INSERT INTO domains (host, vault, token, created_at_ms, next_check_at_ms, status) \
+         SELECT h.host, s.vault, '', 1, 1, '{}' FROM sites s \
+         CROSS JOIN (SELECT 'shop.example' AS host UNION SELECT 'pending.example') h",
+        "INSERT INTO verified_hosts (host, vault, certificate_id, certificate, sealed_key, \
+         challenge_token, key_authorization) SELECT 'shop.example', vault, '', '', '', '', '' FROM sites",
+    ] {
+        scene.store.run(insert).await;
+    }
+    let other = VaultScope::Only { owners: vec!["other-tenant".to_owned()], vaults: Vec::new() };
+    for (text, count) in [("ww", 1), ("op.ex", 1), ("pending", 0), ("%", 0), ("w_w", 0)] {
+        let found = scene.store.list_sites(&VaultScope::All, text, "", 9).await.unwrap();
+        assert_eq!(found.len(), count, "{text}");
+        assert!(scene.store.list_sites(&other, text, "", 9).await.unwrap().is_empty(), "{text}");
+    }
 }

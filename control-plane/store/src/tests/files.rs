@@ -216,16 +216,7 @@ async fn pagination_resumes_correctly_for_any_file_name(on: Backend) {
         upload(&store, &one, name, n).await;
         upload(&store, &two, name, n).await;
     }
-    let all = FileQuery {
-        vault: None,
-        scope: VaultScope::All,
-        prefix: String::new(),
-        text: String::new(),
-        tag: String::new(),
-        content: None,
-        trashed: false,
-        ids: Vec::new(),
-    };
+    let all = FileQuery::all(VaultScope::All);
     for query in [all.clone(), FileQuery { vault: Some(one.id.clone()), ..all.clone() }] {
         let (mut found, mut after): (Vec<File>, _) = (Vec::new(), ListPosition::default());
         loop {
@@ -266,6 +257,7 @@ async fn vault_quota_is_enforced_and_scoped_callers_see_no_other_vault(on: Backe
         text: String::new(),
         owner: String::new(),
         tag: String::new(),
+        exclude_sites: false,
     };
     let named = |owners: &[&str], vaults: &[&Vault]| VaultScope::Only {
         owners: owners.iter().map(ToString::to_string).collect(),

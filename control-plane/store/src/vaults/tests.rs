@@ -25,7 +25,8 @@ async fn a_vault_is_found_however_its_name_is_written(on: Backend) {
     let vault = whole(&store, &upload("one")).await.vault;
     let found = async |text: &str| {
         let (owner, tag) = Default::default();
-        let query = VaultQuery { scope: VaultScope::All, text: fold_for_search(text), owner, tag };
+        let (scope, folded) = (VaultScope::All, fold_for_search(text));
+        let query = VaultQuery { scope, text: folded, owner, tag, exclude_sites: false };
         store.list_vaults(&query, "", 9).await.unwrap().len()
     };
     assert_eq!((found("A").await, found("b").await), (1, 0));

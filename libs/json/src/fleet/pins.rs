@@ -22,24 +22,24 @@ pub struct Pin {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Standing {
-    /// State of the pin across all nodes:
+    /// State of the pin across all edges:
     ///
-    /// - `requested`: no node has reported on the pin yet.
-    /// - `filling`: nodes are fetching the blob.
-    /// - `held`: every assigned node has the blob cached.
-    /// - `degraded`: a node has lost its copy of the blob, or cannot fetch the blob.
-    /// - `over_budget`: the blob does not fit in a node's memory reserved for pins.
+    /// - `requested`: no edge has reported on the pin yet.
+    /// - `filling`: edges are fetching the blob.
+    /// - `held`: every assigned edge has the blob cached.
+    /// - `degraded`: an edge has lost its copy of the blob, or cannot fetch the blob.
+    /// - `over_budget`: the blob does not fit in an edge's memory reserved for pins.
     #[schema(example = "held")]
     pub state: String,
-    /// Number of nodes that have the pinned blob cached, out of the nodes assigned to cache it.
+    /// Number of edges that have the pinned blob cached, out of the edges assigned to cache it.
     pub held: u32,
-    /// Number of nodes that should cache the blob: two per region, or one in a single-node region.
+    /// Number of edges that should cache the blob: two per region, or one in a single-edge region.
     pub expected: u32,
-    /// Number of nodes that do not have enough memory for the blob.
+    /// Number of edges that do not have enough memory for the blob.
     pub over_budget: u32,
-    /// Number of nodes that failed to fetch the blob.
+    /// Number of edges that failed to fetch the blob.
     pub failed: u32,
-    /// Reason why the pinned blob is not cached, as reported by one of the affected nodes.
+    /// Reason why the pinned blob is not cached, as reported by one of the affected edges.
     pub reason: Option<String>,
 }
 

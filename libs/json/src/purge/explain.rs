@@ -13,20 +13,20 @@ pub struct Blob {
     id: String,
     blocked: bool,
     pinned: bool,
-    /// Size of the blob in bytes, or null if no node has reported a size.
+    /// Size of the blob in bytes, or null if no edge has reported a size.
     length: Option<u64>,
     content_type: Option<String>,
-    /// The strongest integrity check that any node reports for the blob:
+    /// The strongest integrity check that any edge reports for the blob:
     ///
-    /// - `full`: the node itself verified the content against the blob ID.
-    /// - `attested`: the node relies on another edge that verified the content.
+    /// - `full`: the edge itself verified the content against the blob ID.
+    /// - `attested`: the edge relies on another edge that verified the content.
     /// - `origin`: the content came from an origin and was not verified.
     verified: Option<String>,
     /// Regions where the blob is cached in memory, on disk or in Redis.
     regions: Vec<String>,
 }
 
-/// The cache status of a blob on every live node.
+/// The cache status of a blob on every live edge.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Explanation {
@@ -42,20 +42,20 @@ pub struct Explanation {
     restriction: String,
 }
 
-/// The cache and pin status of a blob, as reported by one node.
+/// The cache and pin status of a blob, as reported by one edge.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct NodeHolding {
     node: String,
     region: String,
     holding: Option<Holding>,
-    /// Reason why the node returned no cache status.
+    /// Reason why the edge returned no cache status.
     unanswered: Option<String>,
-    /// Progress of this node in caching the blob, if the blob is pinned.
+    /// Progress of this edge in caching the blob, if the blob is pinned.
     pin: Option<PinState>,
 }
 
-/// The cache status of a blob on one node.
+/// The cache status of a blob on one edge.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Holding {
@@ -67,33 +67,33 @@ struct Holding {
     /// Whether the disk cache holds only some ranges of the blob. `length` is still the size of the whole blob.
     partial: bool,
     length: u64,
-    /// How the node checked the integrity of its cached copy:
+    /// How the edge checked the integrity of its cached copy:
     ///
-    /// - `full`: the node itself verified the content against the blob ID.
-    /// - `attested`: the node relies on another edge that verified the content.
+    /// - `full`: the edge itself verified the content against the blob ID.
+    /// - `attested`: the edge relies on another edge that verified the content.
     /// - `origin`: the content came from an origin and was not verified.
     verified: Option<String>,
     content_type: Option<String>,
-    /// The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob.
+    /// The edge's position in the event log (the ordered record of purges and other changes) when it fetched the blob.
     token: Option<String>,
     /// Position in the event log of the most recent purge that applies to this blob.
     removed: Option<String>,
     /// Time when the content was fetched from its origin.
     #[schema(format = DateTime)]
     inserted_at: Option<String>,
-    /// Log position of the latest change, such as a purge, that the node has applied.
+    /// Log position of the latest change, such as a purge, that the edge has applied.
     applied: Option<String>,
 }
 
-/// The status of a pin on one node.
+/// The status of a pin on one edge.
 #[derive(Debug, Serialize, ToSchema)]
 struct PinState {
-    /// State of the pinned blob on this node:
+    /// State of the pinned blob on this edge:
     ///
-    /// - `filling`: the node is fetching the blob.
-    /// - `held`: the node has the blob in memory or on disk.
+    /// - `filling`: the edge is fetching the blob.
+    /// - `held`: the edge has the blob in memory or on disk.
     /// - `over_budget`: the blob does not fit in the capacity reserved for pins.
-    /// - `failed`: the node could not fetch the blob.
+    /// - `failed`: the edge could not fetch the blob.
     keeping: String,
     reason: Option<String>,
 }

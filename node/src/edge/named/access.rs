@@ -39,7 +39,7 @@ pub(in crate::edge) enum AccessDenied {
     /// The request has no signed URL, and the vault does not accept API keys.
     #[error(
         "this vault is private and requires a signed URL; request one from the vault's owner, or create one with \
-        `wcdn link VAULT/NAME`"
+        `wcdn links create VAULT/NAME`"
     )]
     NoLink,
     /// The key may not read the vault.

@@ -60,6 +60,8 @@ async fn the_cli_refreshes_lists_and_preloads_a_site() {
     let rest = Uploader::of(&fleet).ask(Method::GET, "/walrus-sites", JSON, "").await.json();
     assert_eq!(rest["items"], json!([entry]));
     let (table, _) = user.succeed("walrus-sites").await;
+    assert!(table.contains(&format!("http://blog.wal.localhost:{port}/")), "{table}");
+    let (table, _) = user.succeed("walrus-sites --verbose").await;
     let (url, date) = (format!("http://{}:{port}/", host(id)), &entry["expiresAt"]);
     for part in [&url, &id.to_string(), "blog.sui", &date.as_str().unwrap()[..10]] {
         assert!(table.contains(part) && !table.contains('\u{1b}'), "{part}: {table}");

@@ -26,7 +26,7 @@ const NAME_COLUMN_HEADERS: [&str; 11] = [
 ];
 const MEDIA_TYPE_COLUMN_HEADERS: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
 
-/// Title of a column that `wcdn export` writes.
+/// Title of a column that `wcdn vaults export` writes.
 const VERSION_COLUMN_HEADER: &str = "version";
 
 /// The roles of a list's columns. Without a header, cells are recognized by their content.

@@ -26,6 +26,7 @@ use crate::{
         LocalFile,
         site_scan::{self, MAX_FILES, SiteScan},
     },
+    config::project,
     failure::{Failure, SiteError, UploadError},
 };
 
@@ -59,8 +60,9 @@ impl Manifest {
             return Err(SiteError::NotFolder { path }.into());
         }
         let configs = read_host_configs(args)?;
-        let private: Vec<_> =
+        let mut private: Vec<_> =
             configs.iter().flat_map(|(_, config)| config.private.clone()).collect();
+        private.push(format!("/{}", project::FILE_NAME));
         let in_folder = configs.iter().filter(|(path, _)| path.parent() == Some(folder));
         let functions: Vec<_> =
             in_folder.flat_map(|(_, config)| config.function_folders.clone()).collect();
@@ -164,12 +166,9 @@ mod tests {
     use super::*;
 
     fn read(folder: &Path) -> Manifest {
-        let matches = DeployArgs::augment_args(Command::new("deploy")).get_matches_from([
-            "deploy",
-            "--site=a",
-            folder.to_str().unwrap(),
-        ]);
-        Manifest::read(&DeployArgs::from_arg_matches(&matches).unwrap()).unwrap()
+        let matches = DeployArgs::augment_args(Command::new("deploy")).get_matches_from(["deploy"]);
+        let defaults = DeployArgs::from_arg_matches(&matches).unwrap();
+        Manifest::read(&DeployArgs { folder: folder.to_owned(), ..defaults }).unwrap()
     }
 
     #[test]

@@ -99,7 +99,7 @@ impl PreparedDeploy {
         {
             complain(&format!(
                 "excluded assets such as {} are served for up to seven more days; to stop that, delete the earlier \
-                 deploys, starting with: wcdn deployments {} delete {}",
+                 deploys, starting with: wcdn deploys delete --site {} {}",
                 file.path, site.name, site.live_deploy
             ));
         }

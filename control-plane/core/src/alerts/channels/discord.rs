@@ -28,7 +28,7 @@ pub(super) fn message_body(message: &AlertNotification) -> Value {
     }
     let more = message.items.len() - included;
     if more > 0 {
-        content.push_str(&format!("and {more} more; run \"wcdn alerts\" to list them"));
+        content.push_str(&format!("and {more} more; run \"wcdn alerts list\" to list them"));
     }
     json!({"content": content.trim_end(), "allowed_mentions": {"parse": []}})
 }

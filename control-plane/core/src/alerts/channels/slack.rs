@@ -35,7 +35,7 @@ pub(super) fn message_body(message: &AlertNotification) -> Value {
                     .map(|item| section(&item.full_text(), MAX_ALERT_CHARS)),
             );
             if let Some(more @ 1..) = all.len().checked_sub(MAX_SECTIONS) {
-                let more = format!("and {more} more; run `wcdn alerts` to list them");
+                let more = format!("and {more} more; run `wcdn alerts list` to list them");
                 blocks.push(section(&more, MAX_ALERT_CHARS));
             }
         }

@@ -197,7 +197,7 @@ impl QueryFilter {
         if subject == TrafficDimension::Node {
             return Err(Refusal::NoNode { node: name });
         }
-        let mut problem = format!("is {name:?}, but no node has ever been in that region");
+        let mut problem = format!("is {name:?}, but no edge has ever been in that region");
         if !names.is_empty() {
             let names: Vec<String> = names.into_iter().collect();
             problem = format!("{problem}; known regions: {}", names.join(", "));

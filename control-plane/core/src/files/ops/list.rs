@@ -26,7 +26,7 @@ pub async fn list(
     request: admin::ListFilesRequest,
 ) -> Result<admin::ListFilesResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
-    let query = build_file_query(records, caller, request).await?;
+    let query = build_file_query(records, view, caller, request).await?;
     while let Some(rows) = page.next_batch_size() {
         let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_page_token_error)?;
         let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
@@ -56,8 +56,11 @@ pub async fn list_folder(
     if [&request.query, &request.tag, &request.content_id].iter().any(|it| !it.is_empty()) {
         return Err(Refusal::invalid("delimiter", "cannot be combined with q, tag or blobId"));
     }
+    if request.expires_before > 0 {
+        return Err(Refusal::invalid("delimiter", "cannot be combined with expiresBefore"));
+    }
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
-    let query = build_file_query(records, caller, request).await?;
+    let query = build_file_query(records, view, caller, request).await?;
     let regions = view.region_urls();
     while let Some(rows) = page.next_batch_size() {
         let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_page_token_error)?;
@@ -80,6 +83,7 @@ pub async fn list_folder(
 /// Validates the filters, and limits them to the vaults that the caller can access.
 async fn build_file_query(
     records: &Records,
+    view: &FileView,
     caller: &Caller,
     request: admin::ListFilesRequest,
 ) -> Result<FileQuery, Refusal> {
@@ -98,5 +102,8 @@ async fn build_file_query(
         content: parse::content_filter(&request.content_id)?,
         trashed: request.trashed,
         ids: parse_ids(&request.ids)?,
+        ends_before_epoch: (request.expires_before > 0)
+            .then(|| view.end_epoch_bound(request.expires_before)),
+        exclude_sites: request.exclude_sites,
     })
 }

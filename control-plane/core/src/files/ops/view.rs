@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, iter, sync::Arc};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::Instant;
-use wcdn_config::Config;
+use wcdn_config::{Config, Sites};
 use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
 use wcdn_store::files::model::{File, Version};
 
@@ -12,6 +12,7 @@ use crate::{
     committee::CommitteeTracker,
     fleet::{Nodes, tracker::State},
     publishing::PriceModel,
+    sites::site_url,
     uploads::UploadSpec,
 };
 
@@ -25,6 +26,7 @@ pub struct FileView {
     default_epochs: u32,
     quilt_bytes: u64,
     serves_pending: bool,
+    sites: Sites,
 }
 
 /// The URL of one live edge per region.
@@ -43,6 +45,7 @@ impl FileView {
             default_epochs: config.storing.epochs,
             serves_pending: config.uploads.serve_pending,
             quilt_bytes: config.storing.quilt_bytes.bytes(),
+            sites: config.sites.clone(),
         }
     }
 
@@ -54,6 +57,11 @@ impl FileView {
     /// Returns the length of a Walrus epoch in seconds, if it is known.
     pub fn epoch_seconds(&self) -> Option<u64> {
         self.committees.epoch_seconds()
+    }
+
+    /// Returns the lowest end epoch of files that do not expire before `time_ms`. It is 0 while no file has an expiry time.
+    pub(super) fn end_epoch_bound(&self, time_ms: u64) -> u32 {
+        self.committees.first_epoch_from(time_ms).unwrap_or(0)
     }
 
     /// Returns the vault settings, list price and expiry that apply to an upload.
@@ -113,9 +121,16 @@ impl FileView {
             trashed_at_ms: file.trashed_at_ms,
             revision: file.revision,
             warning: file.warning.clone(),
+            site_url: self.url_on_site(file).unwrap_or_default(),
             // The name of a trashed file does not resolve.
             urls: regions.iter().filter(|_| file.trashed_at_ms == 0).map(url).collect(),
         }
+    }
+
+    fn url_on_site(&self, file: &File) -> Option<String> {
+        let (site, path) = file.site_and_path()?;
+        let root = site_url(&self.sites, site);
+        Some([root.strip_suffix('/')?, encode_segments(path.split('/').skip(1)).as_str()].concat())
     }
 
     fn version_with_urls(&self, version: &Version, regions: &RegionUrls) -> admin::Version {
@@ -179,8 +194,12 @@ impl FileView {
 
 /// Builds the URL path for a name in a vault, percent-encoding each segment separately.
 pub fn encode_path(vault: &str, name: &str) -> String {
+    encode_segments(iter::once(vault).chain(name.split('/').filter(|part| !part.is_empty())))
+}
+
+fn encode_segments<'a>(segments: impl Iterator<Item = &'a str>) -> String {
     let mut path = String::new();
-    for part in iter::once(vault).chain(name.split('/').filter(|part| !part.is_empty())) {
+    for part in segments {
         path.push('/');
         path.extend(utf8_percent_encode(part, PATH_SEGMENT_ENCODE_SET));
     }
@@ -239,6 +258,7 @@ mod tests {
             id: FileId::new(1),
             vault: VaultId::new(1),
             vault_name: vault.to_owned(),
+            hosted_site: String::new(),
             name: FileName::parse(name).unwrap(),
             tags: Vec::new(),
             metadata: BTreeMap::new(),

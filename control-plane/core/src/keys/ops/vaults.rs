@@ -29,7 +29,7 @@ pub(super) async fn resolve_ids(
             Some((id, _)) => Ok(id.clone()),
             None => {
                 let problem = format!(
-                    "has {text:?}, which is not a vault; list vaults with `wcdn vaults`, or create one with \
+                    "has {text:?}, which is not a vault; list vaults with `wcdn vaults list`, or create one with \
                      `wcdn vaults create`"
                 );
                 Err(Refusal::invalid("vaults", problem))

@@ -118,7 +118,7 @@ fn parse_recipient(field: &str, text: String) -> Result<String, Refusal> {
         return Ok(text);
     }
     // Do not echo the value: it may be a private key sent by mistake.
-    let problem = "is not an age public key (62 letters and digits, starting with age1); `wcdn identity` shows yours";
+    let problem = "is not an age public key (62 letters and digits, starting with age1); `wcdn vaults identity` shows yours";
     Err(Refusal::invalid(field, problem))
 }
 

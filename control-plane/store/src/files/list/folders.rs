@@ -23,8 +23,8 @@ pub enum FolderEntry {
 impl Store {
     /// Returns up to `limit` entries after `after` in name order, each with the position that follows it.
     ///
-    /// `query` must select one vault. Its name, tag, content and ID filters are not applied. Every seek finds at least one entry,
-    /// so the work is proportional to `limit`, however large the folders are.
+    /// `query` must select one vault. Its name, tag, content, expiry and ID filters are not applied. Every seek finds at least one
+    /// entry, so the work is proportional to `limit`, however large the folders are.
     pub async fn list_folder_level(
         &self,
         query: &FileQuery,

@@ -2,7 +2,7 @@
 //!
 //! Vault, owner, prefix and trash select a range of an index that is already in list order. Name, tag and content do not. For
 //! those, a short scan of the range finds common matches, and the filter's own index finds rare ones. If neither completes the
-//! page, a longer scan ends with the position at which the next page resumes.
+//! page, a longer scan ends with the position at which the next page resumes. Expiry is found only by these scans.
 
 use sqlx::{AnyConnection, Connection as _, Executor as _};
 use wcdn_proto::ContentId;
@@ -12,7 +12,7 @@ use crate::{
     StoreError, Tx,
     db::statement::Statement,
     publishing::content_id_upper_bound,
-    vaults::{like_contains_pattern, model::VaultScope, restrict_to_scope},
+    vaults::{AND_HOSTS_NO_SITE, like_contains_pattern, model::VaultScope, restrict_to_scope},
 };
 
 /// Numbers of rows that one call may read.
@@ -29,7 +29,7 @@ pub(super) const DEFAULT_ROW_BUDGET: RowBudget =
 
 /// The columns that filters and the sort order use.
 const FILTER_COLUMNS: &str =
-    "SELECT f.id, f.vault, f.name, f.folded, f.tags, f.trashed_at_ms FROM ";
+    "SELECT f.id, f.vault, f.name, f.folded, f.tags, f.current, f.trashed_at_ms FROM ";
 
 /// Settings for a search in the trigram index, which cannot be limited in rows.
 const TRIGRAM_SETTINGS: &str =
@@ -64,10 +64,13 @@ impl FileScan<'_> {
         tx: &mut Tx,
     ) -> Result<(Vec<String>, Option<ListPosition>), StoreError> {
         let (FileQuery { text, tag, content, ids, .. }, mut found) = (self.query, Vec::new());
+        let by_expiry = self.query.ends_before_epoch.is_some();
+        // The expiry filter also reads a version and a blob for each file.
+        let long_scan = self.budget.long_scan.div_ceil(if by_expiry { 4 } else { 1 });
         let is_complete = if !ids.is_empty() {
             self.collect_matches(tx, CandidateSource::Ids, &mut found).await?;
             true
-        } else if text.is_empty() && tag.is_empty() && content.is_none() {
+        } else if text.is_empty() && tag.is_empty() && content.is_none() && !by_expiry {
             self.collect_matches(tx, CandidateSource::Range(self.remaining), &mut found).await?;
             true
         } else {
@@ -77,7 +80,7 @@ impl FileScan<'_> {
                 || (!tag.is_empty()
                     && self.fill_from_filter_index(tx, CandidateSource::Tag, &mut found).await?)
                 || self.fill_from_trigram_index(tx, &mut found).await?
-                || self.scan_rows(tx, self.budget.long_scan, &mut found).await?
+                || self.scan_rows(tx, long_scan, &mut found).await?
         };
         Ok((found, (!is_complete).then_some(self.after)))
     }
@@ -210,6 +213,13 @@ impl FileScan<'_> {
             push_content_condition(&mut select, content);
             select.push(" LIMIT 1) IS NOT NULL");
         }
+        if let Some(epoch) = self.query.ends_before_epoch {
+            select.push(
+                " AND (SELECT NULLIF(b.end_epoch, 0) FROM versions r CROSS JOIN blobs b \
+                 WHERE r.file = f.id AND r.number = f.current AND b.id = r.blob) < ",
+            );
+            select.bind(i64::from(epoch));
+        }
         select.push(order_by_clause(self.query)).push(" LIMIT ").bind(i64::from(self.remaining));
         select
     }
@@ -244,10 +254,10 @@ impl FileScan<'_> {
         connection: &AnyConnection,
         rows: u32,
     ) {
-        let FileQuery { vault, scope, prefix, trashed, .. } = self.query;
+        let FileQuery { vault, prefix, trashed, .. } = self.query;
         let (first_vault, first_name) = self.lower_bound();
         select.push(FILTER_COLUMNS);
-        if vault.is_some() || (*scope == VaultScope::All && prefix.is_empty()) {
+        if vault.is_some() || (self.includes_all_vaults() && prefix.is_empty()) {
             select.push("files f WHERE ");
             self.push_bounds(select);
             select.push(order_by_clause(self.query)).push(" LIMIT ").bind(i64::from(rows));
@@ -257,7 +267,7 @@ impl FileScan<'_> {
         let is_sqlite = connection.backend_name() == "SQLite";
         select.push(if is_sqlite { "vaults v CROSS JOIN files f WHERE v.id IN (" } else { "(" });
         select.push("SELECT v.id FROM vaults v WHERE v.id >= ").bind(first_vault.clone());
-        restrict_to_scope(select, scope);
+        self.restrict_vaults(select);
         if is_sqlite {
             select.push(") AND ");
         } else {
@@ -279,15 +289,19 @@ impl FileScan<'_> {
 
     /// Adds the conditions for vault, owner, prefix, trash and position.
     fn push_bounds(&self, select: &mut Statement) {
-        let FileQuery { vault, scope, prefix, .. } = self.query;
+        let FileQuery { vault, prefix, exclude_sites, .. } = self.query;
         let (first_vault, first_name) = self.lower_bound();
         self.push_common_bounds(select);
         if vault.is_some() {
-            select
-                .push(" AND f.vault = ")
-                .bind(first_vault)
-                .push(" AND f.name >= ")
-                .bind(first_name);
+            select.push(" AND f.vault = ");
+            if *exclude_sites {
+                // As part of the index key, this keeps SQLite from reading a site's files only to reject each one.
+                select.push("(SELECT v.id FROM vaults v WHERE v.id = ").bind(first_vault);
+                select.push(AND_HOSTS_NO_SITE).push(")");
+            } else {
+                select.bind(first_vault);
+            }
+            select.push(" AND f.name >= ").bind(first_name);
         } else {
             select
                 .push(" AND (f.vault, f.name) >= (")
@@ -299,14 +313,26 @@ impl FileScan<'_> {
                 select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
             }
         }
-        if *scope != VaultScope::All {
+        if !self.includes_all_vaults() {
             select.push(" AND (SELECT 1 FROM vaults v WHERE v.id = ");
             match vault {
                 Some(vault) => select.bind(vault.to_string()),
                 None => select.push("f.vault"),
             };
-            restrict_to_scope(select, scope);
+            self.restrict_vaults(select);
             select.push(") IS NOT NULL");
+        }
+    }
+
+    fn includes_all_vaults(&self) -> bool {
+        self.query.scope == VaultScope::All && !self.query.exclude_sites
+    }
+
+    /// Adds the conditions on the vault `v`.
+    fn restrict_vaults(&self, select: &mut Statement) {
+        restrict_to_scope(select, &self.query.scope);
+        if self.query.exclude_sites {
+            select.push(AND_HOSTS_NO_SITE);
         }
     }
 

@@ -11,17 +11,18 @@ use crate::{
     db::query_plan,
     files::FileChange,
     testing::{Backend, add_file, add_vault, on_both},
+    vaults::model::Vault,
 };
 
 on_both!(
     every_filter_returns_each_match_once_whatever_the_budget,
+    expiry_and_site_filters_combine_with_scope_and_paging,
     no_list_reads_the_whole_store,
     a_level_has_each_file_and_folder_once_in_byte_order,
 );
 
 fn all() -> FileQuery {
-    let (vault, prefix, text, tag, content, trashed, ids) = Default::default();
-    FileQuery { vault, scope: VaultScope::All, prefix, text, tag, content, trashed, ids }
+    FileQuery::all(VaultScope::All)
 }
 
 fn owners(names: &[&str]) -> VaultScope {
@@ -136,6 +137,51 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
     assert!(resumes > 0);
 }
 
+async fn expiry_and_site_filters_combine_with_scope_and_paging(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (ann, ben) = (add_vault(&store, "ann").await, add_vault(&store, "ben").await);
+    let template = store.vault("ann").await.unwrap().unwrap();
+    let site = Vault { id: VaultId::new(2), name: "site-www".to_owned(), ..template };
+    store.add_site("www", &site, &Author::internal("test")).await.unwrap().unwrap();
+    let mut ids = Vec::new();
+    // The number is both the content and the end epoch.
+    for (vault, name, epoch) in [
+        (&ann, "later", 9),
+        (&ann, "pending", 0),
+        (&ann, "replaced", 3),
+        (&ann, "replaced", 10),
+        (&ann, "soon", 8),
+        (&ben, "foreign", 4),
+        (&site.id, "page", 5),
+    ] {
+        ids.push(add_file(&store, vault, name, epoch).await);
+        let update = "UPDATE blobs SET end_epoch = $1 WHERE digest = $2";
+        let update = || sqlx::query(update).bind(i64::from(epoch)).bind(vec![epoch; 32]);
+        store.execute(None, update).await.unwrap();
+    }
+    let expiring = || FileQuery { ends_before_epoch: Some(9), ..all() };
+    let no_sites = || FileQuery { exclude_sites: true, ..all() };
+    for (query, expected) in [
+        (expiring(), "foreign page soon"),
+        (FileQuery { scope: owners(&["ann"]), ..expiring() }, "page soon"),
+        (FileQuery { scope: owners(&["ann"]), exclude_sites: true, ..expiring() }, "soon"),
+        (FileQuery { scope: owners(&["ann"]), vault: Some(ben), ..expiring() }, ""),
+        (FileQuery { text: "p".into(), ..expiring() }, "page"),
+        (FileQuery { ids, exclude_sites: true, ..expiring() }, "foreign soon"),
+        (no_sites(), "foreign later pending replaced soon"),
+        (FileQuery { scope: owners(&["ben"]), ..no_sites() }, "foreign"),
+        (FileQuery { vault: Some(ann), prefix: "p".into(), ..no_sites() }, "pending"),
+        (FileQuery { vault: Some(site.id), ..no_sites() }, ""),
+    ] {
+        for budget in [DEFAULT_ROW_BUDGET, RowBudget { short_scan: 1, long_scan: 2, lookup: 1 }] {
+            let (files, _) = read(&store, &query, 2, budget).await;
+            let mut names: Vec<_> = files.iter().map(|file| file.name.as_str()).collect();
+            names.sort_unstable();
+            assert_eq!(names.join(" "), expected, "{query:?} {budget:?}");
+        }
+    }
+}
+
 async fn no_list_reads_the_whole_store(on: Backend) {
     let (_fresh, store) = query_plan::seeded(on).await;
     store.clone().build_indexes().await;
@@ -149,6 +195,12 @@ async fn no_list_reads_the_whole_store(on: Backend) {
         (FileQuery { content, ..all() }, CandidateSource::Content),
         (FileQuery { content, vault: Some(large.clone()), ..all() }, CandidateSource::Content),
         (FileQuery { ids: vec![FileId::new(1)], ..all() }, CandidateSource::Ids),
+        (FileQuery { ends_before_epoch: Some(1), ..all() }, CandidateSource::Range(300)),
+        (FileQuery { exclude_sites: true, ..all() }, CandidateSource::Range(20)),
+        (
+            FileQuery { exclude_sites: true, vault: Some(large.clone()), ..all() },
+            CandidateSource::Range(20),
+        ),
         (
             FileQuery { text: "absent".into(), tag: "absent".into(), ..all() },
             CandidateSource::Range(300),

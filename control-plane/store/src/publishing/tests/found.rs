@@ -9,9 +9,7 @@ use crate::{
 on_both!(file_is_found_by_the_content_id_of_any_version);
 
 async fn names(scene: &Scene, content: ContentId, reach: VaultScope) -> Vec<String> {
-    let (vault, prefix, text, tag, trashed, ids) = Default::default();
-    let query =
-        FileQuery { vault, scope: reach, prefix, text, tag, content: Some(content), trashed, ids };
+    let query = FileQuery { content: Some(content), ..FileQuery::all(reach) };
     let files = scene.store.list_files(&query, &ListPosition::default(), 9).await.unwrap().files;
     files.iter().map(|file| file.name.as_str().to_owned()).collect()
 }

@@ -344,7 +344,7 @@ class Operations(BaseClient):
         - `action`: Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
         - `outcome`: Filter by outcome: "done", "refused" or "failed".
         - `key`: Filter by API key ID or name.
-        - `target`: Filter by the resource that the action applied to, such as a purge, an API key or a node.
+        - `target`: Filter by the resource that the action applied to, such as a purge, an API key or an edge.
         """
         return self._list(
             "GET",
@@ -380,7 +380,7 @@ class Operations(BaseClient):
         - `action`: Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
         - `outcome`: Filter by outcome: "done", "refused" or "failed".
         - `key`: Filter by API key ID or name.
-        - `target`: Filter by the resource that the action applied to, such as a purge, an API key or a node.
+        - `target`: Filter by the resource that the action applied to, such as a purge, an API key or an edge.
         """
         return self._open(
             "GET",
@@ -389,9 +389,9 @@ class Operations(BaseClient):
         )
 
     def barrier(self) -> api.Changed:
-        """Test event delivery to all nodes
+        """Test event delivery to all edges
 
-        Sends every node a test event that changes nothing. To see which nodes received the test event, pass the response's
+        Sends every edge a test event that changes nothing. To see which edges received the test event, pass the response's
         `change.id` to `GET /changes/{id}`.
 
         Requires an API key with the scope `nodes:admin`.
@@ -410,9 +410,9 @@ class Operations(BaseClient):
         return result
 
     def explain(self, id: str) -> api.Explanation:
-        """Inspect a blob on every live node
+        """Inspect a blob on every live edge
 
-        Shows whether each node has the blob cached, blocked or pinned.
+        Shows whether each edge has the blob cached, blocked or pinned.
 
         Requires an API key with the scope `cache:read`.
 
@@ -530,12 +530,12 @@ class Operations(BaseClient):
     def get_receipt(self, id: str, *, wait: str | None = None) -> api.Receipt:
         """Get a change receipt
 
-        Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
+        Shows which edges have applied a change, such as a purge, block, pin, origin update or API key update.
 
         Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
 
         - `id`: Change ID.
-        - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+        - `wait`: How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
         `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
         second.
         """
@@ -641,6 +641,8 @@ class Operations(BaseClient):
         tag: str | None = None,
         blob_id: str | None = None,
         trashed: bool | None = None,
+        expires_before: str | None = None,
+        exclude_sites: bool | None = None,
     ) -> Pages[api.File]:
         """List files
 
@@ -654,16 +656,20 @@ class Operations(BaseClient):
         - `prefix`: Only return files whose names start with this prefix.
         - `delimiter`: Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
         `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
-        `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
+        `delimiter` requires `vault`, and cannot be combined with `q`, `tag`, `blobId` or `expiresBefore`.
         - `q`: Only return files whose names contain this text (case-insensitive).
         - `blob_id`: Only return files that have a version with this Walrus ID. If several small files are stored together in one
         blob, that blob's ID matches all of them.
         - `trashed`: List the files in the trash instead of the active files.
+        - `expires_before`: Only return files whose `endsAt` is before this time (RFC 3339). This includes files that have already expired,
+        and files that are renewed automatically. Files whose `endsAt` is null never match. A page can be short or
+        empty, so continue until `next` is null.
+        - `exclude_sites`: Omit the files in the vaults of hosted sites.
         """
         return self._list(
             "GET",
             "/files",
-            query={"cursor": cursor, "limit": limit, "vault": vault, "prefix": prefix, "delimiter": delimiter, "q": q, "tag": tag, "blobId": blob_id, "trashed": trashed},
+            query={"cursor": cursor, "limit": limit, "vault": vault, "prefix": prefix, "delimiter": delimiter, "q": q, "tag": tag, "blobId": blob_id, "trashed": trashed, "expiresBefore": expires_before, "excludeSites": exclude_sites},
         )
 
     def upload_files(
@@ -757,7 +763,7 @@ class Operations(BaseClient):
         """Delete a file permanently
 
         Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
-        use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
+        use elsewhere. To see which edges have applied the purge, get its receipt from `GET /purges/{id}`.
 
         Requires an API key with the scope `files:write`.
 
@@ -781,7 +787,7 @@ class Operations(BaseClient):
         Requires an API key with the scope `files:read`.
 
         - `id`: File ID, or the file's path as `vault/name` with each slash encoded as %2F.
-        - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+        - `wait`: How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
         `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
         second.
         """
@@ -1043,7 +1049,7 @@ class Operations(BaseClient):
     def purge(self, body: api.Invalidation, *, idempotency_key: str | None = None) -> api.Purged:
         """Purge content from every edge
 
-        Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which nodes have applied
+        Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which edges have applied
         the purge, get its receipt from `GET /purges/{id}`. If purging many files takes longer than 20 seconds, the response
         has `running: true` and the purge continues in the background.
 
@@ -1107,7 +1113,7 @@ class Operations(BaseClient):
     ) -> api.Revoked:
         """Revoke an API key
 
-        Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+        Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
         created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
         and alert channels that stay active.
 
@@ -1280,9 +1286,9 @@ class Operations(BaseClient):
         return result
 
     def list_nodes(self) -> api.Nodes:
-        """List nodes
+        """List edges
 
-        The list includes unreachable nodes, in the state "lost". The list omits nodes that shut down cleanly or were
+        The list includes unreachable edges, in the state "lost". The list omits edges that shut down cleanly or were
         removed.
 
         Requires an API key with the scope `nodes:read`.
@@ -1291,38 +1297,38 @@ class Operations(BaseClient):
         return result
 
     def forget_node(self, id: str) -> None:
-        """Remove a node
+        """Remove an edge
 
-        Removes an unreachable or stopped node from the node list, and stops reporting it in receipts and alerts. A removed
-        node reappears if it connects again.
+        Removes an unreachable or stopped edge from the edge list, and stops reporting it in receipts and alerts. A removed
+        edge reappears if it connects again.
 
         Requires an API key with the scope `nodes:admin`.
 
-        - `id`: Node name.
+        - `id`: Edge name.
         """
         self._call("DELETE", f"/nodes/{quote_segment(id)}")
 
     def cordon_node(self, id: str, body: api.CordonReason | None = None) -> api.Node:
-        """Cordon a node
+        """Cordon an edge
 
-        Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+        Makes the edge fail its readiness check, so that load balancers stop sending it new traffic. A cordoned edge
         continues to serve viewers that are already connected.
 
         Requires an API key with the scope `nodes:admin`.
 
-        - `id`: Node name.
+        - `id`: Edge name.
         """
         result: api.Node = self._call("POST", f"/nodes/{quote_segment(id)}/cordon", body=body)
         return result
 
     def uncordon_node(self, id: str, body: api.CordonReason | None = None) -> api.Node:
-        """Uncordon a node
+        """Uncordon an edge
 
-        Returns a cordoned node to service, so that load balancers send it traffic again.
+        Returns a cordoned edge to service, so that load balancers send it traffic again.
 
         Requires an API key with the scope `nodes:admin`.
 
-        - `id`: Node name.
+        - `id`: Edge name.
         """
         result: api.Node = self._call("POST", f"/nodes/{quote_segment(id)}/uncordon", body=body)
         return result
@@ -1469,7 +1475,7 @@ class Operations(BaseClient):
     def preload(self, body: api.NewPreload) -> api.Preload:
         """Preload blobs into the cache
 
-        One node in each region fetches the blobs, and the region's other nodes get the blobs from that node. A preload's
+        One edge in each region fetches the blobs, and the region's other edges get the blobs from that edge. A preload's
         progress is available for one hour, and only from the control plane instance that started the preload.
 
         Requires an API key with the scope `cache:preload`.
@@ -1490,12 +1496,12 @@ class Operations(BaseClient):
     def get_purge(self, id: str, *, wait: str | None = None) -> api.Receipt:
         """Get a purge receipt
 
-        Shows which nodes have applied the purge.
+        Shows which edges have applied the purge.
 
         Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
 
         - `id`: Purge ID.
-        - `wait`: How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+        - `wait`: How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
         `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
         second.
         """
@@ -1595,7 +1601,13 @@ class Operations(BaseClient):
         """
         self._call("DELETE", f"/silences/{quote_segment(id)}")
 
-    def list_sites(self, *, cursor: str | None = None, limit: int | None = None) -> Pages[api.Site]:
+    def list_sites(
+        self,
+        *,
+        cursor: str | None = None,
+        limit: int | None = None,
+        q: str | None = None,
+    ) -> Pages[api.Site]:
         """List sites
 
         Returns the sites that the API key can access, sorted by name.
@@ -1604,8 +1616,9 @@ class Operations(BaseClient):
 
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
+        - `q`: Only return sites that have this text in their name or in a verified custom domain (case-insensitive).
         """
-        return self._list("GET", "/sites", query={"cursor": cursor, "limit": limit})
+        return self._list("GET", "/sites", query={"cursor": cursor, "limit": limit, "q": q})
 
     def create_site(self, body: api.NewSite) -> api.Site:
         """Create a site
@@ -1916,6 +1929,7 @@ class Operations(BaseClient):
         q: str | None = None,
         owner: str | None = None,
         tag: str | None = None,
+        exclude_sites: bool | None = None,
     ) -> Pages[api.Vault]:
         """List vaults
 
@@ -1926,11 +1940,12 @@ class Operations(BaseClient):
         - `cursor`: Pagination cursor: the `next` value of the previous page.
         - `limit`: Maximum number of items per page, up to 1,000. Default: 100.
         - `q`: Only return vaults whose names contain this text (case-insensitive).
+        - `exclude_sites`: Omit the vaults of hosted sites.
         """
         return self._list(
             "GET",
             "/vaults",
-            query={"cursor": cursor, "limit": limit, "q": q, "owner": owner, "tag": tag},
+            query={"cursor": cursor, "limit": limit, "q": q, "owner": owner, "tag": tag, "excludeSites": exclude_sites},
         )
 
     def create_vault(self, body: api.NewVault) -> api.Vault:

@@ -39,7 +39,7 @@ class Alert(TypedDict):
     """Alert severity: "notice", "warning" or "critical"."""
     silenced: bool
     subject: NotRequired[str | None]
-    """The resource that the alert is about, such as a node or a region. Null if the alert is about the whole
+    """The resource that the alert is about, such as an edge or a region. Null if the alert is about the whole
     deployment.
     """
     summary: str
@@ -150,15 +150,15 @@ class Blob(TypedDict):
     contentType: NotRequired[str | None]
     id: str
     length: NotRequired[int | None]
-    """Size of the blob in bytes, or null if no node has reported a size."""
+    """Size of the blob in bytes, or null if no edge has reported a size."""
     pinned: bool
     regions: list[str]
     """Regions where the blob is cached in memory, on disk or in Redis."""
     verified: NotRequired[str | None]
-    """The strongest integrity check that any node reports for the blob:
+    """The strongest integrity check that any edge reports for the blob:
 
-    - `full`: the node itself verified the content against the blob ID.
-    - `attested`: the node relies on another edge that verified the content.
+    - `full`: the edge itself verified the content against the blob ID.
+    - `attested`: the edge relies on another edge that verified the content.
     - `origin`: the content came from an origin and was not verified.
     """
 
@@ -213,7 +213,7 @@ class Change(TypedDict):
     first: NotRequired[str | None]
     """Position in the event log where the record of this change begins."""
     id: str
-    """Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change."""
+    """Change ID. Pass the change ID to `GET /changes/{id}` to see which edges have applied the change."""
     ids: int
     """Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content."""
     kind: str
@@ -268,7 +268,7 @@ class Deploy(TypedDict):
     """Number of files that are being stored on Walrus or fetched into the regions."""
     url: NotRequired[str | None]
     """URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
-    `sites.domain`.
+    `sites.domain`. Also null if the deploy was password-protected, is not live, and the site no longer has a password.
     """
 
 
@@ -350,6 +350,10 @@ class File(Version):
     metadata: dict[str, str]
     name: str
     """File name, unique within the vault. "/" separates folders."""
+    siteUrl: NotRequired[str | None]
+    """For a file of a hosted site, the site's URL plus the path at which the file was first deployed. The live deploy may
+    serve other content there. Null for other files, for a file in the trash, and if the site's `url` is null.
+    """
     tags: list[str]
     trashedAt: NotRequired[str | None]
     """Time when the file was moved to the trash."""
@@ -392,6 +396,8 @@ class Site(TypedDict):
     """Whether edges redirect HTTP requests to HTTPS."""
     liveDeploy: NotRequired[str | None]
     """ID of the live deploy. Null before the first deploy."""
+    liveDeployMessage: NotRequired[str | None]
+    """Message of the live deploy. Null if it has none, or before the first deploy."""
     name: str
     """Name of the site, which is the first label of its host name."""
     owner: str
@@ -403,8 +409,10 @@ class Site(TypedDict):
     primaryDomain: NotRequired[str | None]
     """Domain that the site's other host names redirect to, except those of single deploys."""
     protection: SiteProtection
+    renews: bool
+    """Whether the site's storage is renewed automatically."""
     url: NotRequired[str | None]
-    """URL of the site. Null if the operator has not set `sites.domain`."""
+    """URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null."""
     vaultId: str
     """ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys."""
 
@@ -498,7 +506,7 @@ class Check(TypedDict):
     """Suggested fix for the operator. Null if the check passed."""
     status: CheckStatus
     subject: NotRequired[str | None]
-    """The node, region or origin that was checked, or null if the check applies to the whole deployment."""
+    """The edge, region or origin that was checked, or null if the check applies to the whole deployment."""
 
 
 CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
@@ -529,7 +537,7 @@ class Copies(TypedDict):
 
 
 class CordonReason(TypedDict):
-    """The reason for taking a node out of service (cordon) or returning it to service (uncordon)."""
+    """The reason for taking an edge out of service (cordon) or returning it to service (uncordon)."""
 
     reason: NotRequired[str]
 
@@ -768,7 +776,7 @@ class ErrorBody(TypedDict):
 
 
 class Explanation(TypedDict):
-    """The cache status of a blob on every live node."""
+    """The cache status of a blob on every live edge."""
 
     blocked: bool
     id: str
@@ -921,10 +929,10 @@ class Health(TypedDict):
 
 
 class Holding(TypedDict):
-    """The cache status of a blob on one node."""
+    """The cache status of a blob on one edge."""
 
     applied: NotRequired[str | None]
-    """Log position of the latest change, such as a purge, that the node has applied."""
+    """Log position of the latest change, such as a purge, that the edge has applied."""
     blocked: bool
     contentType: NotRequired[str | None]
     insertedAt: NotRequired[str | None]
@@ -940,12 +948,12 @@ class Holding(TypedDict):
     cached.
     """
     token: NotRequired[str | None]
-    """The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob."""
+    """The edge's position in the event log (the ordered record of purges and other changes) when it fetched the blob."""
     verified: NotRequired[str | None]
-    """How the node checked the integrity of its cached copy:
+    """How the edge checked the integrity of its cached copy:
 
-    - `full`: the node itself verified the content against the blob ID.
-    - `attested`: the node relies on another edge that verified the content.
+    - `full`: the edge itself verified the content against the blob ID.
+    - `attested`: the edge relies on another edge that verified the content.
     - `origin`: the content came from an origin and was not verified.
     """
 
@@ -1260,7 +1268,7 @@ class LogEvent(TypedDict):
     - `key`: an API key was created, updated or revoked.
     - `certified`: uploaded blobs are now stored on Walrus.
     - `names`: file names or vault settings changed.
-    - `barrier`: the event only tests delivery to the nodes.
+    - `barrier`: the event only tests delivery to the edges.
     - `unknown`: this server does not recognize the event type.
     - `begin`: the event is the first message of a stream.
     """
@@ -1604,7 +1612,7 @@ NewSilence = TypedDict(
         "reason": "str",
         # Name of the alert rule whose notifications to mute. Default: all rules.
         "rule": "NotRequired[str]",
-        # Resource whose alerts to mute, such as a node or a region. Default: all resources.
+        # Resource whose alerts to mute, such as an edge or a region. Default: all resources.
         "subject": "NotRequired[str]",
         # Time when the silence expires. Cannot be combined with `for`.
         "until": "NotRequired[str | None]",
@@ -1619,7 +1627,9 @@ class NewSite(TypedDict):
     name: str
     """Site name: 1 to 48 lowercase letters, digits and single hyphens, with no hyphen at either end."""
     owner: NotRequired[str | None]
-    """Owner (tenant) of the site. The default is the same as for a new vault."""
+    """Owner (tenant) of the site. Default: the API key's owner if the key is restricted to one owner, or the key's
+    name if it is unrestricted. Required if the key has several owners.
+    """
 
 
 class NewVault(TypedDict):
@@ -1710,50 +1720,50 @@ class NextExpiry(TypedDict):
 
 
 class Node(TypedDict):
-    """An edge node."""
+    """An edge (a cache server)."""
 
     applied: NotRequired[str | None]
-    """Log position of the latest change, such as a purge, that the node has applied."""
+    """Log position of the latest change, such as a purge, that the edge has applied."""
     confirmedAgoMs: int
-    """Milliseconds since the node last confirmed that it had received all changes, such as purges."""
+    """Milliseconds since the edge last confirmed that it had received all changes, such as purges."""
     cordonReason: NotRequired[str | None]
-    """Reason why the node was taken out of service (cordoned). Null if the node is not cordoned."""
+    """Reason why the edge was taken out of service (cordoned). Null if the edge is not cordoned."""
     cordoned: bool
-    """Whether the node is cordoned: taken out of service so that it receives no new traffic."""
+    """Whether the edge is cordoned: taken out of service so that it receives no new traffic."""
     diskCache: NotRequired[DiskCache | None]
     edgeUrl: str
-    """Public URL at which viewers reach the node."""
+    """Public URL at which viewers reach the edge."""
     hasSession: bool
-    """Whether the node is connected to this control plane."""
+    """Whether the edge is connected to this control plane."""
     load: NotRequired[NodeLoad | None]
     node: str
     region: str
     state: str
-    """State of the node:
+    """State of the edge:
 
-    - `live`: the node has recently confirmed that it has all changes, such as purges.
-    - `unconfirmed`: the node may have missed changes, but continues to serve content.
-    - `fenced`: the node may have missed changes, and has stopped serving content.
-    - `lost`: the node is down or unreachable.
+    - `live`: the edge has recently confirmed that it has all changes, such as purges.
+    - `unconfirmed`: the edge may have missed changes, but continues to serve content.
+    - `fenced`: the edge may have missed changes, and has stopped serving content.
+    - `lost`: the edge is down or unreachable.
     """
     strict: bool
-    """Whether the node stops serving content when it may have missed a change, such as a purge."""
+    """Whether the edge stops serving content when it may have missed a change, such as a purge."""
     version: str
 
 
 class NodeHolding(TypedDict):
-    """The cache and pin status of a blob, as reported by one node."""
+    """The cache and pin status of a blob, as reported by one edge."""
 
     holding: NotRequired[Holding | None]
     node: str
     pin: NotRequired[PinState | None]
     region: str
     unanswered: NotRequired[str | None]
-    """Reason why the node returned no cache status."""
+    """Reason why the edge returned no cache status."""
 
 
 class NodeLoad(TypedDict):
-    """The resource usage of a node."""
+    """The resource usage of an edge."""
 
     cacheBytes: int
     """Size of the cached content, in bytes."""
@@ -1772,28 +1782,28 @@ class NodeLoad(TypedDict):
 
 
 class NodeReceipt(TypedDict):
-    """The status of a change on one node."""
+    """The status of a change on one edge."""
 
     appliedAfterUs: NotRequired[int | None]
-    """Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
-    this long to reach the node. Null if unknown.
+    """Time from recording the change to receiving the edge's acknowledgement, in microseconds. The change took at most
+    this long to reach the edge. Null if unknown.
     """
     node: str
     outcome: NotRequired[Outcome | None]
     region: str
     state: str
-    """State of the change on the node:
+    """State of the change on the edge:
 
-    - `pending`: the node has not acknowledged the change yet.
-    - `applied`: the node has applied the change.
-    - `unconfirmed`: the node did not respond in time, and may still serve old content.
-    - `fenced`: the node did not respond in time, and has stopped serving content.
-    - `lost`: the node is down or unreachable.
+    - `pending`: the edge has not acknowledged the change yet.
+    - `applied`: the edge has applied the change.
+    - `unconfirmed`: the edge did not respond in time, and may still serve old content.
+    - `fenced`: the edge did not respond in time, and has stopped serving content.
+    - `lost`: the edge is down or unreachable.
     """
 
 
 class Nodes(TypedDict):
-    """All known nodes."""
+    """All known edges."""
 
     head: NotRequired[str | None]
     """Latest position in the event log."""
@@ -1883,10 +1893,10 @@ class OriginsHealth(TypedDict):
 
 
 class Outcome(TypedDict):
-    """The effect of a change on one node."""
+    """The effect of a change on one edge."""
 
     fillsMarked: int
-    """Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+    """Number of fetches that were in progress when the edge applied the change, and whose content will therefore not
     be cached.
     """
     memoryRemoved: int
@@ -1895,13 +1905,13 @@ class Outcome(TypedDict):
     """Result of checking the caches again after the purge:
 
     - `clean`: the purged content is gone from memory and Redis.
-    - `stale`: a cached copy remained, but the node does not serve it.
-    - `unknown`: the node could not read its caches.
+    - `stale`: a cached copy remained, but the edge does not serve it.
+    - `unknown`: the edge could not read its caches.
     """
     redis: str
-    """Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis)."""
+    """Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the edge does not use Redis)."""
     redisRemoved: int
-    """Number of blobs that this node removed from the region's Redis cache."""
+    """Number of blobs that this edge removed from the region's Redis cache."""
 
 
 class Pin(TypedDict):
@@ -1915,15 +1925,15 @@ class Pin(TypedDict):
 
 
 class PinState(TypedDict):
-    """The status of a pin on one node."""
+    """The status of a pin on one edge."""
 
     keeping: str
-    """State of the pinned blob on this node:
+    """State of the pinned blob on this edge:
 
-    - `filling`: the node is fetching the blob.
-    - `held`: the node has the blob in memory or on disk.
+    - `filling`: the edge is fetching the blob.
+    - `held`: the edge has the blob in memory or on disk.
     - `over_budget`: the blob does not fit in the capacity reserved for pins.
-    - `failed`: the node could not fetch the blob.
+    - `failed`: the edge could not fetch the blob.
     """
     reason: NotRequired[str | None]
 
@@ -2054,14 +2064,14 @@ class Purged(TypedDict):
 
 
 class Receipt(TypedDict):
-    """A receipt, which shows which nodes have applied a change."""
+    """A receipt, which shows which edges have applied a change."""
 
     change: NotRequired[Change | None]
     complete: bool
-    """Whether every node has applied the change."""
+    """Whether every edge has applied the change."""
     nodes: list[NodeReceipt]
     settled: bool
-    """Whether every node has either applied the change or stopped responding."""
+    """Whether every edge has either applied the change or stopped responding."""
 
 
 class RefreshRequest(TypedDict):
@@ -2277,7 +2287,7 @@ class Silence(TypedDict):
     rule: NotRequired[str | None]
     """Name of the silenced rule. Null for all rules."""
     subject: NotRequired[str | None]
-    """The resource whose alerts are muted, such as a node or a region. Null for all resources."""
+    """The resource whose alerts are muted, such as an edge or a region. Null for all resources."""
     until: NotRequired[str | None]
 
 
@@ -2301,23 +2311,23 @@ class Standing(TypedDict):
     """The status of a pin."""
 
     expected: int
-    """Number of nodes that should cache the blob: two per region, or one in a single-node region."""
+    """Number of edges that should cache the blob: two per region, or one in a single-edge region."""
     failed: int
-    """Number of nodes that failed to fetch the blob."""
+    """Number of edges that failed to fetch the blob."""
     held: int
-    """Number of nodes that have the pinned blob cached, out of the nodes assigned to cache it."""
+    """Number of edges that have the pinned blob cached, out of the edges assigned to cache it."""
     overBudget: int
-    """Number of nodes that do not have enough memory for the blob."""
+    """Number of edges that do not have enough memory for the blob."""
     reason: NotRequired[str | None]
-    """Reason why the pinned blob is not cached, as reported by one of the affected nodes."""
+    """Reason why the pinned blob is not cached, as reported by one of the affected edges."""
     state: str
-    """State of the pin across all nodes:
+    """State of the pin across all edges:
 
-    - `requested`: no node has reported on the pin yet.
-    - `filling`: nodes are fetching the blob.
-    - `held`: every assigned node has the blob cached.
-    - `degraded`: a node has lost its copy of the blob, or cannot fetch the blob.
-    - `over_budget`: the blob does not fit in a node's memory reserved for pins.
+    - `requested`: no edge has reported on the pin yet.
+    - `filling`: edges are fetching the blob.
+    - `held`: every assigned edge has the blob cached.
+    - `degraded`: an edge has lost its copy of the blob, or cannot fetch the blob.
+    - `over_budget`: the blob does not fit in an edge's memory reserved for pins.
     """
 
 

@@ -19,14 +19,14 @@ use crate::{auth::Operation, refusal::Refusal, sites::edges::resolve_host};
 const MAX_SITES: usize = 500;
 
 const UNKNOWN_SITE: &str =
-    "is not on a deployed site that this API key can access; check the host with `wcdn sites`";
+    "is not on a deployed site that this API key can access; check the host with `wcdn sites list`";
 
 /// A tenant can claim any host as a pending domain, including that of a public gateway.
 const UNUSED_HOST: &str = "is not on a deployed site, so edges serve nothing there; if another server has this host, give only the URL's \
                            path or the blob ID";
 
 const UNKNOWN_WALRUS_SITE: &str = "is not on a Walrus Site that this API key can access; use a key without owner or vault restrictions, and \
-     check the host with `wcdn walrus-sites`";
+     check the host with `wcdn walrus-sites list`";
 
 /// The manifest of one host.
 pub(super) enum LoadedSite {

@@ -1,0 +1,57 @@
+//! The first screen of `wcdn --help`: commands in groups, the grammar and examples.
+
+use clap::Command;
+
+use super::help::examples;
+
+/// Width of the help on a wide terminal, and without a terminal.
+pub(super) const MAX_WIDTH: usize = 100;
+
+const GROUPS: [(&str, &str); 5] = [
+    ("Site commands", "deploy promote rollback sites deploys domains walrus-sites"),
+    ("File commands", "upload download files vaults links"),
+    ("Cache commands", "purge blocks cache"),
+    ("Account commands", "login logout whoami keys usage stats webhooks completions"),
+    ("Network commands", "status doctor edges origins alerts owners audit"),
+];
+
+const GRAMMAR: &str = "\
+A noun takes a verb: `wcdn NOUN VERB [NAME]`. The standard verbs are list, show, create, update and delete. Select a site \
+with --site NAME, a vault with --vault NAME, and a file as VAULT/NAME. After `wcdn deploy DIR --site NAME --save`, wcdn.toml \
+remembers the site and the folder. Scripts delete without a prompt, even without --yes. For more, run `wcdn COMMAND --help`.
+
+";
+
+const EXAMPLES: [&str; 8] = [
+    "wcdn deploy dist --site blog",
+    "wcdn domains create www.example.com --site blog",
+    "wcdn vaults create photos --access private",
+    "wcdn upload cat.jpg --vault photos",
+    "wcdn files list --vault photos --expires-within 30d",
+    "wcdn links create photos/cat.jpg --expires 7d",
+    "wcdn keys create ci --scope files:write",
+    "wcdn vaults members create ci --vault photos",
+];
+
+/// Replaces clap's single list of commands with one list per group.
+pub(super) fn group_commands(root: Command) -> Command {
+    let groups = GROUPS.map(|(title, names)| {
+        let summaries = names.split(' ').filter_map(|name| {
+            Some(Command::new(name).about(root.find_subcommand(name)?.get_about()?.clone()))
+        });
+        let mut group = Command::new(title)
+            .subcommands(summaries)
+            .subcommand_help_heading(title)
+            .disable_help_flag(true)
+            .disable_help_subcommand(true)
+            .max_term_width(MAX_WIDTH)
+            .help_template("{all-args}");
+        format!("{}\n", group.render_help().ansi())
+    });
+    root.mut_subcommands(|command| command.hide(true))
+        .override_usage("wcdn [OPTIONS] <COMMAND>")
+        .before_help(groups.concat() + GRAMMAR + examples(&EXAMPLES).trim_end())
+        .help_template(
+            "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}{all-args}{after-help}",
+        )
+}

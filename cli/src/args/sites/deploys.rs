@@ -1,0 +1,190 @@
+//! Arguments of `wcdn deploy`, `promote`, `rollback` and `deploys`.
+
+use std::path::PathBuf;
+
+use clap::{Args as ClapArgs, Subcommand, builder::NonEmptyStringValueParser};
+use wcdn_proto::Span;
+
+use super::DeletionArgs;
+use crate::args::{help::examples, tenants::parse_budget};
+
+pub(super) const DEPLOY_HELP: &str = "\
+Project file:
+  Commands look for wcdn.toml in the current folder, then in its parents. `dir` is relative to the file, and must be inside \
+  the file's folder. If the file is in a parent folder, deploying a DIR other than `dir` needs --site. DIR/wcdn.toml is not \
+  deployed, but a wcdn.toml in a subfolder of DIR is.
+
+    site = \"blog\"
+    dir = \"dist\"
+
+JSON output:
+  {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}
+
+  `url` is the URL of the site, or of the preview. `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. \
+  `wcdn deploys --help` lists the fields of a deploy.";
+
+pub(super) const HELP: &str = "\
+JSON output:
+  A deploy: {id, site, state, url, message, files, bytes, createdAt, createdBy, costFrost, expiresAt, missingFiles, \
+  storingFiles, problem}
+  list: {deploys: [DEPLOY]}
+  delete: {change}; with --wait, the same as for `wcdn edges receipt`
+
+  A deploy's `state` is one of:
+    uploading   Files are missing or being stored
+    ready       Every file is stored, but the deploy was not published
+    failed      A file could not be stored
+    live        The site serves this deploy
+    superseded  The deploy was live earlier, and you can roll back to it
+    preview     The deploy is served only at its own URL
+    expired     Some of the deploy's files have expired or were deleted";
+
+pub(super) const ROLLBACK_HELP: &str = "\
+JSON output:
+  {url, deploy: DEPLOY, change, receipt}
+
+  The fields are the same as for `wcdn deploy`.";
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DeployArgs {
+    /// Folder that contains the built website, such as dist [default: `dir` in wcdn.toml]
+    #[arg(value_name = "DIR")]
+    pub(crate) given_folder: Option<PathBuf>,
+    /// Name of the site, which is the first label of its host name: lowercase letters, digits and hyphens [default:
+    /// `site` in wcdn.toml]
+    #[arg(long = "site", value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) given_site: Option<String>,
+    // The folder and the site to use, once wcdn.toml has supplied the omitted ones.
+    #[arg(skip)]
+    pub(crate) folder: PathBuf,
+    #[arg(skip)]
+    pub(crate) site: String,
+    /// After a successful deploy, save the site and DIR in ./wcdn.toml, so that later commands can omit them
+    ///
+    /// Other options are not saved. Conflicts with --exclude and --rules: put .wcdnignore and rule files in DIR instead.
+    #[arg(long, conflicts_with = "dry_run")]
+    pub(crate) save: bool,
+    /// Serve the deploy only at its own URL, without changing the live site
+    #[arg(long)]
+    pub(crate) preview: bool,
+    /// Go live as soon as the files are uploaded, and store them on Walrus in the background
+    #[arg(long)]
+    pub(crate) instant: bool,
+    /// Check the folder and estimate the cost, without changing anything
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
+    #[arg(long, value_name = "WAL", value_parser = parse_budget)]
+    pub(crate) max_cost: Option<u64>,
+    /// Description of the deploy, such as a commit message
+    #[arg(long, short, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    pub(crate) message: String,
+    /// Skip files and folders that match this gitignore pattern; can be repeated
+    ///
+    /// Patterns are relative to DIR. You can list more patterns in a .wcdnignore file.
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) exclude: Vec<String>,
+    /// Also apply the rules of this netlify.toml, vercel.json or ws-resources.json; can be repeated
+    #[arg(long, value_name = "FILE")]
+    pub(crate) rules: Vec<PathBuf>,
+    /// Serve index.html, or 200.html if it exists, for paths that have no file or rule, as a single-page app needs
+    #[arg(long)]
+    pub(crate) spa: bool,
+    /// Stop if there is a warning about a rule or a skipped file
+    #[arg(long)]
+    pub(crate) strict: bool,
+    /// Publish this file or folder although it looks sensitive; can be repeated
+    #[arg(long, value_name = "PATH", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) allow: Vec<String>,
+    /// Publish sensitive files or source code without a confirmation prompt
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+    /// Number of files to upload in parallel [default: 32, of which 8 may be above 64 KiB]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(crate) jobs: Option<u16>,
+    #[command(flatten)]
+    pub(crate) wait: NoWaitArgs,
+}
+
+/// Options of the commands that wait for their receipt by default.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct NoWaitArgs {
+    /// Exit once the change is committed, without waiting for the edges to confirm it
+    #[arg(long)]
+    pub(crate) no_wait: bool,
+    /// Maximum time to wait for the edges to confirm the change. A deploy also waits this long for its files to be
+    /// stored
+    #[arg(long, value_name = "DURATION", default_value_t = Span::secs(600))]
+    pub(crate) timeout: Span,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DeploysArgs {
+    /// Name of the site [default: `site` in wcdn.toml]
+    #[arg(long, global = true, value_name = "NAME")]
+    pub(crate) site: Option<String>,
+    #[command(subcommand)]
+    pub(crate) command: Option<DeploysCommand>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeploysCommand {
+    /// List a site's deploys, newest first
+    #[command(after_long_help = examples(&["wcdn deploys list --site blog"]))]
+    List,
+    /// Show a deploy's state, URL, size and cost
+    #[command(after_long_help = examples(&["wcdn deploys show k3v9q2m7x4ab --site blog"]))]
+    Show {
+        /// Deploy ID
+        deploy: String,
+    },
+    /// Permanently delete a deploy that is not live, and stop serving its URL
+    #[command(after_long_help = examples(&["wcdn deploys delete k3v9q2m7x4ab --site blog --wait"]))]
+    Delete {
+        /// Deploy ID
+        deploy: String,
+        #[command(flatten)]
+        deletion: DeletionArgs,
+    },
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct RollbackArgs {
+    /// Name of the site [default: `site` in wcdn.toml]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) site: Option<String>,
+    /// ID of the deploy to make live, from `wcdn deploys list` [default: the deploy that the live one replaced]
+    #[arg(long, alias = "deploy", value_name = "DEPLOY", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) to: Option<String>,
+    #[command(flatten)]
+    pub(crate) wait: NoWaitArgs,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct PromoteArgs {
+    /// Deploy ID, or the URL of a preview
+    #[arg(value_parser = parse_deploy)]
+    deploy: (String, Option<String>),
+    /// Name of the site [default: the site in the preview's URL, or `site` in wcdn.toml]
+    #[arg(long, value_name = "NAME")]
+    site: Option<String>,
+    #[command(flatten)]
+    wait: NoWaitArgs,
+}
+
+impl From<PromoteArgs> for RollbackArgs {
+    fn from(PromoteArgs { deploy: (id, site_in_url), site, wait }: PromoteArgs) -> Self {
+        Self { site: site.or(site_in_url), to: Some(id), wait }
+    }
+}
+
+/// Parses a deploy ID, or a URL whose host starts with `ID--SITE`. Returns the ID and the site.
+fn parse_deploy(text: &str) -> Result<(String, Option<String>), &'static str> {
+    let host = text.split_once("://").map_or(text, |(_, rest)| rest);
+    let label = host.split(['.', '/', ':']).next().unwrap_or_default();
+    match label.split_once("--") {
+        Some((id, site)) if !id.is_empty() => Ok((id.to_owned(), Some(site.to_owned()))),
+        None if label == text && !text.is_empty() => Ok((text.to_owned(), None)),
+        _ => Err("expected a deploy ID or a preview's URL; `wcdn deploys list` shows both"),
+    }
+}

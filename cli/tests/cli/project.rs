@@ -1,0 +1,58 @@
+//! Errors in `wcdn.toml`, which are reported before any request.
+
+use super::program::Shell;
+
+#[tokio::test]
+async fn an_invalid_project_file_is_reported_with_its_name_and_key() {
+    let (shell, elsewhere) = (Shell::bare(), tempfile::tempdir().unwrap());
+    std::os::unix::fs::symlink(elsewhere.path(), shell.path("link")).unwrap();
+    for (text, expected) in [
+        ("", "missing --site <NAME>"),
+        ("site = 'a'", "missing <DIR>"),
+        ("\nsite = a", "wcdn.toml, line 2"),
+        ("site = 'a'\ndir = \".\\build\"", "use forward slashes"),
+        ("site = 'a'\ndir = \"out\\dist\"", "use forward slashes"),
+        ("site = 'a'\ndir = 'out\\dist'", "use forward slashes"),
+        ("site = \u{201c}a\u{201d}", "line 1 has curly quotes"),
+        ("site = 1", "wcdn.toml: `site` must be"),
+        ("site = 'a'\ndir = ''", "wcdn.toml: `dir` must be"),
+        ("endpoint = 'a'", "wcdn.toml: unknown key `endpoint`"),
+        ("site = 'a'\ndir = 'dist'", "wcdn.toml: `dir` (dist) cannot be read"),
+        ("site = 'a'\ndir = 'link'", "wcdn.toml: `dir` (link) is outside"),
+        (&format!("site = 'a'\ndir = '{}'", elsewhere.path().display()), "is outside"),
+        (
+            &format!("site = 'a'\ndir = '../{}'", elsewhere.path().file_name().unwrap().display()),
+            "is outside",
+        ),
+    ] {
+        shell.file("wcdn.toml", text);
+        let error = shell.run("deploy").await.failed(2);
+        assert!(error.contains(expected), "{text}: {error}");
+    }
+    assert!(shell.run("deploy link --site a --save").await.failed(2).contains("is outside"));
+}
+
+#[tokio::test]
+async fn save_rejects_options_that_keep_files_private() {
+    for option in ["--exclude drafts", "--rules netlify.toml"] {
+        let ran = Shell::bare().run(&format!("deploy . --site a --save {option}")).await;
+        assert!(ran.failed(2).contains(".wcdnignore"));
+    }
+}
+
+#[tokio::test]
+async fn a_parent_project_supplies_the_site_only_for_its_own_folder() {
+    let shell = Shell::bare();
+    shell.file("wcdn.toml", "site = 'blog'\ndir = 'dist'");
+    shell.file("dist/index.html", "blog");
+    shell.file("docs/dist/index.html", "docs");
+    for (folder, line, expected) in [
+        ("docs", "deploy dist", "pass --site"),
+        ("docs", "deploy ../dist/", "no API key"),
+        (".", "deploy docs/dist", "no API key"),
+    ] {
+        let ran = shell.command(line).current_dir(shell.path(folder)).output().await.unwrap();
+        let error = String::from_utf8(ran.stderr).unwrap();
+        assert!(ran.status.code() == Some(2) && error.contains(expected), "{line}: {error}");
+    }
+}
