@@ -25,6 +25,7 @@ import { Route as PurgesRouteImport } from "./routes/purges";
 import { Route as SettingsRouteImport } from "./routes/settings";
 import { Route as SitesRouteImport } from "./routes/sites";
 import { Route as UploadsRouteImport } from "./routes/uploads";
+import { Route as UsageRouteImport } from "./routes/usage";
 import { Route as WallRouteImport } from "./routes/wall";
 import { Route as WebhooksRouteImport } from "./routes/webhooks";
 
@@ -108,6 +109,11 @@ const UploadsRoute = UploadsRouteImport.update({
   path: "/uploads",
   getParentRoute: () => rootRouteImport,
 } as any);
+const UsageRoute = UsageRouteImport.update({
+  id: "/usage",
+  path: "/usage",
+  getParentRoute: () => rootRouteImport,
+} as any);
 const WallRoute = WallRouteImport.update({
   id: "/wall",
   path: "/wall",
@@ -136,6 +142,7 @@ export interface FileRoutesByFullPath {
   "/settings": typeof SettingsRoute;
   "/sites": typeof SitesRoute;
   "/uploads": typeof UploadsRoute;
+  "/usage": typeof UsageRoute;
   "/wall": typeof WallRoute;
   "/webhooks": typeof WebhooksRoute;
 }
@@ -156,6 +163,7 @@ export interface FileRoutesByTo {
   "/settings": typeof SettingsRoute;
   "/sites": typeof SitesRoute;
   "/uploads": typeof UploadsRoute;
+  "/usage": typeof UsageRoute;
   "/wall": typeof WallRoute;
   "/webhooks": typeof WebhooksRoute;
 }
@@ -177,6 +185,7 @@ export interface FileRoutesById {
   "/settings": typeof SettingsRoute;
   "/sites": typeof SitesRoute;
   "/uploads": typeof UploadsRoute;
+  "/usage": typeof UsageRoute;
   "/wall": typeof WallRoute;
   "/webhooks": typeof WebhooksRoute;
 }
@@ -199,6 +208,7 @@ export interface FileRouteTypes {
     | "/settings"
     | "/sites"
     | "/uploads"
+    | "/usage"
     | "/wall"
     | "/webhooks";
   fileRoutesByTo: FileRoutesByTo;
@@ -219,6 +229,7 @@ export interface FileRouteTypes {
     | "/settings"
     | "/sites"
     | "/uploads"
+    | "/usage"
     | "/wall"
     | "/webhooks";
   id:
@@ -239,6 +250,7 @@ export interface FileRouteTypes {
     | "/settings"
     | "/sites"
     | "/uploads"
+    | "/usage"
     | "/wall"
     | "/webhooks";
   fileRoutesById: FileRoutesById;
@@ -260,6 +272,7 @@ export interface RootRouteChildren {
   SettingsRoute: typeof SettingsRoute;
   SitesRoute: typeof SitesRoute;
   UploadsRoute: typeof UploadsRoute;
+  UsageRoute: typeof UsageRoute;
   WallRoute: typeof WallRoute;
   WebhooksRoute: typeof WebhooksRoute;
 }
@@ -378,6 +391,13 @@ declare module "@tanstack/react-router" {
       preLoaderRoute: typeof UploadsRouteImport;
       parentRoute: typeof rootRouteImport;
     };
+    "/usage": {
+      id: "/usage";
+      path: "/usage";
+      fullPath: "/usage";
+      preLoaderRoute: typeof UsageRouteImport;
+      parentRoute: typeof rootRouteImport;
+    };
     "/wall": {
       id: "/wall";
       path: "/wall";
@@ -412,6 +432,7 @@ const rootRouteChildren: RootRouteChildren = {
   SettingsRoute: SettingsRoute,
   SitesRoute: SitesRoute,
   UploadsRoute: UploadsRoute,
+  UsageRoute: UsageRoute,
   WallRoute: WallRoute,
   WebhooksRoute: WebhooksRoute,
 };

@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { mockControlPlane } from "@/demo/control-plane";
 import { callApi } from "./calls";
-import { setApiFetch, signIn } from "./session";
+import { queryClient } from "./queries";
+import { setApiFetch, signIn, signOut } from "./session";
 
 it("continues a file search past empty pages", async () => {
   const pages = {
@@ -27,4 +28,12 @@ it("fills a list of vaults from short pages", async () => {
   await signIn("wcdn_test");
   const items = [{ name: "one" }, { name: "two" }];
   expect(await callApi("listVaults", { limit: 2 })).toEqual({ items, next: "b" });
+});
+
+it("forgets cached responses on sign-out", async () => {
+  setApiFetch(mockControlPlane());
+  await signIn("wcdn_demo");
+  queryClient.setQueryData(["listSites", {}], { items: [] });
+  signOut();
+  expect(queryClient.getQueryData(["listSites", {}])).toBeUndefined();
 });

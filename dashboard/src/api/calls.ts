@@ -19,8 +19,9 @@ import {
 import { useMemo } from "react";
 import { toast } from "@/ui/toast";
 import { useLiveStatus } from "./live";
+import { rejectionCode } from "./permissions";
 import { invalidateOperations } from "./queries";
-import { canCall, type Operation, useSession } from "./session";
+import { type Operation, useSession } from "./session";
 
 export type ParamsOf<Name extends Operation> = Operations[Name]["takes"];
 export type ResponseOf<Name extends Operation> = Operations[Name]["gives"];
@@ -33,6 +34,11 @@ interface QueryOptions {
   pollSeconds?: number;
   /** Whether to send the request, for example only once an ID is known. */
   enabled?: boolean;
+}
+
+interface SingleQueryOptions extends QueryOptions {
+  /** Whether `data` holds the response for the previous parameters while the new one loads. Defaults to true. */
+  keepPrevious?: boolean;
 }
 
 /** Operations that return a page of items and a cursor for the next page. */
@@ -51,7 +57,7 @@ export type ItemOf<Name extends Operation> =
 export function useApiQuery<Name extends Operation>(
   name: Name,
   params?: ParamsOf<Name>,
-  { pollSeconds, enabled = true }: QueryOptions = {},
+  { pollSeconds, enabled = true, keepPrevious = true }: SingleQueryOptions = {},
 ): UseQueryResult<ResponseOf<Name>, RequestError> {
   const isLive = useLiveStatus((live) => live.state !== "paused");
   return useQuery<ResponseOf<Name>, RequestError>({
@@ -59,7 +65,7 @@ export function useApiQuery<Name extends Operation>(
     queryFn: ({ signal }) => callApi(name, params, signal),
     enabled,
     refetchInterval: pollSeconds && isLive ? pollSeconds * 1_000 : false,
-    placeholderData: keepPreviousData,
+    placeholderData: keepPrevious ? keepPreviousData : undefined,
   });
 }
 
@@ -113,24 +119,21 @@ export function useApiMutation<Name extends Operation>(
   });
 }
 
-/** Calls the API. Throws a 403 error without sending the request if the key lacks the scope. */
+/** Calls the API. Throws a 403 error without sending the request if the key may not make the call. */
 export async function callApi<Name extends Operation>(
   name: Name,
   params?: ParamsOf<Name>,
   signal?: AbortSignal,
 ): Promise<ResponseOf<Name>> {
-  if (!canCall(name)) {
-    const scopes = OPERATIONS[name][2].join(" or ");
-    throw new ApiError(
-      "SCOPE_MISSING",
-      403,
-      `the API key does not have the required scope: ${scopes}`,
-      "",
-      [],
-      undefined,
-    );
+  const { client, key } = useSession.getState();
+  const code = rejectionCode(key, name);
+  if (code) {
+    const message =
+      code === "SCOPE_MISSING"
+        ? `the API key does not have the required scope: ${OPERATIONS[name][2].join(" or ")}`
+        : "the API key is restricted to some tenants or vaults; use an operator's key";
+    throw new ApiError(code, 403, message, "", [], undefined);
   }
-  const { client } = useSession.getState();
   // `params` is optional only for some operations, which TypeScript cannot infer from a type parameter.
   const response = await client.call(name, ...([params, { signal }] as unknown as CallArgs<Name>));
   if (name === "listVaults") {

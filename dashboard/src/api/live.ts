@@ -31,7 +31,7 @@ const INVALIDATED_BY_EVENT: Record<string, Operation[]> = {
   origins: ["listEvents", "getOrigins", "getOriginHealth"],
   key: ["listEvents", "listKeys", "getKey"],
   certified: ["listEvents", "listFiles", "getFile", "listVersions"],
-  names: ["listEvents", "listFiles", "getFile", "listVaults", "getVault"],
+  names: ["listEvents", "listFiles", "getFile", "listVaults", "getVault", "listSites"],
 };
 
 export const useLiveStatus = create<LiveConnectionStatus>(() => ({

@@ -2,7 +2,7 @@
 
 import { QueryCache, QueryClient } from "@tanstack/react-query";
 import { ApiError, Unreachable } from "@wcdn/client";
-import { type Operation, signOut } from "./session";
+import { type Operation, signOut, useSession } from "./session";
 
 export const queryClient = new QueryClient({
   queryCache: new QueryCache({
@@ -18,6 +18,11 @@ export const queryClient = new QueryClient({
       refetchOnWindowFocus: false,
     },
   },
+});
+
+// Responses depend on the key, so a tenant must not see those cached for the previous sign-in.
+useSession.subscribe(({ key }, previous) => {
+  if (key?.id !== previous.key?.id) queryClient.clear();
 });
 
 /** Invalidates the cached responses of these operations, and refetches those on screen. */

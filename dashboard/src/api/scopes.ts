@@ -21,3 +21,10 @@ export function hasScope(scopes: readonly string[], scope: string): boolean {
     (value) => value === "*" || value === scope || scopesImpliedBy(value).includes(scope),
   );
 }
+
+/** Returns the names of a key's scopes, without those that another one implies. */
+export function minimalScopes(scopes: readonly string[]): string[] {
+  if (scopes.includes("*")) return ["*"];
+  const implied = new Set(scopes.flatMap(scopesImpliedBy));
+  return scopes.filter((scope) => !implied.has(scope));
+}

@@ -1,9 +1,9 @@
 /** This tab's API key and its permissions. */
 
-import { Client, type Key, OPERATIONS, type Operations } from "@wcdn/client";
+import { Client, type Key, type Operations } from "@wcdn/client";
 import { create } from "zustand";
 import { clearSignInLinkKey } from "./link-key";
-import { hasScope } from "./scopes";
+import { rejectionCode } from "./permissions";
 import { staggeredFetch } from "./staggered-fetch";
 import { clearStoredKey, invalidateStoredKeys, storeKey } from "./stored-key";
 
@@ -56,18 +56,12 @@ export function signOutAllTabs(): void {
   signOut();
 }
 
-/** Returns whether `scopes` grants at least one of the scopes that the operation accepts. */
-export function scopesAllow(scopes: readonly string[], operation: Operation): boolean {
-  const [, , requiredScopes] = OPERATIONS[operation];
-  return requiredScopes.length === 0 || requiredScopes.some((scope) => hasScope(scopes, scope));
-}
-
 /** Returns whether this tab's key may call an operation. The UI hides actions that it may not call. */
 export function canCall(operation: Operation): boolean {
-  return scopesAllow(useSession.getState().key?.scopes ?? [], operation);
+  return !rejectionCode(useSession.getState().key, operation);
 }
 
 /** Hook that returns whether this tab's key may call an operation. */
 export function useCanCall(operation: Operation): boolean {
-  return useSession(({ key }) => scopesAllow(key?.scopes ?? [], operation));
+  return useSession(({ key }) => !rejectionCode(key, operation));
 }

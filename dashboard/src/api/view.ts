@@ -1,6 +1,8 @@
 /** The selected region and time range. Both are stored in the URL, so that a shared link shows the same view. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
+import { isRestrictedKey } from "./permissions";
+import { useSession } from "./session";
 
 const MINUTE_MS = 60_000;
 
@@ -19,7 +21,7 @@ export type TimeRange = keyof typeof TIME_RANGES_MS;
 export interface ViewFilter {
   /** Defaults to all regions. */
   region?: string;
-  /** Defaults to the last hour. */
+  /** Defaults to the last hour, or to 24 hours for hourly data. */
   range?: TimeRange;
 }
 
@@ -33,9 +35,19 @@ export function parseViewFilter(search: Record<string, unknown>): ViewFilter {
 }
 
 export function useViewFilter() {
-  const { region, range = "1h" }: ViewFilter = useSearch({ strict: false });
+  const search: Record<string, unknown> = useSearch({ strict: false });
+  const { region, range: selected } = parseViewFilter(search);
+  const { site, content, node, vault, key } = search;
+  // Only requests and bytes are recorded for a tenant, site, vault, key or file, and only by the hour.
+  const isHourly =
+    useSession(({ key }) => isRestrictedKey(key)) ||
+    Boolean(site || content || (!node && (vault || key)));
+  const ranges = (Object.keys(TIME_RANGES_MS) as TimeRange[]).filter(
+    (range) => !isHourly || TIME_RANGES_MS[range] > TIME_RANGES_MS["1h"],
+  );
+  const range = ranges.find((range) => range === selected) ?? (isHourly ? "24h" : "1h");
   const navigate = useNavigate();
   const setView = (change: ViewFilter) =>
     void navigate({ to: ".", search: (search) => ({ ...search, ...change }), replace: true });
-  return { region, range, setView };
+  return { region, range, ranges, isHourly, setView };
 }

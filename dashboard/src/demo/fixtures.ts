@@ -1,9 +1,28 @@
-/** Vault and file fixtures for mock handlers and tests. */
+/** Key, vault and file fixtures for mock handlers and tests. */
 
-import type { File, Vault } from "@wcdn/client";
+import type { File, Key, Vault } from "@wcdn/client";
 import { isoTimeAgo, MINUTE_MS, NOW, REGIONS } from "./scenario";
 
 export const DAY = 1_440 * MINUTE_MS;
+
+/** Builds the `getCaller` response for an operator's key. `overrides` replaces fields of the key. */
+export const mockCaller = (overrides: Partial<Key> = {}) => ({
+  address: "127.0.0.1",
+  defaultEpochs: 26,
+  epochSeconds: 14 * 86_400,
+  key: {
+    id: "4f8k2m9q1r",
+    name: "ops-oncall",
+    scopes: ["*"],
+    networks: [],
+    owners: [],
+    vaults: [],
+    memberOnly: false,
+    endsIfNotRotated: false,
+    uploadedBytes: 0,
+    ...overrides,
+  },
+});
 
 export const vault = (
   name: string,

@@ -33,7 +33,7 @@ const LATENCY_SERIES = [
   { name: "p95", values: P95_LATENCIES },
   { name: "p50", values: P50_LATENCIES, kind: "other" as const },
 ];
-const CHART_MARKS = [{ at: NOW - 12 * MINUTE_MS, name: "node unreachable" }];
+const CHART_MARKS = [{ at: NOW - 12 * MINUTE_MS, name: "edge unreachable" }];
 
 interface SampleTableRow {
   id: string;
@@ -124,7 +124,7 @@ export default function ComponentGallery() {
             <ExampleRowLayout>
               <Button>Plain</Button> <Button kind="primary">Main</Button>{" "}
               <Button kind="ghost">Bare</Button>
-              <Button kind="danger">Risk…</Button> <Button kind="dangerSolid">Harm</Button>{" "}
+              <Button kind="danger">Risk</Button> <Button kind="dangerSolid">Harm</Button>{" "}
               <Button disabled>Disabled</Button>
             </ExampleRowLayout>
             <SegmentedControl
@@ -250,12 +250,12 @@ function ConfirmExamples() {
   const close = () => setOpen(undefined);
   return (
     <ExampleRowLayout>
-      <Button onClick={() => setOpen("one")}>Eject…</Button>
+      <Button onClick={() => setOpen("one")}>Eject</Button>
       <Button kind="danger" onClick={() => setOpen("some")}>
-        Purge 3 files…
+        Purge 3 files
       </Button>
       <Button kind="danger" onClick={() => setOpen("all")}>
-        Purge everything…
+        Purge everything
       </Button>
       <ConfirmDialog
         isOpen={open === "one"}
@@ -276,7 +276,7 @@ function ConfirmExamples() {
         impact={[
           ["Copies", "31"],
           ["Bytes", <FormattedByteSize key="b" value={1.02e9} />],
-          ["Nodes", "14"],
+          ["Edges", "14"],
         ]}
         command="wcdn purge --from-file - --wait"
       >
@@ -292,7 +292,7 @@ function ConfirmExamples() {
         confirmationPhrase="purge production"
         impact={[
           ["Bytes", <QuantityValue key="b" value={byteQuantity(6.71e12)} />],
-          ["Nodes", "14"],
+          ["Edges", "14"],
         ]}
       >
         This empties the cache in every region.

@@ -11,6 +11,9 @@ import { type MockHandlers, mockControlPlane } from "./control-plane";
 import { resetMockState } from "./mock-state";
 
 // Import lazily loaded modules up front, so that tests do not wait for them on a busy host.
+import "@/pages/overview/deploy";
+import "@/pages/overview/events";
+import "@/pages/overview/top";
 import "@/shell/shortcuts-dialog";
 import "@/shell/menu-sheet";
 import "@/shell/palette";

@@ -29,14 +29,16 @@ export function formatMetricDelta(
   return `${signPrefix(delta)}${kind === "relative" ? `${percentChange} %` : formatQuantity(format(Math.abs(delta)))}`;
 }
 
-/** Returns a metric's time series, omitting trailing points that some edges have not reported yet. */
+/** Returns a metric's time series, omitting trailing points that some edges have not reported yet, unless `keepPartial` is set. */
 export function metricTimeSeries(
   traffic: Traffic | undefined,
   getValue: (figures: Figures) => number | null,
+  keepPartial = false,
 ): (number | null)[] {
-  const until = traffic?.completeUntil
-    ? Date.parse(traffic.completeUntil)
-    : Number.POSITIVE_INFINITY;
+  const until =
+    !keepPartial && traffic?.completeUntil
+      ? Date.parse(traffic.completeUntil)
+      : Number.POSITIVE_INFINITY;
   const completePoints = traffic?.points.filter(
     ({ at }) => !at || Date.parse(at) + traffic.stepS * 1_000 <= until,
   );

@@ -9,8 +9,7 @@ export function shellQuote(word: string): string {
 type OptionValue = string | number | boolean | readonly string[] | null | undefined;
 
 /**
- * Builds a command: `wcdnCommand("pin", [id], { note: "front page", wait: true })` is `wcdn pin ID --note 'front page'
- * --wait`.
+ * Builds a command: `wcdnCommand("purge", [id], { wait: true })` is `wcdn purge ID --wait`.
  */
 export function wcdnCommand(
   command: string,

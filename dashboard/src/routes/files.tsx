@@ -3,7 +3,16 @@ import { stringParamsValidator } from "@/format/search";
 import { FilesPage } from "@/pages/files/page";
 
 export const Route = createFileRoute("/files")({
-  validateSearch: stringParamsValidator("vault", "prefix", "q", "tag", "trashed", "flat", "id"),
+  validateSearch: stringParamsValidator(
+    "vault",
+    "prefix",
+    "q",
+    "tag",
+    "expires",
+    "trashed",
+    "flat",
+    "id",
+  ),
   component: function Files() {
     return <FilesPage {...Route.useSearch()} />;
   },

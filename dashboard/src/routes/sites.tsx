@@ -3,6 +3,6 @@ import { stringParamsValidator } from "@/format/search";
 import { SitesPage } from "@/pages/sites/page";
 
 export const Route = createFileRoute("/sites")({
-  validateSearch: stringParamsValidator("site", "walrusSite"),
+  validateSearch: stringParamsValidator("site", "tab", "measure", "by", "walrusSite"),
   component: SitesPage,
 });

@@ -4,7 +4,7 @@ import { useLocation } from "@tanstack/react-router";
 import { Clock, Globe } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { TIME_RANGES_MS, type TimeRange, useViewFilter } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { isServing } from "@/format/nodes";
 import { useTimeZone, zoneName } from "@/format/times";
 import { Picker } from "@/ui/picker";
@@ -17,9 +17,11 @@ const PAGES_WITH_TIME_RANGE_PICKER = ["/", "/analytics"];
 export function ViewFilterPickers() {
   const { pathname, search } = useLocation();
   const page = pathname.replace(/(.)\/$/, "$1");
-  // The Nodes page has a chart only while a node is open.
+  // The Edges and Sites pages have a chart only while an edge or a site's traffic is open.
   const hasRange =
-    PAGES_WITH_TIME_RANGE_PICKER.includes(page) || (page === "/nodes" && "node" in search);
+    PAGES_WITH_TIME_RANGE_PICKER.includes(page) ||
+    (page === "/nodes" && "node" in search) ||
+    (page === "/sites" && "tab" in search && search.tab === "traffic");
   return (
     <div className="flex gap-2 empty:hidden max-sm:order-last max-sm:w-full max-sm:gap-1.5 max-sm:*:flex-1">
       {PAGES_WITH_REGION_PICKER.includes(page) && <RegionPicker />}
@@ -55,9 +57,9 @@ function RegionPicker() {
 }
 
 function TimeRangePicker() {
-  const { range, setView } = useViewFilter();
+  const { range, ranges, setView } = useViewFilter();
   useTimeZone();
-  const choices = (Object.keys(TIME_RANGES_MS) as TimeRange[]).map((value) => ({
+  const choices = ranges.map((value) => ({
     value,
     name: words.ranges[value],
   }));

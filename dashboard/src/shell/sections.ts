@@ -1,9 +1,11 @@
 /** The sidebar's pages in order, each with the shortcut letter that opens it after `g`. */
 
+import type { Key } from "@wcdn/client";
 import {
   Ban,
   Bell,
   ChartLine,
+  CreditCard,
   Eraser,
   FileSearch,
   Folder,
@@ -19,6 +21,8 @@ import {
   Waypoints,
   Webhook,
 } from "lucide-react";
+import { rejectionCode } from "@/api/permissions";
+import { hasScope } from "@/api/scopes";
 import type { Operation } from "@/api/session";
 import { words } from "./words";
 
@@ -29,12 +33,15 @@ export interface NavSection {
   letter: string;
   /** The page is listed only if the key may call at least one of these operations. Empty means always. */
   requiredOperations: readonly Operation[];
+  /** A scope that the key needs in addition. */
+  requiredScope?: string;
 }
 
 /** Page paths. Each has its own file in `routes/`. */
 const PAGE_PATHS = [
   "/",
   "/analytics",
+  "/usage",
   "/alerts",
   "/explorer",
   "/files",
@@ -59,30 +66,11 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
     [
       { to: "/", name: pages.overview, icon: Gauge, letter: "o", requiredOperations: [] },
       {
-        to: "/analytics",
-        name: pages.analytics,
-        icon: ChartLine,
-        letter: "y",
-        requiredOperations: ["getTraffic"],
-      },
-      {
-        to: "/alerts",
-        name: pages.alerts,
-        icon: Bell,
-        letter: "l",
-        requiredOperations: ["listAlerts"],
-      },
-    ],
-  ],
-  [
-    words.groups.content,
-    [
-      {
-        to: "/explorer",
-        name: pages.explorer,
-        icon: FileSearch,
-        letter: "e",
-        requiredOperations: ["getBlob"],
+        to: "/sites",
+        name: pages.sites,
+        icon: Globe,
+        letter: "t",
+        requiredOperations: ["listSites"],
       },
       {
         to: "/files",
@@ -97,13 +85,22 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
         icon: Upload,
         letter: "u",
         requiredOperations: ["uploadFiles"],
+        // A deploy key may also call `uploadFiles`, but only for the files of a site.
+        requiredScope: "files:upload",
       },
       {
-        to: "/sites",
-        name: pages.sites,
-        icon: Globe,
-        letter: "t",
-        requiredOperations: ["listSites"],
+        to: "/analytics",
+        name: pages.analytics,
+        icon: ChartLine,
+        letter: "y",
+        requiredOperations: ["getTraffic"],
+      },
+      {
+        to: "/usage",
+        name: pages.usage,
+        icon: CreditCard,
+        letter: "c",
+        requiredOperations: ["getUsageSummary"],
       },
     ],
   ],
@@ -125,6 +122,13 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
         letter: "b",
         requiredOperations: ["listBlocks"],
       },
+      {
+        to: "/explorer",
+        name: pages.explorer,
+        icon: FileSearch,
+        letter: "e",
+        requiredOperations: ["getBlob"],
+      },
     ],
   ],
   [
@@ -144,10 +148,17 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
         letter: "r",
         requiredOperations: ["getOriginHealth"],
       },
+      {
+        to: "/alerts",
+        name: pages.alerts,
+        icon: Bell,
+        letter: "l",
+        requiredOperations: ["listAlerts"],
+      },
     ],
   ],
   [
-    words.groups.access,
+    words.groups.account,
     [
       {
         to: "/keys",
@@ -182,3 +193,12 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
 ];
 
 export const NAV_SECTIONS: readonly NavSection[] = NAV_GROUPS.flatMap(([, sections]) => sections);
+
+/** Returns the sections that a key may view. */
+export function visibleSections(key: Key | undefined, sections = NAV_SECTIONS): NavSection[] {
+  return sections.filter(
+    ({ requiredOperations: operations, requiredScope }) =>
+      (operations.length === 0 || operations.some((name) => !rejectionCode(key, name))) &&
+      (!requiredScope || hasScope(key?.scopes ?? [], requiredScope)),
+  );
+}

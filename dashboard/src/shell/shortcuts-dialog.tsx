@@ -3,20 +3,16 @@
 import { useSession } from "@/api/session";
 import { Dialog } from "@/ui/dialog";
 import { Kbd } from "@/ui/kbd";
-import { NAV_SECTIONS } from "./sections";
-import { visibleSections } from "./sidebar";
+import { visibleSections } from "./sections";
 import { words } from "./words";
 
 export default function ShortcutsDialog({ close }: { close: () => void }) {
-  const scopes = useSession(({ key }) => key?.scopes) ?? [];
+  const apiKey = useSession((session) => session.key);
   const { shortcuts: shortcutsText } = words;
   const lines: [keys: string, description: string][] = [
     ["⌘K", shortcutsText.find],
     ["/", shortcutsText.search],
-    ...visibleSections(NAV_SECTIONS, scopes).map(({ letter, name }): [string, string] => [
-      `g ${letter}`,
-      name,
-    ]),
+    ...visibleSections(apiKey).map(({ letter, name }): [string, string] => [`g ${letter}`, name]),
     ["j k", shortcutsText.rows],
     ["x", shortcutsText.select],
     ["Space", shortcutsText.pause],

@@ -3,7 +3,8 @@
 import { useNavigate } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
-import { NAV_SECTIONS } from "./sections";
+import { useSession } from "@/api/session";
+import { visibleSections } from "./sections";
 
 /** Returns whether a key press is not a shortcut: a field has focus, a dialog is open or a modifier is held. */
 export function isTyping({ target, ctrlKey, metaKey, altKey }: KeyboardEvent): boolean {
@@ -34,7 +35,8 @@ export function useShortcuts({ openPalette, openShortcuts }: ShortcutHandlers): 
       if (isTyping(event)) return;
       const isChord = Date.now() - chordStartedAt.current < KEY_SEQUENCE_TIMEOUT_MS;
       chordStartedAt.current = 0;
-      const section = NAV_SECTIONS.find((section) => section.letter === event.key);
+      const sections = visibleSections(useSession.getState().key);
+      const section = sections.find((section) => section.letter === event.key);
       if (isChord && section) void navigate({ to: section.to });
       else if (event.key === "g") chordStartedAt.current = Date.now();
       else if (event.key === "?") openShortcuts();

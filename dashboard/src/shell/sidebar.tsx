@@ -2,33 +2,24 @@
 
 import { Link } from "@tanstack/react-router";
 import { KeyRound, LogOut } from "lucide-react";
-import { type Operation, scopesAllow, signOutAllTabs, useSession } from "@/api/session";
+import { minimalScopes } from "@/api/scopes";
+import { signOutAllTabs, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
-import { NAV_GROUPS, type NavSection } from "./sections";
+import { UntrustedText } from "@/ui/untrusted-text";
+import { NAV_GROUPS, type NavSection, visibleSections } from "./sections";
 import { SidebarWarning } from "./sidebar-warning";
 import { words } from "./words";
 
-/** Returns the sections that a key with these scopes may view. */
-export function visibleSections(
-  sections: readonly NavSection[],
-  scopes: readonly string[],
-): NavSection[] {
-  const canCall = (operation: Operation) => scopesAllow(scopes, operation);
-  return sections.filter(
-    ({ requiredOperations }) => requiredOperations.length === 0 || requiredOperations.some(canCall),
-  );
-}
-
 export function Sidebar({ onNavigate }: { onNavigate: () => void }) {
-  const scopes = useSession(({ key }) => key?.scopes) ?? [];
+  const key = useSession((session) => session.key);
   return (
     <nav aria-label={words.main} className="flex h-full flex-col overflow-auto border-r bg-sidebar">
       <div className="flex h-12 flex-none items-center gap-2 px-4">
-        <b className="font-[650] tracking-[0.01em]">WCDN</b>
+        <b className="logo font-[650]">WCDN</b>
         <span className="truncate text-muted-foreground">{location.hostname}</span>
       </div>
       {NAV_GROUPS.map(([group, sections]) => {
-        const visible = visibleSections(sections, scopes);
+        const visible = visibleSections(key, sections);
         if (visible.length === 0) return null;
         return (
           <div key={group}>
@@ -74,11 +65,13 @@ function SidebarLink({
 function SignedInKeySummary() {
   const key = useSession((session) => session.key);
   if (!key) return null;
-  const scopeSummary = key.scopes.includes("*") ? words.allScopes : words.scopes(key.scopes.length);
+  const scopeSummary = key.scopes.includes("*")
+    ? words.allScopes
+    : words.scopes(minimalScopes(key.scopes).length);
   return (
     <div className="sticky bottom-0 mt-auto grid grid-cols-[16px_1fr_auto] items-center gap-x-2 border-t bg-sidebar px-4 pt-2 pb-3">
       <KeyRound aria-hidden className="text-muted-foreground" />
-      <b className="truncate">{key.name}</b>
+      <UntrustedText truncate="line" className="font-semibold" text={key.name} />
       <Button
         kind="ghost"
         size="icon"
@@ -89,7 +82,8 @@ function SignedInKeySummary() {
         <LogOut className="size-3.5" />
       </Button>
       <small className="col-start-2 -col-end-1 truncate text-xs text-muted-foreground">
-        {key.id} · {scopeSummary}
+        <UntrustedText text={[...key.owners, ...key.vaults].join(", ") || key.id} /> ·{" "}
+        {scopeSummary}
       </small>
     </div>
   );

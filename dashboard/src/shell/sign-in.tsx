@@ -47,7 +47,7 @@ export function SignIn() {
   return (
     <main className="mx-auto grid max-w-[440px] gap-6 px-4 pt-[18vh]">
       <form onSubmit={submit} className="grid gap-4 rounded-md border bg-card p-6">
-        <h1 className="text-xl">WCDN</h1>
+        <h1 className="logo text-xl">WCDN</h1>
         <Field
           label={words.signIn.label}
           hint={untrustedKey ? words.signIn.untrustedLinkHint : words.signIn.hint}

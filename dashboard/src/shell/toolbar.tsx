@@ -45,6 +45,7 @@ export function Toolbar({
         aria-label={words.theme}
         title={words.theme}
         onClick={toggleTheme}
+        className="max-sm:hidden"
       >
         <SunMoon />
       </Button>

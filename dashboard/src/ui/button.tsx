@@ -1,4 +1,4 @@
-/** Buttons. A label is a verb with its object, and ends in an ellipsis if a dialog follows. */
+/** Buttons. A label is a verb with its object. */
 
 import { cva, type VariantProps } from "class-variance-authority";
 import { X } from "lucide-react";
@@ -10,15 +10,16 @@ const words = selectTranslation({ en: { close: "Close" } });
 
 export const buttonVariants = cva(
   "inline-flex min-h-control items-center justify-center gap-1.5 rounded-sm border px-2.5 py-[3px] " +
-    "font-medium whitespace-nowrap no-underline disabled:cursor-not-allowed disabled:border-dashed " +
-    "disabled:border-border disabled:bg-transparent disabled:text-muted-foreground",
+    "font-medium whitespace-nowrap no-underline disabled:cursor-not-allowed " +
+    "disabled:border-border disabled:bg-muted disabled:text-muted-foreground",
   {
     variants: {
       kind: {
         default: "border-border bg-card hover:border-input [&>svg]:text-muted-foreground",
         /** The primary action. */
         primary: "border-primary bg-primary text-primary-foreground hover:brightness-108",
-        ghost: "border-transparent px-2 hover:bg-muted [&>svg]:text-muted-foreground",
+        ghost:
+          "border-transparent px-2 hover:bg-muted disabled:border-transparent disabled:bg-transparent [&>svg]:text-muted-foreground",
         /** Opens the confirmation for a destructive action. */
         danger:
           "border-border bg-card text-destructive hover:border-destructive-line hover:bg-destructive-soft",

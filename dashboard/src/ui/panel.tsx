@@ -27,7 +27,11 @@ export function Panel({ title, note, aside, children, className }: Props) {
             {title}
           </h2>
           {note && <span className="text-xs text-muted-foreground">{note}</span>}
-          {aside && <div className="ml-auto flex items-center gap-2">{aside}</div>}
+          {aside && (
+            <div className="ml-auto flex items-center gap-2 max-sm:has-[[data-search]]:w-full max-sm:has-[[data-search]]:*:grow">
+              {aside}
+            </div>
+          )}
         </header>
       )}
       {children}

@@ -33,7 +33,7 @@ export function SegmentedControl<Choice extends string>({
           tabIndex={choice === tabStop ? 0 : -1}
           onClick={() => choice !== value && onChange(choice)}
           onKeyDown={moveFocus}
-          className="h-[26px] px-2.5 text-xs text-muted-foreground focus-visible:-outline-offset-2 aria-pressed:bg-muted aria-pressed:font-semibold aria-pressed:text-foreground max-sm:h-9"
+          className="h-[26px] px-2.5 text-xs whitespace-nowrap text-muted-foreground focus-visible:-outline-offset-2 aria-pressed:bg-muted aria-pressed:font-semibold aria-pressed:text-foreground max-sm:h-9"
         >
           {name}
         </button>

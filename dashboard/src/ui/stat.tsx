@@ -34,7 +34,7 @@ export function StatTile({
 }: Props) {
   const title = <span className="text-xs text-muted-foreground">{name}</span>;
   return (
-    <div className="relative grid min-w-0 content-start grid-rows-[auto_auto_auto_34px] bg-card px-4 pt-3 shadow-[-1px_0_var(--border),0_-1px_var(--border)] focus-within:z-1 max-sm:px-3 [&_a]:after:absolute [&_a]:after:inset-0 [&:has(a):hover]:bg-muted/50">
+    <div className="relative grid min-w-0 content-start bg-card px-4 pt-3 shadow-[-1px_0_var(--border),0_-1px_var(--border)] focus-within:z-1 max-sm:px-3 [&_a]:after:absolute [&_a]:after:inset-0 [&:has(a):hover]:bg-muted/50">
       {link ? link(title) : title}
       <span className="text-2xl font-[550] tracking-[-0.02em] whitespace-nowrap">
         {value ? value.value : <Skeleton className="h-6 w-20" />}
@@ -48,7 +48,7 @@ export function StatTile({
         <b className={cn("font-semibold text-foreground", warn && "text-warn")}>{change}</b>{" "}
         {baseline}
       </span>
-      <div className="-mx-4 mt-1.5 max-sm:-mx-3">
+      <div className="-mx-4 mt-1.5 min-h-1.5 max-sm:-mx-3">
         {points && <Sparkline points={points} past={past ?? []} className="h-7" />}
       </div>
     </div>
@@ -60,7 +60,7 @@ export function StatTileRow({ label, children }: { label: string; children: Reac
   return (
     <section
       aria-label={label}
-      className="grid grid-cols-2 overflow-hidden rounded-md border sm:grid-cols-3 min-[1281px]:grid-cols-[repeat(auto-fit,minmax(150px,1fr))]"
+      className="grid grid-cols-2 overflow-hidden rounded-md border sm:grid-cols-3 sm:has-[>:nth-child(2):last-child]:grid-cols-2 sm:has-[>:nth-child(4):last-child]:grid-cols-4 min-[1281px]:grid-cols-[repeat(auto-fit,minmax(150px,1fr))]"
     >
       {children}
     </section>

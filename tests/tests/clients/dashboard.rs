@@ -11,6 +11,7 @@ use wcdn_tests::{
     eventually,
     operator::Operator,
     receiver::Receiver,
+    sites,
     uploader::{Uploader, fault, fleet},
 };
 
@@ -26,7 +27,7 @@ const TURNED_SHOWN: &str = "invoice_[U+202E]fdp.exe";
 const RIGHT_TO_LEFT: &str = "صورة الغلاف";
 
 /// Pages that the sidebar leads to.
-const PAGES: usize = 16;
+const PAGES: usize = 17;
 
 pub(crate) async fn has(uploader: &Uploader, method: Method, path: &str, what: Value) -> Value {
     let reply = uploader.ask(method, path, "application/json", what.to_string()).await;
@@ -107,6 +108,41 @@ async fn no_page_has_a_fault_in_light_dark_or_on_a_phone_and_texts_of_users_stay
     }
     let pages = told["pages"].as_array().unwrap();
     assert!(pages.len() >= PAGES + paths.len(), "{pages:?}");
+    browser.ends().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tenant_deploys_from_the_overview_and_sees_only_pages_that_it_can_use() {
+    let (fleet, operator) = fleet(sites::configure).await;
+    let scopes = ["files:write", "analytics:read", "cache:purge", "hooks:admin"];
+    let key = json!({"name": "acme-admin", "scopes": scopes, "owners": ["acme"]});
+    let key = has(&operator, Method::POST, "/keys", key).await;
+    let tenant = Uploader { key: key["key"].as_str().unwrap().to_owned(), ..Uploader::of(&fleet) };
+    let project = tempfile::tempdir().unwrap();
+    let build = project.path().join("dist");
+    std::fs::create_dir(&build).unwrap();
+    std::fs::write(build.join("index.html"), "<h1>Blog</h1>").unwrap();
+    let arguments = [build.to_str().unwrap(), MARKUP];
+    let mut browser = Browser::open(&fleet, "tenant.mjs", &tenant.key, &arguments).await;
+
+    browser.tells("deployed").await;
+    assert_eq!(sites::get(&fleet, 0, "blog.localhost", "/").await.body, "<h1>Blog</h1>");
+    tenant.has_vault(json!({"name": "photos"})).await;
+    let file = tenant.upload("cat.jpg", &bytes(1, 5_000)).await;
+    tenant.sees(&file, "certified", 3).await;
+    let limits = json!({
+        "owner": "acme", "trafficCapBytes": 1_000_000_000, "maxFrostPerDay": 5_000_000_000_u64,
+    });
+    has(&operator, Method::POST, "/limits", limits).await;
+    eventually("the tenant has traffic", async || {
+        let usage = tenant.ask(Method::GET, "/usage", "text/plain", "").await.json();
+        usage["trafficBytes"].as_u64().is_some_and(|sent| sent > 0)
+    })
+    .await;
+    browser.go_on().await;
+
+    let pages = "Overview Sites Files Uploads Analytics Usage Purges Webhooks Settings";
+    assert_eq!(browser.tells("pages").await, pages.split(' ').collect::<Value>());
     browser.ends().await;
 }
 

@@ -10,6 +10,7 @@ use wcdn_tests::{
     Fleet,
     browser::Browser,
     bytes, eventually,
+    sites::{self, Deployer},
     uploader::{Uploader, fleet},
 };
 
@@ -24,14 +25,21 @@ const FLOWS: Duration = Duration::from_secs(900);
 /// Files with their bytes, those first that are asked for most.
 const FILES: [(&str, &str, usize); 9] = [
     ("releases", "2026-12/desktop-4.2.dmg", 6_000_000),
-    ("site", "assets/hero.avif", 184_000),
-    ("site", "index.html", 9_000),
-    ("site", "assets/app.js", 96_000),
-    ("site", "assets/intro.webm", 2_400_000),
+    ("media", "assets/hero.avif", 184_000),
+    ("media", "logo.svg", 9_000),
+    ("media", "assets/app.js", 96_000),
+    ("media", "assets/intro.webm", 2_400_000),
     ("talks", "opening.webm", 4_000_000),
     ("releases", "2026-12/notes.pdf", 240_000),
     ("talks", "day-2.webm", 3_100_000),
     ("talks", "slides.pdf", 900_000),
+];
+
+/// Sites, each with the message of its live deploy.
+const SITES: [(&str, &str); 3] = [
+    ("shop", "Fix the checkout button"),
+    ("handbook", "Add the install guide"),
+    ("blog", "Publish the release notes"),
 ];
 
 /// What somebody uploads while a picture is taken.
@@ -54,7 +62,7 @@ async fn operator(uploader: &mut Uploader) {
 
 /// Ids of all files, once every region has them; one of them is pinned.
 async fn stored(uploader: &Uploader) -> Vec<String> {
-    for vault in ["releases", "site", "talks"] {
+    for vault in ["releases", "media", "talks"] {
         uploader.has_vault(json!({"name": vault})).await;
     }
     let mut ids = Vec::new();
@@ -69,6 +77,19 @@ async fn stored(uploader: &Uploader) -> Vec<String> {
         }
     }
     ids
+}
+
+/// Creates and deploys [`SITES`].
+async fn deploy_sites(fleet: &Fleet) {
+    let deployer = Deployer { operator: fleet.operator() };
+    for (name, message) in SITES {
+        deployer.create_site(name).await;
+        let page = format!("<p>{message}</p>").repeat(300);
+        let files = [("index.html", page.as_str())];
+        let mut request = sites::manifest(name, &files);
+        request.message = message.into();
+        deployer.publish(&deployer.stage(request, &files).await).await;
+    }
 }
 
 /// Viewers of a region, more of them now and then; they do not end.
@@ -88,6 +109,9 @@ async fn views(fleet: &Fleet, edge: usize) {
             let asking = fleet.client.request(Method::GET, &fleet.edge(edge, &path));
             let reply = asking.header("range", "bytes=0-65535").send().await;
             assert!(reply.status.is_success(), "{path}: {reply:?}");
+            let host = format!("{}.localhost", SITES[dice[1] % SITES.len()].0);
+            let reply = sites::get(fleet, edge, &host, "/").await;
+            assert!(reply.status.is_success(), "{host}: {reply:?}");
         }
     }
 }
@@ -113,9 +137,10 @@ async fn pictures(fleet: &Fleet, uploader: &Uploader, shown: &str, folder: &Path
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_show_viewer_traffic_during_uploads() {
-    let (fleet, mut uploader) = fleet(|_| {}).await;
+    let (fleet, mut uploader) = fleet(sites::configure).await;
     operator(&mut uploader).await;
     let files = stored(&uploader).await;
+    deploy_sites(&fleet).await;
     let folder = tempfile::tempdir().unwrap();
     let manual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/images");
     let is_for_manual = env::var_os("WCDN_WRITE_IMAGES").is_some();

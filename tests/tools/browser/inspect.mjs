@@ -1,6 +1,6 @@
 // What is wrong with a page as it is: for who cannot see it, who has a phone, and who reads what others wrote.
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 /** The success criteria of WCAG 2.2, levels A and AA, as far as a program can tell. */
 const CRITERIA = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
@@ -8,8 +8,17 @@ const CRITERIA = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 const DESK = { width: 1440, height: 900 };
 const PHONE = { width: 360, height: 780 };
 
+/** Saves the page as `SCRIPT-NAME.png`, if WCDN_SCREENSHOTS names a folder. */
+export async function screenshot(page, name) {
+  const folder = process.env.WCDN_SCREENSHOTS;
+  if (!folder) return;
+  const file = `${basename(process.argv[1], ".mjs")}-${name}`.replace(/\W+/g, "-");
+  await page.screenshot({ path: join(folder, `${file}.png`), fullPage: true });
+}
+
 export class Inspector {
   #axe;
+  #savedPages = 0;
 
   /** `modules` is where axe-core is. */
   constructor(modules) {
@@ -29,8 +38,24 @@ export class Inspector {
     await page.setViewportSize(PHONE);
     faults.push(...(await page.evaluate(wide)));
     faults.push(...(await this.#violations(page, "on a phone", rule("target-size"))));
+    if (process.env.WCDN_SCREENSHOTS) await this.#saveScreenshots(page);
     await page.setViewportSize(DESK);
     return faults;
+  }
+
+  /** Saves the page at both widths and in both themes, ending with the light one. */
+  async #saveScreenshots(page) {
+    const { pathname, search } = new URL(page.url());
+    const name = `${String(++this.#savedPages).padStart(2, "0")}${pathname}${search}`.slice(0, 48);
+    for (const [width, size] of Object.entries({ phone: PHONE, desktop: DESK })) {
+      await page.setViewportSize(size);
+      for (const colorScheme of ["dark", "light"]) {
+        await page.emulateMedia({ colorScheme });
+        // The sidebar and the charts are redrawn in the next frame.
+        await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+        await screenshot(page, `${name}-${width}-${colorScheme}`);
+      }
+    }
   }
 
   async #violations(page, where, rules) {

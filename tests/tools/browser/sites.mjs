@@ -21,7 +21,7 @@ await withBrowser(modules, async (browser) => {
     await page.getByText(`Stores ${newFiles} file`).waitFor();
     await press("Deploy 2 files");
     const result = page.getByRole("dialog", { name: "Deployed to blog" });
-    await result.getByText("Change applied on 3 of 3 nodes").waitFor();
+    await result.getByText("Change applied on 3 of 3 edges").waitFor();
     await result.getByText(`${newFiles} of 2`, { exact: true }).waitFor();
     await press("Close");
   };
@@ -40,28 +40,30 @@ await withBrowser(modules, async (browser) => {
   await deploy(secondFolder, "Message", message, 1);
   visits.push(await visit(siteLink));
 
-  await press("Roll back…");
+  await press("Roll back");
   await press("Roll back site");
   await page.getByRole("button", { name: /receipt/i }).click();
-  await tab.status("Change applied on 3 of 3 nodes").waitFor();
+  await tab.status("Change applied on 3 of 3 edges").waitFor();
   await page.goBack();
   visits.push(await visit(siteLink));
   const superseded = page.getByRole("row").filter({ hasText: "Superseded" });
   assert((await superseded.innerText()).includes(message));
   visits.push(await visit(superseded.getByRole("link")));
 
-  await press("Add domain…");
-  await page.getByLabel("Domain name").fill("www.example.com");
+  await tab.goToSiteTab("Domains");
   await press("Add domain");
+  await page.getByLabel("Domain name").fill("www.example.com");
+  await press("Save domain");
   await page.getByRole("dialog", { name: "Add a domain" }).waitFor({ state: "detached" });
   await press("Check now");
   await page.getByText("Checked www.example.com: Waiting for DNS").first().waitFor();
   const records = page.getByRole("list", { name: "DNS records for www.example.com" });
   await records.filter({ hasText: /TXT name.*No record.*CNAME name.*No record/ }).waitFor();
-  await tab.status("1 site, 1 domain waiting for DNS").waitFor();
+  await tab.status(/^Deployed .+, 1 domain waiting for DNS$/).waitFor();
   const faults = await new Inspector(modules).faults(tab);
 
-  await press("Delete site…");
+  await tab.goToSiteTab("Settings");
+  await press("Delete this site");
   await page.getByLabel("To confirm, type").fill("blog");
   await press("Delete site");
   await page.getByText("No deployed sites yet").waitFor();

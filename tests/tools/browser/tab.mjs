@@ -102,6 +102,14 @@ export class Tab {
     await this.settled();
   }
 
+  /** Opens a tab of the current site's page, and waits for its data. */
+  async goToSiteTab(name) {
+    const link = this.page.getByRole("navigation", { name: "Site sections" }).getByRole("link", { name });
+    await link.click();
+    await link.and(this.page.locator("[aria-current]")).waitFor();
+    await this.settled();
+  }
+
   /** Waits until every call is answered, and nothing is left that stands for something else. */
   async settled() {
     // Until the page has data, its status line is empty or says that it is loading.

@@ -25,7 +25,7 @@ await withBrowser(modules, async (browser) => {
 async function bringsFile(tab) {
   const { page } = tab;
   await tab.goTo("Files");
-  await page.getByRole("button", { name: "Create vault…" }).first().click();
+  await page.getByRole("button", { name: "Create vault" }).first().click();
   const dialog = page.getByRole("dialog", { name: "Create a vault" });
   await dialog.getByLabel("Name", { exact: true }).fill("photos");
   await dialog.getByRole("button", { name: "Create vault" }).click();
@@ -58,19 +58,19 @@ async function bringsFile(tab) {
 async function purges(tab, address) {
   const { page } = tab;
   await tab.goTo("Purges");
-  await page.getByRole("button", { name: "Purge cache…" }).click();
+  await page.getByRole("button", { name: "Purge cache" }).click();
   await page.getByLabel("IDs or URLs (one per line)").fill(address);
   await page.getByRole("button", { name: "Review purge" }).click();
   await page.getByRole("button", { name: "Purge 1 blob" }).click();
   await page.waitForURL(/[?&]id=chg_/);
-  await tab.status("1 blob purged on 3 of 3 nodes").waitFor();
+  await tab.status("1 blob purged on 3 of 3 edges").waitFor();
 }
 
 /** Makes a key that may see files, has the test use it, and revokes it. */
 async function givesKeyAndTakesItBack(tab) {
   const { page } = tab;
   await tab.goTo("API keys");
-  await page.getByRole("button", { name: "Create API key…" }).click();
+  await page.getByRole("button", { name: "Create API key" }).click();
   const made = page.getByRole("dialog", { name: "Create an API key" });
   await made.getByLabel("Name", { exact: true }).fill("ci");
   await made.getByLabel("View files and vaults").check();
@@ -80,7 +80,7 @@ async function givesKeyAndTakesItBack(tab) {
   await page.getByRole("button", { name: "I have stored it" }).click();
   await ask({ made: text });
   await page.getByRole("table", { name: "API keys" }).getByText("ci", { exact: true }).click();
-  await page.getByRole("button", { name: "Revoke key…" }).click();
+  await page.getByRole("button", { name: "Revoke key" }).click();
   const confirmation = page.getByRole("dialog", { name: "Revoke API key ci?" });
   await confirmation.getByRole("button", { name: "Revoke key" }).click();
   await page.getByText("API key ci revoked").first().waitFor();
@@ -110,7 +110,10 @@ async function sharesSessionWithSecondTab(first) {
 async function staysWhileControlPlaneIsKilled(tab) {
   const { page } = tab;
   await page.clock.install();
+  // An outage can begin before a panel's code has loaded.
+  await page.route("**/assets/region-timeline-*.js", (route) => route.abort());
   await tab.signIn(key);
+  await page.getByText("Could not load this panel").first().waitFor();
   const state = page.getByRole("banner").getByRole("status");
   await state.getByText("Live").waitFor();
   await ask({ kill: "the control plane" });

@@ -3,8 +3,7 @@
 //
 // node walrus_sites.mjs MODULES URL KEY EDGE_PORT CUSTOM_URL
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { Inspector } from "./inspect.mjs";
+import { Inspector, screenshot } from "./inspect.mjs";
 import { Tab, withBrowser } from "./tab.mjs";
 import { tell } from "./test.mjs";
 
@@ -14,11 +13,6 @@ const portalUrl = (name) => `http://${name}.wal.localhost:${port}`;
 
 // Chromium does not know the test's certificate authority. The test has verified the certificate with curl.
 const flags = [`--host-resolver-rules=MAP ${customHost} 127.0.0.1`, "--no-proxy-server", "--ignore-certificate-errors"];
-
-async function screenshot(page, name) {
-  const folder = process.env.WCDN_SCREENSHOTS;
-  if (folder) await page.screenshot({ path: join(folder, `walrus-sites-${name}.png`), fullPage: true });
-}
 
 async function visitExamples(browser) {
   const page = await browser.newPage();
@@ -52,9 +46,8 @@ async function run(browser) {
   await tab.goTo("Sites");
   const row = page.getByRole("row").filter({ hasText: "shop.sui" });
   await row.waitFor();
-  await screenshot(page, "list");
   const faults = await new Inspector(modules).faults(tab);
-  await row.getByRole("link", { name: /^0x/ }).click();
+  await row.getByRole("link", { name: "shop.sui", exact: true }).click();
   await page.getByText("<b>Shop</b>").first().waitFor();
   await page.getByText(customHost).first().waitFor();
   await screenshot(page, "details");

@@ -201,7 +201,7 @@ export interface Operations {
     outcome?: string;
     /** Filter by API key ID or name. */
     key?: string;
-    /** Filter by the resource that the action applied to, such as a purge, an API key or a node. */
+    /** Filter by the resource that the action applied to, such as a purge, an API key or an edge. */
     target?: string;
     requestId?: string;
   }; gives: Api.Page<Api.AuditEntry> };
@@ -231,14 +231,14 @@ export interface Operations {
     outcome?: string;
     /** Filter by API key ID or name. */
     key?: string;
-    /** Filter by the resource that the action applied to, such as a purge, an API key or a node. */
+    /** Filter by the resource that the action applied to, such as a purge, an API key or an edge. */
     target?: string;
     requestId?: string;
   }; gives: undefined };
   /**
-   * Test event delivery to all nodes
+   * Test event delivery to all edges
    *
-   * Sends every node a test event that changes nothing. To see which nodes received the test event, pass the response's
+   * Sends every edge a test event that changes nothing. To see which edges received the test event, pass the response's
    * `change.id` to `GET /changes/{id}`.
    *
    * Requires an API key with the scope `nodes:admin`.
@@ -254,9 +254,9 @@ export interface Operations {
     id: string;
   }; gives: Api.Blob };
   /**
-   * Inspect a blob on every live node
+   * Inspect a blob on every live edge
    *
-   * Shows whether each node has the blob cached, blocked or pinned.
+   * Shows whether each edge has the blob cached, blocked or pinned.
    *
    * Requires an API key with the scope `cache:read`.
    */
@@ -335,7 +335,7 @@ export interface Operations {
   /**
    * Get a change receipt
    *
-   * Shows which nodes have applied a change, such as a purge, block, pin, origin update or API key update.
+   * Shows which edges have applied a change, such as a purge, block, pin, origin update or API key update.
    *
    * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
    */
@@ -343,7 +343,7 @@ export interface Operations {
     /** Change ID. */
     id: string;
     /**
-     * How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+     * How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
      * `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
      * second.
      */
@@ -440,7 +440,7 @@ export interface Operations {
     /**
      * Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
      * `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
-     * `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
+     * `delimiter` requires `vault`, and cannot be combined with `q`, `tag`, `blobId` or `expiresBefore`.
      */
     delimiter?: string;
     /** Only return files whose names contain this text (case-insensitive). */
@@ -453,6 +453,14 @@ export interface Operations {
     blobId?: string;
     /** List the files in the trash instead of the active files. */
     trashed?: boolean;
+    /**
+     * Only return files whose `endsAt` is before this time (RFC 3339). This includes files that have already expired,
+     * and files that are renewed automatically. Files whose `endsAt` is null never match. A page can be short or
+     * empty, so continue until `next` is null.
+     */
+    expiresBefore?: string;
+    /** Omit the files in the vaults of hosted sites. */
+    excludeSites?: boolean;
   }; gives: Api.Page<Api.File> };
   /**
    * Upload files
@@ -518,7 +526,7 @@ export interface Operations {
    * Delete a file permanently
    *
    * Deletes all versions of the file. The file's content is purged from every edge, unless the same content is still in
-   * use elsewhere. To see which nodes have applied the purge, get its receipt from `GET /purges/{id}`.
+   * use elsewhere. To see which edges have applied the purge, get its receipt from `GET /purges/{id}`.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -541,7 +549,7 @@ export interface Operations {
     /** File ID, or the file's path as `vault/name` with each slash encoded as %2F. */
     id: string;
     /**
-     * How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+     * How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
      * `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
      * second.
      */
@@ -751,7 +759,7 @@ export interface Operations {
   /**
    * Purge content from every edge
    *
-   * Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which nodes have applied
+   * Responds as soon as the purge is recorded, without waiting for edges to apply it. To see which edges have applied
    * the purge, get its receipt from `GET /purges/{id}`. If purging many files takes longer than 20 seconds, the response
    * has `running: true` and the purge continues in the background.
    *
@@ -800,7 +808,7 @@ export interface Operations {
   /**
    * Revoke an API key
    *
-   * Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+   * Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
    * created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
    * and alert channels that stay active.
    *
@@ -941,48 +949,48 @@ export interface Operations {
    */
   getCaller: { takes: Nothing; gives: Api.Me };
   /**
-   * List nodes
+   * List edges
    *
-   * The list includes unreachable nodes, in the state "lost". The list omits nodes that shut down cleanly or were
+   * The list includes unreachable edges, in the state "lost". The list omits edges that shut down cleanly or were
    * removed.
    *
    * Requires an API key with the scope `nodes:read`.
    */
   listNodes: { takes: Nothing; gives: Api.Nodes };
   /**
-   * Remove a node
+   * Remove an edge
    *
-   * Removes an unreachable or stopped node from the node list, and stops reporting it in receipts and alerts. A removed
-   * node reappears if it connects again.
+   * Removes an unreachable or stopped edge from the edge list, and stops reporting it in receipts and alerts. A removed
+   * edge reappears if it connects again.
    *
    * Requires an API key with the scope `nodes:admin`.
    */
   forgetNode: { takes: {
-    /** Node name. */
+    /** Edge name. */
     id: string;
   }; gives: undefined };
   /**
-   * Cordon a node
+   * Cordon an edge
    *
-   * Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+   * Makes the edge fail its readiness check, so that load balancers stop sending it new traffic. A cordoned edge
    * continues to serve viewers that are already connected.
    *
    * Requires an API key with the scope `nodes:admin`.
    */
   cordonNode: { takes: {
-    /** Node name. */
+    /** Edge name. */
     id: string;
     body?: Api.CordonReason | null;
   }; gives: Api.Node };
   /**
-   * Uncordon a node
+   * Uncordon an edge
    *
-   * Returns a cordoned node to service, so that load balancers send it traffic again.
+   * Returns a cordoned edge to service, so that load balancers send it traffic again.
    *
    * Requires an API key with the scope `nodes:admin`.
    */
   uncordonNode: { takes: {
-    /** Node name. */
+    /** Edge name. */
     id: string;
     body?: Api.CordonReason | null;
   }; gives: Api.Node };
@@ -1098,7 +1106,7 @@ export interface Operations {
   /**
    * Preload blobs into the cache
    *
-   * One node in each region fetches the blobs, and the region's other nodes get the blobs from that node. A preload's
+   * One edge in each region fetches the blobs, and the region's other edges get the blobs from that edge. A preload's
    * progress is available for one hour, and only from the control plane instance that started the preload.
    *
    * Requires an API key with the scope `cache:preload`.
@@ -1118,7 +1126,7 @@ export interface Operations {
   /**
    * Get a purge receipt
    *
-   * Shows which nodes have applied the purge.
+   * Shows which edges have applied the purge.
    *
    * Requires an API key with one of these scopes: `cache:read`, `cache:purge`, `blocks:write`, `pins:write`, `origins:write`, `files:write`, `keys:admin`, `nodes:admin`, `sites:preview`.
    */
@@ -1126,7 +1134,7 @@ export interface Operations {
     /** Purge ID. */
     id: string;
     /**
-     * How long to wait for the change or file to reach all nodes before responding, such as `2s`. The server limits
+     * How long to wait for the change or file to reach all edges before responding, such as `2s`. The server limits
      * `wait` to 25 seconds. `wait` is also limited to the server's request timeout (`limits.call_timeout`) minus one
      * second.
      */
@@ -1219,6 +1227,8 @@ export interface Operations {
     cursor?: string;
     /** Maximum number of items per page, up to 1,000. Default: 100. */
     limit?: number;
+    /** Only return sites that have this text in their name or in a verified custom domain (case-insensitive). */
+    q?: string;
   }; gives: Api.Page<Api.Site> };
   /**
    * Create a site
@@ -1478,6 +1488,8 @@ export interface Operations {
     q?: string;
     owner?: string;
     tag?: string;
+    /** Omit the vaults of hosted sites. */
+    excludeSites?: boolean;
   }; gives: Api.Page<Api.Vault> };
   /**
    * Create a vault

@@ -26,7 +26,7 @@ export type Alert = {
   severity: string;
   silenced: boolean;
   /**
-   * The resource that the alert is about, such as a node or a region. Null if the alert is about the whole
+   * The resource that the alert is about, such as an edge or a region. Null if the alert is about the whole
    * deployment.
    */
   subject?: string | null;
@@ -137,16 +137,16 @@ export type Blob = {
   blocked: boolean;
   contentType?: string | null;
   id: string;
-  /** Size of the blob in bytes, or null if no node has reported a size. */
+  /** Size of the blob in bytes, or null if no edge has reported a size. */
   length?: number | null;
   pinned: boolean;
   /** Regions where the blob is cached in memory, on disk or in Redis. */
   regions: string[];
   /**
-   * The strongest integrity check that any node reports for the blob:
+   * The strongest integrity check that any edge reports for the blob:
    *
-   * - `full`: the node itself verified the content against the blob ID.
-   * - `attested`: the node relies on another edge that verified the content.
+   * - `full`: the edge itself verified the content against the blob ID.
+   * - `attested`: the edge relies on another edge that verified the content.
    * - `origin`: the content came from an origin and was not verified.
    */
   verified?: string | null;
@@ -194,7 +194,7 @@ export type Change = {
   committedAt?: string | null;
   /** Position in the event log where the record of this change begins. */
   first?: string | null;
-  /** Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change. */
+  /** Change ID. Pass the change ID to `GET /changes/{id}` to see which edges have applied the change. */
   id: string;
   /** Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content. */
   ids: number;
@@ -246,7 +246,7 @@ export type Check = {
   /** Suggested fix for the operator. Null if the check passed. */
   nextStep?: string | null;
   status: CheckStatus;
-  /** The node, region or origin that was checked, or null if the check applies to the whole deployment. */
+  /** The edge, region or origin that was checked, or null if the check applies to the whole deployment. */
   subject?: string | null;
 };
 
@@ -275,7 +275,7 @@ export type Copies = {
   copies: SealedCopy[];
 };
 
-/** The reason for taking a node out of service (cordon) or returning it to service (uncordon). */
+/** The reason for taking an edge out of service (cordon) or returning it to service (uncordon). */
 export type CordonReason = {
   reason?: string;
 };
@@ -405,7 +405,7 @@ export type Deploy = {
   storingFiles: number;
   /**
    * URL that serves this deploy once it is published, whether or not it is live. Null if the operator has not set
-   * `sites.domain`.
+   * `sites.domain`. Also null if the deploy was password-protected, is not live, and the site no longer has a password.
    */
   url?: string | null;
 };
@@ -551,7 +551,7 @@ export type ErrorBody = {
   requestId: string;
 };
 
-/** The cache status of a blob on every live node. */
+/** The cache status of a blob on every live edge. */
 export type Explanation = {
   blocked: boolean;
   id: string;
@@ -618,6 +618,11 @@ export type File = Version & {
   metadata: Record<string, string>;
   /** File name, unique within the vault. "/" separates folders. */
   name: string;
+  /**
+   * For a file of a hosted site, the site's URL plus the path at which the file was first deployed. The live deploy may
+   * serve other content there. Null for other files, for a file in the trash, and if the site's `url` is null.
+   */
+  siteUrl?: string | null;
   tags: string[];
   /** Time when the file was moved to the trash. */
   trashedAt?: string | null;
@@ -718,9 +723,9 @@ export type Health = {
   version: string;
 };
 
-/** The cache status of a blob on one node. */
+/** The cache status of a blob on one edge. */
 export type Holding = {
-  /** Log position of the latest change, such as a purge, that the node has applied. */
+  /** Log position of the latest change, such as a purge, that the edge has applied. */
   applied?: string | null;
   blocked: boolean;
   contentType?: string | null;
@@ -737,13 +742,13 @@ export type Holding = {
    * cached.
    */
   tier?: string | null;
-  /** The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob. */
+  /** The edge's position in the event log (the ordered record of purges and other changes) when it fetched the blob. */
   token?: string | null;
   /**
-   * How the node checked the integrity of its cached copy:
+   * How the edge checked the integrity of its cached copy:
    *
-   * - `full`: the node itself verified the content against the blob ID.
-   * - `attested`: the node relies on another edge that verified the content.
+   * - `full`: the edge itself verified the content against the blob ID.
+   * - `attested`: the edge relies on another edge that verified the content.
    * - `origin`: the content came from an origin and was not verified.
    */
   verified?: string | null;
@@ -1056,7 +1061,7 @@ export type LogEvent = {
    * - `key`: an API key was created, updated or revoked.
    * - `certified`: uploaded blobs are now stored on Walrus.
    * - `names`: file names or vault settings changed.
-   * - `barrier`: the event only tests delivery to the nodes.
+   * - `barrier`: the event only tests delivery to the edges.
    * - `unknown`: this server does not recognize the event type.
    * - `begin`: the event is the first message of a stream.
    */
@@ -1386,7 +1391,7 @@ export type NewSilence = {
   reason: string;
   /** Name of the alert rule whose notifications to mute. Default: all rules. */
   rule?: string;
-  /** Resource whose alerts to mute, such as a node or a region. Default: all resources. */
+  /** Resource whose alerts to mute, such as an edge or a region. Default: all resources. */
   subject?: string;
   /** Time when the silence expires. Cannot be combined with `for`. */
   until?: string | null;
@@ -1396,7 +1401,10 @@ export type NewSilence = {
 export type NewSite = {
   /** Site name: 1 to 48 lowercase letters, digits and single hyphens, with no hyphen at either end. */
   name: string;
-  /** Owner (tenant) of the site. The default is the same as for a new vault. */
+  /**
+   * Owner (tenant) of the site. Default: the API key's owner if the key is restricted to one owner, or the key's
+   * name if it is unrestricted. Required if the key has several owners.
+   */
   owner?: string | null;
 };
 
@@ -1494,49 +1502,49 @@ export type NextExpiry = {
   vault: string;
 };
 
-/** An edge node. */
+/** An edge (a cache server). */
 export type Node = {
-  /** Log position of the latest change, such as a purge, that the node has applied. */
+  /** Log position of the latest change, such as a purge, that the edge has applied. */
   applied?: string | null;
-  /** Milliseconds since the node last confirmed that it had received all changes, such as purges. */
+  /** Milliseconds since the edge last confirmed that it had received all changes, such as purges. */
   confirmedAgoMs: number;
-  /** Reason why the node was taken out of service (cordoned). Null if the node is not cordoned. */
+  /** Reason why the edge was taken out of service (cordoned). Null if the edge is not cordoned. */
   cordonReason?: string | null;
-  /** Whether the node is cordoned: taken out of service so that it receives no new traffic. */
+  /** Whether the edge is cordoned: taken out of service so that it receives no new traffic. */
   cordoned: boolean;
   diskCache?: DiskCache | null;
-  /** Public URL at which viewers reach the node. */
+  /** Public URL at which viewers reach the edge. */
   edgeUrl: string;
-  /** Whether the node is connected to this control plane. */
+  /** Whether the edge is connected to this control plane. */
   hasSession: boolean;
   load?: NodeLoad | null;
   node: string;
   region: string;
   /**
-   * State of the node:
+   * State of the edge:
    *
-   * - `live`: the node has recently confirmed that it has all changes, such as purges.
-   * - `unconfirmed`: the node may have missed changes, but continues to serve content.
-   * - `fenced`: the node may have missed changes, and has stopped serving content.
-   * - `lost`: the node is down or unreachable.
+   * - `live`: the edge has recently confirmed that it has all changes, such as purges.
+   * - `unconfirmed`: the edge may have missed changes, but continues to serve content.
+   * - `fenced`: the edge may have missed changes, and has stopped serving content.
+   * - `lost`: the edge is down or unreachable.
    */
   state: string;
-  /** Whether the node stops serving content when it may have missed a change, such as a purge. */
+  /** Whether the edge stops serving content when it may have missed a change, such as a purge. */
   strict: boolean;
   version: string;
 };
 
-/** The cache and pin status of a blob, as reported by one node. */
+/** The cache and pin status of a blob, as reported by one edge. */
 export type NodeHolding = {
   holding?: Holding | null;
   node: string;
   pin?: PinState | null;
   region: string;
-  /** Reason why the node returned no cache status. */
+  /** Reason why the edge returned no cache status. */
   unanswered?: string | null;
 };
 
-/** The resource usage of a node. */
+/** The resource usage of an edge. */
 export type NodeLoad = {
   /** Size of the cached content, in bytes. */
   cacheBytes: number;
@@ -1554,29 +1562,29 @@ export type NodeLoad = {
   uptimeS: number;
 };
 
-/** The status of a change on one node. */
+/** The status of a change on one edge. */
 export type NodeReceipt = {
   /**
-   * Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
-   * this long to reach the node. Null if unknown.
+   * Time from recording the change to receiving the edge's acknowledgement, in microseconds. The change took at most
+   * this long to reach the edge. Null if unknown.
    */
   appliedAfterUs?: number | null;
   node: string;
   outcome?: Outcome | null;
   region: string;
   /**
-   * State of the change on the node:
+   * State of the change on the edge:
    *
-   * - `pending`: the node has not acknowledged the change yet.
-   * - `applied`: the node has applied the change.
-   * - `unconfirmed`: the node did not respond in time, and may still serve old content.
-   * - `fenced`: the node did not respond in time, and has stopped serving content.
-   * - `lost`: the node is down or unreachable.
+   * - `pending`: the edge has not acknowledged the change yet.
+   * - `applied`: the edge has applied the change.
+   * - `unconfirmed`: the edge did not respond in time, and may still serve old content.
+   * - `fenced`: the edge did not respond in time, and has stopped serving content.
+   * - `lost`: the edge is down or unreachable.
    */
   state: string;
 };
 
-/** All known nodes. */
+/** All known edges. */
 export type Nodes = {
   /** Latest position in the event log. */
   head?: string | null;
@@ -1667,10 +1675,10 @@ export type OriginsHealth = {
   revision: number;
 };
 
-/** The effect of a change on one node. */
+/** The effect of a change on one edge. */
 export type Outcome = {
   /**
-   * Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+   * Number of fetches that were in progress when the edge applied the change, and whose content will therefore not
    * be cached.
    */
   fillsMarked: number;
@@ -1680,13 +1688,13 @@ export type Outcome = {
    * Result of checking the caches again after the purge:
    *
    * - `clean`: the purged content is gone from memory and Redis.
-   * - `stale`: a cached copy remained, but the node does not serve it.
-   * - `unknown`: the node could not read its caches.
+   * - `stale`: a cached copy remained, but the edge does not serve it.
+   * - `unknown`: the edge could not read its caches.
    */
   readBack: string;
-  /** Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis). */
+  /** Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the edge does not use Redis). */
   redis: string;
-  /** Number of blobs that this node removed from the region's Redis cache. */
+  /** Number of blobs that this edge removed from the region's Redis cache. */
   redisRemoved: number;
 };
 
@@ -1699,15 +1707,15 @@ export type Pin = {
   standing?: Standing | null;
 };
 
-/** The status of a pin on one node. */
+/** The status of a pin on one edge. */
 export type PinState = {
   /**
-   * State of the pinned blob on this node:
+   * State of the pinned blob on this edge:
    *
-   * - `filling`: the node is fetching the blob.
-   * - `held`: the node has the blob in memory or on disk.
+   * - `filling`: the edge is fetching the blob.
+   * - `held`: the edge has the blob in memory or on disk.
    * - `over_budget`: the blob does not fit in the capacity reserved for pins.
-   * - `failed`: the node could not fetch the blob.
+   * - `failed`: the edge could not fetch the blob.
    */
   keeping: string;
   reason?: string | null;
@@ -1831,13 +1839,13 @@ export type Purged = {
   warning?: string;
 };
 
-/** A receipt, which shows which nodes have applied a change. */
+/** A receipt, which shows which edges have applied a change. */
 export type Receipt = {
   change?: Change | null;
-  /** Whether every node has applied the change. */
+  /** Whether every edge has applied the change. */
   complete: boolean;
   nodes: NodeReceipt[];
-  /** Whether every node has either applied the change or stopped responding. */
+  /** Whether every edge has either applied the change or stopped responding. */
   settled: boolean;
 };
 
@@ -2040,7 +2048,7 @@ export type Silence = {
   reason: string;
   /** Name of the silenced rule. Null for all rules. */
   rule?: string | null;
-  /** The resource whose alerts are muted, such as a node or a region. Null for all resources. */
+  /** The resource whose alerts are muted, such as an edge or a region. Null for all resources. */
   subject?: string | null;
   until?: string | null;
 };
@@ -2056,6 +2064,8 @@ export type Site = {
   forceHttps: boolean;
   /** ID of the live deploy. Null before the first deploy. */
   liveDeploy?: string | null;
+  /** Message of the live deploy. Null if it has none, or before the first deploy. */
+  liveDeployMessage?: string | null;
   /** Name of the site, which is the first label of its host name. */
   name: string;
   /** Owner (tenant) of the site. */
@@ -2068,7 +2078,9 @@ export type Site = {
   /** Domain that the site's other host names redirect to, except those of single deploys. */
   primaryDomain?: string | null;
   protection: SiteProtection;
-  /** URL of the site. Null if the operator has not set `sites.domain`. */
+  /** Whether the site's storage is renewed automatically. */
+  renews: boolean;
+  /** URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null. */
   url?: string | null;
   /** ID of the vault that stores the site's content. Use it for uploads, analytics, members and API keys. */
   vaultId: string;
@@ -2090,24 +2102,24 @@ export type SiteUpdate = {
 
 /** The status of a pin. */
 export type Standing = {
-  /** Number of nodes that should cache the blob: two per region, or one in a single-node region. */
+  /** Number of edges that should cache the blob: two per region, or one in a single-edge region. */
   expected: number;
-  /** Number of nodes that failed to fetch the blob. */
+  /** Number of edges that failed to fetch the blob. */
   failed: number;
-  /** Number of nodes that have the pinned blob cached, out of the nodes assigned to cache it. */
+  /** Number of edges that have the pinned blob cached, out of the edges assigned to cache it. */
   held: number;
-  /** Number of nodes that do not have enough memory for the blob. */
+  /** Number of edges that do not have enough memory for the blob. */
   overBudget: number;
-  /** Reason why the pinned blob is not cached, as reported by one of the affected nodes. */
+  /** Reason why the pinned blob is not cached, as reported by one of the affected edges. */
   reason?: string | null;
   /**
-   * State of the pin across all nodes:
+   * State of the pin across all edges:
    *
-   * - `requested`: no node has reported on the pin yet.
-   * - `filling`: nodes are fetching the blob.
-   * - `held`: every assigned node has the blob cached.
-   * - `degraded`: a node has lost its copy of the blob, or cannot fetch the blob.
-   * - `over_budget`: the blob does not fit in a node's memory reserved for pins.
+   * - `requested`: no edge has reported on the pin yet.
+   * - `filling`: edges are fetching the blob.
+   * - `held`: every assigned edge has the blob cached.
+   * - `degraded`: an edge has lost its copy of the blob, or cannot fetch the blob.
+   * - `over_budget`: the blob does not fit in an edge's memory reserved for pins.
    */
   state: string;
 };

@@ -1,8 +1,8 @@
-/** Mock top requests and monthly usage per tenant. Some names contain injection attempts. */
+/** Mock top requests. Some names contain injection attempts. */
 
-import type { Top, Usage } from "@wcdn/client";
+import type { Top } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
-import { NODES, NOW, REGIONS } from "../scenario";
+import { NODES, REGIONS } from "../scenario";
 
 const TOP_FILES: readonly (readonly [file: string, requests: number, bytes: number])[] = [
   ["releases/2026-12/desktop-4.2.dmg", 8_316_000, 1.18e12],
@@ -72,10 +72,6 @@ export const handlers: MockHandlers = {
       ...visible.map(({ name, requests, bytes }) => `${JSON.stringify(name)},${requests},${bytes}`),
     ].join("\n");
   },
-  getUsage: ({ month = new Date(NOW).toISOString().slice(0, 7), format }) => {
-    if (format === "csv") return "month,owner,vault,requests,bytes\n";
-    return { month, usages: USAGE_ROWS, completeUntil: new Date(NOW).toISOString() };
-  },
 };
 
 function mockTopContent(): Top[] {
@@ -91,22 +87,3 @@ function mockTopContent(): Top[] {
 function toTopItem([name, requests, bytes = 0]: readonly [string, number, number?]): Top {
   return { name, requests, bytes };
 }
-
-const mockUsageRow = (owner: string, vault: string, requests: number): Usage => ({
-  owner,
-  vault,
-  requests,
-  bytes: requests * 84_211,
-  uploads: Math.round(requests / 9_000),
-  uploadBytes: requests * 1_204,
-  storedBytes: requests * 3_911,
-  costFrost: requests * 1_337,
-});
-
-const USAGE_ROWS: Usage[] = [
-  mockUsageRow("", "maps", 3_384_000),
-  mockUsageRow("acme", "releases", 8_316_000),
-  mockUsageRow("acme", "site", 7_960_113),
-  mockUsageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "media", 5_148_000),
-  mockUsageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "very-long-".repeat(9), 12),
-];

@@ -32,7 +32,7 @@ function mockNodeCacheState(node: string, region: string): Holding {
 function mockExplainResponse(id: string): Explanation {
   const nodes = NODES.map(({ node, region, state }): NodeHolding => {
     if (state !== "live")
-      return { node, region, unanswered: "the node did not respond within 2 s" };
+      return { node, region, unanswered: "the edge did not respond within 2 s" };
     return { node, region, holding: mockNodeCacheState(node, region) };
   });
   return { id, nodes, blocked: isBlocked(id), pinned: isPinned(id) };

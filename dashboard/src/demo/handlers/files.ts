@@ -50,9 +50,19 @@ const mockFileStore = createMockState((): File[] => [
     vaultId: "vlt_docs",
     contentType: "text/html",
   }),
+  mockFile(18, "0f7e33488486b4e3/assets/hero.png", 84_000, {
+    ...expiringSoonOverrides,
+    vault: "site-blog",
+    vaultId: "vlt_blog",
+    siteUrl: "https://blog.sites.example.com/assets/hero.png",
+    blobId: "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ",
+  }),
 ]);
 
-const mockVaultStore = createMockState(() => VAULTS.map((vault) => ({ ...vault })));
+const mockVaultStore = createMockState((): Vault[] => [
+  ...VAULTS.map((vault) => ({ ...vault })),
+  vault("site-blog", 1, 84_000, { id: "vlt_blog", access: "private", hostedSite: "blog" }),
+]);
 
 const findFile = (id: string): File => {
   const file = mockFileStore.value.find((file) => file.id === id);
@@ -83,7 +93,10 @@ const samplePurge = {
 };
 
 export const handlers: MockHandlers = {
-  listVaults: () => ({ items: mockVaultStore.value, next: null }),
+  listVaults: ({ excludeSites }) => ({
+    items: mockVaultStore.value.filter(({ hostedSite }) => !(excludeSites && hostedSite)),
+    next: null,
+  }),
   getVault: ({ id }) => {
     const found = findVault(id);
     return found.serverSideEncryption ? { ...found, plainTextFiles: found.files } : found;
@@ -114,13 +127,19 @@ export const handlers: MockHandlers = {
     return { files: count, changes: count > 0 ? [samplePurge] : [] };
   },
   rotateLinkKey: () => ({ number: 2, change: { ...samplePurge, kind: "names" } }),
-  listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed, delimiter }) => {
+  listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed, delimiter, ...filters }) => {
+    const { expiresBefore, excludeSites } = filters;
+    if (delimiter && expiresBefore) {
+      throw new MockApiError(400, "INVALID", "delimiter cannot be combined with expiresBefore");
+    }
     const items = mockFileStore.value.filter(
       (file) =>
         (!vault || file.vault === vault || file.vaultId === vault) &&
         file.name.toLowerCase().includes(q.toLowerCase()) &&
         file.name.startsWith(prefix) &&
         (!tag || file.tags.includes(tag)) &&
+        (!expiresBefore || Date.parse(file.endsAt ?? "") < Date.parse(expiresBefore)) &&
+        !(excludeSites && file.siteUrl) &&
         (!blobId || file.blobId === blobId) &&
         (file.trashedAt != null) === (String(trashed) === "true"),
     );

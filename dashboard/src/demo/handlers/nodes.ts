@@ -11,7 +11,7 @@ const mockNodeStore = createMockState(() => new Map(NODES.map((node) => [node.no
 
 function patchNode(id: string, to: Pick<Node, "cordoned" | "cordonReason">): Node {
   const node = mockNodeStore.value.get(id);
-  if (!node) throw new MockApiError(404, "NODE_UNKNOWN", `node ${id} not found`);
+  if (!node) throw new MockApiError(404, "NODE_UNKNOWN", `edge ${id} not found`);
   const changed = { ...node, ...to };
   mockNodeStore.value.set(id, changed);
   return changed;

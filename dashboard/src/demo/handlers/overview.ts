@@ -2,6 +2,7 @@
 
 import type { LiveTraffic, Traffic } from "@wcdn/client";
 import { type MockHandlers, type MockStreams, sleep } from "../control-plane";
+import { mockCaller } from "../fixtures";
 import {
   MINUTE_MS,
   type MockRegion,
@@ -15,22 +16,7 @@ import {
 const EVENT_LOG_HEAD = "1795733607446:8851";
 
 export const handlers: MockHandlers = {
-  getCaller: () => ({
-    address: "127.0.0.1",
-    defaultEpochs: 26,
-    epochSeconds: 14 * 86_400,
-    key: {
-      id: "4f8k2m9q1r",
-      name: "ops-oncall",
-      scopes: ["*"],
-      networks: [],
-      owners: [],
-      vaults: [],
-      memberOnly: false,
-      endsIfNotRotated: false,
-      uploadedBytes: 0,
-    },
-  }),
+  getCaller: () => mockCaller(),
   getStatus: () => ({
     version: "0.1.0",
     head: EVENT_LOG_HEAD,

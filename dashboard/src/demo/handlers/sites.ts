@@ -10,7 +10,7 @@ import { walrusSiteHost } from "./walrus-sites";
 
 const DAY_MS = 1_440 * MINUTE_MS;
 
-const mockSite = (name: string, overrides: Partial<Site> = {}): Site => ({
+export const mockSite = (name: string, overrides: Partial<Site> = {}): Site => ({
   name,
   owner: "media",
   vaultId: `vlt_${name}`,
@@ -20,6 +20,7 @@ const mockSite = (name: string, overrides: Partial<Site> = {}): Site => ({
   forceHttps: false,
   protection: "none",
   plainTextFiles: 0,
+  renews: true,
   ...overrides,
 });
 
@@ -74,6 +75,7 @@ const store = createMockState(() => {
   const blog = mockSite("blog", {
     domains: [domain.host],
     liveDeploy: "4f8k2m9q1r7t",
+    liveDeployMessage: "Add the December post",
     deployedAt: isoTimeAgo(DAY_MS),
   });
   return { sites: [blog, mockSite("shop")], deploys, domains: [failing] };
@@ -104,13 +106,18 @@ function publish(deploy: Deploy, state: "live" | "preview") {
     const site = findSite(deploy.site);
     if (site.liveDeploy) findDeploy(site.liveDeploy).state = "superseded";
     Object.assign(site, { liveDeploy: deploy.id, deployedAt: isoTimeAgo(0) });
+    site.liveDeployMessage = deploy.message ?? null;
   }
   deploy.state = state;
   return { ...deploy, change: recordCacheChange("names", 1) };
 }
 
 export const handlers: MockHandlers = {
-  listSites: () => ({ items: store.value.sites }),
+  listSites: ({ q = "" }) => ({
+    items: store.value.sites.filter(({ name, domains }) =>
+      [name, ...domains].some((text) => text.includes(q)),
+    ),
+  }),
   getSite: ({ site }) => findSite(site),
   createSite: ({ body: { name } }) => {
     if (store.value.sites.some((site) => site.name === name)) {

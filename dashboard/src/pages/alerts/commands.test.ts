@@ -4,9 +4,11 @@ import { channelCliCommand, ruleCliCommand } from "./commands";
 it("creates a new rule and updates an existing one", () => {
   const rule = { name: "slow", kind: "threshold", figure: "p95", bound: 120 };
   expect(ruleCliCommand(rule)).toBe(
-    "wcdn alerts create slow --kind threshold --metric p95 --above 120",
+    "wcdn alerts rules create slow --kind threshold --metric p95 --above 120",
   );
-  expect(ruleCliCommand({ ...rule, bound: 90 }, rule)).toBe("wcdn alerts update slow --above 90");
+  expect(ruleCliCommand({ ...rule, bound: 90 }, rule)).toBe(
+    "wcdn alerts rules update slow --above 90",
+  );
 });
 
 it("creates a new channel and updates an existing one", () => {

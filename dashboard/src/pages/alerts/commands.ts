@@ -22,11 +22,16 @@ export function ruleCliCommand(rule: AlertRule, before?: AlertRule): string {
   const isOn = rule.enabled ?? true;
   const channels = rule.channels ?? [];
   const channelsChanged = channels.join() !== (before?.channels ?? []).join();
-  return wcdnCommand(before ? "alerts update" : "alerts create", [rule.name || "NAME"], {
-    ...Object.fromEntries(changedOptions),
-    ...(channelsChanged && (channels.length > 0 ? { channel: channels } : { "any-channel": true })),
-    ...(isOn !== (before?.enabled ?? true) && { [isOn ? "enable" : "disable"]: true }),
-  });
+  return wcdnCommand(
+    before ? "alerts rules update" : "alerts rules create",
+    [rule.name || "NAME"],
+    {
+      ...Object.fromEntries(changedOptions),
+      ...(channelsChanged &&
+        (channels.length > 0 ? { channel: channels } : { "any-channel": true })),
+      ...(isOn !== (before?.enabled ?? true) && { [isOn ? "enable" : "disable"]: true }),
+    },
+  );
 }
 
 function ruleCliOptions(rule: AlertRule): Record<string, string> {
@@ -73,7 +78,7 @@ export function silenceCliCommand(values: {
   for: string;
   reason: string;
 }): string {
-  return wcdnCommand("alerts silence", values.rule ? [values.rule] : [], {
+  return wcdnCommand("alerts silences create", values.rule ? [values.rule] : [], {
     subject: values.subject || undefined,
     for: values.for,
     reason: values.reason || "TEXT",

@@ -6,6 +6,7 @@ import { formatDuration } from "@/format/times";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
+import { ruleLabel } from "./labels";
 import { severityName } from "./severity";
 import { words } from "./words";
 
@@ -43,9 +44,10 @@ const COLUMNS: readonly Column<Alert>[] = [
     id: "alert",
     header: words.alert,
     width: "60%",
-    cell: ({ id, summary }) => (
+    cell: ({ id, rule, summary }) => (
       <Link to="/alerts" search={{ id }} resetScroll={false} className="link break-words">
-        <UntrustedText truncate="lines" text={summary} />
+        {ruleLabel(rule)}
+        <UntrustedText truncate="lines" text={summary} className="text-xs text-muted-foreground" />
       </Link>
     ),
   },

@@ -10,6 +10,7 @@ import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
+import { ruleLabel } from "./labels";
 import { AlertNote } from "./note";
 import { SeverityBadge } from "./severity";
 import { words } from "./words";
@@ -43,7 +44,8 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
     >
       <div className="min-w-0">
         <h3 className="break-words">
-          <UntrustedText text={summary} />
+          {ruleLabel(rule)}
+          <UntrustedText text={summary} className="block font-normal" />
         </h3>
         <p className="flex flex-wrap items-center gap-x-3 text-xs text-muted-foreground">
           <SeverityBadge value={severity} />
@@ -53,7 +55,6 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
               endedAt &&
               ` · ${formatDuration(Date.parse(endedAt) - Date.parse(beganAt))}`}
           </span>
-          <span>{rule}</span>
           {subject && <AlertSubject value={subject} rule={rule} />}
           {silenced ? (
             <Badge icon={BellOff}>{words.silenced}</Badge>
@@ -78,7 +79,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
   );
 }
 
-/** Shows the alert's subject, linked to the Nodes page if the rule is about nodes, regions or disks. */
+/** Shows the alert's subject, linked to the Edges page if the rule is about nodes, regions or disks. */
 function AlertSubject({ value, rule }: { value: string; rule: string }) {
   const isNodeRule = /^(node|region|disk)-/.test(rule);
   if (!isNodeRule) return <UntrustedText text={value} />;

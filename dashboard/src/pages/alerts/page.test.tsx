@@ -28,7 +28,7 @@ describe("the page of alerts", () => {
         return { id: "sil_1", reason: body.reason, createdBy: "ops-oncall" };
       },
     });
-    const [first] = await screen.findAllByRole("button", { name: "Silence alert…" });
+    const [first] = await screen.findAllByRole("button", { name: "Silence alert" });
     await userEvent.click(first as HTMLElement);
     await userEvent.type(await screen.findByLabelText("Reason"), "new disks");
     await userEvent.click(
@@ -45,5 +45,21 @@ describe("the page of alerts", () => {
     const panel = await screen.findByRole("region", { name: "Selected alert" });
     expect(within(panel).getByRole("heading", { level: 3 }).textContent).toContain("<img src=x");
     expect(container.querySelector("img")).toBeNull();
+  });
+
+  it("describes a rule in words, and saves it with the API's names", async () => {
+    const saved: unknown[] = [];
+    await visitPage("/alerts", {
+      setRule: ({ body }) => {
+        saved.push(body);
+        return body;
+      },
+    });
+    await screen.findByText("Disk is filling up");
+    screen.getByText("Disk usage per edge is forecast to exceed 95 % within 6 hours");
+    await userEvent.click(screen.getByRole("button", { name: "Edit rule disk-full-soon" }));
+    await userEvent.click(await screen.findByRole("button", { name: "Save rule" }));
+    await screen.findByText("Rule disk-full-soon saved");
+    expect(saved).toMatchObject([{ figure: "disk", by: "node", for: "6h" }]);
   });
 });

@@ -8,6 +8,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { ruleCliCommand } from "./commands";
 import { ruleFromForm } from "./condition";
+import { groupLabel, metricLabel, unitLabel } from "./labels";
 import { SEVERITIES, severityName } from "./severity";
 import { words } from "./words";
 
@@ -153,8 +154,8 @@ function MetricFields({ rule, metrics }: Pick<Props, "rule" | "metrics">) {
           >
             {metrics.map((metric) => (
               <option key={metric.name} value={metric.name}>
-                {metric.name}
-                {metric.unit && ` (${metric.unit})`}
+                {metricLabel(metric.name)}
+                {metric.unit && ` (${unitLabel(metric.unit)})`}
               </option>
             ))}
           </Select>
@@ -166,7 +167,9 @@ function MetricFields({ rule, metrics }: Pick<Props, "rule" | "metrics">) {
             <Select {...control} key={name} name="by" defaultValue={rule?.by ?? ""}>
               <option value="">{form.noGrouping}</option>
               {metric?.by.map((value) => (
-                <option key={value}>{value}</option>
+                <option key={value} value={value}>
+                  {groupLabel(value)}
+                </option>
               ))}
             </Select>
           )}

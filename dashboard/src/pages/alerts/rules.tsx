@@ -1,6 +1,6 @@
 /** Panel that lists alert rules with their conditions and runbook notes. */
 
-import type { AlertRule, AlertRules } from "@wcdn/client";
+import type { AlertRule, AlertRules, Figure } from "@wcdn/client";
 import { Ellipsis, Plus, Undo2 } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
@@ -13,6 +13,7 @@ import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { describeCondition } from "./condition";
+import { ruleLabel } from "./labels";
 import { AlertNote } from "./note";
 import { RuleDialog } from "./rule-dialog";
 import { severityName } from "./severity";
@@ -66,28 +67,13 @@ function RuleList({
       {
         id: "name",
         header: words.rule,
-        sortKey: ({ name }) => name,
-        cell: (rule) => <RuleName rule={rule} />,
-      },
-      {
-        id: "when",
-        header: words.conditionHeader,
-        width: "55%",
-        cell: (rule) => (
-          <>
-            <span className="wrap-anywhere">{describeCondition(rule, data.figures)}</span>
-            {rule.note && (
-              <small className="line-clamp-3 text-xs wrap-anywhere text-muted-foreground">
-                <AlertNote>{rule.note}</AlertNote>
-              </small>
-            )}
-          </>
-        ),
+        sortKey: ({ name }) => ruleLabel(name),
+        cell: (rule) => <RuleSummary rule={rule} metrics={data.figures} />,
       },
       {
         id: "severity",
         header: words.severity,
-        hidePriority: 3,
+        hidePriority: 2,
         sortKey: ({ severity }) => severity ?? "",
         cell: ({ severity }) => severityName(severity),
       },
@@ -99,11 +85,7 @@ function RuleList({
               isNumeric: true,
               cell: (rule: AlertRule) => (
                 <span className="inline-flex justify-end gap-1">
-                  <Button
-                    kind="ghost"
-                    aria-label={words.editRule(rule.name)}
-                    onClick={() => setEditing(rule)}
-                  >
+                  <Button aria-label={words.editRule(rule.name)} onClick={() => setEditing(rule)}>
                     {words.edit}
                   </Button>
                   {!rule.builtIn && (
@@ -140,7 +122,7 @@ function RuleList({
         close={() => restore(undefined)}
         title={words.confirm.restoreTitle(restored ?? "")}
         confirmLabel={words.confirm.restoreAction}
-        command={`wcdn alerts delete ${restored}`}
+        command={`wcdn alerts rules delete ${restored}`}
         isRunning={deleteMutation.isPending}
         onConfirm={() =>
           deleteMutation.mutate({ id: restored ?? "" }, { onSettled: () => restore(undefined) })
@@ -152,14 +134,22 @@ function RuleList({
   );
 }
 
-function RuleName({ rule: { name, builtIn, enabled = true } }: { rule: AlertRule }) {
+/** Shows a rule's title and condition. It expands to the name that the CLI uses, and the runbook note. */
+function RuleSummary({ rule, metrics }: { rule: AlertRule; metrics: readonly Figure[] }) {
+  const { name, note, builtIn, enabled = true } = rule;
   return (
-    <>
-      <span className="break-words">{name}</span>
-      <span className="flex flex-wrap gap-1">
-        {!builtIn && <Tag>{words.custom}</Tag>}
-        {!enabled && <Tag>{words.disabled}</Tag>}
-      </span>
-    </>
+    <details className="py-1 wrap-anywhere">
+      <summary className="cursor-pointer">
+        <span className="font-medium">{ruleLabel(name)}</span>{" "}
+        {!builtIn && <Tag>{words.custom}</Tag>} {!enabled && <Tag>{words.disabled}</Tag>}
+        <small className="block text-xs text-muted-foreground">
+          {describeCondition(rule, metrics)}
+        </small>
+      </summary>
+      <p className="mt-1 text-xs">
+        <code className="block font-mono text-muted-foreground">{name}</code>
+        {note && <AlertNote>{note}</AlertNote>}
+      </p>
+    </details>
   );
 }

@@ -13,6 +13,7 @@ import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
 import { silenceCliCommand } from "./commands";
+import { ruleLabel } from "./labels";
 import { words } from "./words";
 
 const SILENCE_MUTATION_OPTIONS = { invalidates: ["listSilences" as const, "listAlerts" as const] };
@@ -83,8 +84,8 @@ export function SilencesPanel({ onCreate }: { onCreate: () => void }) {
 
 /** Describes what a silence matches: a rule, a subject, both, or all alerts. */
 export function describeSilenceScope({ rule, subject }: Pick<Silence, "rule" | "subject">): string {
-  if (rule && subject) return words.ruleAndSubject(rule, subject);
-  return rule || subject || words.allAlerts;
+  if (rule && subject) return words.ruleAndSubject(ruleLabel(rule), subject);
+  return ruleLabel(rule ?? "") || subject || words.allAlerts;
 }
 
 interface DialogProps {
@@ -129,7 +130,9 @@ export function SilenceDialog({ alert, close }: DialogProps) {
               ? [targetAlert.rule, ...names]
               : names
             ).map((name) => (
-              <option key={name}>{name}</option>
+              <option key={name} value={name}>
+                {ruleLabel(name)}
+              </option>
             ))}
           </Select>
         )}

@@ -9,7 +9,7 @@ const open: Alert = {
   id: "alr_1",
   rule: "node-lost",
   severity: "warning",
-  summary: "lost nodes of sa-east: 1, above 0 for 2m",
+  summary: "lost edges of sa-east: 1, above 0 for 2m",
   value: 1,
   silenced: false,
   told: ["ops"],
@@ -29,7 +29,7 @@ describe("the sentence of alerts", () => {
   it("says what is wrong if it is one thing", () => {
     expect(alertsStatus([open, resolved], 1, NOW)).toEqual({
       tone: "warn",
-      summary: "1 alert firing: lost nodes of sa-east: 1, above 0 for 2m",
+      summary: "1 alert firing: lost edges of sa-east: 1, above 0 for 2m",
       detail: "",
     });
   });
@@ -57,23 +57,29 @@ describe("a rule in words", () => {
 
   it("has its unit, its place and its time", () => {
     expect(describeCondition({ ...rule, by: "region", for: "2m" }, metrics)).toBe(
-      "error_rate per region is above 5 % for 2m",
+      "Error rate per region is above 5 % for 2 minutes",
     );
     expect(describeCondition({ ...rule, below: true, for: "0s" }, metrics)).toBe(
-      "error_rate is below 5 %",
+      "Error rate is below 5 %",
+    );
+  });
+
+  it("says edge, keeps an unknown metric's name, and does not round durations", () => {
+    expect(describeCondition({ ...rule, figure: "new", by: "node", for: "1h30m" }, metrics)).toBe(
+      "new per edge is above 5 for 1 hour 30 minutes",
     );
   });
 
   it("tells kinds apart", () => {
     expect(describeCondition({ ...rule, kind: "anomaly", for: "10m" }, metrics)).toBe(
-      "error_rate is above its usual value for that hour by 5 standard deviations for 10m",
+      "Error rate is above its usual value for that hour by 5 standard deviations for 10 minutes",
     );
     expect(describeCondition({ ...rule, kind: "trend", for: "6h" }, metrics)).toBe(
-      "error_rate is forecast to exceed 5 % within 6h",
+      "Error rate is forecast to exceed 5 % within 6 hours",
     );
     expect(
       describeCondition({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, metrics),
-    ).toBe("key.refused appears in the audit log 5 or more times within 10m");
+    ).toBe("key.refused appears in the audit log 5 or more times within 10 minutes");
   });
 });
 

@@ -1,13 +1,9 @@
 /** Traffic filters. Only one applies at a time, because edges count each dimension separately. */
 
-import type { Key } from "@wcdn/client";
-
 /** Filter dimensions that the URL may set, narrowest first. */
 const FILTER_DIMENSIONS = ["content", "node", "vault", "key", "region"] as const;
 
 export type FilterDimension = (typeof FILTER_DIMENSIONS)[number];
-
-export type AnalyticsFilter = { [name in FilterDimension]?: string };
 
 /** Returns the narrowest filter that is set. */
 export function activeFilter(
@@ -46,7 +42,3 @@ export function availableRankings(
 
 export const isSampledDimension = (kind: RankingDimension) =>
   kind === "referrer" || kind === "country" || kind === "status";
-
-/** Returns whether a key is restricted to some tenants or vaults, and so cannot see regions and nodes. */
-export const isRestrictedKey = (key: Key | undefined) =>
-  key !== undefined && (key.memberOnly || key.owners.length > 0 || key.vaults.length > 0);

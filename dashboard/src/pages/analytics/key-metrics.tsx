@@ -1,11 +1,12 @@
 /** Key metrics, compared with the previous period. Clicking one shows it in the chart. */
 
-import { Link } from "@tanstack/react-router";
+import { Link, useLocation } from "@tanstack/react-router";
 import type { Traffic } from "@wcdn/client";
+import { useViewFilter } from "@/api/view";
 import { formatMetricDelta, metricTimeSeries } from "@/format/change";
 import { formatQuantity } from "@/format/numbers";
 import { StatTile, StatTileRow } from "@/ui/stat";
-import { METRIC_NAMES, METRICS, type MetricDefinition, type MetricName } from "./metrics";
+import { availableMetrics, type MetricName, RANGE_METRICS } from "./metrics";
 import { words } from "./words";
 
 interface Props {
@@ -14,9 +15,10 @@ interface Props {
 }
 
 export function HeadlineMetricTiles({ traffic, past }: Props) {
+  const { isHourly } = useViewFilter();
   return (
     <StatTileRow label={words.keyMetrics}>
-      {METRIC_NAMES.map((name) => (
+      {availableMetrics(isHourly).map((name) => (
         <MetricTile key={name} name={name} traffic={traffic} past={past} />
       ))}
     </StatTileRow>
@@ -24,29 +26,33 @@ export function HeadlineMetricTiles({ traffic, past }: Props) {
 }
 
 function MetricTile({ name, traffic, past }: Props & { name: MetricName }) {
-  const { getValue, format, kind, isDegraded }: MetricDefinition = METRICS[name];
+  const { getValue, format, kind, isDegraded } = RANGE_METRICS[name];
+  const { range, isHourly } = useViewFilter();
+  const { pathname } = useLocation();
+  // A site's Traffic tab has its own chart.
+  const chartPage = pathname.startsWith("/sites") ? "/sites" : "/analytics";
   const seconds = traffic ? Math.max(1, traffic.points.length * traffic.stepS) : 1;
   const now = traffic ? getValue(traffic.total, seconds) : null;
   const before = traffic ? getValue(traffic.before, seconds) : null;
   const changed = formatMetricDelta(now, before, kind, format);
   const since = before !== null && changed ? words.from(formatQuantity(format(before))) : undefined;
   const toSeries = (traffic: Traffic | undefined) =>
-    metricTimeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
+    metricTimeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1), isHourly);
   return (
     <StatTile
-      name={words.metrics[name]}
+      name={name === "bytes" ? words.dataTransfer : words.metrics[name]}
       value={traffic && (now === null ? { value: "–", unit: "" } : format(now))}
       change={changed}
-      baseline={since ?? (name === "viewers" && now !== null ? words.viewersNote : undefined)}
+      baseline={since ?? (name === "viewers" ? words.viewersNote : words.statusText.ranges[range])}
       warn={now !== null && before !== null && isDegraded?.(now, before) === true}
       points={toSeries(traffic)}
       past={toSeries(past)}
       link={(content) => (
         <Link
-          to="/analytics"
+          to={chartPage}
           search={(search) => ({ ...search, measure: name })}
-          resetScroll={false}
-          replace
+          resetScroll={pathname === "/"}
+          replace={pathname !== "/"}
         >
           {content}
         </Link>

@@ -3,6 +3,7 @@
 import type { Figures } from "@wcdn/client";
 import {
   bitrateQuantity,
+  byteQuantity,
   countQuantity,
   microsQuantity,
   percentQuantity,
@@ -53,7 +54,18 @@ export const METRICS = {
 
 export type MetricName = keyof typeof METRICS;
 
+/** The metrics for a whole time range. Requests and bytes are totals, because an average looks like the current rate. */
+export const RANGE_METRICS: Record<MetricName, MetricDefinition> = {
+  ...METRICS,
+  requests: { getValue: ({ requests }) => requests, format: countQuantity, kind: "relative" },
+  bytes: { getValue: ({ bytes }) => bytes, format: byteQuantity, kind: "relative" },
+};
+
 export const METRIC_NAMES = Object.keys(METRICS) as MetricName[];
+
+/** Returns the metrics that are recorded. The API reports the others as zero in hourly data. */
+export const availableMetrics = (isHourly: boolean): MetricName[] =>
+  isHourly ? ["requests", "bytes"] : METRIC_NAMES;
 
 /** Parses the metric name from the URL. Defaults to requests. */
 export const parseMetricName = (name: string | undefined): MetricName =>

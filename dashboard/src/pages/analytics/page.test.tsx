@@ -1,6 +1,7 @@
 import { screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
+import { mockCaller } from "@/demo/fixtures";
 import { visitPage } from "@/demo/visit";
 
 describe("the page of analytics", () => {
@@ -48,4 +49,15 @@ describe("the page of analytics", () => {
     expect(await screen.findByText(`drop/"><img src=x onerror=alert(1)>.png`)).toBeTruthy();
     expect(container.querySelector("img, b[onclick]")).toBeNull();
   });
+});
+
+it.each([
+  ["a tenant", "/analytics?measure=p95", ["acme"]],
+  ["a vault", "/analytics?vault=photos&range=15m", []],
+  ["a site", "/sites?site=blog&tab=traffic", []],
+])("shows only the hourly metrics that are recorded for %s", async (_, url, owners) => {
+  await visitPage(url, { getCaller: () => mockCaller({ owners }) });
+  await screen.findByText(/^per hour/);
+  screen.getByText("Last 24 hours");
+  expect(screen.queryAllByText(/Hit rate|TTFB|Error rate|Unique viewers/)).toEqual([]);
 });

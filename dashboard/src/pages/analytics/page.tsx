@@ -1,9 +1,11 @@
-/** The Analytics page: traffic, comparison with the previous period, top requests and usage. */
+/** The Analytics page: traffic, comparison with the previous period, and top requests. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { X } from "lucide-react";
+import { isRestrictedKey } from "@/api/permissions";
 import { useSession } from "@/api/session";
 import { useTrafficQuery } from "@/api/traffic";
+import { useListedVault } from "@/api/vault";
 import { TIME_RANGES_MS, useViewFilter } from "@/api/view";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
@@ -12,7 +14,7 @@ import { PageHeader } from "@/ui/page-header";
 import { LoadErrorNotice } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { CsvButton } from "./csv";
-import { activeFilter, availableRankings, isRestrictedKey } from "./filter";
+import { activeFilter, availableRankings } from "./filter";
 import { HeadlineMetricTiles } from "./key-metrics";
 import { MetricChart } from "./metric-chart";
 import { parseMetricName } from "./metrics";
@@ -20,18 +22,18 @@ import { RegionTrafficPanel } from "./regions";
 import { SourcesPanel } from "./sources";
 import { analyticsStatus } from "./status";
 import { TopItemsPanel } from "./top";
-import { MonthlyUsagePanel } from "./usage";
 import { words } from "./words";
 
 const MINUTE_MS = 60_000;
 
 export function AnalyticsPage() {
-  const { measure, top, by, month, owner, ...dimensions } = useSearch({ from: "/analytics" });
+  const { measure, top, by, ...dimensions } = useSearch({ from: "/analytics" });
   const { region, range } = useViewFilter();
   const navigate = useNavigate();
   const isKeyRestricted = useSession(({ key }) => isRestrictedKey(key));
   const dimension = activeFilter({ ...dimensions, region });
   const filter = dimension ? { [dimension[0]]: dimension[1] } : {};
+  const vault = useListedVault(dimension?.[0] === "vault" ? dimension[1] : undefined);
   const traffic = useTrafficQuery(filter);
   const past = useTrafficQuery(filter, { previousPeriod: true });
   const onSelect = (to: object) =>
@@ -77,9 +79,12 @@ export function AnalyticsPage() {
             </Button>
           }
         >
-          {words.filtered} {words.dimensions[dimension[0]]}{" "}
-          <UntrustedText className="font-semibold" text={dimension[1]} />.{" "}
-          {region && words.regionIgnored(region)}
+          {words.filtered} {words.dimensions[vault?.hostedSite ? "site" : dimension[0]]}{" "}
+          <UntrustedText
+            className="font-semibold"
+            text={vault?.hostedSite ?? vault?.name ?? dimension[1]}
+          />
+          . {region && words.regionIgnored(region)}
         </Notice>
       )}
       {!data && error ? (
@@ -107,7 +112,6 @@ export function AnalyticsPage() {
           requests={data?.total.requests}
         />
       )}
-      <MonthlyUsagePanel month={month} owner={owner} onSelect={onSelect} />
     </>
   );
 }

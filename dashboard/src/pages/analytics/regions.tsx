@@ -37,7 +37,7 @@ export function RegionTrafficPanel({ from }: { from: string }) {
   if (names.length < 2) return null;
   const regions = names.map((name, index): RegionRow => ({ name, traffic: traffic[index]?.data }));
   return (
-    <Panel title={words.regions}>
+    <Panel title={words.regions} note={words.regionsNote}>
       <Table label={words.regions} items={regions} columns={COLUMNS} getId={({ name }) => name} />
     </Panel>
   );

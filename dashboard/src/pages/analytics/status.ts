@@ -35,7 +35,9 @@ export function analyticsStatus(
     isFailing && `${requests}${describePercentChange(total.requests, before.requests)}.`,
     hits !== null && statusText.hits(formatQuantity(percentQuantity(hits))),
     // Not shown as a ratio: every region fetches each upload, even if no viewer requests it.
-    total.bytes > 0 &&
+    // Origin traffic is recorded only where cache hits are.
+    hits !== null &&
+      total.bytes > 0 &&
       statusText.sent(
         formatQuantity(byteQuantity(total.bytes)),
         formatQuantity(byteQuantity(total.originBytes)),

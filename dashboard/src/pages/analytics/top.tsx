@@ -5,6 +5,8 @@ import type { Top as Item } from "@wcdn/client";
 import { FileSearch } from "lucide-react";
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
+import { useListedVault } from "@/api/vault";
 import { countQuantity, percentQuantity } from "@/format/numbers";
 import { TopFileVersionLabel, topItemLabel } from "@/pages/overview/top-version";
 import { buttonVariants } from "@/ui/button";
@@ -49,7 +51,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
       }
     >
       <div className="flex flex-wrap items-center gap-2 border-b px-4 py-2 max-sm:px-3">
-        <div className="max-w-full overflow-x-auto">
+        <div className="max-w-full overflow-x-auto" hidden={kinds.length === 1}>
           <SegmentedControl
             label={words.kind}
             value={kind}
@@ -58,7 +60,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
           />
         </div>
         {!isSampledDimension(kind) && (
-          <div className="ml-auto">
+          <div className={kinds.length > 1 ? "sm:ml-auto" : undefined}>
             <SegmentedControl
               label={words.sortBy}
               value={by}
@@ -140,11 +142,15 @@ function TopItemName({
   items: readonly Item[] | undefined;
 }) {
   const { name } = item;
-  const label = topItemLabel(item);
+  const canExplore = useCanCall("getBlob");
+  const hostedSite = useListedVault(kind === "vault" ? name : undefined)?.hostedSite;
+  const label = hostedSite ?? topItemLabel(item);
   if (kind === "country") return countryName(name) ?? (name || words.none);
   if (isSampledDimension(kind) || name === "") {
     return <UntrustedText text={name} placeholder={words.none} />;
   }
+  // The Files page hides the files of sites.
+  if (kind === "name" && item.site) return <UntrustedText truncate="lines" text={label} />;
   if (kind === "name") {
     const [vault = "", ...path] = name.split("/");
     return (
@@ -164,7 +170,7 @@ function TopItemName({
         <UntrustedText truncate="lines" text={label} />
       </Link>
       <TopFileVersionLabel item={item} items={items} />
-      {kind === "content" && (
+      {kind === "content" && canExplore && (
         <Link
           to="/explorer"
           search={{ id: name }}

@@ -1,6 +1,6 @@
 /** Text of the Analytics page. */
 
-import { plural, selectTranslation } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 
 export const words = selectTranslation({
   en: {
@@ -15,7 +15,9 @@ export const words = selectTranslation({
     },
     metric: "Metric",
     from: (before: string) => `from ${before}`,
-    viewersNote: "estimated from client networks",
+    viewersNote: "estimated",
+    perHour: "per hour, including the current hour so far",
+    perDay: "per day, including today so far",
     traffic: "traffic data",
     currentPeriod: "Current period",
     previousPeriod: "Previous period",
@@ -23,8 +25,9 @@ export const words = selectTranslation({
     download: "Export CSV",
     exportFailed: "Could not export the CSV file",
     dimensions: {
-      node: "node",
+      node: "edge",
       vault: "vault",
+      site: "site",
       content: "content ID",
       key: "API key",
       region: "region",
@@ -41,6 +44,7 @@ export const words = selectTranslation({
       misses: "Peer or origin",
     },
     regions: "Traffic by region",
+    regionsNote: "requests and bandwidth are averages over the time range",
     region: "Region",
     top: "Top requests",
     topNoun: "top requests",
@@ -48,9 +52,9 @@ export const words = selectTranslation({
     kinds: {
       content: "Content",
       name: "File names",
-      vault: "Vaults",
+      vault: "Sites and vaults",
       key: "API keys",
-      node: "Nodes",
+      node: "Edges",
       referrer: "Referrers",
       country: "Countries",
       status: "Status codes",
@@ -58,9 +62,9 @@ export const words = selectTranslation({
     headers: {
       content: "File",
       name: "File name",
-      vault: "Vault",
+      vault: "Site or vault",
       key: "API key",
-      node: "Node",
+      node: "Edge",
       referrer: "Referrer",
       country: "Country",
       status: "Status code",
@@ -74,24 +78,6 @@ export const words = selectTranslation({
     sampled: "counts are estimated by sampling 1 in 64 requests",
     noRequests: "No requests in this time range.",
     explore: (name: string) => `Open ${name} in Explorer`,
-    usage: "Monthly usage",
-    usageNoun: "monthly usage",
-    month: "Month",
-    owner: "Tenant",
-    noOwner: "No tenant",
-    uploads: "Uploads",
-    uploaded: "Data uploaded",
-    stored: "Storage",
-    cost: "Cost",
-    vaults: (count: number) => plural(count, "# vault", "# vaults"),
-    allOwners: "All tenants",
-    final: "Usage for this month is final and can be invoiced.",
-    provisional: (until: string) =>
-      `This month's usage is not final. All edges have reported their usage up to ${until}.`,
-    provisionalUnknown: "Usage for this month is not final.",
-    noUsage: "No usage recorded for this month.",
-    storedNote:
-      "The Storage column shows the total stored at the end of the month. For the current month, the Storage column shows the total stored so far.",
     statusText: {
       ranges: {
         "15m": "in the last 15 minutes",

@@ -4,7 +4,7 @@ import { Link } from "@tanstack/react-router";
 import type { AuditEntry } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { CloseButton } from "@/ui/button";
-import { CopyableId } from "@/ui/copy";
+import { CopyableId, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
@@ -80,7 +80,8 @@ function renderDetailValue(value: unknown): ReactNode {
 function targetId(id: string): ReactNode {
   return (
     <>
-      <UntrustedText text={id} className="font-mono text-xs" />{" "}
+      <UntrustedText text={id} className="font-mono text-xs" />
+      <CopyButton text={id} />
       <Link to="/audit" search={{ target: id }} className="link block w-fit">
         {labels.sameTarget}
       </Link>

@@ -27,8 +27,10 @@ describe("the page of the audit log", () => {
 
   it("verifies the whole log", async () => {
     await visitPage("/audit", handlers);
-    await userEvent.click(await screen.findByRole("button", { name: "Verify log…" }));
     await userEvent.click(await screen.findByRole("button", { name: "Verify log" }));
+    await userEvent.click(
+      within(await screen.findByRole("dialog")).getByRole("button", { name: "Verify log" }),
+    );
     expect(await screen.findByText("Verified up to entry #1,842.", { selector: "b" })).toBeTruthy();
   });
 

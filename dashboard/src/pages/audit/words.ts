@@ -27,8 +27,6 @@ export const words = selectTranslation({
       trash: "Expired files in the trash",
       allAlerts: "All alerts",
       blobs: (count: number) => plural(count, "1 blob", "# blobs"),
-      more: (count: number) => `and ${count.toLocaleString("en")} more`,
-      shared: "and other files",
     },
     filter: {
       title: "Filters",
@@ -39,7 +37,7 @@ export const words = selectTranslation({
       actionHelp:
         "Enter an action name, such as purge. To match related actions, enter a prefix that ends in a dot: “key.” matches all API key actions.",
       target: "Target ID",
-      targetHint: "ID or node name",
+      targetHint: "ID or edge name",
       class: "Category",
       classes: {
         "": "All categories",
@@ -88,7 +86,7 @@ export const words = selectTranslation({
       } as Record<string, string>,
     },
     verify: {
-      open: "Verify log…",
+      open: "Verify log",
       title: "Verify the audit log",
       detail:
         "Your browser downloads the whole log and checks that no entries were modified, removed or reordered.",

@@ -2,8 +2,8 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Block } from "@wcdn/client";
+import { BlobName } from "@/pages/explorer/blob-name";
 import { Button } from "@/ui/button";
-import { CopyableId } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
@@ -12,10 +12,24 @@ import { words } from "./words";
 /** Returns the columns, with an Unblock button in each row if `unblock` is given. */
 export function blockColumns(unblock?: (block: Block) => void): readonly Column<Block>[] {
   const columns: Column<Block>[] = [
-    { id: "id", header: words.id, width: "1%", cell: ({ id }) => <CopyableId value={id} /> },
+    {
+      id: "id",
+      header: words.content,
+      cell: ({ id, reason }) => (
+        <>
+          <BlobName id={id} />
+          {/* Replaces the reason column on narrow screens. */}
+          <span className="hidden text-xs text-muted-foreground @max-[480px]:block">
+            <UntrustedText truncate="lines" text={reason} />
+          </span>
+        </>
+      ),
+    },
     {
       id: "reason",
       header: words.reason,
+      width: "30%",
+      hidePriority: 2,
       sortKey: ({ reason }) => reason ?? "",
       cell: ({ reason }) => <UntrustedText truncate="lines" text={reason} placeholder="–" />,
     },
@@ -40,10 +54,6 @@ export function blockColumns(unblock?: (block: Block) => void): readonly Column<
     },
   ];
   if (!unblock) return columns;
-  const button = (block: Block) => (
-    <Button kind="ghost" onClick={() => unblock(block)}>
-      {words.unblock}…
-    </Button>
-  );
+  const button = (block: Block) => <Button onClick={() => unblock(block)}>{words.unblock}</Button>;
   return [...columns, { id: "unblock", header: "", isNumeric: true, cell: button }];
 }

@@ -6,11 +6,11 @@ import { Ban, Plus } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList, useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { BlobName } from "@/pages/explorer/blob-name";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { CopyableId } from "@/ui/copy";
 import { DataTable } from "@/ui/data-table";
 import { SearchField } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
@@ -47,7 +47,7 @@ export function BlocksPage() {
       <EmptyState
         icon={Ban}
         title={words.none}
-        command={'wcdn block ID --reason "court order" --wait'}
+        command={'wcdn blocks create ID --reason "court order" --wait'}
       >
         {words.noneDetail}
       </EmptyState>
@@ -115,10 +115,10 @@ export function BlocksPage() {
               },
             )
           }
-          command={`wcdn unblock ${pendingRemoval.id} --wait`}
+          command={`wcdn blocks delete ${pendingRemoval.id} --wait`}
         >
           <p>
-            <CopyableId value={pendingRemoval.id} />
+            <BlobName id={pendingRemoval.id} />
             {pendingRemoval.reason && (
               <span className="block">
                 <UntrustedText text={pendingRemoval.reason} />

@@ -7,8 +7,8 @@ const formatIdCount = (count: number) => plural(count, "# ID", "# IDs");
 export const words = selectTranslation({
   en: {
     blocksNoun: "blocked IDs",
-    title: "Blocked IDs",
-    id: "ID",
+    title: "Blocked content",
+    content: "Content",
     reason: "Reason",
     blockedBy: "Blocked by",
     blockedAt: "Blocked at",
@@ -20,7 +20,7 @@ export const words = selectTranslation({
     noneDetail:
       "When you block an ID, every edge returns HTTP 451 for it and aborts downloads in progress.",
     unblock: "Unblock",
-    unblockTitle: "Unblock this ID?",
+    unblockTitle: "Unblock this content?",
     unblockDetail: "Edges will fetch and serve the unblocked content on the next request.",
     unblocked: "1 ID unblocked",
     unblockFailed: "Could not unblock the ID",

@@ -37,11 +37,12 @@ export function BlobLookupView({ id, isPatch, file }: Props) {
   const explanation = query.data;
   const stored = useBlobFiles(file ? undefined : id);
   const version = file ?? stored.version;
+  const onlyFile = stored.files?.find(({ blobId }, _, all) => all.length === 1 && blobId === id);
   const isCiphertext = version?.blobId === id && version.serverSideEncryption;
   const url = nearest && !isCiphertext ? edgeUrlForPath(nearest, path) : undefined;
   const { statusText } = words;
   const pageStatus = explanation
-    ? explorerStatus({ explanation, isPatch, file, version })
+    ? explorerStatus({ explanation, isPatch, file: file ?? onlyFile, version })
     : { summary: query.error ? statusText.lookupFailed : statusText.loading };
   return (
     <>

@@ -20,7 +20,7 @@ export function CacheStatus({ explanation }: { explanation: Explanation }) {
   const { inMemory, onDisk } = summarizeCache({ nodes });
   return (
     <Panel title={words.cacheStatus} note={words.cacheStatusNote(inMemory, onDisk, nodes.length)}>
-      <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md bg-border">
+      <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md *:shadow-[0_0_0_1px_var(--border)]">
         {regions.map((name) => (
           <RegionCacheStatus
             key={name}

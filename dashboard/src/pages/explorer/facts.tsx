@@ -5,6 +5,7 @@ import type { Explanation, File, Version } from "@wcdn/client";
 import { type ReactNode, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { fileLabel } from "@/format/files";
 import { shellQuote } from "@/format/shell";
 import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { words as fileWords } from "@/pages/files/words";
@@ -43,8 +44,8 @@ export function BlobProperties({ explanation, isPatch, files, url }: Props) {
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
           items={[
-            [isPatch ? words.patch : words.id, <CopyableId key="id" value={id} />],
             [words.file, files.files && <BlobFileList key="files" blobFiles={files} id={id} />],
+            [isPatch ? words.patch : words.id, <CopyableId key="id" value={id} />],
             [words.cid, own?.cid ? <CopyableId key="cid" value={own.cid} /> : undefined],
             [
               words.size,
@@ -107,7 +108,7 @@ function BlobFileList({
       {files.map((file) => (
         <li key={file.id}>
           <Link to="/files" search={{ id: file.id }} className="link break-all">
-            <UntrustedText text={`${file.vault}/${file.name}`} />
+            <UntrustedText text={fileLabel(file)} />
           </Link>
           <PropertyFootnote>{describeFileVersion(file, id)}</PropertyFootnote>
         </li>

@@ -2,6 +2,7 @@
 
 import { useApiQuery } from "@/api/calls";
 import { formatInlineName } from "@/format/escape";
+import { fileLabel } from "@/format/files";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
@@ -20,7 +21,7 @@ export function FileLookupView({ id }: { id: string }) {
   }
   if (file) {
     const hasFailed = file.status === "failed";
-    const name = formatInlineName(file.name);
+    const name = formatInlineName(file.siteUrl ? fileLabel(file) : file.name);
     return (
       <PageHeader
         name={shellWords.pages.explorer}

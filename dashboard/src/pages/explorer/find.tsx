@@ -31,7 +31,7 @@ export function LookupForm({ text }: { text: string }) {
             onChange={(event) => setInput(event.target.value)}
             autoComplete="off"
             spellCheck={false}
-            className="[&_input]:pr-24 [&_input:not(:placeholder-shown)]:font-mono"
+            className="[&_input:not(:placeholder-shown)]:pr-24 [&_input:not(:placeholder-shown)]:font-mono"
           />
           {found && (
             <span className="pointer-events-none absolute top-1.5 right-7 bg-card pl-1 max-sm:top-2">

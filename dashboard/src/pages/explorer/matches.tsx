@@ -5,6 +5,7 @@ import type { File } from "@wcdn/client";
 import { SearchX } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { formatInlineName } from "@/format/escape";
+import { fileLabel } from "@/format/files";
 import { words as shellWords } from "@/shell/words";
 import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
@@ -19,9 +20,9 @@ const COLUMNS: readonly Column<File>[] = [
   {
     id: "name",
     header: words.name,
-    cell: ({ id, name }) => (
-      <Link to="/explorer" search={{ id }} className="link break-all">
-        <UntrustedText text={name} />
+    cell: (file) => (
+      <Link to="/explorer" search={{ id: file.id }} className="link break-all">
+        <UntrustedText text={file.siteUrl ? fileLabel(file) : file.name} />
       </Link>
     ),
   },
@@ -29,7 +30,9 @@ const COLUMNS: readonly Column<File>[] = [
     id: "vault",
     header: words.vault,
     hidePriority: 2,
-    cell: ({ vault }) => <UntrustedText truncate="lines" text={vault} placeholder="–" />,
+    cell: ({ vault, siteUrl }) => (
+      <UntrustedText truncate="lines" text={siteUrl ? null : vault} placeholder="–" />
+    ),
   },
   { id: "status", header: words.status, hidePriority: 3, cell: ({ status }) => status },
   {

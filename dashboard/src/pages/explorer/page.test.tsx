@@ -60,16 +60,16 @@ describe("the explorer", () => {
     await visitPage(`/explorer?id=${BLOB}`);
     expect(await screen.findByText("on disk, verified")).toBeTruthy();
     expect(screen.getByText("partly on disk, verified")).toBeTruthy();
-    expect(screen.getByText(/, from disk on 2 nodes and from Redis in 3 regions/)).toBeTruthy();
+    expect(screen.getByText(/, from disk on 2 edges and from Redis in 3 regions/)).toBeTruthy();
   });
 
   it("says what a purge removes before it does", async () => {
     const purged = vi.fn(() => ({ purge: { id: "chg_1", kind: "purge", ids: 1, by: "me" } }));
     await visitPage(`/explorer?id=${BLOB}`, { purgeOne: purged });
     const user = userEvent.setup();
-    await user.click(await screen.findByRole("button", { name: "Purge…" }));
+    await user.click(await screen.findByRole("button", { name: "Purge" }));
     const confirmation = await screen.findByRole("dialog");
-    expect(within(confirmation).getByText("Nodes with a copy").nextSibling?.textContent).toBe("7");
+    expect(within(confirmation).getByText("Edges with a copy").nextSibling?.textContent).toBe("7");
     expect(purged).not.toHaveBeenCalled();
     await user.click(within(confirmation).getByRole("button", { name: "Purge 1 blob" }));
     await vi.waitFor(() => expect(purged).toHaveBeenCalledOnce());

@@ -41,7 +41,7 @@ describe("the sentence of the explorer", () => {
       { node: "b-1", region: "b", unanswered: "late" },
     ]);
     expect(pageStatus.summary).toBe("This blob is not cached on any edge");
-    expect(pageStatus.detail).toContain("1 node did not respond.");
+    expect(pageStatus.detail).toContain("1 edge did not respond.");
   });
 
   it("says when a file ends, or that it has", () => {

@@ -2,6 +2,7 @@
 
 import type { Explanation, File, Version } from "@wcdn/client";
 import { formatInlineName } from "@/format/escape";
+import { fileLabel } from "@/format/files";
 import { formatDate, formatRelative } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { summarizeCache } from "./cache-summary";
@@ -12,7 +13,7 @@ const { statusText } = words;
 interface ExplorerStatusInput {
   explanation: Explanation;
   isPatch: boolean;
-  /** The file through which the blob was looked up, if any. */
+  /** The file that gives the blob its name, if any. */
   file?: File | undefined;
   /** The file version whose content is the blob, if any. */
   version?: Version | undefined;
@@ -23,7 +24,7 @@ export function explorerStatus(
   now = new Date(),
 ): PageStatus {
   const name = file
-    ? formatInlineName(file.name)
+    ? formatInlineName(file.siteUrl ? fileLabel(file) : file.name)
     : isPatch
       ? statusText.thisPatch
       : statusText.thisBlob;

@@ -2,7 +2,7 @@
 
 import { plural, selectTranslation } from "@/format/words";
 
-const formatNodeCount = (count: number) => plural(count, "# node", "# nodes");
+const formatNodeCount = (count: number) => plural(count, "# edge", "# edges");
 const formatRegionCount = (count: number) => plural(count, "# region", "# regions");
 
 export const words = selectTranslation({
@@ -32,13 +32,13 @@ export const words = selectTranslation({
     verification: "Verification",
     levels: {
       full: "Fully verified",
-      attested: "Verified by another node",
+      attested: "Verified by another edge",
       origin: "Not verified",
     } as Record<string, string>,
     levelNotes: {
       full: "An edge verified that the content matches its ID.",
       attested:
-        "One node verified that the content matches its ID. The other nodes compared their cached copies with the verified copy by hash.",
+        "One edge verified that the content matches its ID. The other edges compared their cached copies with the verified copy by hash.",
       origin:
         "Edges serve this content without checking that it matches the requested ID. Edges revalidate their cached copy after one minute.",
     } as Record<string, string>,
@@ -77,7 +77,7 @@ export const words = selectTranslation({
       string,
       string
     >,
-    others: (count: number) => `${plural(count, "# more node", "# more nodes")} not shown`,
+    others: (count: number) => `${plural(count, "# more edge", "# more edges")} not shown`,
     path: "Request path",
     pathNote: "tested from this browser, one edge per region",
     untested: "Not tested yet",
@@ -88,7 +88,7 @@ export const words = selectTranslation({
     region: "Region",
     tiers: { memory: "Memory", disk: "Disk", redis: "Redis", peer: "Peer", origin: "Origin" },
     hops: { passed: "miss", hit: "served the request", rest: "not reached" },
-    node: "Node",
+    node: "Edge",
     edgeTime: "Edge time",
     testing: "testing",
     noResponse: "no response",
@@ -106,11 +106,11 @@ export const words = selectTranslation({
     preloadFailed: (region: string, reason: string) => `${region}: ${reason}`,
     preloadError: "Could not preload the blob",
     pin: "Pin",
-    pinDetail: "Pinning keeps this blob in each region's Redis cache and on two nodes per region.",
+    pinDetail: "Pinning keeps this blob in each region's Redis cache and on two edges per region.",
     pinDone: "Blob pinned",
     pinFailed: "Could not pin the blob",
     unpin: "Unpin",
-    unpinDetail: "After you unpin the blob, it stays cached until nodes evict it to free space.",
+    unpinDetail: "After you unpin the blob, it stays cached until edges evict it to free space.",
     unpinDone: "Blob unpinned",
     unpinFailed: "Could not unpin the blob",
     undo: "Undo",
@@ -146,7 +146,7 @@ export const words = selectTranslation({
     unblockTitle: "Unblock this ID?",
     unblockDone: "1 ID unblocked",
     unblockFailed: "Could not unblock the ID",
-    impact: { nodes: "Nodes with a copy", bytes: "Memory freed", regions: "Regions" },
+    impact: { nodes: "Edges with a copy", bytes: "Memory freed", regions: "Regions" },
     name: "Name",
     vault: "Vault",
     status: "Status",
@@ -185,7 +185,7 @@ export const words = selectTranslation({
         `${name} is cached in ${subset} of ${formatRegionCount(all)}`,
       levels: {
         full: ", fully verified",
-        attested: ", verified by another node",
+        attested: ", verified by another edge",
         origin: ", not verified",
       } as Record<string, string>,
       pinned: "The blob is pinned.",

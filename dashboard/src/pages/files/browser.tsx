@@ -3,17 +3,20 @@
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { ChevronRight, Files as FilesIcon, Search, Trash2, X } from "lucide-react";
-import { type ReactNode, useEffect, useMemo, useState } from "react";
+import { type ReactNode, useMemo } from "react";
 import type { useApiList } from "@/api/calls";
+import { findVault } from "@/api/vault";
 import { escapeInvisible } from "@/format/escape";
 import { Button, buttonVariants } from "@/ui/button";
-import { SearchField, Select } from "@/ui/field";
+import { DebouncedSearch } from "@/ui/debounced-search";
+import { Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Panel } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { canShowFolders, isFolderView, rowsFromPages } from "./folders";
+import { ExpiryFilter } from "./expiry";
+import { canShowFolders, rowsFromPages } from "./folders";
 import { type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { FilesTable } from "./table";
 import { words } from "./words";
@@ -26,11 +29,11 @@ interface Props {
 
 export function FileBrowser({ view, vaults, files }: Props) {
   const updateSearch = useUpdateSearchParams();
-  // The previous folder's rows must not appear under the new path while it loads.
-  const pages = files.isPlaceholderData && isFolderView(view) ? undefined : files.data?.pages;
+  // Rows of the previous folder or filter must not be selectable while the new ones load.
+  const pages = files.isPlaceholderData ? undefined : files.data?.pages;
   const rows = useMemo(() => pages && rowsFromPages(pages), [pages]);
   const query = { data: rows, error: files.error, refetch: files.refetch };
-  const vault = vaults.find(({ id, name }) => id === view.vault || name === view.vault);
+  const vault = findVault(vaults, view.vault);
   return (
     <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-2">
       <div className="flex flex-wrap items-center gap-2">
@@ -50,11 +53,13 @@ export function FileBrowser({ view, vaults, files }: Props) {
           ))}
         </Select>
         <Breadcrumbs view={view} vault={vault?.name ?? view.vault} />
-        <FileNameSearch
+        <DebouncedSearch
+          label={words.search}
           q={view.q}
           search={(q) => updateSearch({ q })}
           className="ml-auto w-48 max-sm:w-full"
         />
+        <ExpiryFilter value={view.expires} />
         {canShowFolders(view) && (
           <LabeledCheckbox
             checked={Boolean(view.flat)}
@@ -83,7 +88,16 @@ export function FileBrowser({ view, vaults, files }: Props) {
         >
           {(items) => (
             <FilesTable
-              key={`${view.vault}/${view.prefix}`}
+              // Changing a filter clears the selection. Opening a file does not.
+              key={JSON.stringify([
+                view.vault,
+                view.prefix,
+                view.q,
+                view.tag,
+                view.expires,
+                view.trashed,
+              ])}
+              vaults={vaults}
               rows={items}
               view={view}
               pagination={files}
@@ -135,41 +149,15 @@ function Breadcrumb({ name, prefix }: { name: string; prefix: string | undefined
   );
 }
 
-interface SearchProps {
-  q: string | undefined;
-  search: (q: string | undefined) => void;
-  className?: string;
-}
-
-/** Search field for file names, debounced while the user types. */
-export function FileNameSearch({ q = "", search, className }: SearchProps) {
-  const [text, setText] = useState(q);
-  useEffect(() => setText(q), [q]);
-  useEffect(() => {
-    if (text === q) return;
-    const timer = setTimeout(() => search(text || undefined), 250);
-    return () => clearTimeout(timer);
-  }, [text, q, search]);
-  return (
-    <SearchField
-      aria-label={words.search}
-      placeholder={words.search}
-      value={text}
-      onChange={({ target }) => setText(target.value)}
-      className={className ?? ""}
-    />
-  );
-}
-
 /** Empty state, which offers to clear the filters or to upload files. */
 function NoFiles({
-  view: { vault, prefix, q, tag, trashed },
+  view: { vault, prefix, q, tag, expires, trashed },
 }: {
   view: FilesSearchParams;
 }): ReactNode {
   const updateSearch = useUpdateSearchParams();
-  if (q || tag || prefix) {
-    const all = { q: undefined, tag: undefined, prefix: undefined };
+  if (q || tag || prefix || expires) {
+    const all = { q: undefined, tag: undefined, prefix: undefined, expires: undefined };
     const clear = <Button onClick={() => updateSearch(all)}>{words.clear}</Button>;
     return (
       <EmptyState icon={Search} title={words.nothingFound} actions={clear}>

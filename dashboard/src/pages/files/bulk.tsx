@@ -37,30 +37,24 @@ export function BulkActions({ files, clear, isTrash }: Props) {
       <span className="mr-2 text-muted-foreground">
         ({words.fileCount(files.length)}, {size})
       </span>
-      <CopyLinksButton files={files} isGhost>
-        {words.copyLinks}
-      </CopyLinksButton>
+      <CopyLinksButton files={files}>{words.copyLinks}</CopyLinksButton>
       {canWrite && !isTrash && (
         <>
-          <Button kind="ghost" onClick={() => setDialog("move")}>
+          <Button onClick={() => setDialog("move")}>
             <FolderOutput /> {words.move}
           </Button>
-          <Button kind="ghost" onClick={() => run("trashFiles")}>
+          <Button onClick={() => run("trashFiles")}>
             <Trash2 /> {words.toTrash}
           </Button>
         </>
       )}
       {canWrite && isTrash && (
-        <Button kind="ghost" onClick={() => run("restoreFiles")}>
+        <Button onClick={() => run("restoreFiles")}>
           <ArchiveRestore /> {words.restore}
         </Button>
       )}
       {canWrite && (
-        <Button
-          kind="danger"
-          className="border-transparent bg-transparent"
-          onClick={() => setDialog("delete")}
-        >
+        <Button kind="danger" onClick={() => setDialog("delete")}>
           {words.delete}
         </Button>
       )}
@@ -86,7 +80,7 @@ export function BulkActions({ files, clear, isTrash }: Props) {
           [words.currentVersionsSize, size],
         ]}
         {...(files.length <= 3 && {
-          command: `wcdn files rm ${files.map(fileCliArgument).join(" ")} --wait`,
+          command: `wcdn files delete ${files.map(fileCliArgument).join(" ")} --wait`,
         })}
       >
         {words.deleteDetail}{" "}

@@ -1,4 +1,4 @@
-import { screen, waitFor } from "@testing-library/react";
+import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { expect, it, vi } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
@@ -16,17 +16,21 @@ it("preselects encryption for a private vault, and explains a missing master key
     throw new MockApiError(503, "MASTER_KEY_UNAVAILABLE", "no master key");
   });
   await visitPage("/files", { createVault });
-  await press("Create vault…");
+  await press("Create vault");
   await userEvent.type(await screen.findByLabelText("Name"), "notes");
   expect(checkbox().checked).toBe(false);
   await userEvent.selectOptions(screen.getByLabelText("Access"), "private");
-  await press("Create vault");
+  await userEvent.click(
+    within(await screen.findByRole("dialog")).getByRole("button", { name: "Create vault" }),
+  );
   await screen.findByText(/^Encryption needs a master key/);
   expect(createVault.mock.lastCall?.[0].body).toMatchObject({ serverSideEncryption: true });
 
   await userEvent.click(checkbox());
   await userEvent.selectOptions(screen.getByLabelText("Access"), "key");
-  await press("Create vault");
+  await userEvent.click(
+    within(await screen.findByRole("dialog")).getByRole("button", { name: "Create vault" }),
+  );
   await waitFor(() =>
     expect(createVault.mock.lastCall?.[0].body).not.toHaveProperty("serverSideEncryption"),
   );
@@ -34,12 +38,12 @@ it("preselects encryption for a private vault, and explains a missing master key
 
 it("enables encryption permanently, and counts the files that remain in plain text", async () => {
   await visitPage("/files?vault=talks");
-  await press("Edit vault…");
+  await press("Edit vault");
   await userEvent.click(checkbox());
   screen.getByText("wcdn vaults update talks --server-side-encryption");
   await press("Save changes");
   await screen.findByText(/^38 files have a version in plain text/);
-  await press("Edit vault…");
+  await press("Edit vault");
   expect(checkbox().disabled).toBe(true);
 });
 
@@ -50,7 +54,7 @@ it.each([
   const { container } = await visitPage(path, handlers);
   await screen.findByText(label);
   expect(container.querySelector(`a[href$="/cdn/${file.blobId}"]`)).toBeNull();
-  expect(screen.queryByText(/public and permanent/)).toBeNull();
+  expect(screen.queryByText(/public on Walrus until its storage expires/)).toBeNull();
 });
 
 it("copies only signed and named URLs of an encrypted file", async () => {
@@ -64,6 +68,6 @@ it("copies only signed and named URLs of an encrypted file", async () => {
 it("explains what remains after an encrypted file is deleted", async () => {
   await visitPage("/files?vault=talks", handlers);
   await userEvent.click(await screen.findByRole("checkbox", { name: "Select" }));
-  await press("Delete…");
+  await press("Delete");
   await screen.findByText(/keys .* are destroyed.* ciphertext and its size stay on Walrus/);
 });

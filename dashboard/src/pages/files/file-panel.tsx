@@ -72,12 +72,13 @@ function FileDetails({ file }: { file: File }) {
             {escapeInvisible(describeStorageFailure(file))}
           </Notice>
         )}
-        {!isPublic && sign && (
+        {!isPublic && !file.siteUrl && sign && (
           <div className="grid justify-items-start gap-1.5">
             <p className="text-xs text-muted-foreground">{words.notPublic}</p>
             {sign}
           </div>
         )}
+        <UrlRow name={words.siteUrl} url={file.siteUrl ?? undefined} />
         <UrlRow name={words.byName} url={urlForRegion(file.urlsByName, region)} />
         <UrlRow name={words.byId} url={byId} />
         {!isPublic && byId && <Notice tone="warn">{words.byIdWarning}</Notice>}
@@ -118,7 +119,7 @@ function FileDetails({ file }: { file: File }) {
               <FileSearch /> {words.open}
             </Link>
           )}
-          {isPublic && sign}
+          {(isPublic || file.siteUrl) && sign}
           <RetryButton file={file} />
           {!file.trashedAt && canWrite && (
             <Button onClick={() => setDialog("change")}>

@@ -12,9 +12,9 @@ export type FileOrFolder = File | Folder;
 
 export const isFile = (row: FileOrFolder): row is File => "id" in row;
 
-/** Search results, tag filters and the trash are always flat lists. */
-export function canShowFolders({ vault, q, tag, trashed }: FilesSearchParams): boolean {
-  return Boolean(vault) && !q && !tag && !trashed;
+/** Filtered lists and the trash are flat, because a bulk action on a folder would include files that they hide. */
+export function canShowFolders({ vault, q, tag, expires, trashed }: FilesSearchParams): boolean {
+  return Boolean(vault) && !q && !tag && !expires && !trashed;
 }
 
 export const isFolderView = (view: FilesSearchParams): boolean =>

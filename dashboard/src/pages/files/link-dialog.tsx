@@ -119,7 +119,7 @@ export function SignedUrlDialog({
           </Field>
           {single && (
             <CopyableCommand>
-              {wcdnCommand("link", [single], {
+              {wcdnCommand("links create", [single], {
                 expires: expiresIn,
                 network: network.trim() || undefined,
               })}

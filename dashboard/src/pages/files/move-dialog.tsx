@@ -1,6 +1,6 @@
 /** Dialog that moves files to another vault or folder. */
 
-import type { File } from "@wcdn/client";
+import type { File, Vault } from "@wcdn/client";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
 import { escapeInvisible } from "@/format/escape";
@@ -10,6 +10,7 @@ import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, Select } from "@/ui/field";
 import { moveFiles } from "./change";
+import { useSiteVault, WITHOUT_SITE_VAULTS } from "./site-vaults";
 import { splitPath } from "./split-path";
 import { words } from "./words";
 
@@ -73,13 +74,19 @@ export function MoveDialog({ files, close }: Props) {
 
 /** Builds the CLI command that moves or renames a file. If `to` has no file name, the file keeps its name. */
 export function moveCommand({ vault, name }: File, to: string): string {
-  return wcdnCommand("files mv", [`${vault}/${name}`, to], { wait: true });
+  return wcdnCommand("files move", [`${vault}/${name}`, to], { wait: true });
+}
+
+/** Lists the vaults that files can move to. A site's vault is included only for files that are already in it. */
+function useDestinations(current: string): Vault[] {
+  const { items } = useApiList("listVaults", WITHOUT_SITE_VAULTS);
+  const siteVault = useSiteVault(items, current);
+  return [...(items ?? []), ...(siteVault ? [siteVault] : [])];
 }
 
 /** Returns a vault's name for CLI commands, or its ID until the name is loaded. */
 export function useVaultName(vault: string): string {
-  const { items = [] } = useApiList("listVaults", { limit: 1_000 });
-  return items.find(({ id }) => id === vault)?.name ?? vault;
+  return useDestinations(vault).find(({ id }) => id === vault)?.name ?? vault;
 }
 
 interface SelectProps {
@@ -90,7 +97,7 @@ interface SelectProps {
 
 /** Picker for the destination vault. Files cannot move into or out of an encrypted vault. */
 export function VaultSelect({ value, change, ...control }: SelectProps) {
-  const { items = [] } = useApiList("listVaults", { limit: 1_000 });
+  const items = useDestinations(value);
   const from = items.find(({ id }) => id === value);
   const open = items.filter((vault) => vault.id === value || !(vault.encrypted || from?.encrypted));
   return (

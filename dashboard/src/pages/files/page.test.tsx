@@ -46,7 +46,7 @@ describe("the page of files", () => {
     for (const box of await screen.findAllByRole("checkbox", { name: "Select" })) {
       await userEvent.click(box);
     }
-    await userEvent.click(screen.getByRole("button", { name: "Delete…" }));
+    await userEvent.click(screen.getByRole("button", { name: "Delete" }));
     const dialog = within(await screen.findByRole("dialog"));
     expect(dialog.getByText("Versions").nextSibling?.textContent).toBe("4");
     await userEvent.click(dialog.getByRole("button", { name: "Delete 2 files" }));
@@ -75,7 +75,7 @@ describe("the page of files", () => {
   it("deletes a vault only once the words are typed", async () => {
     const { router } = await visitPage("/files?vault=talks");
     await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
-    await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
+    await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault" }));
     const confirmation = within(await screen.findByRole("dialog"));
     expect(confirmation.getByText("Files").nextSibling?.textContent).toBe("38");
     const action = confirmation.getByRole<HTMLButtonElement>("button", { name: "Delete vault" });
@@ -91,7 +91,7 @@ describe("the page of files", () => {
       deleteVault: () => ({ files: 38, changes: [], running: true }),
     });
     await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
-    await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
+    await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault" }));
     const dialog = within(await screen.findByRole("dialog"));
     await userEvent.type(dialog.getByRole("textbox"), "delete vault");
     await userEvent.click(dialog.getByRole("button", { name: "Delete vault" }));
@@ -100,7 +100,7 @@ describe("the page of files", () => {
 
   it("makes a link that ends", async () => {
     await visitPage("/files?vault=releases");
-    await userEvent.click(await screen.findByRole("button", { name: "Create signed URL…" }));
+    await userEvent.click(await screen.findByRole("button", { name: "Create signed URL" }));
     await userEvent.selectOptions(screen.getByLabelText("Expires after"), "1 day");
     await userEvent.click(screen.getByRole("button", { name: "Create URL" }));
     await screen.findByText(/Valid until/);
@@ -116,10 +116,8 @@ describe("the page of files", () => {
         listFiles: () => ({ items: talks }),
         getFile: () => talks[0] as never,
       });
-      const warning = await screen.findByText(/public and permanent/);
-      const sign = within(warning.closest("section") as HTMLElement).getByText(
-        "Create signed URL…",
-      );
+      const warning = await screen.findByText(/public on Walrus until its storage expires/);
+      const sign = within(warning.closest("section") as HTMLElement).getByText("Create signed URL");
       expect(sign.compareDocumentPosition(warning)).toBe(Node.DOCUMENT_POSITION_FOLLOWING);
       await userEvent.click(sign);
       expect(within(await screen.findByRole("dialog")).getByText("talks/1.webm")).toBeTruthy();
@@ -134,7 +132,9 @@ describe("the page of files", () => {
     }
     await user.click(screen.getByRole("button", { name: "Copy URLs" }));
     const items = await screen.findAllByRole("menuitem");
-    expect(items.at(-1)?.textContent).toBe("URL with the blob ID: public and permanent");
+    expect(items.at(-1)?.textContent).toBe(
+      "URL with the blob ID: public on Walrus until its storage expires",
+    );
     await user.click(items[0] as Element);
     const dialog = within(await screen.findByRole("dialog"));
     await user.click(dialog.getByRole("button", { name: "Create URL" }));
@@ -149,7 +149,7 @@ describe("the page of files", () => {
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
     await screen.findByText(/Retrying the upload of .+ to Walrus/);
     await waitFor(() => expect(screen.queryByRole("button", { name: "Retry" })).toBeNull());
-    expect(screen.queryByText(/public and permanent/)).toBeNull();
+    expect(screen.queryByText(/public on Walrus until its storage expires/)).toBeNull();
   });
 
   it("shows the URL of a website, and the retention in days", async () => {

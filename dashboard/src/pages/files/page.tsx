@@ -2,20 +2,24 @@
 
 import { Link, useLocation } from "@tanstack/react-router";
 import { Folder, FolderPlus, Upload } from "lucide-react";
-import { useState } from "react";
+import { useMemo, useState } from "react";
 import { useApiList, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { findVault } from "@/api/vault";
 import { words as shellWords } from "@/shell/words";
 import { Button, buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
+import { DebouncedSearch } from "@/ui/debounced-search";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
-import { FileBrowser, FileNameSearch } from "./browser";
+import { FileBrowser } from "./browser";
+import { ExpiryFilter } from "./expiry";
 import { FilePanel } from "./file-panel";
 import { isFolderView } from "./folders";
-import { type FilesSearchParams, useUpdateSearchParams } from "./search";
-import { filesStatus } from "./status";
+import { EXPIRY_FILTER_DAYS, type FilesSearchParams, useUpdateSearchParams } from "./search";
+import { SiteVaultNotice, useSiteVault, WITHOUT_SITE_VAULTS } from "./site-vaults";
+import { DAY_MS, expiryFilterStatus, filesStatus } from "./status";
 import { VaultFormDialog } from "./vault-dialog";
 import { VaultPanel } from "./vault-panel";
 import { VaultSideNav, VaultsTable } from "./vaults";
@@ -24,10 +28,17 @@ import { words } from "./words";
 /** Number of files in subfolders that are checked for failures and expiry. */
 const STATUS_CHECK_FILE_LIMIT = 500;
 
-export function FilesPage(view: FilesSearchParams) {
+export function FilesPage(params: FilesSearchParams) {
+  const days = EXPIRY_FILTER_DAYS.find((days) => params.expires === `${days}d`);
+  const view = days ? params : { ...params, expires: undefined };
+  // The time is part of the query key, so it must not change on every render.
+  const expiresBefore = useMemo(
+    () => (days ? new Date(Date.now() + days * DAY_MS).toISOString() : undefined),
+    [days],
+  );
   const { vault: vaultParam, prefix, q, tag, trashed, id } = view;
-  const isListing = Boolean(vaultParam || prefix || q || tag || trashed || id);
-  const vaults = useApiList("listVaults", { limit: 1_000 }, { pollSeconds: 60 });
+  const isListing = Boolean(vaultParam || prefix || q || tag || days || trashed || id);
+  const vaults = useApiList("listVaults", WITHOUT_SITE_VAULTS, { pollSeconds: 60 });
   const files = useApiList(
     "listFiles",
     {
@@ -35,10 +46,13 @@ export function FilesPage(view: FilesSearchParams) {
       prefix,
       q,
       tag,
+      expiresBefore,
+      ...(!vaultParam && { excludeSites: true }),
       ...(trashed && { trashed: true }),
       ...(isFolderView(view) && { delimiter: "/" }),
     },
-    { enabled: isListing, pollSeconds: 15 },
+    // An expiry filter with few matches reads every file, which takes many requests.
+    { enabled: isListing, pollSeconds: days ? undefined : 15 },
   );
   const hasFolders = isFolderView(view) && files.data?.pages.some((item) => item.folders?.length);
   const nested = useApiQuery(
@@ -48,13 +62,23 @@ export function FilesPage(view: FilesSearchParams) {
   );
   const checked = hasFolders && !nested.isPlaceholderData ? (nested.data?.items ?? []) : [];
   const filesById = new Map([...checked, ...(files.items ?? [])].map((file) => [file.id, file]));
-  const vault = vaults.items?.find((vault) => vault.id === vaultParam || vault.name === vaultParam);
-  const pageStatus = filesStatus({
-    vaults: vaults.items,
-    vault,
-    files: isListing ? [...filesById.values()] : undefined,
-    isTrash: trashed !== undefined,
-  });
+  const openFile = useApiQuery("getFile", { id: id ?? "" }, { enabled: id !== undefined });
+  const siteVault = useSiteVault(vaults.items, vaultParam ?? (id && openFile.data?.vaultId));
+  const shownVaults = useMemo(
+    () => [...(vaults.items ?? []), ...(siteVault ? [siteVault] : [])],
+    [vaults.items, siteVault],
+  );
+  const vault = findVault(shownVaults, vaultParam);
+  const matches = files.isPlaceholderData ? undefined : files.items;
+  const pageStatus =
+    days && !trashed
+      ? expiryFilterStatus({ vaults: shownVaults, files: matches }, days, files.hasNextPage)
+      : filesStatus({
+          vaults: vaults.items,
+          vault,
+          files: isListing ? [...filesById.values()] : undefined,
+          isTrash: trashed !== undefined,
+        });
   return (
     <>
       <PageHeader
@@ -64,6 +88,7 @@ export function FilesPage(view: FilesSearchParams) {
         detail={pageStatus.detail}
         actions={<FilesPageActions vault={vault?.name} />}
       />
+      <SiteVaultNotice vault={siteVault} />
       {!isListing && <AllVaultsView vaults={vaults} />}
       {isListing && (
         <div
@@ -78,7 +103,7 @@ export function FilesPage(view: FilesSearchParams) {
           <VaultSideNav vaults={vaults.items ?? []} selected={vault} />
           {/* On narrow screens, the open file replaces the list. */}
           <div className={cn("min-w-0", id && "max-xl:hidden")}>
-            <FileBrowser view={view} vaults={vaults.items ?? []} files={files} />
+            <FileBrowser view={view} vaults={shownVaults} files={files} />
           </div>
           {(id || vault) && (
             <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4">
@@ -122,12 +147,16 @@ function FilesPageActions({ vault }: { vault: string | undefined }) {
 function AllVaultsView({ vaults }: { vaults: ReturnType<typeof useApiList<"listVaults">> }) {
   const updateSearch = useUpdateSearchParams();
   const query = { data: vaults.items, error: vaults.error, refetch: vaults.refetch };
-  const search = (
-    <FileNameSearch
-      q={undefined}
-      search={(q) => updateSearch({ q })}
-      className="w-56 max-sm:w-40"
-    />
+  const search = vaults.items?.length !== 0 && (
+    <div className="grid gap-2 sm:flex">
+      <ExpiryFilter />
+      <DebouncedSearch
+        label={words.search}
+        q={undefined}
+        search={(q) => updateSearch({ q })}
+        className="sm:w-56"
+      />
+    </div>
   );
   return (
     <Panel title={words.vaults} aside={search}>

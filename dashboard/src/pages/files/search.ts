@@ -2,6 +2,8 @@
 
 import { useNavigate } from "@tanstack/react-router";
 
+export const EXPIRY_FILTER_DAYS = [7, 30, 90];
+
 export interface FilesSearchParams {
   /** Vault ID or name. */
   vault?: string | undefined;
@@ -10,6 +12,8 @@ export interface FilesSearchParams {
   /** Text that file names must contain. */
   q?: string | undefined;
   tag?: string | undefined;
+  /** Period within which the files expire, such as "30d". */
+  expires?: string | undefined;
   trashed?: string | undefined;
   /** Lists the files of all subfolders, without folder rows. */
   flat?: string | undefined;

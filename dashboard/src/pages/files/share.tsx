@@ -61,7 +61,7 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
         {encrypted ? (
           <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
             {words.encryptedMembersHint}
-            <CopyableCommand>{`wcdn members ${shellQuote(name)} add KEY --recipient age1…`}</CopyableCommand>
+            <CopyableCommand>{`wcdn vaults members create KEY --vault=${shellQuote(name)} --recipient age1…`}</CopyableCommand>
           </div>
         ) : (
           <AddMemberForm id={id} />
@@ -137,11 +137,7 @@ function AddMemberForm({ id }: { id: string }) {
       <Button type="submit" disabled={!key.trim() || ratio.isPending}>
         {words.share}
       </Button>
-      <Button
-        kind="ghost"
-        disabled={invite.isPending}
-        onClick={() => invite.mutate({ id, body: { role } })}
-      >
+      <Button disabled={invite.isPending} onClick={() => invite.mutate({ id, body: { role } })}>
         {words.invite}
       </Button>
       <Dialog
@@ -152,7 +148,7 @@ function AddMemberForm({ id }: { id: string }) {
         actions={<Button onClick={invite.reset}>{words.close}</Button>}
       >
         <p>{words.inviteDetail}</p>
-        <CopyableCommand>{`wcdn join ${shellQuote(invite.data?.code ?? "")}`}</CopyableCommand>
+        <CopyableCommand>{`wcdn vaults join ${shellQuote(invite.data?.code ?? "")}`}</CopyableCommand>
       </Dialog>
     </form>
   );

@@ -15,7 +15,7 @@ export interface FilesStatusInput {
   isTrash?: boolean;
 }
 
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 
 /** Days before expiry at which to warn, leaving enough time to store the files again. */
 const EXPIRY_WARNING_DAYS = 14;
@@ -78,6 +78,20 @@ export function filesStatus(
       formatQuantity(byteQuantity(sum((vault) => vault.bytes))),
     ),
   };
+}
+
+/** Summarizes the loaded files of a list that is filtered by expiry. */
+export function expiryFilterStatus(
+  { vaults = [], files }: FilesStatusInput,
+  days: number,
+  hasMore: boolean,
+): PageStatus {
+  if (!files) return { tone: "ok", summary: "" };
+  const summary = words.expiry.summary(files.length, hasMore, days);
+  const notRenewed = new Set(vaults.filter(({ renew }) => !renew).map(({ id }) => id));
+  const atRisk = files.filter(({ vaultId }) => notRenewed.has(vaultId)).length;
+  if (atRisk === 0) return { tone: "ok", summary };
+  return { tone: "warn", summary, detail: words.expiry.atRisk(atRisk) };
 }
 
 /** Returns whether a file's storage on Walrus is about to expire. */

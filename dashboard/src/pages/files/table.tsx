@@ -1,9 +1,10 @@
 /** Table of files and folders, with bulk actions. */
 
 import { Link } from "@tanstack/react-router";
-import type { File } from "@wcdn/client";
+import type { File, Vault } from "@wcdn/client";
 import { CircleDashed, Folder as FolderIcon } from "lucide-react";
 import { useMemo } from "react";
+import { findVault } from "@/api/vault";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate } from "@/format/times";
 import { needsOperatorAction, regionCoverage } from "@/pages/uploads/upload";
@@ -12,6 +13,7 @@ import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { BulkActions } from "./bulk";
 import { EncryptedIcon } from "./encryption";
+import { FileExpiry } from "./expiry";
 import { FolderBulkActions } from "./folder-bulk";
 import { type FileOrFolder, type Folder, isFile, isFolderView } from "./folders";
 import { type FilesSearchParams, useUpdateSearchParams } from "./search";
@@ -25,11 +27,12 @@ const getRowModifiedTime = (row: FileOrFolder) => (isFile(row) && row.changedAt)
 
 interface Props {
   rows: readonly FileOrFolder[];
+  vaults: readonly Vault[];
   view: FilesSearchParams;
   pagination: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
-export function FilesTable({ rows, view, pagination }: Props) {
+export function FilesTable({ rows, vaults, view, pagination }: Props) {
   const updateSearch = useUpdateSearchParams();
   const showsAllVaults = !view.vault;
   const isTrash = view.trashed !== undefined;
@@ -58,6 +61,7 @@ export function FilesTable({ rows, view, pagination }: Props) {
         id: "size",
         header: words.size,
         isNumeric: true,
+        hidePriority: 2,
         sortKey: (row) => (isFile(row) ? row.size : 0),
         cell: (row) => (isFile(row) ? formatQuantity(byteQuantity(row.size)) : "–"),
       },
@@ -66,6 +70,14 @@ export function FilesTable({ rows, view, pagination }: Props) {
         header: words.regions,
         hidePriority: 2,
         cell: (row) => isFile(row) && <ServingStatus file={row} />,
+      },
+      {
+        id: "expires",
+        header: words.expires,
+        sortKey: (row) =>
+          isFile(row) && row.endsAt ? Date.parse(row.endsAt) : Number.MAX_SAFE_INTEGER,
+        cell: (row) =>
+          isFile(row) && <FileExpiry file={row} vault={findVault(vaults, row.vaultId)} />,
       },
       {
         id: "changed",
@@ -77,7 +89,7 @@ export function FilesTable({ rows, view, pagination }: Props) {
           getRowModifiedTime(row) ? formatDate(new Date(getRowModifiedTime(row))) : "–",
       },
     ],
-    [showsAllVaults, isGrouped],
+    [showsAllVaults, isGrouped, vaults],
   );
   return (
     <DataTable

@@ -21,10 +21,10 @@ it("a line makes the vault that the form describes", () => {
   expect(createVaultCommand(values)).toBe("wcdn vaults create NAME");
   const all = { access: "key", site: true, maxBytes: 5e10, renew: true, epochs: 12 };
   expect(createVaultCommand({ ...values, ...all, name: "it's" })).toBe(
-    "wcdn vaults create 'it'\\''s' --access key --site --renew --epochs 12 --max-bytes 50000000000B",
+    "wcdn vaults create 'it'\\''s' --access key --website --renew --epochs 12 --max-bytes 50000000000B",
   );
   expect(createVaultCommand({ ...values, name: "-x", site: true })).toBe(
-    "wcdn vaults create --site -- '-x'",
+    "wcdn vaults create --website -- '-x'",
   );
   expect(createEncryptedVaultCommand("my notes")).toBe("wcdn vaults create 'my notes' --encrypted");
 });
@@ -40,7 +40,7 @@ it("a line changes what the form changes, and nothing else", () => {
     "wcdn vaults update photos --renew",
   );
   expect(updateVaultCommand(vault, { ...values, name: "my photos", access: "private" })).toBe(
-    "wcdn vaults update photos --name 'my photos' --access private --site=false --epochs 0 --max-bytes 0",
+    "wcdn vaults update photos --name 'my photos' --access private --website=false --epochs 0 --max-bytes 0",
   );
 });
 

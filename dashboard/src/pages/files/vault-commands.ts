@@ -76,7 +76,7 @@ function vaultCliOptions({
     name,
     access,
     "server-side-encryption": serverSideEncryption,
-    ...booleanCliOption("site", site),
+    ...booleanCliOption("website", site),
     ...booleanCliOption("compress", compress),
     ...booleanCliOption("renew", renew),
     epochs: epochs === null ? 0 : epochs,

@@ -7,17 +7,17 @@ import { visitPage } from "@/demo/visit";
 
 it("the dialog of a new vault shows what makes the same one in a shell", async () => {
   await visitPage("/files");
-  await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
+  await userEvent.click(screen.getByRole("button", { name: "Create vault" }));
   const dialog = within(await screen.findByRole("dialog", { name: "Create a vault" }));
   await userEvent.type(dialog.getByLabelText("Name"), "my notes");
   await userEvent.click(dialog.getByLabelText(/^Host a website/));
-  expect(dialog.getByText("wcdn vaults create 'my notes' --site")).toBeTruthy();
+  expect(dialog.getByText("wcdn vaults create 'my notes' --website")).toBeTruthy();
   expect(dialog.getByText("wcdn vaults create 'my notes' --encrypted")).toBeTruthy();
 });
 
 it("the dialog of a vault shows what changes it so, once something is changed", async () => {
   await visitPage("/files?vault=talks");
-  await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault" }));
   const dialog = within(await screen.findByRole("dialog", { name: "Edit vault talks" }));
   expect(dialog.queryByText(/wcdn vaults/)).toBeNull();
   await userEvent.selectOptions(dialog.getByLabelText("Access"), "private");
@@ -26,7 +26,7 @@ it("the dialog of a vault shows what changes it so, once something is changed", 
 
 it("converts the retention to days as it is typed", async () => {
   await visitPage("/files");
-  await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
+  await userEvent.click(screen.getByRole("button", { name: "Create vault" }));
   const dialog = within(await screen.findByRole("dialog"));
   await dialog.findByText("364 days (26 epochs), the server's default");
   await userEvent.type(dialog.getByLabelText(/^Retention/), "2");
@@ -40,13 +40,13 @@ it.each([
   const { key = null } = (overview.getCaller?.({}) ?? {}) as Me;
   const getCaller = () => ({ key, ...defaults });
   await visitPage("/files", { getCaller });
-  await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
+  await userEvent.click(screen.getByRole("button", { name: "Create vault" }));
   await within(await screen.findByRole("dialog")).findByText(expected);
 });
 
 it("edits the quota in GiB, and keeps the exact value until it is changed", async () => {
   await visitPage("/files?vault=releases");
-  await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault" }));
   const dialog = within(await screen.findByRole("dialog"));
   const quota = dialog.getByLabelText<HTMLInputElement>("Storage quota (GiB)");
   expect(quota.value).toBe("26.08");
@@ -58,7 +58,7 @@ it("edits the quota in GiB, and keeps the exact value until it is changed", asyn
 
 it("sets the batch delay of a batching vault", async () => {
   await visitPage("/files?vault=maps");
-  await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault" }));
   const dialog = within(await screen.findByRole("dialog"));
   expect(dialog.queryByText(/wcdn vaults/)).toBeNull();
   await userEvent.type(dialog.getByLabelText("Batch delay (seconds)"), "300");

@@ -1,11 +1,11 @@
 /** Columns of the table of keys. */
 
 import type { Key } from "@wcdn/client";
+import { minimalScopes } from "@/api/scopes";
 import { Badge, Tag } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
-import { minimalScopes } from "./scopes";
 import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./status";
 import { words } from "./words";
 

@@ -9,7 +9,7 @@ const press = async (name: string | RegExp) =>
 describe("the page of keys", () => {
   it("shows the text of a new key until somebody says that it is stored", async () => {
     await visitPage("/keys");
-    await press("Create API key…");
+    await press("Create API key");
     await userEvent.type(screen.getByLabelText("Name"), "nightly");
     await userEvent.click(screen.getByLabelText("pins:write Pin and unpin blobs"));
     expect(screen.getByLabelText<HTMLInputElement>("pins:read View pins").disabled).toBe(true);
@@ -24,11 +24,11 @@ describe("the page of keys", () => {
 
   it("says what ends with a key, and names those that go on", async () => {
     await visitPage("/keys?id=80zvfasma4");
-    await press("Revoke key…");
+    await press("Revoke key");
     const question = await screen.findByRole("dialog", { name: "Revoke API key ci-deploy?" });
     const reach = await within(question).findByText("Purge hooks");
     await waitFor(() => expect(reach.nextSibling?.textContent).toBe("1"));
-    await press("Revoke key");
+    await userEvent.click(within(question).getByRole("button", { name: "Revoke key" }));
     expect(await screen.findByText("old-laptop", { selector: "b *" })).toBeTruthy();
   });
 

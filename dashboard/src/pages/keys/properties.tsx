@@ -3,13 +3,14 @@
 import { Link } from "@tanstack/react-router";
 import type { Key } from "@wcdn/client";
 import type { ReactNode } from "react";
+import { minimalScopes } from "@/api/scopes";
 import { useSession } from "@/api/session";
 import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize, FormattedTimestamp } from "@/ui/value";
 import { ScopeLabel } from "./scope-label";
-import { describeScope, minimalScopes } from "./scopes";
+import { describeScope } from "./scopes";
 import { words } from "./words";
 
 const { properties: propertiesText } = words;

@@ -61,7 +61,7 @@ export function RevokeKeyDialog({ apiKey: key, keys, close, onRevoked }: Props) 
       onConfirm={run}
       isRunning={onChange.isPending}
       isDestructive
-      command={wcdnCommand("keys revoke", [key.id], {
+      command={wcdnCommand("keys delete", [key.id], {
         reason: reason.trim() || undefined,
         wait: true,
       })}

@@ -15,7 +15,7 @@ const credentials = {
 };
 
 async function openDialog() {
-  await userEvent.click(await screen.findByRole("button", { name: "S3 credentials…" }));
+  await userEvent.click(await screen.findByRole("button", { name: "S3 credentials" }));
   return within(await screen.findByRole("dialog", { name: /^S3 credentials for / }));
 }
 
@@ -23,7 +23,7 @@ it("reads the credentials on request, copies them, and forgets them on close", a
   const user = userEvent.setup();
   const getS3Credentials = vi.fn(() => credentials);
   await visitPage("/keys?id=80zvfasma4", { getS3Credentials });
-  await screen.findByRole("button", { name: "S3 credentials…" });
+  await screen.findByRole("button", { name: "S3 credentials" });
   expect(getS3Credentials).not.toHaveBeenCalled();
   const dialog = await openDialog();
   await user.click(await dialog.findByRole("button", { name: "Copy secret access key" }));

@@ -1,7 +1,6 @@
 import type { Key } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { hasScope } from "@/api/scopes";
-import { minimalScopes } from "./scopes";
+import { hasScope, minimalScopes } from "@/api/scopes";
 import { keysStatus } from "./status";
 
 const NOW = Date.parse("2026-12-22T03:12:00Z");

@@ -12,7 +12,7 @@ export const words = selectTranslation({
       "files:write": "Upload, edit and delete files; share vaults",
       "sites:preview": "Deploy previews of existing sites",
       "sites:deploy": "Deploy and roll back existing sites",
-      "cache:read": "View a blob's cache status on each node",
+      "cache:read": "View a blob's cache status on each edge",
       "cache:preload": "Preload blobs into edge caches",
       "cache:purge": "Purge blobs from every edge",
       "cache:purge_all": "Purge the entire cache",
@@ -20,8 +20,8 @@ export const words = selectTranslation({
       "pins:write": "Pin and unpin blobs",
       "blocks:read": "View blocked blobs",
       "blocks:write": "Block and unblock blobs",
-      "nodes:read": "View nodes and control plane status",
-      "nodes:admin": "Cordon nodes and manage alerts",
+      "nodes:read": "View edges and control plane status",
+      "nodes:admin": "Cordon edges and manage alerts",
       "origins:read": "View origins and their health",
       "origins:write": "Edit and probe origins",
       "analytics:read": "View traffic and alerts",
@@ -52,7 +52,7 @@ export const words = selectTranslation({
     keysNoun: "API keys",
     key: "API key",
     keyNoun: "this API key",
-    create: "Create API key…",
+    create: "Create API key",
     properties: {
       id: "Key ID",
       scopes: "Scopes",
@@ -126,7 +126,7 @@ export const words = selectTranslation({
       oldSecretUntil: "The old secret is valid until",
     },
     s3: {
-      open: "S3 credentials…",
+      open: "S3 credentials",
       title: (name: string) => `S3 credentials for ${name}`,
       detail:
         "An S3 client with these credentials has the permissions of this API key. Rotating the key changes the secret access key. Each view is recorded in the audit log.",
@@ -140,20 +140,20 @@ export const words = selectTranslation({
       close: "Close",
     },
     edit: {
-      open: "Edit key…",
+      open: "Edit key",
       title: (name: string) => `Edit API key ${name}`,
       action: "Save key",
       done: (name: string) => `API key ${name} updated`,
     },
     extend: {
-      open: "Change expiry…",
+      open: "Change expiry",
       title: (name: string) => `Change the expiry of ${name}`,
       action: "Change expiry",
       done: (name: string) => `Expiry of ${name} updated`,
       failed: "Could not change the expiry",
     },
     rotate: {
-      open: "Rotate key…",
+      open: "Rotate key",
       title: (name: string) => `Rotate API key ${name}?`,
       detail:
         "The key gets a new secret and keeps its name and scopes. Switch your clients to the new secret during the grace period, while the old secret still works.",
@@ -171,7 +171,7 @@ export const words = selectTranslation({
       failed: "Could not rotate the key",
     },
     revoke: {
-      open: "Revoke key…",
+      open: "Revoke key",
       title: (name: string) => `Revoke API key ${name}?`,
       detail:
         "A revoked key stops working on every control plane and edge. Webhooks created with this key are disabled, and its purge hooks (URLs that trigger a purge) are deleted. Other API keys created with this key stay active. This cannot be undone.",

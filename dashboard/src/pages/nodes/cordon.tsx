@@ -17,10 +17,9 @@ interface ButtonProps {
   node: Node;
   /** Opens the confirmation dialog for cordoning. */
   onRequestConfirm: (node: Node) => void;
-  kind?: "default" | "ghost";
 }
 
-export function CordonButton({ node, onRequestConfirm, kind = "default" }: ButtonProps) {
+export function CordonButton({ node, onRequestConfirm }: ButtonProps) {
   const uncordon = useApiMutation("uncordonNode", {
     ...CORDON_MUTATION_OPTIONS,
     successMessage: (_, { id }) => words.toasts.uncordoned(id),
@@ -37,13 +36,7 @@ export function CordonButton({ node, onRequestConfirm, kind = "default" }: Butto
       )
     );
   }
-  return (
-    canCordon && (
-      <Button kind={kind} onClick={() => onRequestConfirm(node)}>
-        {words.cordon}
-      </Button>
-    )
-  );
+  return canCordon && <Button onClick={() => onRequestConfirm(node)}>{words.cordon}</Button>;
 }
 
 interface DialogProps {
@@ -75,7 +68,7 @@ export function CordonDialog({ node, nodes, close }: DialogProps) {
       mutation={cordon}
       isDestructive={isLast}
       command={(fields) =>
-        wcdnCommand("nodes cordon", [node.node], {
+        wcdnCommand("edges cordon", [node.node], {
           reason: String(fields.get("reason")).trim() || "TEXT",
         })
       }

@@ -79,7 +79,7 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
         <div className="flex flex-wrap gap-2">
           <CordonButton node={node} onRequestConfirm={cordon} />
         </div>
-        <CopyableCommand>{`wcdn nodes ${node.cordoned ? "uncordon" : "cordon"} ${node.node}`}</CopyableCommand>
+        <CopyableCommand>{`wcdn edges ${node.cordoned ? "uncordon" : "cordon"} ${node.node}`}</CopyableCommand>
       </PanelBody>
       {canReadTraffic && !isUnreachable(node) && <RequestsChart node={node.node} />}
     </Panel>

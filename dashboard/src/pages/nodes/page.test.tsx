@@ -41,7 +41,7 @@ describe("the page of nodes", () => {
     });
     const panel = await screen.findByRole("region", { name: "eu-west-2" });
     const user = userEvent.setup();
-    await user.click(within(panel).getByRole("button", { name: "Cordon…" }));
+    await user.click(within(panel).getByRole("button", { name: "Cordon" }));
     await user.type(await screen.findByLabelText("Reason"), "new disks{Enter}");
     await waitFor(() =>
       expect(dialog).toEqual([{ id: "eu-west-2", body: { reason: "new disks" } }]),
@@ -50,6 +50,6 @@ describe("the page of nodes", () => {
 
   it("says what hides the nodes", async () => {
     await visitPage("/nodes?region=nowhere");
-    expect(await screen.findByText("No nodes in nowhere")).toBeTruthy();
+    expect(await screen.findByText("No edges in nowhere")).toBeTruthy();
   });
 });

@@ -1,4 +1,4 @@
-/** The Nodes page: each node's region, health and event lag. */
+/** The Edges page: each node's region, health and event lag. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { Node } from "@wcdn/client";

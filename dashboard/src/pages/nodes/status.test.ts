@@ -11,14 +11,14 @@ describe("the sentence of the nodes", () => {
   it("counts them when all is well", () => {
     expect(nodesStatus(healthy)).toEqual({
       tone: "ok",
-      summary: "14 nodes serving traffic in 4 regions",
+      summary: "14 edges serving traffic in 4 regions",
     });
-    expect(nodesStatus([first]).summary).toBe("1 node serving traffic");
+    expect(nodesStatus([first]).summary).toBe("1 edge serving traffic");
   });
 
   it("says which versions run if they differ", () => {
     expect(nodesStatus([{ ...first, version: "0.0.9" }, latestSample, ...others]).detail).toBe(
-      "Nodes run different versions: 0.1.0 on 13 nodes, 0.0.9 on 1 node.",
+      "Edges run different versions: 0.1.0 on 13 edges, 0.0.9 on 1 edge.",
     );
   });
 
@@ -29,7 +29,7 @@ describe("the sentence of the nodes", () => {
       Date.parse("2026-12-22T03:12:00Z"),
     );
     expect(pageStatus.summary).toBe(
-      "13 of 14 nodes serving traffic, eu-west-1 unreachable for 8 minutes",
+      "13 of 14 edges serving traffic, eu-west-1 unreachable for 8 minutes",
     );
     expect(pageStatus.detail).toContain("after 03:04");
   });
@@ -38,7 +38,7 @@ describe("the sentence of the nodes", () => {
     const pageStatus = nodesStatus([{ ...first, cordoned: true }, latestSample, ...others]);
     expect(pageStatus).toEqual({
       tone: "warn",
-      summary: "13 of 14 nodes serving traffic, 1 cordoned",
+      summary: "13 of 14 edges serving traffic, 1 cordoned",
     });
   });
 
@@ -46,12 +46,12 @@ describe("the sentence of the nodes", () => {
     const nodes = healthy.map((node) => ({ ...node, cordoned: node.region === "sa-east" }));
     expect(nodesStatus(nodes)).toMatchObject({
       tone: "bad",
-      summary: "No nodes are serving traffic in sa-east",
+      summary: "No edges are serving traffic in sa-east",
     });
   });
 
   it("says so if there is none", () => {
-    expect(nodesStatus([]).summary).toBe("No nodes connected");
+    expect(nodesStatus([]).summary).toBe("No edges connected");
   });
 });
 

@@ -1,4 +1,4 @@
-/** Status line of the Nodes page: how many nodes serve traffic, and which do not. */
+/** Status line of the Edges page: how many nodes serve traffic, and which do not. */
 
 import type { Node } from "@wcdn/client";
 import { isServing, isUnreachable } from "@/format/nodes";

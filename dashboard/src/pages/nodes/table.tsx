@@ -133,7 +133,7 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         header: "",
         isNumeric: true,
         hidePriority: 2,
-        cell: ({ node }) => <CordonButton node={node} onRequestConfirm={cordon} kind="ghost" />,
+        cell: ({ node }) => <CordonButton node={node} onRequestConfirm={cordon} />,
       },
     ],
     [common, cordon],

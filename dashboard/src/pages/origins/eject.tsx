@@ -15,15 +15,9 @@ interface ButtonProps {
   onRequestConfirm: (origin: OriginHealth) => void;
   /** Whether this is the only origin of its kind. The last aggregator cannot be ejected. */
   isOnly: boolean;
-  kind?: "default" | "ghost";
 }
 
-export function EjectOrRestoreButton({
-  origin,
-  onRequestConfirm,
-  isOnly,
-  kind = "default",
-}: ButtonProps) {
+export function EjectOrRestoreButton({ origin, onRequestConfirm, isOnly }: ButtonProps) {
   const edit = useEditOrigin();
   const canRead = useCanCall("getOrigins");
   const canSet = useCanCall("setOrigins");
@@ -37,11 +31,7 @@ export function EjectOrRestoreButton({
     );
   }
   if (isOnly && origin.kind === "aggregator") return null;
-  return (
-    <Button kind={kind} onClick={() => onRequestConfirm(origin)}>
-      {words.eject}
-    </Button>
-  );
+  return <Button onClick={() => onRequestConfirm(origin)}>{words.eject}</Button>;
 }
 
 interface DialogProps {

@@ -15,7 +15,7 @@ describe("the page of origins", () => {
   it("ejects a publisher, and says why", async () => {
     await visitPage("/origins?name=harbour");
     const panel = await screen.findByRole("region", { name: "harbour" });
-    await userEvent.click(within(panel).getByRole("button", { name: "Eject…" }));
+    await userEvent.click(within(panel).getByRole("button", { name: "Eject" }));
     await userEvent.type(await screen.findByLabelText("Reason"), "it moves{Enter}");
     expect(await screen.findByText("harbour ejected")).toBeTruthy();
     await waitFor(() => expect(within(panel).getByText("it moves")).toBeTruthy());

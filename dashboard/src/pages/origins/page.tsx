@@ -133,14 +133,14 @@ function NoOrigins({ kind }: { kind: "aggregator" | "publisher" }) {
       <EmptyState
         icon={Waypoints}
         title={words.noPublishers}
-        command="wcdn origins add NAME https://… --publisher"
+        command="wcdn origins create NAME https://… --publisher"
       >
         {words.noPublishersDetail}
       </EmptyState>
     );
   }
   return (
-    <EmptyState icon={Waypoints} title={words.none} command="wcdn origins add NAME https://…">
+    <EmptyState icon={Waypoints} title={words.none} command="wcdn origins create NAME https://…">
       {words.noneDetail}
     </EmptyState>
   );

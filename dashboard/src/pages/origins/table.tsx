@@ -102,7 +102,6 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
             origin={origin}
             onRequestConfirm={eject}
             isOnly={items.length === 1}
-            kind="ghost"
           />
         ),
       },

@@ -35,7 +35,7 @@ export const words = selectTranslation({
       `health probes failed in ${failed} of ${probed} intervals of 15 minutes`,
     probeAll: "Probe all origins",
     probe: "Probe origin",
-    eject: "Eject…",
+    eject: "Eject",
     restore: "Restore",
     close: "Close",
     changes: "Status history",

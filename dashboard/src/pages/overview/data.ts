@@ -1,7 +1,7 @@
 /** Loads the overview's data, limited to what the key may read. */
 
-import { useApiQuery } from "@/api/calls";
-import { useCanCall } from "@/api/session";
+import { type ParamsOf, useApiQuery } from "@/api/calls";
+import { type Operation, useCanCall } from "@/api/session";
 import { useTrafficQuery } from "@/api/traffic";
 import { useViewFilter } from "@/api/view";
 import { overviewStatus } from "./status";
@@ -21,4 +21,22 @@ export function useOverviewData() {
   const nodes = region ? all?.filter((node) => node.region === region) : all;
   const status = overviewStatus({ nodes, origins, total: traffic.data?.total });
   return { region, nodes, origins, traffic, status, canReadNodes, canReadTraffic };
+}
+
+/** The largest page that the API returns. The overview sorts and counts the items itself. */
+const PAGE_SIZE = 1_000;
+
+/** Loads the key's sites, vaults and usage. A query that the key may not make is undefined. */
+export function useContentData() {
+  return {
+    sites: useQueryIfAllowed("listSites", { limit: PAGE_SIZE }),
+    vaults: useQueryIfAllowed("listVaults", { limit: PAGE_SIZE, excludeSites: true }),
+    usage: useQueryIfAllowed("getUsageSummary", {}),
+  };
+}
+
+function useQueryIfAllowed<Name extends Operation>(name: Name, params: ParamsOf<Name>) {
+  const enabled = useCanCall(name);
+  const query = useApiQuery(name, params, { pollSeconds: 60, enabled });
+  return enabled ? query : undefined;
 }

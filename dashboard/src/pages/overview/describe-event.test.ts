@@ -46,7 +46,7 @@ describe("the latest events", () => {
   it("say how many nodes have answered to a purge", () => {
     const nodes = { done: 13, all: 14 };
     expect(statusText("purge", { ids: 3, some: [BLOB] }, { nodes })).toBe(
-      "Purged 3 blobs on 13 of 14 nodes",
+      "Purged 3 blobs on 13 of 14 edges",
     );
     expect(statusText("purge", { all: true })).toBe("Purged everything");
     expect(statusText("purge", { files: 'vault "photos"' })).toBe('Purged vault "photos"');

@@ -2,7 +2,7 @@
 
 import type { AuditEntry } from "@wcdn/client";
 import { escapeInvisible, formatInlineName } from "@/format/escape";
-import { words } from "./words";
+import { eventText } from "./event-words";
 
 export interface EventDescription {
   summary: string;
@@ -22,8 +22,6 @@ export interface EventContext {
 }
 
 type EventDetail = Readonly<Record<string, unknown>>;
-
-const { eventText } = words;
 
 export function describeEvent(entry: AuditEntry, context: EventContext = {}): EventDescription {
   const { action, outcome, target } = entry;

@@ -18,12 +18,12 @@ import { memo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { formatTimeOfDay, useTimeZone } from "@/format/times";
+import { useResourceName } from "@/pages/explorer/resource-name";
 import { hasNodeAppliedChange, useReceipt } from "@/pages/purges/receipt";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { useBlobName } from "./blob-name";
 import { describeEvent, type EventContext, singleBlobId } from "./describe-event";
 import { useTargetName } from "./target-name";
 import { words } from "./words";
@@ -50,7 +50,7 @@ const HIDDEN_AUDIT_ACTIONS = ["key.used", "file.store"];
 
 const MAX_EVENTS_SHOWN = 8;
 
-export const RecentEvents = memo(function RecentEvents() {
+export default memo(function RecentEvents() {
   const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS_SHOWN }, { pollSeconds: 10 });
   useTimeZone();
   return (
@@ -89,7 +89,7 @@ function usePurgeProgress({ action, outcome, target, count }: AuditEntry): Event
 function EventItem({ entry }: { entry: AuditEntry }) {
   const { action, at, keyId, keyName, requestId } = entry;
   const Icon = ICONS.find(([begin]) => action.startsWith(begin))?.[1] ?? ScrollText;
-  const file = useBlobName(singleBlobId(entry));
+  const file = useResourceName(singleBlobId(entry));
   const { summary, note, isWarning } = describeEvent(entry, {
     file,
     name: useTargetName(entry),

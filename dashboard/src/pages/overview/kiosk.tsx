@@ -7,7 +7,7 @@ import { OfflineNotice } from "@/shell/offline";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { useOverviewData } from "./data";
-import { RegionTimeline } from "./region-timeline";
+import RegionTimeline from "./region-timeline";
 import { words } from "./words";
 
 export function KioskView() {

@@ -1,6 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import { describe, expect, it } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
+import { mockCaller } from "@/demo/fixtures";
 import { getPageStatusText, visitPage } from "@/demo/visit";
 
 const [OLD, NEW] = ["A".repeat(43), "B".repeat(43)] as const;
@@ -19,13 +20,40 @@ const listVersions = () =>
     ],
   }) as never;
 
+const getCaller = () => mockCaller({ owners: ["acme"] });
+const none = () => ({ items: [] });
+
 describe("the Overview page", () => {
+  it("shows a tenant its sites, vaults, spend and suspensions, but not the network", async () => {
+    await visitPage("/", { getCaller });
+    await within(screen.getByRole("region", { name: "Sites" })).findByText("blog");
+    await screen.findByRole("table", { name: "Vaults" });
+    await screen.findByText("33.1685 WAL");
+    await screen.findByText(/talks is suspended/);
+    expect(screen.getByRole("button", { name: "Deploy folder" })).toBeTruthy();
+    expect(screen.queryByText(/^(Regions|Needs attention|Recent events)$/)).toBeNull();
+  });
+
+  it("offers a new tenant a first step instead of empty charts", async () => {
+    await visitPage("/", { getCaller, listSites: none, listVaults: none });
+    const panel = within(await screen.findByRole("region", { name: "Get started" }));
+    expect(panel.getByRole("button", { name: "Deploy folder" })).toBeTruthy();
+    expect(getPageStatusText()).toBe("No sites or vaults yet");
+    expect(screen.queryByText("Hit rate")).toBeNull();
+  });
+
+  it("does not offer a deploy to a key that has no site and cannot create one", async () => {
+    await visitPage("/", { getCaller: () => mockCaller({ vaults: ["docs"] }), listSites: none });
+    await screen.findByText("No sites yet.");
+    expect(screen.queryByRole("button", { name: "Deploy folder" })).toBeNull();
+  });
+
   it("has its name as the heading, and the status below", async () => {
     await visitPage("/");
     expect(screen.getByRole("heading", { level: 1 }).textContent).toBe("Overview");
     await expect
       .poll(getPageStatusText, { timeout: 15_000 })
-      .toContain("1 of 14 nodes unreachable");
+      .toContain("1 of 14 edges unreachable");
   });
 
   it("shows request counts, and versions only for a repeated file name", async () => {

@@ -21,10 +21,7 @@ interface Props {
 
 const EMPTY_NODE_LIST: readonly Node[] = [];
 
-export const RegionTimeline = memo(function RegionTimeline({
-  nodes = EMPTY_NODE_LIST,
-  origins,
-}: Props) {
+export default memo(function RegionTimeline({ nodes = EMPTY_NODE_LIST, origins }: Props) {
   const [metricName, setMeasure] = useState<MetricName>("hits");
   const { range } = useViewFilter();
   const regions = useMemo(() => [...new Set(nodes.map((node) => node.region))].sort(), [nodes]);

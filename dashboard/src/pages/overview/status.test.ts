@@ -12,7 +12,7 @@ describe("the sentence of the overview", () => {
     const status = overviewStatus({ nodes: healthy });
     expect(status).toEqual({
       tone: "ok",
-      summary: "All regions serving, 14 nodes in 4 regions",
+      summary: "All regions serving, 14 edges in 4 regions",
     });
   });
 
@@ -22,7 +22,7 @@ describe("the sentence of the overview", () => {
       { nodes: [unreachable, ...others] },
       Date.parse("2026-12-22T03:12:00Z"),
     );
-    expect(status.summary).toBe("All regions serving, 1 of 14 nodes unreachable for 8 minutes");
+    expect(status.summary).toBe("All regions serving, 1 of 14 edges unreachable for 8 minutes");
     expect(status.detail).toContain("after 03:04");
     expect(status.detailsLink).toEqual({ page: "nodes", node: first.node });
   });
@@ -34,7 +34,7 @@ describe("the sentence of the overview", () => {
     }));
     expect(overviewStatus({ nodes: downRegions })).toMatchObject({
       tone: "bad",
-      summary: "No nodes are serving traffic in sa-east",
+      summary: "No edges are serving traffic in sa-east",
     });
     expect(overviewStatus({ nodes: downRegions, total: failureRatio }).summary).toBe(
       "5.2 % of requests are failing",

@@ -1,10 +1,11 @@
 /** Status line of the Overview page: whether viewers are being served, and the most serious problem. */
 
-import type { Figures, Node, OriginHealth } from "@wcdn/client";
+import type { Figures, Node, OriginHealth, Page, UsageSummary } from "@wcdn/client";
 import { isServing, isUnreachable } from "@/format/nodes";
 import { formatQuantity, percentQuantity } from "@/format/numbers";
 import { appendTimeZone, formatDuration, formatTimeOfDay } from "@/format/times";
 import { errorRate } from "@/format/traffic";
+import { usageStatus } from "@/pages/usage/status";
 import type { Tone } from "@/ui/badge";
 import { words } from "./words";
 
@@ -93,6 +94,28 @@ export function overviewStatus(
     tone: "ok",
     summary: statusText.served + statusText.fleetSize(nodes.length, regions.length),
   };
+}
+
+/** Builds the status line for a key that cannot see the network: its sites and vaults, and problems with its limits. */
+export function tenantStatus(
+  traffic: OverviewStatus,
+  sites: Page<unknown> | undefined,
+  vaults: Page<unknown> | undefined,
+  usage: UsageSummary | undefined,
+): OverviewStatus {
+  const spend = usage && usageStatus(usage);
+  if (traffic.tone === "bad") {
+    return { tone: "bad", summary: traffic.summary, detail: spend?.detail };
+  }
+  const count = ({ items, next }: Page<unknown>, format: (count: number) => string) =>
+    next ? statusText.moreThan(format(items.length)) : format(items.length);
+  const counts = [
+    sites && count(sites, statusText.sites),
+    vaults && count(vaults, statusText.vaults),
+  ];
+  const isEmpty = sites?.items.length === 0 && vaults?.items.length === 0;
+  const content = isEmpty ? statusText.empty : counts.filter(Boolean).join(", ");
+  return { tone: "ok", ...spend, summary: content || traffic.summary || spend?.summary || "" };
 }
 
 function statusFromErrorRate(failureRatio: number | null): OverviewStatus {

@@ -16,7 +16,7 @@ import { words } from "./words";
 
 const MINUTE_MS = 60_000;
 
-export const TopFiles = memo(function TopFiles() {
+export default memo(function TopFiles() {
   const { range, region } = useViewFilter();
   // Round down to the minute, so that the query stays the same and its response is reused.
   const from = new Date(
@@ -31,8 +31,8 @@ export const TopFiles = memo(function TopFiles() {
         cell: (item) => (
           <span className="flex items-baseline">
             <Link
-              to="/explorer"
-              search={{ id: item.name }}
+              to="/analytics"
+              search={{ content: item.name }}
               className="link break-all"
               title={item.name}
             >

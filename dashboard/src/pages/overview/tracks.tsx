@@ -33,7 +33,7 @@ const COLUMNS: readonly (readonly [measure: MetricName, head: string, hideClass:
   ["hits", words.hits, "@max-[480px]:hidden"],
   ["p95", words.p95, "@max-[480px]:hidden"],
   ["errors", words.errors, "@max-[680px]:hidden"],
-  ["requests", words.requests, "@max-[680px]:hidden"],
+  ["requests", words.averageRequests, "@max-[680px]:hidden"],
 ];
 
 export const RegionSparklineRows = memo(function RegionSparklineRows(props: Props) {

@@ -1,10 +1,10 @@
-/** Columns of the pins table: blob ID, note, status and the number of nodes that cache the blob. */
+/** Columns of the pins table: name, note, status and the number of nodes that cache the blob. */
 
 import { Link } from "@tanstack/react-router";
 import type { Pin } from "@wcdn/client";
 import { CircleDashed } from "lucide-react";
+import { BlobName } from "@/pages/explorer/blob-name";
 import { Badge } from "@/ui/badge";
-import { CopyableId } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
@@ -14,13 +14,14 @@ import { words } from "./words";
 export const COLUMNS: readonly Column<Pin>[] = [
   {
     id: "id",
-    header: words.id,
-    width: "1%",
-    cell: ({ id }) => <CopyableId value={id} />,
+    header: words.content,
+    cell: ({ id }) => <BlobName id={id} />,
   },
   {
     id: "note",
     header: words.note,
+    width: "25%",
+    hidePriority: 2,
     sortKey: ({ note }) => note ?? "",
     cell: ({ note, standing }) => (
       <>

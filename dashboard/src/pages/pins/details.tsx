@@ -5,8 +5,8 @@ import { ApiError } from "@wcdn/client";
 import { Pin as Icon } from "lucide-react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { BlobName } from "@/pages/explorer/blob-name";
 import { Button, buttonVariants, CloseButton } from "@/ui/button";
-import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
@@ -58,7 +58,7 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
             <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
               <DescriptionList
                 items={[
-                  [words.id, <CopyableId key="id" value={pin.id} />],
+                  [words.content, <BlobName key="id" id={pin.id} />],
                   [words.state, <PinStateBadge key="state" pin={pin} />],
                   [
                     words.nodes,

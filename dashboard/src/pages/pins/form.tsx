@@ -60,7 +60,7 @@ export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => voi
         )}
       </Field>
       <CopyableCommand>
-        {wcdnCommandWithIds("pin", ids, { note: note || undefined, wait: true })}
+        {wcdnCommandWithIds("cache pins create", ids, { note: note || undefined, wait: true })}
       </CopyableCommand>
     </Dialog>
   );

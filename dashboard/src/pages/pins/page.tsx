@@ -81,9 +81,7 @@ export function PinsPage() {
             pagination={visible}
             {...(canUnpin && {
               bulkActions: (pins: Pin[], clear: () => void) => (
-                <Button kind="ghost" onClick={() => setPendingRemoval({ pins, clear })}>
-                  {words.unpin}…
-                </Button>
+                <Button onClick={() => setPendingRemoval({ pins, clear })}>{words.unpin}</Button>
               ),
             })}
           />
@@ -120,7 +118,7 @@ export function PinsPage() {
           confirmLabel={words.unpinMany(pendingRemoval.pins.length)}
           isRunning={unpin.isRunning}
           command={wcdnCommandWithIds(
-            "unpin",
+            "cache pins delete",
             pendingRemoval.pins.map(({ id }) => id),
             { wait: true },
           )}
@@ -141,7 +139,11 @@ export function PinsPage() {
 function NoPins({ isFiltered }: { isFiltered: boolean }) {
   if (isFiltered) return <EmptyState icon={Icon} title={words.noMatches} />;
   return (
-    <EmptyState icon={Icon} title={words.none} command={'wcdn pin ID --note "front page" --wait'}>
+    <EmptyState
+      icon={Icon}
+      title={words.none}
+      command={'wcdn cache pins create ID --note "front page" --wait'}
+    >
       {words.noneDetail}
     </EmptyState>
   );

@@ -28,7 +28,7 @@ describe("the sentence of pins", () => {
     const pageStatus = pinsStatus(pins("held", "filling", "degraded", "over_budget"), true);
     expect(pageStatus).toMatchObject({
       tone: "warn",
-      summary: "More than 4 blobs pinned, 2 missing from some nodes",
+      summary: "More than 4 blobs pinned, 2 missing from some edges",
     });
     expect(pageStatus.detail).toContain("memory limit for pinned blobs");
   });

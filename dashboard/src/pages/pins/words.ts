@@ -11,10 +11,10 @@ export const words = selectTranslation({
     title: "Pinned blobs",
     pinsNoun: "pins",
     pinNoun: "this pin",
-    id: "ID",
+    content: "Content",
     note: "Note",
     state: "Status",
-    nodes: "Nodes",
+    nodes: "Edges",
     pinnedBy: "Pinned by",
     pinnedAt: "Pinned at",
     reason: "Reason",
@@ -28,9 +28,9 @@ export const words = selectTranslation({
       over_budget: "over limit",
     } as Record<string, string>,
     cachedOn: (held: number, expected: number) =>
-      `Cached on ${held} of ${plural(expected, "# node", "# nodes")}`,
+      `Cached on ${held} of ${plural(expected, "# edge", "# edges")}`,
     none: "No pinned blobs",
-    noneDetail: "A pinned blob stays in each region's Redis cache and on two nodes per region.",
+    noneDetail: "A pinned blob stays in each region's Redis cache and on two edges per region.",
     noMatches: "No pins have this status",
     detailsTitle: "Pin details",
     notPinned: "This blob is not pinned",
@@ -55,7 +55,7 @@ export const words = selectTranslation({
     failed: (count: number) => `Could not pin ${formatBlobCount(count)}`,
     bulkUnpinFailed: (count: number) => `Could not unpin ${formatBlobCount(count)}`,
     tooManyIds: (count: number) =>
-      `You can pin up to ${count} IDs at a time. To pin more IDs, use wcdn pin --from-file.`,
+      `You can pin up to ${count} IDs at a time. To pin more IDs, use wcdn cache pins create --from-file.`,
     statusText: {
       loading: "",
       none: "0 blobs pinned",
@@ -64,10 +64,10 @@ export const words = selectTranslation({
       filling: (count: number, filling: number, hasMore: boolean) =>
         `${formatPinnedCount(count, hasMore)}, ${filling} still being fetched`,
       incomplete: (count: number, incomplete: number, hasMore: boolean) =>
-        `${formatPinnedCount(count, hasMore)}, ${incomplete} missing from some nodes`,
+        `${formatPinnedCount(count, hasMore)}, ${incomplete} missing from some edges`,
       overBudget:
-        "Some nodes have reached their memory limit for pinned blobs. Unpin some blobs, or increase the cache.pinned_memory setting.",
-      degraded: "Pinned blobs are still served by the nodes that have a copy.",
+        "Some edges have reached their memory limit for pinned blobs. Unpin some blobs, or increase the cache.pinned_memory setting.",
+      degraded: "Pinned blobs are still served by the edges that have a copy.",
     },
   },
 });

@@ -2,6 +2,8 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Change } from "@wcdn/client";
+import { useCanCall } from "@/api/session";
+import { BlobName } from "@/pages/explorer/blob-name";
 import { CopyableCommand, CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
@@ -47,8 +49,8 @@ export function CacheChangeDetails({ id, change, entry }: Props) {
           <ul className="border-t px-4 py-2 max-sm:px-3">
             {purge.sampleIds.map((blob) => (
               <li key={blob} className="flex min-h-6 items-center justify-between gap-2">
-                <CopyableId value={blob} />
-                <Link to="/explorer" search={{ id: blob }} className="link">
+                <BlobName id={blob} />
+                <Link to="/explorer" search={{ id: blob }} className="link flex-none">
                   {words.explore}
                 </Link>
               </li>
@@ -63,7 +65,7 @@ export function CacheChangeDetails({ id, change, entry }: Props) {
       </Panel>
       <Panel title={words.cliTitle}>
         <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-2">
-          <CopyableCommand>{`wcdn receipt ${id} --wait`}</CopyableCommand>
+          <CopyableCommand>{`wcdn edges receipt ${id} --wait`}</CopyableCommand>
           <p className="text-muted-foreground">{words.cliNote}</p>
         </PanelBody>
       </Panel>
@@ -78,6 +80,7 @@ function RequesterAuditLink({
   name: string;
   address: string | null | undefined;
 }) {
+  if (!useCanCall("listAudit")) return <UntrustedText text={name} />;
   return (
     <>
       <Link to="/audit" search={{ key: name }} className="link">

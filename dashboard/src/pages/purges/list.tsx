@@ -4,6 +4,7 @@ import type { AuditEntry } from "@wcdn/client";
 import { Eraser } from "lucide-react";
 import type { RequestError } from "@/api/calls";
 import { formatInteger, microsQuantity } from "@/format/numbers";
+import { BlobName } from "@/pages/explorer/blob-name";
 import { Badge } from "@/ui/badge";
 import { CopyableId } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
@@ -21,14 +22,13 @@ const COLUMNS: readonly Column<PurgeAuditEntry>[] = [
   {
     id: "what",
     header: words.target,
-    cell: ({ purge }) => (
-      <UntrustedText truncate="lines" text={purge.targetLabel} placeholder="–" />
-    ),
+    width: "45%",
+    cell: (entry) => <PurgeTarget entry={entry} />,
   },
   {
     id: "id",
     header: words.id,
-    hidePriority: 3,
+    hidePriority: 4,
     cell: ({ purge }) => purge.change && <CopyableId value={purge.change} />,
   },
   {
@@ -89,6 +89,29 @@ export function PurgeList({ log, purges, open, openId }: Props) {
           />
         )}
       </QueryStateView>
+    </Panel>
+  );
+}
+
+/** Names the first blob of a purge by ID. A purge by vault, prefix or tag shows its selector. */
+function PurgeTarget({ entry: { purge, detail } }: { entry: PurgeAuditEntry }) {
+  const [first] = purge.sampleIds;
+  if (first && typeof detail.files !== "string")
+    return <BlobName id={first} others={purge.ids - 1} />;
+  return <UntrustedText truncate="lines" text={purge.targetLabel} placeholder="–" />;
+}
+
+/** Replaces the history for a key that cannot read the audit log. */
+export function NoHistoryPanel({ canPurge }: { canPurge: boolean }) {
+  return (
+    <Panel title={words.receipt}>
+      <EmptyState
+        icon={Eraser}
+        title={words.noReceipt}
+        command={canPurge ? "wcdn purge --vault NAME --wait" : undefined}
+      >
+        {words.noReceiptDetail}
+      </EmptyState>
     </Panel>
   );
 }

@@ -1,13 +1,14 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
+import { mockCaller } from "@/demo/fixtures";
 import { visitPage } from "@/demo/visit";
 
 describe("the page of purges", () => {
   it("names the node that has not answered the latest one", async () => {
     await visitPage("/purges");
     expect(
-      await screen.findByText(/purged on 13 of 14 nodes, no response from asia-pacific-3/),
+      await screen.findByText(/purged on 13 of 14 edges, no response from asia-pacific-3/),
     ).toBeTruthy();
     expect(screen.getByRole("button", { name: "Download receipt" })).toBeTruthy();
   });
@@ -23,7 +24,7 @@ describe("the page of purges", () => {
       getReceipt: () => ({ change, complete: false, settled: true, nodes: [] }),
     });
     const user = userEvent.setup();
-    await user.click(screen.getByRole("button", { name: "Purge cache…" }));
+    await user.click(screen.getByRole("button", { name: "Purge cache" }));
     await user.type(screen.getByLabelText("IDs or URLs (one per line)"), "a{Enter}b");
     await user.click(screen.getByRole("button", { name: "Review purge" }));
     const confirmation = await screen.findByRole("dialog", { name: "Purge 2 blobs?" });
@@ -37,7 +38,7 @@ describe("the page of purges", () => {
     const requests = vi.fn(() => ({ matched: 0 }));
     await visitPage("/purges", { purge: requests });
     const user = userEvent.setup();
-    await user.click(screen.getByRole("button", { name: "Purge cache…" }));
+    await user.click(screen.getByRole("button", { name: "Purge cache" }));
     await user.click(screen.getByRole("button", { name: "Everything" }));
     await user.click(screen.getByRole("button", { name: "Review purge" }));
     const purge = await screen.findByRole<HTMLButtonElement>("button", {
@@ -48,4 +49,12 @@ describe("the page of purges", () => {
     expect(purge.disabled).toBe(false);
     expect(requests).not.toHaveBeenCalled();
   });
+});
+
+it("hides the history from a tenant", async () => {
+  const listAudit = vi.fn();
+  await visitPage("/purges", { listAudit, getCaller: () => mockCaller({ owners: ["acme"] }) });
+  await screen.findByText("A receipt appears here after each purge");
+  expect(screen.queryByText("Purge history")).toBeNull();
+  expect(listAudit).not.toHaveBeenCalled();
 });

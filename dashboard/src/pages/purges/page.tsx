@@ -15,7 +15,7 @@ import { QueryStateView } from "@/ui/state-view";
 import { parsePurgeEntry } from "./audit-entry";
 import { CacheChangeDetails } from "./details";
 import { PurgeDialog } from "./form";
-import { PurgeList } from "./list";
+import { NoHistoryPanel, PurgeList } from "./list";
 import { useReceipt } from "./receipt";
 import { receiptStatus } from "./status";
 import { ReceiptTable } from "./table";
@@ -28,7 +28,12 @@ export function PurgesPage() {
   const navigate = useNavigate();
   const [isFormOpen, setFormOpen] = useState(false);
   const canPurge = useCanCall("purge");
-  const log = useApiList("listAudit", { action: "purge", outcome: "done" }, { pollSeconds: 30 });
+  const canAudit = useCanCall("listAudit");
+  const log = useApiList(
+    "listAudit",
+    { action: "purge", outcome: "done" },
+    { pollSeconds: 30, enabled: canAudit },
+  );
   const purges = useMemo(
     () => log.items?.map((entry) => ({ ...entry, purge: parsePurgeEntry(entry) })),
     [log.items],
@@ -36,9 +41,10 @@ export function PurgesPage() {
   const id = selected ?? purges?.find(({ purge }) => purge.change)?.purge.change;
   const entry = purges?.find(({ purge }) => purge.change === id);
   const receipt = useReceipt(id);
-  const pageStatus = purgesStatus(receipt, purges?.length === 0);
+  const pageStatus = purgesStatus(receipt, purges?.length === 0, canAudit);
   const open = (id: string) => void navigate({ to: "/purges", search: (all) => ({ ...all, id }) });
   const data = id === undefined ? undefined : receipt.data;
+  const history = canAudit && <PurgeList log={log} purges={purges} open={open} openId={id} />;
   return (
     <>
       <PageHeader
@@ -62,7 +68,7 @@ export function PurgesPage() {
         }
       />
       {id === undefined ? (
-        <PurgeList log={log} purges={purges} open={open} openId={undefined} />
+        history || <NoHistoryPanel canPurge={canPurge} />
       ) : (
         <TwoColumnLayout aside={<CacheChangeDetails id={id} change={data?.change} entry={entry} />}>
           <Panel title={words.receipt} note={words.receiptNote} className="max-xl:order-first">
@@ -70,7 +76,7 @@ export function PurgesPage() {
               {(receipt) => <ReceiptTable receipt={receipt} />}
             </QueryStateView>
           </Panel>
-          <PurgeList log={log} purges={purges} open={open} openId={id} />
+          {history}
         </TwoColumnLayout>
       )}
       {canPurge && (
@@ -83,11 +89,13 @@ export function PurgesPage() {
 function purgesStatus(
   { data, error }: ReturnType<typeof useReceipt>,
   isEmpty: boolean,
+  canAudit: boolean,
 ): PageStatus {
   const { statusText } = words;
   if (data) return receiptStatus(data);
   if (error instanceof ApiError && error.status === 404)
     return { tone: "warn", summary: statusText.unknown, detail: statusText.unknownDetail };
+  if (!canAudit) return { tone: "ok", summary: statusText.noHistory };
   return { tone: "ok", summary: isEmpty ? statusText.none : statusText.latest };
 }
 

@@ -19,11 +19,11 @@ describe("the sentence of a receipt", () => {
   it("says how long the slowest node took", () => {
     expect(receiptStatus(receipt(["applied", "applied"]))).toEqual({
       tone: "ok",
-      summary: "3 blobs purged on 2 of 2 nodes in 62 ms",
+      summary: "3 blobs purged on 2 of 2 edges in 62 ms",
       detail: "A purge does not clear browser caches.",
     });
     expect(receiptStatus(receipt(["applied"], "purge", 0)).summary).toMatch(
-      /^Everything purged on 1 of 1 node/,
+      /^Everything purged on 1 of 1 edge/,
     );
   });
 
@@ -31,7 +31,7 @@ describe("the sentence of a receipt", () => {
     const pageStatus = receiptStatus(receipt(["applied", "pending"]));
     expect(pageStatus).toMatchObject({
       tone: "ok",
-      summary: "3 blobs purged on 1 of 2 nodes, waiting for 1 node",
+      summary: "3 blobs purged on 1 of 2 edges, waiting for 1 edge",
     });
   });
 
@@ -39,8 +39,8 @@ describe("the sentence of a receipt", () => {
     const pageStatus = receiptStatus(receipt(["applied", "unconfirmed"], "purge", 1));
     expect(pageStatus).toEqual({
       tone: "warn",
-      summary: "1 blob purged on 1 of 2 nodes, no response from eu-west-2",
-      detail: "Nodes that have not responded may still serve the purged content.",
+      summary: "1 blob purged on 1 of 2 edges, no response from eu-west-2",
+      detail: "Edges that have not responded may still serve the purged content.",
     });
     expect(receiptStatus(receipt(["lost", "lost", "lost", "applied"])).summary).toContain(
       "no response from eu-west-1, eu-west-2 and 1 other",

@@ -4,6 +4,7 @@ import { Link } from "@tanstack/react-router";
 import type { NodeReceipt, Receipt } from "@wcdn/client";
 import { CircleDashed } from "lucide-react";
 import { useMemo } from "react";
+import { useCanCall } from "@/api/session";
 import { formatInteger, formatQuantity, microsQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
@@ -47,11 +48,7 @@ function receiptColumns(axisMax: number, hasOutcome: boolean): readonly Column<N
       id: "node",
       header: words.node,
       sortKey: ({ node }) => node,
-      cell: ({ node }) => (
-        <Link to="/nodes" search={{ node }} className="link font-medium whitespace-nowrap">
-          {node}
-        </Link>
-      ),
+      cell: ({ node }) => <EdgeName node={node} />,
     },
     {
       id: "track",
@@ -127,4 +124,13 @@ function ReadBackResultBadge({ outcome }: NodeReceipt) {
   if (!outcome) return <span className="text-muted-foreground">–</span>;
   const name = words.readBack[outcome.readBack] ?? outcome.readBack;
   return <Badge tone={outcome.readBack === "clean" ? "ok" : "warn"}>{name}</Badge>;
+}
+
+function EdgeName({ node }: { node: string }) {
+  if (!useCanCall("listNodes")) return <span className="whitespace-nowrap">{node}</span>;
+  return (
+    <Link to="/nodes" search={{ node }} className="link font-medium whitespace-nowrap">
+      {node}
+    </Link>
+  );
 }

@@ -12,7 +12,7 @@ const PAST_TENSE_BY_KIND: Record<string, string> = {
 };
 
 const formatBlobCount = (count: number) => plural(count, "# blob", "# blobs");
-const formatNodeCount = (count: number) => plural(count, "# node", "# nodes");
+const formatNodeCount = (count: number) => plural(count, "# edge", "# edges");
 
 export const words = selectTranslation({
   en: {
@@ -22,13 +22,16 @@ export const words = selectTranslation({
     explore: "Open in Explorer",
     none: "No purges yet",
     noneDetail:
-      "A purge removes content from every edge's cache. Each purge has a receipt that shows which nodes have applied it.",
-    new: "Purge cache…",
+      "A purge removes content from every edge's cache. Each purge has a receipt that shows which edges have applied it.",
+    noReceipt: "A receipt appears here after each purge",
+    noReceiptDetail:
+      "The receipt shows which edges have applied the purge. Earlier purges are in the audit log, which this API key cannot read.",
+    new: "Purge cache",
     target: "Target",
     id: "Change ID",
     requestedBy: "Requested by",
     time: "Time",
-    nodes: "Nodes",
+    nodes: "Edges",
     duration: "Duration",
     incomplete: "incomplete",
     unknown: "no receipt",
@@ -38,8 +41,8 @@ export const words = selectTranslation({
     someFiles: "selected files",
     someBlobs: "selected blobs",
     receipt: "Receipt",
-    receiptNote: "time until each node acknowledged the change",
-    node: "Node",
+    receiptNote: "time until each edge acknowledged the change",
+    node: "Edge",
     region: "Region",
     appliedAfter: "Applied after",
     memory: "Memory",
@@ -47,7 +50,7 @@ export const words = selectTranslation({
     recheck: "Recheck",
     axisRange: (axisMax: string) => `0 to ${axisMax}`,
     receiptFooter:
-      "The Memory and Redis columns show how many entries were removed from each cache. A node is marked “Clean” if it checked its cache again after the purge and found no copy.",
+      "The Memory and Redis columns show how many entries were removed from each cache. An edge is marked “Clean” if it checked its cache again after the purge and found no copy.",
     download: "Download receipt",
     changeDetails: "Change details",
     change: "Change ID",
@@ -57,7 +60,7 @@ export const words = selectTranslation({
     forcedValue: "Also purged, then fetched again",
     andMore: (count: number) => `and ${plural(count, "# other", "# others")}`,
     cliTitle: "Wait from the CLI",
-    cliNote: "The command exits with status 0 when every node has acknowledged the change.",
+    cliNote: "The command exits with status 0 when every edge has acknowledged the change.",
     states: {
       applied: "applied",
       pending: "pending",
@@ -104,16 +107,16 @@ export const words = selectTranslation({
       confirmAction: (count: number) => `Purge ${formatBlobCount(count)}`,
       confirmAllAction: "Purge everything",
       impactBlobs: "Blobs",
-      impactNodes: "Nodes",
+      impactNodes: "Edges",
       everyNode: "All",
       consequence:
         "Each region will fetch purged content from an origin on the next request. A purge does not clear browser caches.",
-      committed: "Purge submitted",
       failed: "Could not purge",
       showReceipt: "View receipt",
     },
     statusText: {
       none: "No purges yet",
+      noHistory: "A purge removes content from every edge's cache",
       latest: "",
       unknown: "Receipt not found",
       unknownDetail:
@@ -130,13 +133,13 @@ export const words = selectTranslation({
       unresponsive: (names: string) => `, no response from ${names}`,
       others: (count: number) => plural(count, "# other", "# others"),
       and: " and ",
-      noNodes: "No nodes were connected to receive this change",
+      noNodes: "No edges were connected to receive this change",
       detail: {
-        purge: "Nodes that have not responded may still serve the purged content.",
-        block: "Nodes that have not responded may still serve the blocked content.",
+        purge: "Edges that have not responded may still serve the purged content.",
+        block: "Edges that have not responded may still serve the blocked content.",
         fenced:
-          "Nodes marked “fenced” are disconnected and have stopped serving cached content. A node that has stopped serving cannot return outdated copies.",
-        other: "Nodes that missed this change apply it when they reconnect.",
+          "Edges marked “fenced” are disconnected and have stopped serving cached content. An edge that has stopped serving cannot return outdated copies.",
+        other: "Edges that missed this change apply it when they reconnect.",
         browsers: "A purge does not clear browser caches.",
       },
     },

@@ -1,7 +1,8 @@
 /** Panel of API code examples. They include the user's API key only on request. */
 
 import { useState } from "react";
-import { storedKey, useCanCall } from "@/api/session";
+import { hasScope } from "@/api/scopes";
+import { storedKey, useCanCall, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
@@ -18,7 +19,7 @@ export function ApiExamples() {
   const canCall = {
     nodes: useCanCall("listNodes"),
     purge: useCanCall("purgeOne"),
-    upload: useCanCall("uploadFiles"),
+    upload: useSession((session) => hasScope(session.key?.scopes ?? [], "files:upload")),
   };
   const tasks = (Object.entries(examplesText.tasks) as [ExampleTask, string][]).filter(
     ([it]) => canCall[it],
@@ -54,7 +55,7 @@ export function ApiExamples() {
           <pre
             // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable regions must be reachable by keyboard
             tabIndex={0}
-            className="overflow-x-auto py-2 pr-9 pl-3 text-xs leading-5"
+            className="mr-9 overflow-x-auto py-2 pl-3 text-xs leading-5"
           >
             {text}
           </pre>

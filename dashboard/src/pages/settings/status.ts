@@ -1,9 +1,9 @@
 /** Status line of the Settings page: the signed-in key and when it expires. */
 
 import type { Key } from "@wcdn/client";
+import { minimalScopes } from "@/api/scopes";
 import { formatInlineName } from "@/format/escape";
 import { formatDuration } from "@/format/times";
-import { minimalScopes } from "@/pages/keys/scopes";
 import type { Tone } from "@/ui/badge";
 import { words } from "./words";
 

@@ -25,7 +25,7 @@ export const words = selectTranslation({
       version: "Version",
       state: "Status",
       states: { serving: "serving", draining: "draining" },
-      nodes: "Live nodes",
+      nodes: "Live edges",
       head: "Event log head",
       floor: "Events retained from",
       committee: "Walrus committee",
@@ -42,7 +42,7 @@ export const words = selectTranslation({
       title: "API examples",
       language: "Language",
       task: "Example",
-      tasks: { nodes: "List nodes", purge: "Purge a blob", upload: "Upload a file" },
+      tasks: { nodes: "List edges", purge: "Purge a blob", upload: "Upload a file" },
       insertKey: "Insert my API key",
       keyWarning:
         "This example contains your API key. Anyone who sees your API key gets the same access as you.",

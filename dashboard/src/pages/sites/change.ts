@@ -7,9 +7,11 @@ import { toast } from "@/ui/toast";
 
 export const INVALIDATED_BY_SITE_CHANGE: Operation[] = [
   "listSites",
+  "getSite",
   "listDeploys",
   "listDomains",
   "listVaults",
+  "getUsageSummary",
 ];
 
 /** Returns a function that confirms an action, with a link to the receipt if there is a change. */

@@ -1,11 +1,11 @@
 /** Dialog that confirms a deploy, runs it, and shows its progress and result. */
 
 import { useMutation } from "@tanstack/react-query";
-import type { DeployProgress, DeployResult, Site } from "@wcdn/client";
+import type { DeployProgress, DeployResult } from "@wcdn/client";
 import { useEffect, useRef, useState } from "react";
 import { callApi } from "@/api/calls";
 import { invalidateOperations } from "@/api/queries";
-import { useSession } from "@/api/session";
+import { useCanCall, useSession } from "@/api/session";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { wcdnCommand } from "@/format/shell";
 import { EstimatedCost, useCostEstimate } from "@/pages/uploads/estimate";
@@ -18,11 +18,11 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { INVALIDATED_BY_SITE_CHANGE } from "./change";
 import { DeployProgressDialog, DeployResultDialog } from "./deploy-status";
 import type { SiteFolder } from "./folder";
+import { useSite, useSites } from "./query";
 import { words } from "./words";
 
 interface Props {
   folder: SiteFolder;
-  sites: readonly Site[];
   /** The site to preselect. Defaults to a new site. */
   initialSite: string | undefined;
   onDeployed: (site: string) => void;
@@ -31,12 +31,15 @@ interface Props {
 
 const { deploy: text } = words;
 
-export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: Props) {
+export function DeployDialog({ folder, initialSite, onDeployed, close }: Props) {
+  const canCreateSite = useCanCall("createSite");
+  // Changing the live site needs the same scope as a rollback.
+  const isPreviewOnly = !useCanCall("rollBackSite");
   // Empty for a new site.
   const [existingSite, setExistingSite] = useState(initialSite ?? "");
   const [newName, setNewName] = useState("");
   const [message, setMessage] = useState("");
-  const [preview, setPreview] = useState(false);
+  const [preview, setPreview] = useState(isPreviewOnly);
   const [included, setIncluded] = useState<readonly string[]>([]);
   const [isFolderConfirmed, setFolderConfirmed] = useState(!folder.isProjectRoot);
   const [progress, setProgress] = useState<DeployProgress>();
@@ -53,7 +56,9 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
   // The control plane checks whether a rule covers "/".
   const mayHaveHome = files.some(({ path }) => path === "index.html" || path === "_redirects");
   const bytes = files.reduce((sum, { content }) => sum + content.size, 0);
-  const selected = sites.find(({ name }) => name === existingSite);
+  const selected = useSite(existingSite).data;
+  const siteNames = new Set(useSites().items?.map(({ name }) => name));
+  if (existingSite) siteNames.add(existingSite);
   const deploy = useMutation<DeployResult>({
     mutationFn: async () => {
       abort.current = new AbortController();
@@ -78,7 +83,7 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
   );
 
   if (deploy.data) {
-    return <DeployResultDialog result={deploy.data} siteUrl={selected?.url} close={close} />;
+    return <DeployResultDialog result={deploy.data} site={selected} close={close} />;
   }
   if (deploy.isPending) {
     const cancel = () => abort.current?.abort();
@@ -137,14 +142,14 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
             onChange={({ target }) => setExistingSite(target.value)}
             className="max-w-full"
           >
-            <option value="">{text.newSite}</option>
-            {sites.map(({ name }) => (
+            <option value="">{canCreateSite ? text.newSite : text.chooseSite}</option>
+            {[...siteNames].map((name) => (
               <option key={name}>{name}</option>
             ))}
           </Select>
         )}
       </Field>
-      {!existingSite && (
+      {!existingSite && canCreateSite && (
         <Field label={text.name} hint={text.nameHint}>
           {(control) => (
             <Input
@@ -168,7 +173,7 @@ export function DeployDialog({ folder, sites, initialSite, onDeployed, close }: 
           />
         )}
       </Field>
-      <LabeledCheckbox checked={preview} onCheckedChange={setPreview}>
+      <LabeledCheckbox checked={preview} disabled={isPreviewOnly} onCheckedChange={setPreview}>
         {text.preview}
       </LabeledCheckbox>
       <p className="text-muted-foreground">

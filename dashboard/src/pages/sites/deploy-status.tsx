@@ -1,7 +1,7 @@
 /** Dialogs that show a deploy's progress, and its result with the receipt. */
 
 import { Link } from "@tanstack/react-router";
-import type { DeployProgress, DeployResult } from "@wcdn/client";
+import type { DeployProgress, DeployResult, Site } from "@wcdn/client";
 import { useEffect } from "react";
 import { formatWal } from "@/format/cost";
 import { escapeInvisible } from "@/format/escape";
@@ -16,7 +16,7 @@ import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Notice } from "@/ui/notice";
 import { Expiry } from "./expiry";
-import { SiteUrl } from "./url";
+import { primaryUrl, SiteUrl } from "./url";
 import { words } from "./words";
 
 const { deploy: text } = words;
@@ -56,15 +56,15 @@ export function DeployProgressDialog({ site, progress, cancel }: ProgressProps) 
 
 interface ResultProps {
   result: DeployResult;
-  /** The site's own URL, which serves the deploy unless it is a preview. */
-  siteUrl: string | null | undefined;
+  /** The site that was deployed to, once it has loaded. */
+  site: Site | undefined;
   close: () => void;
 }
 
-export function DeployResultDialog({ result, siteUrl, close }: ResultProps) {
-  const { id, site, state, change, uploaded, files, costFrost, expiresAt } = result;
+export function DeployResultDialog({ result, site, close }: ResultProps) {
+  const { id, state, change, uploaded, files, costFrost, expiresAt } = result;
   const isPreview = state === "preview";
-  const url = isPreview ? result.url : (siteUrl ?? result.url);
+  const url = isPreview || !site ? result.url : primaryUrl(site);
   const actions = (
     <>
       {url && <VisitSiteLink url={url} />}
@@ -73,16 +73,19 @@ export function DeployResultDialog({ result, siteUrl, close }: ResultProps) {
       </Button>
     </>
   );
-  const title = (isPreview ? text.previewTitle : text.liveTitle)(site);
+  const title = (isPreview ? text.previewTitle : text.liveTitle)(result.site);
   return (
     <Dialog isOpen wide close={close} title={title} actions={actions}>
       <DescriptionList
         items={[
-          [words.url, <SiteUrl key="url" url={url} />],
+          [words.url, isPreview && !url ? words.noPreviewUrl : <SiteUrl key="url" url={url} />],
           [words.deploys.id, <CopyableId key="id" value={id} />],
           [text.uploaded, text.count(formatInteger(uploaded), formatInteger(files))],
           [words.deploys.cost, formatWal(costFrost)],
-          [words.deploys.expires, <Expiry key="expiry" at={expiresAt} />],
+          [
+            site?.renews ? words.storage : words.deploys.expires,
+            <Expiry key="expiry" at={expiresAt} renews={site?.renews} />,
+          ],
         ]}
       />
       {result.warnings.length > 0 && (

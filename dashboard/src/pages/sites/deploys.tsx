@@ -39,6 +39,7 @@ const COLUMNS: readonly Column<Deploy>[] = [
     header: text.id,
     cell: ({ id, url, state, message }) => (
       <>
+        {message && <UntrustedText truncate="lines" text={message} className="font-medium" />}
         {url && SERVED_STATES.includes(state) ? (
           <a href={url} title={url} target="_blank" rel="noreferrer" className="link font-mono">
             {id}
@@ -46,7 +47,6 @@ const COLUMNS: readonly Column<Deploy>[] = [
         ) : (
           <span className="font-mono">{id}</span>
         )}
-        {message && <UntrustedText truncate="lines" text={message} className={NOTE_CLASS} />}
       </>
     ),
   },
@@ -72,7 +72,7 @@ const COLUMNS: readonly Column<Deploy>[] = [
     hidePriority: 3,
     cell: ({ createdAt, createdBy }) => (
       <>
-        <FormattedTimestamp at={createdAt} />
+        <FormattedTimestamp at={createdAt} relative />
         <UntrustedText truncate="lines" text={text.by(createdBy)} className={NOTE_CLASS} />
       </>
     ),
@@ -91,23 +91,26 @@ const COLUMNS: readonly Column<Deploy>[] = [
     hidePriority: 2,
     cell: ({ costFrost }) => formatWal(costFrost),
   },
-  {
-    id: "expires",
-    header: text.expires,
-    hidePriority: 2,
-    cell: ({ expiresAt }) => <Expiry at={expiresAt} />,
-  },
 ];
 
 const getId = ({ id }: Deploy) => id;
 
 const switchText = ({ state }: Deploy) => (state === "preview" ? words.promote : words.rollBack);
 
-export function DeploysPanel({ site }: { site: string }) {
+export function DeploysPanel({ site, renews }: { site: string; renews: boolean }) {
   const deploys = useApiList("listDeploys", { site }, { pollSeconds: 10 });
+  const canDeploy = useCanCall("createDeploy");
   const canSwitch = useCanCall("rollBackSite");
   const [target, setTarget] = useState<Deploy>();
   const columns = useMemo(() => {
+    const expiry: Column<Deploy> = {
+      id: "expires",
+      header: renews ? words.storage : text.expires,
+      hidePriority: 3,
+      cell: ({ expiresAt, state }) => (
+        <Expiry at={expiresAt} renews={renews && state !== "expired"} />
+      ),
+    };
     const actions: Column<Deploy> = {
       id: "actions",
       header: text.actions,
@@ -117,10 +120,13 @@ export function DeploysPanel({ site }: { site: string }) {
           <Button onClick={() => setTarget(deploy)}>{switchText(deploy).open}</Button>
         ),
     };
-    return canSwitch ? [...COLUMNS, actions] : COLUMNS;
-  }, [canSwitch]);
+    return canSwitch ? [...COLUMNS, expiry, actions] : [...COLUMNS, expiry];
+  }, [canSwitch, renews]);
   return (
-    <Panel title={text.title} note={canSwitch && words.dropNote}>
+    <Panel
+      title={text.title}
+      note={canDeploy && <span className="max-sm:hidden">{words.dropNote}</span>}
+    >
       <QueryStateView
         query={{ ...deploys, data: deploys.items }}
         resourceName={text.noun}
@@ -169,7 +175,11 @@ function SwitchDialog({ deploy, close }: { deploy: Deploy; close: () => void }) 
       confirmLabel={switchText(deploy).action}
       onConfirm={confirm}
       isRunning={rollBack.isPending}
-      command={wcdnCommand("rollback", [site, id])}
+      command={
+        deploy.state === "preview"
+          ? wcdnCommand("promote", [id], { site })
+          : wcdnCommand("rollback", [], { site, to: id })
+      }
     >
       {words.switchDetail}
     </ConfirmDialog>

@@ -16,7 +16,7 @@ import { Notice } from "@/ui/notice";
 import { PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
-import { useChangeToast } from "./change";
+import { INVALIDATED_BY_SITE_CHANGE, useChangeToast } from "./change";
 import { words } from "./words";
 
 const { domains: text } = words;
@@ -37,7 +37,7 @@ export function DomainItem({ domain }: { domain: Domain }) {
           </Badge>
           {useCanCall("checkDomain") && <DomainActions domain={domain} />}
         </div>
-        {problem && (
+        {problem && state !== "pending" && (
           <Notice tone={tone}>
             <UntrustedText text={problem} />
           </Notice>
@@ -56,6 +56,12 @@ export function DomainItem({ domain }: { domain: Domain }) {
           items={[
             [text.certificate, describeCertificate(domain)],
             [text.lastCheck, <FormattedTimestamp key="last" at={checkedAt} relative />],
+            [
+              text.result,
+              problem && state === "pending" ? (
+                <UntrustedText key="result" text={problem} />
+              ) : undefined,
+            ],
             [text.nextCheck, <FormattedTimestamp key="next" at={nextCheckAt} />],
           ]}
         />
@@ -95,7 +101,7 @@ function DnsRecordItem({ record, isChecked }: { record: DnsRecord; isChecked: bo
       </>
     );
   return (
-    <li className="px-3 py-2">
+    <li className="px-3 py-2 [&_dt]:w-24">
       <DescriptionList
         items={[
           [text.recordName(apex ? "ALIAS" : type), copyable(name, text.copyName)],
@@ -111,12 +117,12 @@ function DomainActions({ domain: { site, host } }: { domain: Domain }) {
   const [isRemoving, setRemoving] = useState(false);
   const showChange = useChangeToast();
   const check = useApiMutation("checkDomain", {
-    invalidates: ["listDomains"],
+    invalidates: INVALIDATED_BY_SITE_CHANGE,
     successMessage: (domain) => text.checked(host, stateLabel(domain)),
     errorMessage: text.checkFailed,
   });
   const removal = useApiMutation("removeDomain", {
-    invalidates: ["listDomains"],
+    invalidates: INVALIDATED_BY_SITE_CHANGE,
     errorMessage: text.removeFailed,
   });
   // This component unmounts with the domain, which would drop the callbacks of `mutate`.

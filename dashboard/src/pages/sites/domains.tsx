@@ -2,7 +2,7 @@
 
 import { Globe, Plus } from "lucide-react";
 import { useState } from "react";
-import { useApiList, useApiMutation } from "@/api/calls";
+import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
@@ -11,13 +11,14 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Panel } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { DomainItem } from "./domain";
+import { useDomains } from "./query";
 import { isObjectId } from "./walrus/site";
 import { words } from "./words";
 
 const { domains: text } = words;
 
 export function DomainsPanel({ site }: { site: string }) {
-  const domains = useApiList("listDomains", { site, limit: 1_000 }, { pollSeconds: 10 });
+  const domains = useDomains(site);
   const [isAdding, setAdding] = useState(false);
   return (
     <Panel
@@ -68,7 +69,7 @@ function AddDomainDialog({ site, close }: { site: string; close: () => void }) {
       mutation={add}
       isReady={host !== ""}
       command={wcdnCommand(
-        "domains add",
+        "domains create",
         [host || "HOST"],
         isWalrusSite ? { "walrus-site": site } : { site },
       )}

@@ -1,7 +1,8 @@
-/** Status line of the Sites page: the number of sites, and the domains that need attention. */
+/** Status lines of the list of sites and of one site. */
 
-import type { Domain, Site } from "@wcdn/client";
+import type { Domain, Site, TenantLimits } from "@wcdn/client";
 import { escapeInvisible } from "@/format/escape";
+import { formatRelative } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
@@ -18,15 +19,56 @@ export function sitesStatus(
     return { tone: "ok", summary: statusText.none };
   }
   const notDeployed = sites.filter(({ liveDeploy }) => !liveDeploy).length;
-  const pending = domains.filter(({ state }) => state === "pending").length;
-  const failing = domains.filter(({ state }) => state === "failing");
-  const summary = [
+  return statusWithDomains(domains, [
     (hasMore ? statusText.moreSites : statusText.sites)(sites.length),
     notDeployed > 0 && statusText.notDeployed(notDeployed),
     walrusSites.count > 0 &&
       (walrusSites.hasMore ? statusText.moreWalrusSites : statusText.walrusSites)(
         walrusSites.count,
       ),
+  ]);
+}
+
+/** Builds the status line of one site. `detail` is set only if viewers are refused. */
+export function siteStatus(
+  site: Site,
+  domains: readonly Domain[],
+  limits: readonly TenantLimits[] | undefined,
+): PageStatus {
+  const { deployedAt, protection } = site;
+  const { tone, summary } = statusWithDomains(domains, [
+    deployedAt ? statusText.deployed(formatRelative(new Date(deployedAt))) : words.notDeployed,
+    protection !== "none" && words.protectionBadges[protection].toLowerCase(),
+  ]);
+  return siteRestriction(site, limits) ?? { tone, summary };
+}
+
+/** Returns the suspension or exhausted traffic cap of a site or its owner, if there is one. */
+export function siteRestriction(
+  site: Site,
+  limits: readonly TenantLimits[] = [],
+): PageStatus | undefined {
+  const applicable = limits.filter(
+    ({ kind, name }) =>
+      (kind === "site" && name === site.name) || (kind === "owner" && name === site.owner),
+  );
+  const codes = applicable.map(({ restriction }) => restriction).filter(Boolean);
+  if (codes.length === 0) return undefined;
+  if (codes.includes("SUSPENDED")) {
+    const reason = escapeInvisible(applicable.find(({ reason }) => reason)?.reason ?? "");
+    const detail = statusText.suspendedDetail(reason);
+    return { tone: "bad", summary: statusText.suspended, detail };
+  }
+  const detail = statusText.cappedDetail(codes.includes("OWNER_TRAFFIC_CAP"));
+  return { tone: "bad", summary: statusText.capped, detail };
+}
+
+/** Joins the parts of a status line, and appends the domains that need attention. */
+function statusWithDomains(domains: readonly Domain[], parts: (string | false)[]): PageStatus {
+  const pending = domains.filter(({ state }) => state === "pending").length;
+  const failing = domains.filter(({ state }) => state === "failing");
+  const summary = [
+    ...parts,
     pending > 0 && statusText.pending(pending),
     failing.length > 0 && statusText.failing(failing.length),
   ]

@@ -1,5 +1,6 @@
 /** The URL of a site or deploy, as a link with a copy button. */
 
+import type { Site } from "@wcdn/client";
 import { CopyButton } from "@/ui/copy";
 import { words } from "./words";
 
@@ -8,9 +9,14 @@ export function SiteUrl({ url }: { url: string | null | undefined }) {
   return (
     <span className="flex items-start gap-1">
       <a href={url} target="_blank" rel="noreferrer" className="link wrap-anywhere">
-        {url}
+        {url.replace(/^https?:\/\/|\/$/g, "")}
       </a>
       <CopyButton text={url} label={words.copyUrl} />
     </span>
   );
+}
+
+/** Returns the URL that viewers end up at. A custom domain uses the default URL's scheme and port. */
+export function primaryUrl({ url, primaryDomain }: Site): string | null | undefined {
+  return primaryDomain ? url?.replace(/\/\/[^:/]+/, `//${primaryDomain}`) : url;
 }

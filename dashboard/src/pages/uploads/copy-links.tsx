@@ -13,12 +13,11 @@ import { words } from "./words";
 
 interface Props {
   files: readonly Stored[];
-  isGhost?: boolean;
   /** The button's label. */
   children: ReactNode;
 }
 
-export function CopyLinksButton({ files, isGhost = false, children }: Props) {
+export function CopyLinksButton({ files, children }: Props) {
   const [isSigning, setSigning] = useState(false);
   const { region } = useViewFilter();
   const isPublic = files.every(useIsFileInPublicVault());
@@ -28,7 +27,7 @@ export function CopyLinksButton({ files, isGhost = false, children }: Props) {
   const byId = files.flatMap((file) => blobUrl(file, region) ?? []);
   if (byName.length === 0 && byId.length === 0) return null;
   const trigger = (
-    <Button {...(isGhost && { kind: "ghost" as const })}>
+    <Button>
       <LinkIcon /> {children}
     </Button>
   );

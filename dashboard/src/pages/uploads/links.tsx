@@ -3,6 +3,7 @@
 import type { File as Stored } from "@wcdn/client";
 import { useApiList } from "@/api/calls";
 import { useCanCall } from "@/api/session";
+import { WITHOUT_SITE_VAULTS } from "@/pages/files/site-vaults";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
@@ -26,10 +27,8 @@ export function copyLinks(links: readonly string[]): void {
 
 /** Returns a test for whether a file's vault is public. A vault that is not known counts as not public. */
 export function useIsFileInPublicVault(): (file: Stored) => boolean {
-  const { items } = useApiList(
-    "listVaults",
-    { limit: 1_000 },
-    { enabled: useCanCall("listVaults") },
-  );
+  const { items } = useApiList("listVaults", WITHOUT_SITE_VAULTS, {
+    enabled: useCanCall("listVaults"),
+  });
   return ({ vaultId }) => items?.find(({ id }) => id === vaultId)?.access === "public";
 }

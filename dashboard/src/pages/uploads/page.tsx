@@ -6,6 +6,7 @@ import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useCanCall, useSession } from "@/api/session";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
+import { SiteVaultNotice, useSiteVault, WITHOUT_SITE_VAULTS } from "@/pages/files/site-vaults";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Meter } from "@/ui/description-list";
@@ -27,7 +28,8 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
   const navigate = useNavigate();
   const canList = useCanCall("listVaults");
   const keyVault = useSession(({ key }) => key?.vaults[0]);
-  const vaults = useApiList("listVaults", { limit: 1_000 }, { enabled: canList });
+  const vaults = useApiList("listVaults", WITHOUT_SITE_VAULTS, { enabled: canList });
+  const siteVault = useSiteVault(vaults.items, vault);
   const uploads = useUploads((state) => state.uploads);
   useUploadPolling();
   const first = vaults.items?.find(({ encrypted }) => !encrypted) ?? vaults.items?.[0];
@@ -43,6 +45,7 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
         detail={detail}
         actions={<QueueActions uploads={uploads} />}
       />
+      <SiteVaultNotice vault={siteVault} />
       {(!canList || vaults.items) && (
         <UploadDestination
           vaults={canList ? vaults.items : undefined}
@@ -130,9 +133,7 @@ function UploadQueuePanel({ uploads }: { uploads: readonly Upload[] }) {
       )}
       {served.length > 0 && (
         <footer className="border-t px-4 py-1.5 max-sm:px-3">
-          <Button kind="ghost" onClick={() => removeUploads(served)}>
-            {words.removeServed}
-          </Button>
+          <Button onClick={() => removeUploads(served)}>{words.removeServed}</Button>
         </footer>
       )}
     </Panel>

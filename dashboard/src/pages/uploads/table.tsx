@@ -139,7 +139,7 @@ function UploadRowActions({ upload }: { upload: Upload }) {
   return (
     <div className="flex items-center justify-end gap-1">
       {(state === "sending" || state === "waiting") && (
-        <Button kind="ghost" onClick={() => pauseUploads([id])}>
+        <Button onClick={() => pauseUploads([id])}>
           <Pause /> <span className={LABEL_CLASS}>{words.pause}</span>
         </Button>
       )}
@@ -162,7 +162,7 @@ function UploadRowActions({ upload }: { upload: Upload }) {
         </Button>
       )}
       {file && !isNotStored && (
-        <CopyLinksButton files={[file]} isGhost>
+        <CopyLinksButton files={[file]}>
           <span className={LABEL_CLASS}>{words.copyLink}</span>
         </CopyLinksButton>
       )}

@@ -94,11 +94,11 @@ export const words = selectTranslation({
     removeServed: "Clear completed uploads",
     copyLink: "Copy URL",
     copyLinks: "Copy all URLs",
-    signed: "Signed URL, with an expiry…",
+    signed: "Signed URL, with an expiry",
     byName: "URL with the file name: always serves the current version",
     byNameRestricted: "URL with the file name: the vault's access setting applies",
     byId: "URL with the blob ID: always serves this version",
-    byIdRestricted: "URL with the blob ID: public and permanent",
+    byIdRestricted: "URL with the blob ID: public on Walrus until its storage expires",
     copied: (links: number) => plural(links, "URL copied", "# URLs copied"),
     copyFailed: "The browser blocked access to the clipboard",
     stateText: {

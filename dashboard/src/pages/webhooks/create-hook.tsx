@@ -44,7 +44,7 @@ export function CreatePurgeHookDialog({ close }: { close: () => void }) {
       onSubmit={submit}
       mutation={create}
       isReady={name.trim() !== ""}
-      command={wcdnCommand("hooks create", [name.trim() || "NAME"], { all, force })}
+      command={wcdnCommand("cache hooks create", [name.trim() || "NAME"], { all, force })}
     >
       <p>{hooks.explanation}</p>
       <Field label={form.name} hint={form.nameHint} problem={fieldErrors(create.error).name}>

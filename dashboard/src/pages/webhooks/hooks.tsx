@@ -82,7 +82,11 @@ export function PurgeHooksPanel() {
         resourceName={hooks.hooksNoun}
         empty={({ items }) =>
           items.length === 0 && (
-            <EmptyState icon={WebhookIcon} title={hooks.none} command="wcdn hooks create cms" />
+            <EmptyState
+              icon={WebhookIcon}
+              title={hooks.none}
+              command="wcdn cache hooks create cms"
+            />
           )
         }
       >
@@ -117,7 +121,7 @@ function DeletePurgeHookDialog({ hook: { id, name }, close }: { hook: Hook; clos
       onConfirm={() => change.mutate({ id }, { onSuccess: close })}
       isRunning={change.isPending}
       isDestructive
-      command={wcdnCommand("hooks delete", [id])}
+      command={wcdnCommand("cache hooks delete", [id])}
     >
       {hooks.detail}
     </ConfirmDialog>

@@ -2,6 +2,7 @@ import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
+import { mockCaller } from "@/demo/fixtures";
 import { visitPage } from "@/demo/visit";
 
 const press = async (name: string | RegExp) =>
@@ -22,7 +23,7 @@ describe("the page of webhooks", () => {
         throw new MockApiError(400, "INVALID_ARGUMENT", "url: nobody is there");
       },
     });
-    await press("Edit webhook…");
+    await press("Edit webhook");
     const url = await screen.findByLabelText("Endpoint URL");
     await userEvent.clear(url);
     await userEvent.type(url, "https://b.example/");
@@ -48,11 +49,21 @@ describe("the page of webhooks", () => {
     await visitPage("/webhooks");
     const panel = within(await screen.findByRole("region", { name: "Purge hooks" }));
     expect(panel.getByText(/^A purge hook is a secret URL/)).toBeTruthy();
-    await press("Create purge hook…");
-    await userEvent.type(screen.getByLabelText("Name"), "shop");
     await press("Create purge hook");
+    await userEvent.type(screen.getByLabelText("Name"), "shop");
+    await userEvent.click(
+      within(await screen.findByRole("dialog")).getByRole("button", { name: "Create purge hook" }),
+    );
     expect(await screen.findByText(/^whsec_/)).toBeTruthy();
     await press("I have stored it");
     expect(await screen.findByRole("button", { name: "Delete purge hook shop" })).toBeTruthy();
   });
+});
+
+it("hides purge hooks from a tenant", async () => {
+  const listHooks = vi.fn();
+  await visitPage("/webhooks", { listHooks, getCaller: () => mockCaller({ owners: ["acme"] }) });
+  await screen.findByRole("table");
+  expect(screen.queryByText("Purge hooks")).toBeNull();
+  expect(listHooks).not.toHaveBeenCalled();
 });

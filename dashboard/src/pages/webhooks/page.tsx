@@ -5,6 +5,7 @@ import type { MadeWebhook } from "@wcdn/client";
 import { Plus, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
+import { useCanCall } from "@/api/session";
 import { formatInlineName } from "@/format/escape";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
@@ -27,6 +28,7 @@ export function WebhooksPage() {
   const [isCreating, setCreating] = useState(false);
   const [created, setCreated] = useState<MadeWebhook>();
   const list = useApiQuery("listWebhooks", {}, { pollSeconds: 10 });
+  const canListHooks = useCanCall("listHooks");
   const items = list.data?.items;
   const pageStatus = items && webhooksStatus(items);
   // A link may identify the webhook by name instead of by ID.
@@ -92,7 +94,7 @@ export function WebhooksPage() {
             open={(delivery) => open(selected.id, delivery)}
           />
         )}
-        <PurgeHooksPanel />
+        {canListHooks && <PurgeHooksPanel />}
       </ListDetailLayout>
       {isCreating && (
         <WebhookForm

@@ -9,7 +9,7 @@ export const words = selectTranslation({
     list: "Webhooks",
     listNote: "Outbound: WCDN sends events to your URL",
     webhooksNoun: "webhooks",
-    create: "Create webhook…",
+    create: "Create webhook",
     none: "No webhooks yet",
     noneDetail:
       "A webhook sends an HTTP POST to your service when an event occurs, such as a finished upload, a purge or an API key becoming due for rotation.",
@@ -43,7 +43,7 @@ export const words = selectTranslation({
     disable: "Disable webhook",
     disabledToast: (name: string) => `Webhook ${name} disabled`,
     updateFailed: "Could not update the webhook",
-    edit: "Edit webhook…",
+    edit: "Edit webhook",
     updated: (name: string) => `Webhook ${name} updated`,
     test: {
       action: "Send test event",
@@ -53,7 +53,7 @@ export const words = selectTranslation({
       viewDelivery: "View delivery",
     },
     rotate: {
-      open: "Rotate secret…",
+      open: "Rotate secret",
       title: (name: string) => `Rotate the signing secret of ${name}?`,
       detail:
         "During the grace period, deliveries are signed with both the old and the new secret. Switch your endpoint to the new secret before the old secret expires.",
@@ -64,7 +64,7 @@ export const words = selectTranslation({
       failed: "Could not rotate the secret",
     },
     deleteDialog: {
-      open: "Delete webhook…",
+      open: "Delete webhook",
       title: (name: string) => `Delete webhook ${name}?`,
       detail: "The endpoint stops receiving events, and pending deliveries are discarded.",
       waiting: "Pending deliveries",
@@ -107,7 +107,7 @@ export const words = selectTranslation({
       "domain.*": "Domain verified, failing, recovered or removed, or its certificate issued",
       "cache.*": "Blob purged, pinned or blocked",
       "key.*": "API key created, rotated, revoked or expiring",
-      "system.*": "Node, origin and alert events",
+      "system.*": "Edge, origin and alert events",
       "report.*": "Daily traffic report",
       "webhook.*": "Another webhook was disabled",
       "custom.*": "Custom events that you send",
@@ -147,7 +147,7 @@ export const words = selectTranslation({
       explanation:
         "A purge hook is a secret URL that lets another system, such as a CMS, purge the cache without an API key. A purge hook can only purge the cache.",
       hooksNoun: "purge hooks",
-      create: "Create purge hook…",
+      create: "Create purge hook",
       none: "No purge hooks yet",
       columns: {
         name: "Name",
@@ -171,7 +171,7 @@ export const words = selectTranslation({
         action: "Create purge hook",
       },
       secretTitle: (name: string) => `Path and secret for purge hook ${name}`,
-      delete: "Delete purge hook…",
+      delete: "Delete purge hook",
       deleteLabel: (name: string) => `Delete purge hook ${name}`,
       deleteTitle: (name: string) => `Delete purge hook ${name}?`,
       detail: "After you delete the hook, requests to its URL are rejected.",

@@ -6,6 +6,7 @@ import {
   FileSearch,
   Folder,
   FolderOpen,
+  Globe,
   LogOut,
   type LucideIcon,
   Server,
@@ -15,9 +16,9 @@ import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
 import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
+import { escapeInvisible } from "@/format/escape";
 import { recogniseInput, recogniseKeepingUrl } from "../recognise";
-import { NAV_SECTIONS } from "../sections";
-import { visibleSections } from "../sidebar";
+import { visibleSections } from "../sections";
 import { toggleTheme } from "../theme";
 import { words } from "../words";
 
@@ -40,13 +41,15 @@ const MAX_RESULTS_PER_GROUP = 5;
 
 export function useCommands(text: string): CommandGroup[] {
   const navigate = useNavigate();
-  const found = useCanCall("explain") ? recogniseKeepingUrl(text) : recogniseInput(text);
+  const pages = usePageCommands();
+  const input = useCanCall("explain") ? recogniseKeepingUrl(text) : recogniseInput(text);
+  const found = pages.some(({ id }) => id === input?.to) ? input : undefined;
   const isName = text.length > 1 && !found;
-  const query = { q: text, limit: MAX_RESULTS_PER_GROUP };
+  const sites = useSiteCommands(text);
+  const query = { q: text, limit: MAX_RESULTS_PER_GROUP, excludeSites: true };
   const files = useApiQuery("listFiles", query, { enabled: useCanCall("listFiles") && isName });
   const vaults = useApiQuery("listVaults", query, { enabled: useCanCall("listVaults") && isName });
   const nodes = useApiQuery("listNodes", {}, { enabled: useCanCall("listNodes") && isName });
-  const pages = usePageCommands();
   const commands = useActionCommands();
 
   return useMemo(() => {
@@ -72,14 +75,14 @@ export function useCommands(text: string): CommandGroup[] {
           })),
           vaults: (vaults.data?.items ?? []).map(({ id, name }) => ({
             id,
-            name,
+            name: escapeInvisible(name),
             icon: Folder,
             run: () => void navigate({ to: "/files", search: { vault: name } }),
           })),
           files: (files.data?.items ?? []).map(({ id, name, vault }) => ({
             id,
-            name,
-            note: vault,
+            name: escapeInvisible(name),
+            note: escapeInvisible(vault),
             icon: FolderOpen,
             run: () => void navigate({ to: "/files", search: { vault, id } }),
           })),
@@ -87,6 +90,7 @@ export function useCommands(text: string): CommandGroup[] {
       : { nodes: [], vaults: [], files: [] };
     const groups: CommandGroup[] = [
       { value: words.palette.goTo, items: pasted },
+      { value: words.pages.sites, items: sites },
       {
         value: words.palette.nodes,
         items: nameMatches.nodes.filter(matches).slice(0, MAX_RESULTS_PER_GROUP),
@@ -97,22 +101,54 @@ export function useCommands(text: string): CommandGroup[] {
       { value: words.palette.commands, items: found ? [] : commands.filter(matches) },
     ];
     return groups.filter(({ items }) => items.length > 0);
-  }, [text, found, isName, files.data, vaults.data, nodes.data, pages, commands, navigate]);
+  }, [text, found, isName, sites, files.data, vaults.data, nodes.data, pages, commands, navigate]);
+}
+
+/** Finds sites by name, custom domain or URL. */
+function useSiteCommands(text: string): Command[] {
+  const navigate = useNavigate();
+  const [host = ""] = text
+    .toLowerCase()
+    .replace(/^https?:\/\//, "")
+    .split(/[/:?#]/);
+  const enabled = useCanCall("listSites") && host.length > 1;
+  // Sites are listed first, so Enter would open a match for the previous text.
+  const matches = useApiQuery(
+    "listSites",
+    { q: host, limit: MAX_RESULTS_PER_GROUP },
+    { enabled, keepPrevious: false },
+  );
+  // The API does not search a site's default host name, whose first label is the site's name.
+  const [label = ""] = host.split(".");
+  const byLabel = useApiQuery("listSites", { q: label }, { enabled: enabled && label !== host });
+  return useMemo(() => {
+    if (!enabled) return [];
+    const sites = matches.data?.items.length
+      ? matches.data.items
+      : (byLabel.data?.items ?? []).filter(({ url }) => url?.includes(`//${host}`));
+    return sites.map(({ name, domains, url }) => ({
+      id: `site ${name}`,
+      name,
+      note: domains.find((domain) => domain.includes(host)) ?? url ?? undefined,
+      icon: Globe,
+      run: () => void navigate({ to: "/sites", search: { site: name } }),
+    }));
+  }, [enabled, host, matches.data, byLabel.data, navigate]);
 }
 
 function usePageCommands(): Command[] {
   const navigate = useNavigate();
-  const scopes = useSession(({ key }) => key?.scopes);
+  const key = useSession((session) => session.key);
   return useMemo(
     () =>
-      visibleSections(NAV_SECTIONS, scopes ?? []).map(({ to, name, icon, letter }) => ({
+      visibleSections(key).map(({ to, name, icon, letter }) => ({
         id: to,
         name,
         icon,
         keys: `g ${letter}`,
         run: () => void navigate({ to }),
       })),
-    [navigate, scopes],
+    [navigate, key],
   );
 }
 

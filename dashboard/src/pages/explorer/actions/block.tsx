@@ -29,8 +29,8 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
     return (
       <ActionRow
         title={words.unblock}
-        command={`wcdn unblock ${id} --wait`}
-        button={<Button onClick={() => setConfirming(true)}>{words.unblock}…</Button>}
+        command={`wcdn blocks delete ${id} --wait`}
+        button={<Button onClick={() => setConfirming(true)}>{words.unblock}</Button>}
       >
         {words.unblockDetail}
         <ConfirmDialog
@@ -40,7 +40,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
           confirmLabel={words.unblock}
           onConfirm={run}
           isRunning={unblock.isPending}
-          command={`wcdn unblock ${id} --wait`}
+          command={`wcdn blocks delete ${id} --wait`}
         >
           {words.unblockDetail}
         </ConfirmDialog>
@@ -58,10 +58,10 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
   return (
     <ActionRow
       title={words.block}
-      command={`wcdn block ${id} --wait`}
+      command={`wcdn blocks create ${id} --wait`}
       button={
         <Button kind="danger" onClick={() => setConfirming(true)}>
-          {words.block}…
+          {words.block}
         </Button>
       }
     >
@@ -74,7 +74,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
         onConfirm={run}
         isRunning={block.isPending}
         isDestructive
-        command={wcdnCommand("block", [id], { reason: reason || undefined, wait: true })}
+        command={wcdnCommand("blocks create", [id], { reason: reason || undefined, wait: true })}
       >
         <div className="grid gap-3">
           <p>

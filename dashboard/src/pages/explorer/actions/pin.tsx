@@ -27,7 +27,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
     return (
       <ActionRow
         title={words.unpin}
-        command={`wcdn unpin ${id} --wait`}
+        command={`wcdn cache pins delete ${id} --wait`}
         button={
           <Button disabled={isPending} onClick={run}>
             {words.unpin}
@@ -52,7 +52,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
   return (
     <ActionRow
       title={words.pin}
-      command={`wcdn pin ${id} --wait`}
+      command={`wcdn cache pins create ${id} --wait`}
       button={
         <Button disabled={isPending} onClick={run}>
           {words.pin}

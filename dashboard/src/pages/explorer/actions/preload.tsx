@@ -18,7 +18,7 @@ export function PreloadAction({ explanation }: ActionProps) {
   return (
     <ActionRow
       title={words.preload}
-      command={`wcdn preload ${id} --wait`}
+      command={`wcdn cache preload ${id} --wait`}
       button={
         <Button
           disabled={uncachedRegions.length === 0 || preload.isPending}

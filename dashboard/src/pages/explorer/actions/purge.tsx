@@ -38,7 +38,7 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
       command={command}
       button={
         <Button kind="danger" onClick={() => setConfirming(true)}>
-          {words.purge}…
+          {words.purge}
         </Button>
       }
     >

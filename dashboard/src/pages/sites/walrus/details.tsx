@@ -1,38 +1,36 @@
-/** The open Walrus Site: its properties, its actions and its custom domains. */
+/** The page of one Walrus Site: its properties, its actions and its custom domains. */
 
 import type { WalrusSite } from "@wcdn/client";
-import { ArrowLeft, Download, RotateCw } from "lucide-react";
+import { Download, RotateCw } from "lucide-react";
 import { useEffect } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { escapeInvisible } from "@/format/escape";
+import { escapeInvisible, formatInlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { PreloadProgress } from "@/pages/explorer/actions/preload";
 import { VisitSiteLink } from "@/pages/files/site";
+import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Notice } from "@/ui/notice";
+import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody, TwoColumnLayout } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize, FormattedTimestamp } from "@/ui/value";
+import { AllSitesLink } from "../back-link";
 import { useChangeToast } from "../change";
 import { DomainsPanel } from "../domains";
 import { Expiry } from "../expiry";
 import { SiteUrl } from "../url";
-import type { WalrusSitesQuery } from "./query";
-import { hasExpired } from "./site";
+import { useWalrusSites } from "./query";
+import { displayName, hasExpired, readableUrl } from "./site";
 import { words } from "./words";
 
-interface Props {
-  objectId: string;
-  sites: WalrusSitesQuery;
-  close: () => void;
-}
-
-export function WalrusSiteDetails({ objectId, sites, close }: Props) {
+export function WalrusSiteDetails({ objectId }: { objectId: string }) {
+  const sites = useWalrusSites();
   const { items, hasNextPage, isFetching, error, fetchNextPage } = sites;
   const site = items?.find((item) => item.objectId === objectId);
   // The API has no call for one site, so pages are loaded until one contains it.
@@ -41,14 +39,7 @@ export function WalrusSiteDetails({ objectId, sites, close }: Props) {
     if (isSearching && items && !isFetching && !error) void fetchNextPage();
   }, [isSearching, items, isFetching, error, fetchNextPage]);
   const details = (
-    <Panel
-      title={<UntrustedText truncate="lines" text={objectId} />}
-      aside={
-        <Button kind="ghost" onClick={close}>
-          <ArrowLeft /> {words.allSites}
-        </Button>
-      }
-    >
+    <Panel title={words.details}>
       <QueryStateView
         query={{ ...sites, data: isSearching ? undefined : items }}
         resourceName={words.title}
@@ -63,9 +54,23 @@ export function WalrusSiteDetails({ objectId, sites, close }: Props) {
     </Panel>
   );
   return (
-    <TwoColumnLayout aside={details}>
-      <DomainsPanel site={objectId} />
-    </TwoColumnLayout>
+    <>
+      <AllSitesLink />
+      <PageHeader
+        name={site ? formatInlineName(displayName(site)) : words.kind}
+        summary={
+          <>
+            {site && words.kind} <CopyableId value={objectId} />{" "}
+            {site?.suinsNames.length === 0 && <Tag>{words.noSuinsName}</Tag>}
+          </>
+        }
+        detail={site && <SiteUrl url={readableUrl(site)} />}
+        actions={site && <VisitSiteLink url={readableUrl(site)} />}
+      />
+      <TwoColumnLayout aside={details}>
+        <DomainsPanel site={objectId} />
+      </TwoColumnLayout>
+    </>
   );
 }
 
@@ -83,8 +88,6 @@ function Properties({ site }: { site: WalrusSite }) {
       {ignoredEntries > 0 && <Notice>{words.ignored(ignoredEntries)}</Notice>}
       <DescriptionList
         items={[
-          [words.url, <SiteUrl key="url" url={site.url} />],
-          [words.objectId, <CopyableId key="id" value={site.objectId} />],
           [words.suinsNames, names ? <UntrustedText key="suins" text={names} /> : undefined],
           [words.ownerName, name ? <UntrustedText key="name" text={name} /> : undefined],
           [words.version, String(site.version)],
@@ -98,7 +101,7 @@ function Properties({ site }: { site: WalrusSite }) {
   );
 }
 
-function Actions({ site: { objectId, url } }: { site: WalrusSite }) {
+function Actions({ site: { objectId } }: { site: WalrusSite }) {
   const showChange = useChangeToast();
   const refresh = useApiMutation("refreshWalrusSites", {
     invalidates: ["listWalrusSites"],
@@ -124,7 +127,6 @@ function Actions({ site: { objectId, url } }: { site: WalrusSite }) {
   return (
     <>
       <div className="flex flex-wrap gap-2">
-        <VisitSiteLink url={url} />
         {useCanCall("refreshWalrusSites") && (
           <Button disabled={refresh.isPending} onClick={refreshSite}>
             <RotateCw /> {refresh.isPending ? words.refresh.pending : words.refresh.action}

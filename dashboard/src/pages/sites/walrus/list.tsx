@@ -4,42 +4,48 @@ import { Link } from "@tanstack/react-router";
 import type { WalrusSite } from "@wcdn/client";
 import type { ComponentProps } from "react";
 import { formatInteger } from "@/format/numbers";
-import { Badge } from "@/ui/badge";
+import { Badge, Tag } from "@/ui/badge";
+import { CopyableId } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize } from "@/ui/value";
 import { Expiry } from "../expiry";
 import { SiteUrl } from "../url";
-import { hasExpired, needsAttention } from "./site";
+import { displayName, hasExpired, needsAttention, readableUrl } from "./site";
 import { words } from "./words";
 
 const COLUMNS: readonly Column<WalrusSite>[] = [
   {
     id: "site",
     header: words.site,
-    sortKey: ({ objectId }) => objectId,
-    // Anyone can point a SuiNS name at a site or give a site any name, so only the ID identifies it.
+    sortKey: displayName,
     cell: (site) => (
-      <>
-        <Link to="/sites" search={{ walrusSite: site.objectId }} className="link font-medium">
-          <UntrustedText truncate="lines" text={site.objectId} />
-        </Link>
-        {hasExpired(site) && <Badge tone="bad">{words.expired}</Badge>}
+      <div className="grid justify-items-start gap-1 py-1">
+        <div className="flex flex-wrap items-center gap-x-2">
+          <Link
+            to="/sites"
+            search={{ walrusSite: site.objectId }}
+            className="min-h-6 text-md font-semibold hover:underline"
+          >
+            <UntrustedText truncate="lines" text={displayName(site)} />
+          </Link>
+          {/* An owner can choose a name that looks like another site's SuiNS name. */}
+          {site.suinsNames.length === 0 && <Tag>{words.noSuinsName}</Tag>}
+          {hasExpired(site) && <Badge tone="bad">{words.expired}</Badge>}
+        </div>
+        <SiteUrl url={readableUrl(site)} />
         {site.problem && (
           <UntrustedText truncate="lines" text={site.problem} className="text-xs text-warn" />
         )}
-      </>
+      </div>
     ),
   },
   {
-    id: "names",
-    header: words.suinsNames,
+    id: "objectId",
+    header: words.objectId,
     hidePriority: 2,
-    cell: ({ suinsNames }) => (
-      <UntrustedText className="min-w-36" truncate="lines" text={suinsNames.join(", ") || "–"} />
-    ),
+    cell: ({ objectId }) => <CopyableId value={objectId} />,
   },
-  { id: "url", header: words.url, hidePriority: 3, cell: ({ url }) => <SiteUrl url={url} /> },
   {
     id: "version",
     header: words.version,

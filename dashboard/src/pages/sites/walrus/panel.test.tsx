@@ -8,6 +8,8 @@ import { handlers as overview } from "@/demo/handlers/overview";
 import { handlers, mockWalrusSite } from "@/demo/handlers/walrus-sites";
 import { HOSTILE_STRINGS } from "@/demo/hostile";
 import { getPageStatusText, visitPage } from "@/demo/visit";
+import { formatInlineName } from "@/format/escape";
+import { readableUrl } from "./site";
 
 const DOCS = `0x${"a1".repeat(32)}`;
 const POINTER = `0x${"c3".repeat(32)}`;
@@ -26,18 +28,26 @@ function withKey(overrides: object): MockHandlers {
 it("lists sites, with those that need attention first", async () => {
   await visitPage("/sites");
   const [, first, second] = within(await findTable()).getAllByRole("row");
-  expect(first?.textContent).toMatch(/^0x(b2){32}Expiredthe site has more than 50,000 files/);
-  expect(second?.textContent).toMatch(/^0x(a1){32}docs\.suihttps:\/\/410x4.*6123456782144\.58.MiB/);
+  expect(first?.textContent).toMatch(/^Pixel galleryNo SuiNS nameExpired4gc73.*more than 50,000/);
+  expect(second?.textContent).toMatch(/^docs\.suidocs\.wal\..*0xa1a1….*6123456782144\.58.MiB/);
   expect(getPageStatusText()).toContain("2 Walrus Sites");
+});
+
+it("links to a SuiNS name, but not to a subname or in place of the allowed name", () => {
+  const named = mockWalrusSite(DOCS, { suinsNames: ["app.docs.sui", "docs.sui"] });
+  expect(readableUrl(named)).toBe("https://docs.wal.example.com/");
+  expect(readableUrl({ ...named, suinsNames: ["app.docs.sui"] })).toBe(named.url);
+  const url = "https://allowed.wal.example.com/";
+  expect(readableUrl({ ...named, url })).toBe(url);
 });
 
 it("shows on-chain text as text", async () => {
   const { markup, bidiOverride } = HOSTILE_STRINGS;
   const items = [mockWalrusSite(DOCS, { name: markup, problem: bidiOverride })];
   const { container } = await visitPage("/sites", { listWalrusSites: () => ({ items, domain }) });
-  await userEvent.click(within(await findTable()).getByText(DOCS));
-  await screen.findByRole("heading", { name: DOCS });
-  await screen.findByText(markup);
+  await userEvent.click(within(await findTable()).getByText(markup));
+  await screen.findByRole("heading", { level: 1, name: formatInlineName(markup) });
+  within(screen.getByRole("region", { name: "Details" })).getByText(markup);
   expect(container.querySelector("img[src=x]")).toBeNull();
   expect(container.textContent).not.toContain("\u202e");
 });
@@ -70,16 +80,16 @@ it("adds a site by name, and keeps the input after an error", async () => {
   await userEvent.type(input, "shop{Enter}");
   await screen.findByText(/the SuiNS name shop is not registered/);
   await userEvent.type(input, ".sui{Enter}");
-  await screen.findByRole("heading", { name: /^0xe+2$/ });
-  await screen.findByText("shop.sui");
+  await screen.findByRole("heading", { level: 1, name: "shop.sui" });
+  screen.getByTitle(/^0xe+2$/);
 });
 
 it("adds a custom domain by object ID", async () => {
   await visitPage(`/sites?walrusSite=${DOCS}`);
-  await press("Add domain…");
+  await press("Add domain");
   await userEvent.type(await screen.findByLabelText("Domain name"), "docs.example.org");
   expect(screen.getByRole("dialog").textContent).toContain(`--walrus-site ${DOCS}`);
-  await press("Add domain");
+  await press("Save domain");
   const records = await screen.findByRole("list", { name: "DNS records for docs.example.org" });
   expect(records.textContent).toContain(`410x4hnhyrka2lzgu008vis1hph96z0yk9xn2yy7ky2em7qco1.wal.`);
 });
@@ -87,7 +97,7 @@ it("adds a custom domain by object ID", async () => {
 it("links to the domains of an object that is not listed", async () => {
   const items = [{ host: "nft.example.org", site: POINTER, state: "active", records: [] }];
   await visitPage("/sites", { listDomains: () => ({ items }) });
-  await userEvent.click(await screen.findByRole("link", { name: POINTER }));
+  await userEvent.click(await screen.findByRole("link", { name: "nft.example.org" }));
   await screen.findByText(/^This object is not in the list/);
   await screen.findByRole("heading", { name: "nft.example.org" });
 });
@@ -101,7 +111,7 @@ it("finds the open site on a later page", async () => {
       return { items, domain, next: page < 2 ? String(page + 1) : null };
     },
   });
-  await screen.findByText("Page 2");
+  await screen.findByRole("heading", { name: "Page 2" });
 });
 
 it.each([
@@ -133,4 +143,15 @@ it("is hidden from a restricted key", async () => {
   screen.getByRole("table", { name: "Sites" });
   expect(screen.queryByText("Walrus Sites")).toBeNull();
   expect(listWalrusSites).not.toHaveBeenCalled();
+});
+
+it("filters Walrus Sites with the site search", async () => {
+  await visitPage("/sites");
+  const search = await screen.findByLabelText("Search by name or domain");
+  await userEvent.type(search, "PIXEL");
+  const table = await findTable();
+  await expect.poll(() => table.textContent).not.toContain("docs.sui");
+  expect(table.textContent).toContain("Pixel gallery");
+  await userEvent.type(search, "x");
+  await screen.findByText("No matching Walrus Sites");
 });

@@ -2,7 +2,7 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Domain } from "@wcdn/client";
-import { Globe, Plus } from "lucide-react";
+import { Globe, Plus, SearchX } from "lucide-react";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
@@ -21,10 +21,12 @@ interface Props {
   sites: WalrusSitesQuery;
   /** The custom domains of all sites. */
   domains: readonly Domain[];
+  /** Lowercase search text. */
+  filter: string;
   open: (objectId: string) => void;
 }
 
-export function WalrusSitesPanel({ sites, domains, open }: Props) {
+export function WalrusSitesPanel({ sites, domains, filter, open }: Props) {
   const canAdd = useCanCall("refreshWalrusSites");
   const emptyState = sites.domain ? (
     <EmptyState icon={Globe} title={words.none} command="wcdn walrus-sites refresh NAME.sui">
@@ -35,6 +37,13 @@ export function WalrusSitesPanel({ sites, domains, open }: Props) {
       {words.disabledDetail}
     </EmptyState>
   );
+  const matches = sites.items?.filter(({ name, objectId, suinsNames }) => {
+    const hosts = domains.filter(({ site }) => site === objectId).map(({ host }) => host);
+    return (
+      objectId.startsWith(filter) ||
+      [name, ...suinsNames, ...hosts].some((text) => text.toLowerCase().includes(filter))
+    );
+  });
   return (
     <Panel title={words.title} note={sites.domain && words.note(sites.domain)}>
       {canAdd && sites.domain && <AddSiteForm onAdded={open} />}
@@ -43,9 +52,17 @@ export function WalrusSitesPanel({ sites, domains, open }: Props) {
         resourceName={words.title}
         empty={(items) => (items.length === 0 || !sites.domain) && emptyState}
       >
-        {(items) => (
-          <WalrusSiteList items={items} pagination={sites} open={(site) => open(site.objectId)} />
-        )}
+        {() =>
+          matches?.length || sites.hasNextPage ? (
+            <WalrusSiteList
+              items={matches ?? []}
+              pagination={sites}
+              open={(site) => open(site.objectId)}
+            />
+          ) : (
+            <EmptyState icon={SearchX} title={words.noMatches} />
+          )
+        }
       </QueryStateView>
       <UnlistedObjects sites={sites} domains={domains} />
     </Panel>
@@ -95,17 +112,17 @@ function AddSiteForm({ onAdded }: { onAdded: (objectId: string) => void }) {
 }
 
 /** Links to objects that have a custom domain but no row, such as an NFT that points to a site. */
-function UnlistedObjects({ sites, domains }: Omit<Props, "open">) {
+function UnlistedObjects({ sites, domains }: Omit<Props, "open" | "filter">) {
   if (!sites.items || sites.hasNextPage) return null;
   const listed = new Set(sites.domain ? sites.items.map(({ objectId }) => objectId) : []);
-  const ids = domains.map(({ site }) => site).filter((id) => isObjectId(id) && !listed.has(id));
-  if (ids.length === 0) return null;
+  const unlisted = domains.filter(({ site }) => isObjectId(site) && !listed.has(site));
+  if (unlisted.length === 0) return null;
   return (
     <PanelFoot>
       {words.unlisted}
-      {[...new Set(ids)].map((id) => (
-        <Link key={id} to="/sites" search={{ walrusSite: id }} className="link wrap-anywhere">
-          {id}
+      {unlisted.map(({ host, site }) => (
+        <Link key={host} to="/sites" search={{ walrusSite: site }} className="link wrap-anywhere">
+          {host}
         </Link>
       ))}
     </PanelFoot>

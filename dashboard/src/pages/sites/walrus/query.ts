@@ -2,15 +2,12 @@
 
 import type { WalrusSites } from "@wcdn/client";
 import { useApiList } from "@/api/calls";
-import { useCanCall, useSession } from "@/api/session";
-import { isRestrictedKey } from "@/pages/analytics/filter";
+import { useCanCall } from "@/api/session";
 
 export type WalrusSitesQuery = ReturnType<typeof useWalrusSites>;
 
 export function useWalrusSites() {
-  // Walrus Sites belong to no tenant, so the API rejects restricted keys.
-  const isRestricted = useSession(({ key }) => isRestrictedKey(key));
-  const isAllowed = useCanCall("listWalrusSites") && !isRestricted;
+  const isAllowed = useCanCall("listWalrusSites");
   const options = { pollSeconds: 10, enabled: isAllowed };
   const list = useApiList("listWalrusSites", { limit: 1_000 }, options);
   const domain = (list.data?.pages[0] as WalrusSites | undefined)?.domain;

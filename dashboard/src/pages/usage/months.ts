@@ -23,10 +23,11 @@ export function isMonthlyUsageFinal({ month, completeUntil }: MonthlyUsage): boo
   return Date.parse(completeUntil ?? "") >= Date.UTC(year, number);
 }
 
-/** A row of the usage table: a tenant's total, or one vault. */
+/** A row of the usage table: a total, or one vault. */
 export interface UsageRow extends Usage {
-  /** Number of vaults. Set only on a tenant's total row. */
+  /** Number of vaults. Set only on a total. */
   vaults?: number;
+  isGrandTotal?: boolean;
 }
 
 const SUMMED_FIELDS = [
@@ -38,15 +39,21 @@ const SUMMED_FIELDS = [
   "costFrost",
 ] as const;
 
-/** Builds the table rows: each tenant's total, followed by its vaults in their original order. */
+/** Builds the table rows: the vaults, below a subtotal for each tenant if there are several, then the grand total. */
 export function usageRows(usages: readonly Usage[]): UsageRow[] {
+  if (usages.length === 0) return [];
   const owners = [...new Set(usages.map(({ owner }) => owner))];
-  return owners.flatMap((owner) => {
-    const tenantUsages = usages.filter((usage) => usage.owner === owner);
-    const total: UsageRow = { ...ZERO_USAGE, owner, vaults: tenantUsages.length };
-    for (const usage of tenantUsages) for (const name of SUMMED_FIELDS) total[name] += usage[name];
-    return [total, ...tenantUsages];
+  const rows = owners.flatMap((owner): UsageRow[] => {
+    const own = usages.filter((usage) => usage.owner === owner);
+    return owners.length > 1 ? [{ ...sumUsages(own), owner }, ...own] : own;
   });
+  return [...rows, { ...sumUsages(usages), isGrandTotal: true }];
+}
+
+function sumUsages(usages: readonly Usage[]): UsageRow {
+  const total: UsageRow = { ...ZERO_USAGE, vaults: usages.length };
+  for (const usage of usages) for (const name of SUMMED_FIELDS) total[name] += usage[name];
+  return total;
 }
 
 const ZERO_USAGE: Usage = {

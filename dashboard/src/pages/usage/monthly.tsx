@@ -5,6 +5,7 @@ import { useApiQuery } from "@/api/calls";
 import { formatWal } from "@/format/cost";
 import { formatInteger } from "@/format/numbers";
 import { appendTimeZone, formatDate, formatTimeOfDay } from "@/format/times";
+import { CsvButton } from "@/pages/analytics/csv";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
@@ -12,14 +13,14 @@ import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize } from "@/ui/value";
-import { CsvButton } from "./csv";
 import { isMonthlyUsageFinal, monthName, recentMonths, type UsageRow, usageRows } from "./months";
+import { VaultLink } from "./vault-link";
 import { words } from "./words";
 
 interface Props {
   month: string | undefined;
   owner: string | undefined;
-  onSelect: (to: { month?: string; owner?: string | undefined }) => void;
+  onSelect: (to: { month?: string }) => void;
 }
 
 /** Number of months in the picker. Older months are available by URL: `?month=2024-01`. */
@@ -28,9 +29,8 @@ const SELECTABLE_MONTHS = 13;
 export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
   const months = recentMonths(SELECTABLE_MONTHS);
   const selectedMonth = month ?? months[0] ?? "";
-  const usage = useApiQuery("getUsage", { month: selectedMonth });
+  const usage = useApiQuery("getUsage", { month }, { pollSeconds: 60, keepPrevious: false });
   const usages = usage.data?.usages;
-  const owners = useMemo(() => [...new Set(usages?.map((usage) => usage.owner))], [usages]);
   const items = useMemo(
     () => usageRows((usages ?? []).filter((usage) => owner === undefined || usage.owner === owner)),
     [usages, owner],
@@ -40,19 +40,6 @@ export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
       title={words.usage}
       aside={
         <div className="flex flex-wrap items-center justify-end gap-2">
-          {owners.length > 1 && (
-            <Select
-              aria-label={words.owner}
-              value={owner ?? ""}
-              onChange={({ target }) => onSelect({ owner: target.value || undefined })}
-              className="h-control max-w-40"
-            >
-              <option value="">{words.allOwners}</option>
-              {owners.filter(Boolean).map((value) => (
-                <option key={value}>{value}</option>
-              ))}
-            </Select>
-          )}
           <Select
             aria-label={words.month}
             value={selectedMonth}
@@ -88,7 +75,7 @@ export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
               label={words.usage}
               items={items}
               columns={COLUMNS}
-              getId={({ owner, vault, vaults }) => JSON.stringify([owner, vaults ? null : vault])}
+              getId={(row) => JSON.stringify([row.owner, row.vault, row.isGrandTotal])}
             />
             <PanelFoot>
               {isMonthlyUsageFinal(data) ? (
@@ -117,22 +104,21 @@ function formatDateTime(text: string): string {
 const COLUMNS: readonly Column<UsageRow>[] = [
   {
     id: "owner",
-    header: words.owner,
-    cell: ({ owner, vault, vaults }) =>
+    header: words.name,
+    cell: ({ owner, vault, vaults, isGrandTotal }) =>
       vaults ? (
-        <b className="break-all">
-          <UntrustedText text={owner} placeholder={words.noOwner} />{" "}
-          <small className="text-xs font-normal whitespace-nowrap text-muted-foreground">
-            {words.vaults(vaults)}
-          </small>
+        <b>
+          {isGrandTotal ? words.total : <UntrustedText text={owner} placeholder={words.noOwner} />}
         </b>
       ) : (
-        <UntrustedText className="block pl-4" text={vault} />
+        <div className="pl-3">
+          <VaultLink name={vault} />
+        </div>
       ),
   },
   {
     id: "requests",
-    header: words.byRequests,
+    header: words.requests,
     isNumeric: true,
     hidePriority: 2,
     cell: (row) => <BoldIfTotal row={row}>{formatInteger(row.requests)}</BoldIfTotal>,

@@ -1,18 +1,22 @@
-/** Dialog that edits a site's primary domain, HTTPS redirect and password protection. */
+/** Form that edits a site's primary domain, HTTPS redirect and password protection. */
 
 import type { Site, SiteProtection, SiteUpdate } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { MasterKeyNotice } from "@/pages/files/encryption";
+import { useCanCall } from "@/api/session";
+import { MasterKeyNotice, PlainTextNotice } from "@/pages/files/encryption";
+import { Button } from "@/ui/button";
+import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, Select } from "@/ui/field";
-import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
+import { Panel, PanelBody } from "@/ui/panel";
 import { INVALIDATED_BY_SITE_CHANGE, useChangeToast } from "./change";
 import { words } from "./words";
 
 const { settings: text } = words;
 
-export function SiteSettingsDialog({ site, close }: { site: Site; close: () => void }) {
+export function SettingsForm({ site }: { site: Site }) {
+  const canEdit = useCanCall("updateSite");
   // Only the edited fields are sent.
   const [edits, setEdits] = useState<SiteUpdate>({});
   const [password, setPassword] = useState("");
@@ -21,30 +25,25 @@ export function SiteSettingsDialog({ site, close }: { site: Site; close: () => v
   const body = isProtected && password ? { ...edits, password } : edits;
   const showChange = useChangeToast();
   const update = useApiMutation("updateSite", { invalidates: INVALIDATED_BY_SITE_CHANGE });
+  const isReady = Object.keys(body).length > 0 && !update.isPending;
   const save = () =>
     update.mutate(
       { site: site.name, body },
       {
         onSuccess: ({ change }) => {
           showChange(text.saved, change);
-          close();
+          setEdits({});
+          setPassword("");
         },
       },
     );
-  return (
-    <FormDialog
-      title={text.title(site.name)}
-      submitLabel={text.save}
-      close={close}
-      onSubmit={save}
-      mutation={update}
-      isReady={Object.keys(body).length > 0}
-    >
+  const fields = (
+    <fieldset disabled={!canEdit} className="grid max-w-xl min-w-0 gap-3">
       <Field label={text.primaryDomain} hint={text.primaryDomainHint}>
         {(control) => (
           <Select
             {...control}
-            defaultValue={site.primaryDomain ?? ""}
+            value={edits.primaryDomain ?? site.primaryDomain ?? ""}
             onChange={({ target }) => setEdits({ ...edits, primaryDomain: target.value })}
             className="max-w-full"
           >
@@ -56,7 +55,7 @@ export function SiteSettingsDialog({ site, close }: { site: Site; close: () => v
         )}
       </Field>
       <LabeledCheckbox
-        defaultChecked={site.forceHttps}
+        checked={edits.forceHttps ?? site.forceHttps}
         onCheckedChange={(forceHttps) => setEdits({ ...edits, forceHttps })}
       >
         {text.forceHttps}
@@ -68,7 +67,7 @@ export function SiteSettingsDialog({ site, close }: { site: Site; close: () => v
         {(control) => (
           <Select
             {...control}
-            defaultValue={site.protection}
+            value={edits.protection ?? site.protection}
             onChange={({ target }) =>
               setEdits({ ...edits, protection: target.value as SiteProtection })
             }
@@ -96,7 +95,28 @@ export function SiteSettingsDialog({ site, close }: { site: Site; close: () => v
           )}
         </Field>
       )}
-      <MasterKeyNotice error={update.error} />
-    </FormDialog>
+    </fieldset>
+  );
+  return (
+    <Panel title={text.title} note={!canEdit && text.readOnly}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (isReady) save();
+        }}
+      >
+        <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
+          {fields}
+          <PlainTextNotice count={site.plainTextFiles} />
+          {update.error && <ErrorNotice error={update.error} />}
+          <MasterKeyNotice error={update.error} />
+          {canEdit && (
+            <Button type="submit" kind="primary" disabled={!isReady} className="justify-self-start">
+              {text.save}
+            </Button>
+          )}
+        </PanelBody>
+      </form>
+    </Panel>
   );
 }

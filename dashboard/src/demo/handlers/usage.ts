@@ -1,0 +1,88 @@
+/** Mock usage, limits and expiries. Some names contain injection attempts. */
+
+import type { NextExpiry, TenantLimits, Usage } from "@wcdn/client";
+import type { MockHandlers } from "../control-plane";
+import { DAY } from "../fixtures";
+import { createMockState } from "../mock-state";
+import { isoTimeAgo, NOW } from "../scenario";
+import { recordCacheChange } from "./purges";
+
+const mockUsageRow = (owner: string, vault: string, requests: number): Usage => ({
+  owner,
+  vault,
+  requests,
+  bytes: requests * 84_211,
+  uploads: Math.round(requests / 9_000),
+  uploadBytes: requests * 1_204,
+  storedBytes: requests * 3_911,
+  costFrost: requests * 1_337,
+});
+
+const USAGE_ROWS: Usage[] = [
+  mockUsageRow("", "maps", 3_384_000),
+  mockUsageRow("acme", "releases", 8_316_000),
+  mockUsageRow("acme", "site-blog", 7_960_113),
+  mockUsageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "media", 5_148_000),
+  mockUsageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "very-long-".repeat(9), 12),
+];
+
+const mockLimits = (kind: string, name: string, rest: Partial<TenantLimits>): TenantLimits => ({
+  kind,
+  name,
+  owner: "acme",
+  vaults: 1,
+  trafficBytes: 6.7e11,
+  operatorCapBytes: 0,
+  tenantCapBytes: 0,
+  ...rest,
+});
+
+const store = createMockState(() => [
+  mockLimits("owner", "acme", { budget: { maxFrostPerDay: 5e9, remainingFrost: 3.8e9 } }),
+  mockLimits("site", "blog", { operatorCapBytes: 2e12, tenantCapBytes: 8e11 }),
+  mockLimits("vault", "talks", {
+    restriction: "SUSPENDED",
+    suspendedAt: isoTimeAgo(DAY),
+    reason: "Copyright complaint",
+  }),
+]);
+
+const mockExpiry = (vault: string, days: number, files: number, renews: boolean): NextExpiry => ({
+  vault,
+  files,
+  renews,
+  endEpoch: 29 + Math.ceil(days / 14),
+  expiresAt: isoTimeAgo(-days * DAY),
+  estimatedRenewalFrost: files * 18_400_000,
+});
+
+export const handlers: MockHandlers = {
+  getUsage: ({ month = new Date(NOW).toISOString().slice(0, 7), format }) => {
+    if (format === "csv") return "month,owner,vault,requests,bytes\n";
+    return { month, usages: USAGE_ROWS, completeUntil: new Date(NOW).toISOString() };
+  },
+  setLimits: ({ body }) => {
+    const kind = (["site", "vault"] as const).find((kind) => body[kind]) ?? "owner";
+    const name = body[kind] ?? "";
+    const existing = store.value.find((item) => item.kind === kind && item.name === name);
+    const limits = existing ?? mockLimits(kind, name, { trafficBytes: 0 });
+    if (!existing) store.value.push(limits);
+    limits.operatorCapBytes = body.trafficCapBytes ?? limits.operatorCapBytes;
+    return { limits, change: recordCacheChange("names", 1) };
+  },
+  getUsageSummary: ({ owner }) => {
+    const rows = USAGE_ROWS.filter((row) => !owner || row.owner === owner);
+    const sum = (field: "costFrost" | "bytes" | "storedBytes") =>
+      rows.reduce((total, row) => total + row[field], 0);
+    return {
+      month: new Date(NOW).toISOString().slice(0, 7),
+      costFrost: sum("costFrost"),
+      estimatedCostFrost: 0,
+      trafficBytes: sum("bytes"),
+      storedBytes: sum("storedBytes"),
+      budget: { maxFrostPerDay: 2e10, remainingFrost: 1.5e10 },
+      limits: store.value.filter((limits) => !owner || limits.owner === owner),
+      expiries: [mockExpiry("releases", 11, 3, false), mockExpiry("site-blog", 25, 214, true)],
+    };
+  },
+};

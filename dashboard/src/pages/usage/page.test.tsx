@@ -1,0 +1,72 @@
+import { screen, within } from "@testing-library/react";
+import userEvent from "@testing-library/user-event";
+import { describe, expect, it } from "vitest";
+import { vault } from "@/demo/fixtures";
+import { handlers } from "@/demo/handlers/usage";
+import { getPageStatusText, visitPage } from "@/demo/visit";
+
+const listVaults = () => ({
+  items: [vault("releases", 1, 1), vault("site-blog", 1, 1, { hostedSite: "blog" })],
+});
+
+const findTable = async (name: string) => within(await screen.findByRole("table", { name }));
+
+describe("the Usage page", () => {
+  it("shows the spend and the grand total, for all tenants or for one", async () => {
+    await visitPage("/usage");
+    const table = await findTable("Monthly usage");
+    const total = () => table.getByText("Total").closest("tr")?.textContent;
+    await screen.findByText("33.1685 WAL spent on storage this month");
+    expect(total()).toContain("33.1685 WAL");
+    await userEvent.selectOptions(screen.getByRole("combobox", { name: "Tenant" }), "acme");
+    await screen.findByText("21.7612 WAL spent on storage this month");
+    expect(total()).toContain("21.7612 WAL");
+  });
+
+  it("hides the previous tenant's and month's costs while the next ones load", async () => {
+    const pending = new Promise<never>(() => {});
+    await visitPage("/usage", {
+      getUsageSummary: (params) => (!params.owner && handlers.getUsageSummary?.(params)) || pending,
+      getUsage: (params) => (!params.month && handlers.getUsage?.(params)) || pending,
+    });
+    await findTable("Monthly usage");
+    await screen.findByText(/spent on storage/);
+    await userEvent.selectOptions(screen.getByRole("combobox", { name: "Tenant" }), "acme");
+    await expect.poll(getPageStatusText).not.toContain("WAL");
+    const month = screen.getByRole("combobox", { name: "Month" });
+    await userEvent.selectOptions(month, within(month).getAllByRole("option").slice(1, 2));
+    await expect.poll(() => screen.queryByText("Total")).toBeNull();
+  });
+
+  it("shows budgets, the lower of two caps, and suspensions", async () => {
+    await visitPage("/usage");
+    await screen.findByText("5 WAL of 20 WAL");
+    const cap = await screen.findByRole("meter", { name: /set by the tenant/ });
+    expect(cap.getAttribute("aria-valuenow")).toBe("84");
+    expect(screen.getByText("Suspended").closest("tr")?.textContent).toContain("Copyright");
+  });
+
+  it("warns only about files that are not renewed, and links to them", async () => {
+    await visitPage("/usage", { listVaults });
+    await screen.findByText(/At least 3 files expire within 14 days/);
+    const link = await (await findTable("Upcoming expiry")).findByRole("link", {
+      name: "releases",
+    });
+    expect(link.getAttribute("href")).toBe("/files?vault=releases&expires=30d");
+  });
+
+  it("shows a site instead of its vault", async () => {
+    await visitPage("/usage", { listVaults });
+    await (await findTable("Monthly usage")).findByRole("link", { name: "blog" });
+    expect(screen.queryByText("site-blog")).toBeNull();
+  });
+
+  it("opens links to a month on the Analytics page", async () => {
+    const { router } = await visitPage("/analytics?month=2026-11&owner=acme");
+    await expect.poll(getPageStatusText, { timeout: 15_000 }).toContain("spent on storage");
+    expect(router.state.location).toMatchObject({
+      pathname: "/usage",
+      search: { month: "2026-11", owner: "acme" },
+    });
+  });
+});
