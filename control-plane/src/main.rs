@@ -19,6 +19,7 @@ use wcdn_daemon::{
 use wcdn_proto::{Scope, Scopes};
 
 mod allocator;
+mod init;
 
 /// The file name that means standard input or output.
 const STDIO: &str = "-";
@@ -48,6 +49,13 @@ struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Create the keys and configuration files for a single server with a control plane, an edge and a publisher.
+    ///
+    /// Run it as root. It starts no service and never overwrites a file. If it is interrupted, run it again.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane init --network testnet --host cdn.example.com --agree-to-acme-terms"
+    )]
+    Init(init::InitArgs),
     /// Create an API key and print its secret once. A running control plane accepts the key immediately.
     #[command(
         after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml create-key admin\n  \
@@ -146,10 +154,11 @@ async fn serve(config: Config, signals: Signals) -> Result<(), Failure> {
         StartError::Config(problems) => Failure::Problems(problems),
         other => Failure::other(other),
     })?;
-    let supervisor = Supervisor::start(plane.health(), &shutdown);
     if let Some(key) = plane.first_key() {
         show_first(key, &store);
     }
+    // After the key is saved, so that its file exists when `systemctl start` returns.
+    let supervisor = Supervisor::start(plane.health(), &shutdown);
     plane.join().await;
     supervisor.join().await;
     Ok(())
@@ -158,6 +167,7 @@ async fn serve(config: Config, signals: Signals) -> Result<(), Failure> {
 async fn perform(command: Command, config: &Config, signals: Signals) -> Result<(), Failure> {
     let store = &config.store;
     match command {
+        Command::Init(args) => init::run(&args)?,
         Command::CreateKey { name, scopes } => {
             let scopes = if scopes.is_empty() { Scopes::ALL } else { scopes.into_iter().collect() };
             let key = commands::create_key(store, &name, scopes).await.map_err(Failure::other)?;

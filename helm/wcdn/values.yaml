@@ -350,7 +350,7 @@ scanner:
     limits: {memory: 3Gi}
 
 gossip:
-  # -- Gossip addresses of nodes in other regions, such as `[gossip-eu-west.example.com:4519]`. Peer-to-peer messaging (gossip)
+  # -- Gossip addresses of servers in other regions, such as `[gossip-eu-west.example.com:4519]`. Peer-to-peer messaging (gossip)
   # between regions is optional, but delivers purges faster.
   seeds: []
   # -- Annotations of the edges' headless Service. For example, an external-dns annotation can give this region's edges a DNS

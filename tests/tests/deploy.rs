@@ -36,6 +36,8 @@ mod compose;
 mod configs;
 #[path = "deploy/images.rs"]
 mod images;
+#[path = "deploy/init.rs"]
+mod init;
 #[path = "deploy/lab.rs"]
 mod lab;
 #[path = "deploy/master_key.rs"]

@@ -3,6 +3,7 @@
 #
 #   publisher.sh             start the publisher; the first run creates the wallet and waits until it is funded
 #   publisher.sh wallets     show the spendable WAL and SUI in each wallet
+#   publisher.sh get-wal     exchange testnet SUI for the WAL that the publisher is waiting for
 #
 # PUBLISHER_HOME contains the wallet keys. Only one process may use it: two would lock each other's coins for a day.
 set -eu
@@ -15,7 +16,7 @@ node=${PUBLISHER_FULL_NODE:-https://fullnode.$network.sui.io:443}
 # must exceed the cost of concurrent uploads. Sub-wallets take turns, so with several, a failed upload is paid for again
 # by the next one.
 clients=${PUBLISHER_CLIENTS:-1} balance=${PUBLISHER_BALANCE:-6}
-walrus=/opt/walrus/bin/walrus
+walrus=${PUBLISHER_WALRUS:-/opt/walrus/bin/walrus}
 
 # Object IDs and coin types from the Walrus documentation.
 case $network in
@@ -39,15 +40,16 @@ address() { sed -n 's/^active_address: *"*\(0x[0-9a-f]*\).*/\1/p' "$1"; }
 
 byte() { printf '\\%03o' "$1"; }
 
-# Prints an address's balance of a coin, or "?" if the full node does not return it. Excludes the "address balance",
-# which Walrus cannot spend. Calls sui.rpc.v2.StateService/GetBalance over gRPC-Web. A frame is a flag byte, a four-byte
+# Prints an address's balance of a coin, or "?" if the full node does not return it. With a third argument, prints the
+# exact amount in billionths. Excludes the "address balance", which Walrus cannot spend.
+# Calls sui.rpc.v2.StateService/GetBalance over gRPC-Web. A frame is a flag byte, a four-byte
 # length and a protobuf message. Each field is a tag followed by a varint, or by a length and bytes.
 coin_balance() {
   # shellcheck disable=SC2059 # `byte` prints escapes, which must be in the format.
   printf "\\000\\000\\000\\000$(byte $((4 + ${#1} + ${#2})))\\012$(byte ${#1})$1\\022$(byte ${#2})$2" |
     curl -fsS --max-time 10 --data-binary @- -H 'content-type: application/grpc-web+proto' -H 'x-grpc-web: 1' \
       "$node/sui.rpc.v2.StateService/GetBalance" 2>/dev/null |
-    od -An -v -tu1 | awk '
+    od -An -v -tu1 | awk -v exact="${3:-}" '
       { for (i = 1; i <= NF; i++) bytes[n++] = $i }
       function varint(  value, scale) {
         for (scale = 1; bytes[pos] > 127; scale *= 128) value += (bytes[pos++] - 128) * scale
@@ -64,7 +66,8 @@ coin_balance() {
           else if (tag == 24) coins += value
           else if (tag == 32) coins -= value
         }
-        printf "%.2f\n", coins / 1000000000
+        if (exact) printf "%.0f\n", coins
+        else printf "%.2f\n", coins / 1000000000
       }'
 }
 
@@ -86,9 +89,42 @@ is_low() {
   return 1
 }
 
+# Prints whether the main wallet can pay for the refills that Walrus makes at startup: yes, no or unknown. Each sub-wallet
+# with less than `balance` of a coin gets `balance` WAL or 0.5 SUI. Allows 0.01 SUI of gas per refill.
+can_refill() {
+  refills=0
+  for coin in "$wal" 0x2::sui::SUI; do
+    low=0
+    for index in $(seq 0 $((clients - 1))); do
+      file=$home/sub/sui_client_$index.yaml available=0
+      [ ! -e "$file" ] || available=$(coin_balance "$(address "$file")" "$coin" exact)
+      [ "$available" != "?" ] || { echo unknown; return; }
+      [ "$available" -ge "${balance}000000000" ] || low=$((low + 1))
+    done
+    refills=$((refills + low)) needed=$((low * balance * 1000000000))
+    [ "$coin" = "$wal" ] || needed=$((low * 500000000 + refills * 10000000))
+    available=$(coin_balance "$(address "$wallet")" "$coin" exact)
+    [ "$available" != "?" ] || { echo unknown; return; }
+    [ "$available" -ge "$needed" ] || { echo no; return; }
+  done
+  echo yes
+}
+
 if [ "${1:-}" = wallets ]; then
   wallets
   exit
+elif ! "$walrus" --version >/dev/null; then
+  echo "cannot run $walrus; install Walrus, or after \"Illegal instruction\", replace it with https://storage.googleapis.com/mysten-walrus-binaries/walrus-$network-latest-ubuntu-x86_64-generic" >&2
+  exit 2
+elif [ "${1:-}" = get-wal ]; then
+  if [ "$network" != testnet ]; then
+    echo "get-wal works only on testnet; on $network, buy WAL and send it to the wallet" >&2
+    exit 2
+  fi
+  # A sub-wallet is filled at startup, and again after its first upload.
+  amount=$((min_balance + 2 * clients * balance))
+  exec "$walrus" --config "$home/walrus.yaml" --wallet "$wallet" get-wal --amount "${amount}000000000" \
+    --exchange-id 0xf4d164ea2def5fe07dc573992a029e010dba09b1a8dcbc44c5c2e79567f39073
 fi
 
 if [ -e "$home/main" ] && [ ! -e "$wallet" ]; then
@@ -134,6 +170,19 @@ if [ ! -e "$home/sub/sui_client_0.yaml" ] && is_low; then
   trap exit INT TERM
   while is_low; do sleep 10; done
 fi
+# Walrus exits if a refill fails at startup. With a threshold of zero it makes no refills, and spends what the sub-wallets
+# have left. Once funds arrive, SIGINT stops it gracefully, and the service manager starts this script again.
+refill_below=${balance}000000000
+if [ -e "$home/sub/sui_client_0.yaml" ] && [ "$(can_refill)" = no ]; then
+  echo "the wallet is nearly empty, so refills are paused: $funding_hint" >&2
+  refill_below=0
+  while sleep 60 && kill -0 $$ 2>/dev/null; do
+    [ "$(can_refill)" = yes ] || continue
+    echo "the wallet is funded; restarting the publisher to resume refills"
+    kill -INT $$
+    break
+  done &
+fi
 # Warn when the main wallet is low. The sub-wallets keep paying for a while, which leaves time to refill it.
 while sleep 3600; do
   ! is_low || echo "the wallet is nearly empty: $funding_hint" >&2
@@ -142,6 +191,6 @@ done &
 exec "$walrus" --config "$home/walrus.yaml" --wallet "$wallet" publisher \
   --bind-address "${PUBLISHER_LISTEN:-0.0.0.0}:31415" --metrics-address "${PUBLISHER_LISTEN:-0.0.0.0}:27182" \
   --sub-wallets-dir "$home/sub" --n-clients "$clients" --refill-interval 30s \
-  --sub-wallets-min-balance "${balance}000000000" --wal-refill-amount "${balance}000000000" \
+  --sub-wallets-min-balance "$refill_below" --wal-refill-amount "${balance}000000000" \
   --max-body-size "$((PUBLISHER_MAX_BODY * 1024))" --publisher-max-concurrent-requests 4 \
   --jwt-decode-secret "$(cat "$PUBLISHER_JWT")" --jwt-verify-upload

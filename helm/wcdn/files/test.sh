@@ -98,7 +98,7 @@ purge() {
   reply=$(api "/cache/$BLOB" --request DELETE) || return
   receipt=$(api "/purges/$(field id "$reply")?wait=20s") || return
   case $receipt in *'"complete":true'*) return ;; esac
-  echo "Not every edge confirmed the purge; run wcdn nodes. Receipt: $receipt"
+  echo "Not every edge confirmed the purge; run wcdn edges list. Receipt: $receipt"
   return 1
 }
 

@@ -8,15 +8,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Publisher {{ $labels.publisher }} cannot store files; its wallet may be empty"
-          description: "Uploads are queued or sent to another publisher. `wcdn origins` shows the error. Fund the wallet with WAL and SUI coins."
+          description: "Uploads are queued or sent to another publisher. `wcdn origins list` shows the error. Fund the wallet with WAL and SUI coins."
           runbook: docs/production/mainnet.md#fund-the-publisher
       - alert: WcdnUploadsWait
         expr: max(wcdn_storing_open) > 0 unless sum(increase(wcdn_storing_seconds_count[30m])) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Uploads are not reaching Walrus; wcdn files shows the cause"
-          description: "{{ $value | printf \"%.0f\" }} files are waiting. Check the publishers (`wcdn origins`) and whether the storing.max_frost_per_day budget is used up."
+          summary: "Uploads are not reaching Walrus; wcdn files list shows the cause"
+          description: "{{ $value | printf \"%.0f\" }} files are waiting. Check the publishers (`wcdn origins list`) and whether the storing.max_frost_per_day budget is used up."
           runbook: docs/operations/troubleshooting.md#uploads-fail
       - alert: WcdnRenewalsOverdue
         expr: max(wcdn_storing_renewals_overdue) > 0
@@ -24,7 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Files have not been renewed, and expire when this epoch ends"
-          description: "{{ $value | printf \"%.0f\" }} files are overdue. Check the publishers (`wcdn origins`), their wallets and storing.max_frost_per_day."
+          description: "{{ $value | printf \"%.0f\" }} files are overdue. Check the publishers (`wcdn origins list`), their wallets and storing.max_frost_per_day."
           runbook: docs/guides/files.md#expiry-and-renewal
       - alert: WcdnFilesExpiring
         expr: max(wcdn_storing_files_expiring) > 0
@@ -32,7 +32,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Files expire within 14 days, and their vaults do not renew"
-          description: "{{ $value | printf \"%.0f\" }} files are affected. `wcdn audit --action vault.expiring` lists the vaults."
+          description: "{{ $value | printf \"%.0f\" }} files are affected. `wcdn audit list --action vault.expiring` lists the vaults."
           runbook: docs/guides/files.md#expiry-and-renewal
       # These alerts use the metrics of a publisher that you run yourself.
       - alert: WcdnPublisherGone

@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: "All aggregators are failing for {{ $labels.node }}; cache misses get 502 or 504"
           description: >-
-            Cached content is still served. `wcdn origins` shows the errors across all edges. If only this edge is affected, check its
+            Cached content is still served. `wcdn origins list` shows the errors across all edges. If only this edge is affected, check its
             internet access.
           runbook: docs/internals/failure-modes.md
       - alert: WcdnRedisGone
@@ -54,7 +54,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk cache of {{ $labels.node }} is failing or locked by another process"
-          description: "Viewers are still served, but peers and origins get more requests. `wcdn nodes` shows the cause. The edge uses the disk again as soon as it recovers."
+          description: "Viewers are still served, but peers and origins get more requests. `wcdn edges list` shows the cause. The edge uses the disk again as soon as it recovers."
           runbook: docs/internals/failure-modes.md
       - alert: WcdnHearsNoEvents
         expr: wcdn_gossip_plane_up == 0
@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is behind on applying purges and blocks"
           description: >-
-            Check that the edge can reach the control planes over TCP, and over UDP for gossip. `wcdn nodes` shows its progress.
+            Check that the edge can reach the control planes over TCP, and over UDP for gossip. `wcdn edges list` shows its progress.
           runbook: docs/operations/troubleshooting.md#a-purge-is-not-complete
       - alert: WcdnStoreGone
         expr: wcdn_control_store_up == 0

@@ -76,8 +76,8 @@ impl Container {
         fs::set_permissions(&walrus, fs::Permissions::from_mode(0o755)).unwrap();
         let script = fs::read_to_string(file("config/publisher.sh")).unwrap();
         let script = script.replace("/opt/walrus/bin/walrus", walrus.to_str().unwrap());
-        fs::write(home.path().join("publisher.sh"), script.replace("sleep 10", "sleep 0.1"))
-            .unwrap();
+        let script = script.replace("sleep 10", "sleep 0.1").replace("sleep 60", "sleep 0.1");
+        fs::write(home.path().join("publisher.sh"), script).unwrap();
         fs::write(home.path().join("jwt"), "a secret").unwrap();
         Self { home, node, money }
     }
@@ -169,6 +169,41 @@ async fn wallets_that_are_brought_back_to_a_new_volume_are_used() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restart_pauses_refills_only_while_the_main_wallet_cannot_pay_for_them() {
+    // The main wallet is low, but the sub-wallet needs no refill.
+    let container = Container::with(6 * ONE).await;
+    fs::create_dir_all(container.path("volume/sub")).unwrap();
+    fs::write(container.path("volume/sub/sui_client_0.yaml"), "active_address: 0x12\n").unwrap();
+    let first = container.start();
+    container.says(" --sub-wallets-min-balance 6000000000 ").await;
+    drop(first);
+
+    let serving = r#"#!/usr/bin/env python3
+import signal, sys
+signal.signal(signal.SIGINT, lambda *_: sys.exit("received SIGINT"))
+print(*sys.argv, flush=True)
+if "publisher" in sys.argv:
+    signal.pause()
+"#;
+    fs::write(container.path("walrus"), serving).unwrap();
+    container.money.store(6 * ONE - 1, SeqCst);
+    let _second = container.start();
+    container.says("refills are paused: send at least 7 WAL").await;
+    container.says(" --sub-wallets-min-balance 0 ").await;
+    container.money.store(8 * ONE, SeqCst);
+    container.says("received SIGINT").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_walrus_program_that_cannot_run_is_reported() {
+    let container = Container::with(8 * ONE).await;
+    fs::write(container.path("walrus"), "#!/bin/sh\nexit 132\n").unwrap();
+    let output = container.script().output().unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert!(told(output).contains("walrus-testnet-latest-ubuntu-x86_64-generic"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn keys_are_never_written_over() {
     let container = Container::with(8 * ONE).await;
     let keys = container.path("volume/main/sui.keystore");
@@ -215,6 +250,13 @@ async fn another_wallet_does_not_take_the_place_of_one_with_money() {
     assert_eq!(output.status.code(), Some(2));
     let said = told(output);
     assert!(said.contains(&container.address()) && said.contains("0x12"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn get_wal_is_rejected_on_mainnet() {
+    let container = Container::with(8 * ONE).await;
+    let output = container.script().env("PUBLISHER_NETWORK", "mainnet").arg("get-wal").output();
+    assert!(told(output.unwrap()).contains("get-wal works only on testnet"));
 }
 
 #[test]

@@ -19,6 +19,8 @@ use wcdn_tests::{
 mod contents;
 #[path = "release_elsewhere.rs"]
 mod elsewhere;
+#[path = "single_server.rs"]
+mod single_server;
 
 const PROGRAMS: [&str; 4] = ["wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev"];
 
@@ -96,6 +98,9 @@ fn archive_has_working_binaries_and_valid_configs() {
         check.arg(folder.join(format!("config/{config}.toml"))).env_clear();
         assert_eq!(told(check.output().unwrap()), "", "{name}");
         assert!(folder.join(format!("systemd/{name}.service")).exists());
+    }
+    for name in ["wcdn-publisher.service", "wcdn-publisher", "publisher.sh", "sysusers.conf"] {
+        assert!(folder.join("systemd").join(name).exists(), "{name}");
     }
     for shell in ["bash", "zsh", "fish"] {
         let script = fs::read_to_string(folder.join(format!("completions/wcdn.{shell}"))).unwrap();

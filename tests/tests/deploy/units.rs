@@ -41,8 +41,17 @@ fn systemd_can_load_them() {
 }
 
 #[test]
+fn systemd_can_load_the_publisher_unit() {
+    let folder = tempfile::tempdir().unwrap();
+    let copy = folder.path().join("wcdn-publisher.service");
+    let text = unit("wcdn-publisher").replace("/usr/libexec/wcdn/publisher.sh", "/bin/true");
+    fs::write(&copy, text).unwrap();
+    assert_eq!(analyze(&["verify", "--man=no", copy.to_str().unwrap()]), "");
+}
+
+#[test]
 fn they_give_a_process_no_more_than_it_needs() {
-    for name in PROGRAMS {
+    for name in PROGRAMS.into_iter().chain(["wcdn-publisher"]) {
         let path = file(&format!("systemd/{name}.service"));
         let words = ["security", "--offline=true", "--no-pager", "--threshold", EXPOSURE];
         assert_eq!(analyze(&[&words[..], &[path.to_str().unwrap()]].concat()), "", "{name}");

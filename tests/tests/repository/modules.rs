@@ -60,6 +60,9 @@ fn imports(krate: &str) -> Imports {
                 folders.push(path);
                 continue;
             }
+            if path.extension().is_none_or(|extension| extension != "rs") {
+                continue;
+            }
             let module = module(path.strip_prefix(&source).unwrap());
             let is_test = module.iter().any(|name| name.contains("test") || name == "fixtures");
             if is_test || ["lib", "main"].contains(&module[0].as_str()) {

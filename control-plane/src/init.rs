@@ -1,0 +1,249 @@
+//! `wcdn-control-plane init`: the keys and configuration files of a single server.
+//!
+//! Each file appears atomically, and keys are written before configuration. A second run therefore completes an
+//! interrupted one, and a key that is missing next to a configuration file was lost.
+
+use std::{
+    fs::{self, File, Permissions},
+    io::{self, Write as _},
+    os::unix::fs::{PermissionsExt as _, chown},
+    path::{self, Path, PathBuf},
+};
+
+use anyhow::{Context as _, Result, ensure};
+use data_encoding::HEXLOWER;
+use tempfile::NamedTempFile;
+use wcdn_config::{Config, is_host_name};
+use wcdn_daemon::secret::Key;
+use wcdn_gossip::frame::SigningKey;
+use wcdn_proto::billing::parse_wal;
+
+/// The directory that the systemd units read.
+const SYSTEM_DIR: &str = "/etc/wcdn";
+
+/// The control plane's group, which may read the publisher's secret. systemd passes the other keys as credentials.
+const GROUP: &str = "wcdn-control-plane";
+
+const PUBLISHER_SECRET: &str = "publisher.jwt";
+
+/// The file that records the database's network, even after the configuration has been edited or moved away.
+const NETWORK_FILE: &str = "network";
+
+const NETWORK_ADVICE: &str =
+    "to change networks, see \"Move from testnet to mainnet\" in the single-server guide";
+
+/// Where systemd keeps the database. `store.path` reaches it through a symbolic link, which systemd recreates.
+const PRIVATE_DATABASE: &str = "/var/lib/private/wcdn-control-plane/control-plane.db";
+
+const TEMPLATES: [(&str, &str); 4] = [
+    ("control-plane.toml", include_str!("init/control-plane.toml")),
+    ("edge.toml", include_str!("init/edge.toml")),
+    ("publisher.env", include_str!("init/publisher.env")),
+    (NETWORK_FILE, "{network}\n"),
+];
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct InitArgs {
+    /// Walrus network. Storage on mainnet costs real money, and testnet can be wiped at any time.
+    #[arg(long, value_parser = ["testnet", "mainnet"])]
+    network: String,
+    /// Public host name of this server, such as cdn.example.com. Sites cannot use it or its subdomains.
+    #[arg(long, value_parser = parse_host)]
+    host: String,
+    /// Accept the terms of Let's Encrypt (letsencrypt.org/repository), which issues the TLS certificates.
+    #[arg(long, required = true)]
+    agree_to_acme_terms: bool,
+    /// Maximum amount to spend on storage in any 24 hours.
+    #[arg(long, value_name = "WAL", default_value = "20", value_parser = parse_budget)]
+    daily_budget: u64,
+    /// Directory to write to. The systemd units read only the default one.
+    #[arg(long, default_value = SYSTEM_DIR, value_parser = parse_dir)]
+    dir: PathBuf,
+}
+
+/// Validates the flags and the existing files, and then creates the missing files.
+pub(crate) fn run(args: &InitArgs) -> Result<()> {
+    let dir = args.dir.as_path();
+    let is_system = dir == Path::new(SYSTEM_DIR);
+    let group = is_system.then(find_group).transpose()?;
+    let key = |name: &'static str| read_or_generate(&dir.join(name)).map(|bytes| (name, bytes));
+    let signing = key("signing.key")?;
+    let keys = [key("cluster.key")?, signing, key("master.key")?, key(PUBLISHER_SECRET)?];
+    let issuer_key = SigningKey::from_seed(&signing.1).public().to_string();
+    let configs = TEMPLATES.map(|(name, text)| (dir.join(name), args.render(text, &issuer_key)));
+    let [(_, control_plane), ..] = &configs;
+    let config: Config = toml::from_str(control_plane)?;
+    config.check()?;
+
+    let databases = [Path::new(PRIVATE_DATABASE), config.store.path.as_path()];
+    let database = databases.into_iter().find(|path| is_system && path.exists());
+    if let Some(database) = database {
+        args.check_network(database)?;
+    } else if let Ok(recorded) = fs::read_to_string(dir.join(NETWORK_FILE)) {
+        let (recorded, network) = (recorded.trim(), args.network.as_str());
+        ensure!(
+            recorded == network,
+            "{} is configured for {recorded}, not {network}, so nothing was changed; {NETWORK_ADVICE}",
+            dir.display()
+        );
+    }
+    let is_installed = database.is_some() || configs.iter().any(|(path, _)| path.exists());
+    // No stored data depends on the publisher's secret, so a new one is harmless.
+    for (name, _) in keys.iter().filter(|(name, _)| is_installed && *name != PUBLISHER_SECRET) {
+        let path = dir.join(name);
+        ensure!(
+            path.exists(),
+            "this server is already configured, but {} is missing; restore it from a backup, because a new key \
+             would not match the existing data",
+            path.display()
+        );
+    }
+    for (path, text) in configs.iter().filter(|(path, _)| path.exists()) {
+        let existing = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        ensure!(
+            existing == text.as_bytes(),
+            "{} already exists with other contents, so nothing was changed; edit it, or move it away and run init \
+             again",
+            path.display()
+        );
+    }
+
+    if !dir.exists() {
+        fs::create_dir_all(dir)
+            .and_then(|()| fs::set_permissions(dir, Permissions::from_mode(0o755)))
+            .with_context(|| format!("cannot create {}", dir.display()))?;
+    }
+    for (name, bytes) in keys {
+        create(dir, &dir.join(name), &format!("{}\n", HEXLOWER.encode(&bytes)), 0o600)?;
+    }
+    if group.is_some() {
+        let path = dir.join(PUBLISHER_SECRET);
+        chown(&path, None, group)
+            .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o640)))
+            .with_context(|| format!("cannot let the group {GROUP} read {}", path.display()))?;
+    }
+    for (path, text) in &configs {
+        create(dir, path, text, 0o644)?;
+    }
+    args.print_next_steps(&config);
+    Ok(())
+}
+
+impl InitArgs {
+    /// Rejects a database of another network, whose pending test uploads could be bought with real WAL.
+    fn check_network(&self, database: &Path) -> Result<()> {
+        let path = self.dir.join(NETWORK_FILE);
+        let (database, file) = (database.display(), path.display());
+        let recorded = fs::read_to_string(&path).with_context(|| {
+            format!("the network of {database} is unknown ({NETWORK_ADVICE}): cannot read {file}")
+        })?;
+        let recorded = recorded.trim();
+        ensure!(
+            recorded == self.network,
+            "the database {database} belongs to {recorded}, so nothing was changed; {NETWORK_ADVICE}"
+        );
+        Ok(())
+    }
+
+    fn render(&self, template: &str, issuer_key: &str) -> String {
+        template
+            .replace("{network}", &self.network)
+            .replace("{host}", &self.host)
+            .replace("{agree_to_terms}", &self.agree_to_acme_terms.to_string())
+            .replace("{daily_budget}", &self.daily_budget.to_string())
+            // The testnet faucet gives out only small amounts.
+            .replace("{balance}", if self.network == "testnet" { "1" } else { "6" })
+            .replace("{issuer_key}", issuer_key)
+            .replace("{dir}", &self.dir.to_string_lossy())
+    }
+
+    fn print_next_steps(&self, config: &Config) {
+        let Self { network, host, dir, .. } = self;
+        let (funding, exchange) = if network == "testnet" {
+            (
+                "Request 8 SUI at https://faucet.sui.io for",
+                "   Then exchange half of it for WAL:\n     wcdn-publisher get-wal\n",
+            )
+        } else {
+            ("Send at least 20 WAL and 15 SUI to", "")
+        };
+        println!(
+            "\nNext steps:\n\
+             1. Back up {}. Encrypted files cannot be read without master.key.\n\
+             2. Point {host} at this server, and open TCP ports 80 and 443.\n   \
+             Sites cannot use this name or its subdomains.\n\
+             3. With walrus installed in /usr/local/bin, start the services:\n     \
+             systemctl enable --now wcdn-publisher wcdn-control-plane wcdn-node\n\
+             4. {funding} the first address that this command prints:\n     \
+             wcdn-publisher wallets\n{exchange}\
+             5. Log in:\n     \
+             wcdn login http://{} --api-key-file {}",
+            dir.display(),
+            config.listen.http,
+            config.store.path.with_file_name("first.key").display(),
+        );
+        if dir.as_path() != Path::new(SYSTEM_DIR) {
+            println!(
+                "\nThe systemd units in step 3 read only {SYSTEM_DIR}. To use them, run init without --dir."
+            );
+        }
+    }
+}
+
+fn read_or_generate(path: &Path) -> Result<[u8; 32]> {
+    Ok(if path.exists() { *Key::read(path)?.expose() } else { rand::random() })
+}
+
+/// Creates a file in `dir` atomically, unless it exists.
+fn create(dir: &Path, path: &Path, text: &str, mode: u32) -> Result<()> {
+    if path.exists() {
+        println!("kept    {}", path.display());
+        return Ok(());
+    }
+    let write = || -> io::Result<()> {
+        let mut file = NamedTempFile::new_in(dir)?;
+        file.write_all(text.as_bytes())?;
+        file.as_file().set_permissions(Permissions::from_mode(mode))?;
+        file.as_file().sync_all()?;
+        file.persist_noclobber(path)?;
+        File::open(dir)?.sync_all()
+    };
+    write().with_context(|| format!("cannot create {}", path.display()))?;
+    println!("created {}", path.display());
+    Ok(())
+}
+
+fn find_group() -> Result<u32> {
+    let groups = fs::read_to_string("/etc/group").context("cannot read /etc/group")?;
+    let entry = groups.lines().find_map(|line| line.strip_prefix(GROUP)?.strip_prefix(':'));
+    entry.and_then(|entry| entry.split(':').nth(1)?.parse::<u32>().ok()).with_context(|| {
+        format!(
+            "the group {GROUP} does not exist; install the package, or run systemd-sysusers on the archive's \
+             systemd/sysusers.conf"
+        )
+    })
+}
+
+fn parse_host(text: &str) -> Result<String, &'static str> {
+    let host = text.to_ascii_lowercase();
+    (is_host_name(&host) && host.contains('.'))
+        .then_some(host)
+        .ok_or("expected a public host name such as cdn.example.com, not a URL or an IP address")
+}
+
+/// Returns the budget in FROST. Rejects zero, which the configuration reads as unlimited.
+fn parse_budget(text: &str) -> Result<u64, &'static str> {
+    parse_wal(text)
+        .filter(|frost| *frost > 0 && i64::try_from(*frost).is_ok())
+        .ok_or("expected an amount of WAL above zero, such as 20 or 0.5")
+}
+
+/// Returns an absolute path that needs no escaping in TOML.
+fn parse_dir(text: &str) -> Result<PathBuf, &'static str> {
+    let is_plain = |dir: &str| !dir.contains(['"', '\\']) && !dir.contains(char::is_control);
+    path::absolute(text)
+        .ok()
+        .map(|dir| dir.components().collect::<PathBuf>())
+        .filter(|dir| dir.to_str().is_some_and(is_plain))
+        .ok_or("expected a directory path without quotes, backslashes or control characters")
+}

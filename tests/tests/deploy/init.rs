@@ -1,0 +1,166 @@
+//! `wcdn-control-plane init`.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    os::unix::fs::PermissionsExt as _,
+    path::Path,
+    process::{Command, Output},
+};
+
+use tempfile::TempDir;
+use wcdn_tests::{
+    deploy::{file, told},
+    program::program,
+};
+
+const FLAGS: &str = "--network mainnet --host cdn.example.com --agree-to-acme-terms";
+const KEYS: [&str; 4] = ["cluster.key", "signing.key", "master.key", "publisher.jwt"];
+const CONFIGS: [&str; 4] = ["control-plane.toml", "edge.toml", "publisher.env", "network"];
+
+fn init(dir: &Path, flags: &str) -> Output {
+    let mut command = Command::new(program("wcdn-control-plane"));
+    command.env_clear().args(["init", "--dir"]).arg(dir).args(flags.split_whitespace());
+    command.output().unwrap()
+}
+
+fn initialized() -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    assert_eq!(told(init(dir.path(), FLAGS)), "");
+    dir
+}
+
+fn contents(dir: &Path) -> BTreeMap<String, String> {
+    let read = |entry: fs::DirEntry| {
+        (entry.file_name().into_string().unwrap(), fs::read_to_string(entry.path()).unwrap())
+    };
+    fs::read_dir(dir).unwrap().map(|entry| read(entry.unwrap())).collect()
+}
+
+fn assert_rejected(dir: &Path, flags: &str, status: i32, expected: &str) {
+    let before = contents(dir);
+    let output = init(dir, flags);
+    assert_eq!(output.status.code(), Some(status), "{flags}");
+    let error = told(output);
+    assert!(error.contains(expected), "{error}");
+    assert_eq!(contents(dir), before);
+}
+
+#[test]
+fn both_configurations_are_valid_and_have_the_safe_settings() {
+    for (network, budget, frost) in
+        [("mainnet", "", 20_000_000_000_u64), ("testnet", "--daily-budget 0.5", 500_000_000)]
+    {
+        let parent = tempfile::tempdir().unwrap();
+        let dir = parent.path().join("new folder");
+        let flags = format!("{FLAGS} {budget}").replace("mainnet", network);
+        assert_eq!(told(init(&dir, &flags)), "");
+        for (name, config) in ["wcdn-control-plane", "wcdn-node"].into_iter().zip(CONFIGS) {
+            let mut check = Command::new(program(name));
+            check.env_clear().args(["--check-config", "--config"]).arg(dir.join(config));
+            assert_eq!(told(check.output().unwrap()), "", "{name}");
+        }
+        let files = contents(&dir);
+        assert!(CONFIGS.iter().all(|name| files[*name].contains(network)));
+        assert!(files["edge.toml"].contains("\nonly = \"names\"\n"));
+        let control_plane = &files["control-plane.toml"];
+        assert!(control_plane.contains(&format!("\nmax_frost_per_day = {frost}\n")));
+        assert!(control_plane.contains("\nencrypt_private = true\n"));
+    }
+}
+
+#[test]
+fn keys_are_distinct_private_and_never_printed() {
+    let dir = tempfile::tempdir().unwrap();
+    let Output { stdout, stderr, .. } = init(dir.path(), FLAGS);
+    let files = contents(dir.path());
+    let mut public = String::from_utf8([stdout, stderr].concat()).unwrap();
+    public.extend(CONFIGS.map(|name| files[name].as_str()));
+    assert!(public.contains("Next steps:"));
+    let keys = BTreeSet::from(KEYS.map(|name| files[name].trim()));
+    assert_eq!(keys.len(), KEYS.len());
+    assert!(keys.into_iter().all(|key| !public.contains(key)));
+    let mode = |name: &str| dir.path().join(name).metadata().unwrap().permissions().mode() & 0o777;
+    assert_eq!((KEYS.map(mode), CONFIGS.map(mode)), ([0o600; 4], [0o644; 4]));
+}
+
+#[test]
+fn next_steps_explain_the_funding_of_each_network() {
+    for network in ["mainnet", "testnet"] {
+        let dir = tempfile::tempdir().unwrap();
+        let output = init(dir.path(), &FLAGS.replace("mainnet", network));
+        let steps = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(steps.contains("20 WAL and 15 SUI"), network == "mainnet", "{steps}");
+        assert!(steps.contains("read only /etc/wcdn") && steps.contains("its subdomains"));
+        for text in ["faucet.sui.io", "wcdn-publisher get-wal"] {
+            assert_eq!(steps.contains(text), network == "testnet", "{steps}");
+        }
+    }
+}
+
+#[test]
+fn a_second_run_completes_an_interrupted_one() {
+    let (dir, order) = (initialized(), [&KEYS[..], &CONFIGS[..]].concat());
+    for written in 1..=order.len() {
+        for name in &order[written..] {
+            fs::remove_file(dir.path().join(name)).unwrap();
+        }
+        let before = contents(dir.path());
+        assert_eq!(told(init(dir.path(), FLAGS)), "");
+        let after = contents(dir.path());
+        assert_eq!(after.len(), order.len());
+        assert!(before.iter().all(|(name, text)| after[name] == *text));
+    }
+}
+
+#[test]
+fn an_existing_configuration_is_never_overwritten() {
+    let dir = initialized();
+    let testnet = FLAGS.replace("mainnet", "testnet");
+    assert_rejected(dir.path(), &testnet, 1, "is configured for mainnet, not testnet");
+    assert_rejected(dir.path(), &testnet, 1, "Move from testnet to mainnet");
+    assert_rejected(
+        dir.path(),
+        &format!("{FLAGS} --daily-budget 1"),
+        1,
+        "control-plane.toml already exists",
+    );
+    fs::remove_file(dir.path().join("control-plane.toml")).unwrap();
+    fs::write(dir.path().join("edge.toml"), "# edited\n").unwrap();
+    assert_rejected(dir.path(), FLAGS, 1, "edge.toml already exists");
+}
+
+#[test]
+fn a_damaged_or_lost_key_is_never_replaced() {
+    let dir = initialized();
+    fs::write(dir.path().join("master.key"), "damaged").unwrap();
+    assert_rejected(dir.path(), FLAGS, 1, "master.key does not contain a valid key");
+    fs::remove_file(dir.path().join("master.key")).unwrap();
+    assert_rejected(dir.path(), FLAGS, 1, "master.key is missing");
+}
+
+#[test]
+fn invalid_flags_write_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    for (from, to, expected) in [
+        ("--network mainnet", "", "not provided:\n  --network"),
+        ("--agree-to-acme-terms", "", "not provided:\n  --agree-to-acme-terms"),
+        ("mainnet", "devnet", "testnet, mainnet"),
+        ("cdn.", "https://cdn.", "a public host name"),
+        ("cdn.", "*.", "a public host name"),
+        ("cdn.example.com", "192.0.2.1", "a public host name"),
+        ("cdn.example.com", "localhost", "a public host name"),
+        ("mainnet", "mainnet --daily-budget 0", "above zero"),
+    ] {
+        assert_rejected(dir.path(), &FLAGS.replace(from, to), 2, expected);
+    }
+}
+
+#[test]
+fn the_master_key_unit_passes_the_generated_key_and_supports_rotation() {
+    let dir = initialized();
+    fs::write(dir.path().join("previous-master.key"), "").unwrap();
+    let setup = Command::new(file("systemd/master-key")).arg(dir.path()).output();
+    assert_eq!(told(setup.unwrap()), "");
+    assert_eq!(contents(dir.path())["encryption.env"].matches("=/run/credentials/").count(), 2);
+}

@@ -1,0 +1,55 @@
+//! The single-server guide, run against the Debian package.
+
+use std::{fs, process::Command};
+
+use wcdn_tests::{
+    deploy::{file, told},
+    program::program,
+};
+
+use super::{named, programs, script};
+
+/// Returns the lines of the shell blocks in one section of the guide.
+fn commands(heading: &str) -> Vec<String> {
+    let guide = fs::read_to_string(file("../docs/production/single-server.md")).unwrap();
+    let section = guide.split("\n## ").find(|text| text.lines().next() == Some(heading)).unwrap();
+    let blocks = section.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    blocks.flat_map(str::lines).map(str::to_owned).collect()
+}
+
+#[test]
+#[ignore = "needs Linux namespaces"]
+fn ten_commands_serve_a_site_over_tls_on_a_custom_domain() {
+    let install = commands("Install");
+    assert_eq!(install.len(), 10, "{install:#?}");
+    for command in &install {
+        let is_piped = command.contains('|') && !command.contains("install.wal.app");
+        assert!(!is_piped && !command.contains(['&', ';', '$', '`']), "a chain: {command}");
+    }
+
+    let (programs, release) = (programs(true), tempfile::tempdir().unwrap());
+    let mut build = script("022");
+    build.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg("--programs").arg(programs.path());
+    assert_eq!(told(build.arg("--to").arg(release.path()).arg("debian").output().unwrap()), "");
+
+    let mut server = Command::new("timeout");
+    server.args(["--signal=KILL", "300"]).arg(file("../tests/tests/deploy/single_server/run"));
+    server.arg(named(release.path(), "wcdn_", ".deb")).arg(program("wcdn-dev"));
+    server.args(install).args(commands("Deploy from a laptop or CI")).args(commands("Back up"));
+    let output = server.output().unwrap();
+    let transcript = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success(), "{}", told(output));
+    for expected in [
+        "abababab WAL ",
+        "exchanged 4000000000 MIST\n",
+        "page: <h1>Hello from Walrus</h1>\n",
+        "site URL: https://www.example.com/\n",
+        "belongs to testnet, so nothing was changed",
+        "cannot read /etc/wcdn/network",
+        "network after the move: mainnet\n",
+        "foreign blob: 403\n",
+        "public ports: 0.0.0.0:443 0.0.0.0:80\n",
+    ] {
+        assert!(transcript.contains(expected), "no {expected:?} in:\n{transcript}");
+    }
+}
