@@ -6,6 +6,8 @@ use std::{collections::BTreeMap, process::Command};
 
 #[path = "repository/builds.rs"]
 mod builds;
+#[path = "repository/commands.rs"]
+mod commands;
 #[path = "repository/dependencies.rs"]
 mod dependencies;
 #[path = "repository/layering.rs"]

@@ -46,7 +46,8 @@ fn anchor(heading: String) -> String {
     kept.flat_map(char::to_lowercase).map(|it| if it == ' ' { '-' } else { it }).collect()
 }
 
-fn pages() -> BTreeMap<PathBuf, Page> {
+/// Returns the path of every page of the manual.
+pub(super) fn page_paths() -> Vec<PathBuf> {
     let sections = fs::read_dir(Path::new(ROOT).join("docs")).unwrap();
     let sections = sections.map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
     let others =
@@ -55,8 +56,11 @@ fn pages() -> BTreeMap<PathBuf, Page> {
         others.iter().map(|folder| Path::new(ROOT).join(folder)).chain(sections).collect();
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
     let paths = files.map(|file| file.unwrap().path().canonicalize().unwrap());
-    let pages = paths.filter(|path| path.extension().is_some_and(|it| it == "md"));
-    pages.map(|path| (path.clone(), Page::read(&path))).collect()
+    paths.filter(|path| path.extension().is_some_and(|it| it == "md")).collect()
+}
+
+fn pages() -> BTreeMap<PathBuf, Page> {
+    page_paths().into_iter().map(|path| (path.clone(), Page::read(&path))).collect()
 }
 
 #[test]
@@ -87,6 +91,8 @@ fn a_search_for_a_standard_term_finds_the_page_that_answers_it() {
     let terms = [
         ("README.md", "getting started, custom domain, atomic deploy, compression, s3"),
         ("quickstart.md", "quickstart"),
+        ("install-cli.md", "install, log in, logout"),
+        ("guides/delete-data.md", "delete my data, trash"),
         ("concepts.md", "bucket, tenant, quilt, aggregator, epoch"),
         ("guides/uploads.md", "resume, resumable, retry"),
         ("guides/files.md", "ttl, expire, rollback"),

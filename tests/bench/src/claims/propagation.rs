@@ -49,7 +49,7 @@ async fn all(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
                 _ => Promise::default(),
             };
             let events = if promise.complete_p99.is_some() { events } else { events.min(50) };
-            let what = format!("{nodes} nodes, {:.0} % loss", loss * 100.0);
+            let what = format!("{nodes} edges, {:.0} % loss", loss * 100.0);
             let weather = Some(Weather::three_regions(loss));
             cell(&mut figures, &what, nodes, weather, events, promise).await?;
         }
@@ -59,10 +59,10 @@ async fn all(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
     let most = sizes.last().copied().unwrap_or(10);
     let promise =
         Promise { complete_p99: Some(5.0), receipt_p99: Some(12.0), ..Promise::default() };
-    let what = format!("{most} nodes, no loss");
+    let what = format!("{most} edges, no loss");
     cell(&mut figures, &what, most, None, events, promise).await?;
     let promise = Promise { complete_max: Some(260.0), ..Promise::default() };
-    let what = format!("{most} nodes, 20 % loss");
+    let what = format!("{most} edges, 20 % loss");
     let weather = Weather { loss: 0.2, ..Weather::fine() };
     cell(&mut figures, &what, most, Some(weather), events, promise).await?;
     tables.push(figures);
@@ -109,9 +109,9 @@ async fn cell(
     row("receipt p99", quantile(&mut receipt, 0.99), promise.receipt_p99);
     row("timer delay p99", late, None);
     let bytes = per_node(cluster.bytes_sent()? - sent);
-    figures.note(format!("{what}: traffic sent per node"), bytes / 1e3, Unit::KilobytesPerSecond);
+    figures.note(format!("{what}: traffic sent per edge"), bytes / 1e3, Unit::KilobytesPerSecond);
     let cores = per_node(cpu::of_tree(process::id()) - used) * 100.0;
-    figures.note(format!("{what}: CPU per node, with network simulation"), cores, Unit::Percent);
+    figures.note(format!("{what}: CPU per edge, with network simulation"), cores, Unit::Percent);
     cluster.stop().await;
     Ok(())
 }
@@ -133,7 +133,7 @@ async fn partition(nodes: usize, seconds: u64) -> anyhow::Result<Figures> {
     cluster.wan()?.heal();
     let healed = Instant::now();
     let took = cluster.applied(last.0, healed).await?;
-    let title = format!("propagation: half of {nodes} nodes partitioned for {seconds} s");
+    let title = format!("propagation: half of {nodes} edges partitioned for {seconds} s");
     let mut figures = Figures::new(title);
     figures.at_most(
         "time to converge after the partition heals",
@@ -156,9 +156,9 @@ async fn idle(nodes: usize, seconds: u64) -> anyhow::Result<Figures> {
     let per_node = |sum: f64| sum / began.elapsed().as_secs_f64() / (nodes + 1) as f64;
     let bytes = per_node(cluster.bytes_sent()? - sent);
     let cores = per_node(cpu::of_tree(process::id()) - used) * 100.0;
-    let mut figures = Figures::new(format!("propagation: {nodes} idle nodes"));
-    figures.at_most("traffic sent per node", bytes / 1e3, 10.0, Unit::KilobytesPerSecond);
-    figures.at_most("CPU per node, share of one core", cores, 0.2, Unit::Percent);
+    let mut figures = Figures::new(format!("propagation: {nodes} idle edges"));
+    figures.at_most("traffic sent per edge", bytes / 1e3, 10.0, Unit::KilobytesPerSecond);
+    figures.at_most("CPU per edge, share of one core", cores, 0.2, Unit::Percent);
     cluster.stop().await;
     Ok(figures)
 }

@@ -126,7 +126,7 @@ async fn herd(fleet: &Fleet, is_quick: bool) -> anyhow::Result<Figures> {
         most = most.max(fleet.fetches(&id).await);
     }
     let title = format!(
-        "region: {VIEWERS} concurrent viewers, uncached 2 MiB blob, nine nodes in three regions"
+        "region: {VIEWERS} concurrent viewers, uncached 2 MiB blob, nine edges in three regions"
     );
     let mut figures = Figures::new(title);
     figures.at_most("origin fetches per blob", most as f64, 3.0, Unit::Count);

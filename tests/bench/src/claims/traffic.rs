@@ -81,7 +81,7 @@ async fn of_store(store: &str, control_planes: u16, minutes: u64) -> anyhow::Res
     let mut asked = spawn_blocking(move || top(port, &key)).await??;
     cluster.stop().await;
     let (records, blobs) = (NODES * minutes, BLOBS.min(NODES * minutes * OF_RECORD));
-    let title = format!("traffic: {records} records from {NODES} nodes, {blobs} blobs, on {store}");
+    let title = format!("traffic: {records} records from {NODES} edges, {blobs} blobs, on {store}");
     let mut figures = Figures::new(title);
     figures.at_least("ingested", records as f64 / took, PER_SECOND, Unit::PerSecond);
     figures.at_most("memory growth of the whole process", most - before, MEMORY, Unit::MiB);
