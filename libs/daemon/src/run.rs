@@ -4,6 +4,7 @@ use std::{
     future::Future,
     io::{self, IsTerminal as _},
     process::ExitCode,
+    time::Duration,
 };
 
 use tokio::runtime::{Builder, Runtime};
@@ -91,7 +92,8 @@ fn runtime(threads: Option<u16>) -> io::Result<Runtime> {
     if let Some(threads) = threads {
         builder.worker_threads(threads.into());
     }
-    builder.enable_all().build()
+    // Idle blocking threads take turns, so with a longer timeout, all threads of a burst stay alive and each grows its own heap.
+    builder.thread_keep_alive(Duration::from_millis(250)).enable_all().build()
 }
 
 /// Memory comes in pages of 4 KiB, whatever the system prefers. To clear one of 2 MiB takes the kernel milliseconds, in
