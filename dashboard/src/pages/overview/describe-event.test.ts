@@ -40,6 +40,9 @@ describe("the latest events", () => {
     expect(statusText("link.create", {}, {}, "vlt_06h9")).toBe("Signed URL created for a vault");
     expect(statusText("file.trash", {}, {}, "fil_06h9")).toBe("A file moved to the trash");
     expect(statusText("webhook.update", { after: { name: "ci" } })).toBe("Webhook ci updated");
+    expect(statusText("site.deploy", { site: "blog" }, { name: "site-blog" })).toBe(
+      "Site blog deployed",
+    );
     expect(statusText("custom.later", { name: "x" })).toBe("Custom later: x");
   });
 

@@ -127,7 +127,8 @@ function isOpaqueId(target: string): boolean {
 
 /** Returns the name stored in the entry itself, or "". */
 export function recordedTargetName(entry: AuditEntry): string {
-  const { name, after } = eventDetail(entry);
+  const { name, after, site } = eventDetail(entry);
+  if (entry.action.startsWith("site.") && asString(site)) return asString(site);
   return asString(name) || stringField(after, "name");
 }
 
