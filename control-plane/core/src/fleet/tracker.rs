@@ -117,10 +117,12 @@ impl Tracker {
         }
         let applied = applied.min(self.heads.last());
         let before = present.map_or(Position::ORIGIN, |node| node.applied);
+        let furthest = present.map_or(Position::ORIGIN, Node::furthest_applied);
         // It may have forgotten what it applied, but then it holds nothing that was removed.
         self.apply(&name, before, applied, now);
         let mut node = Node::registered(who, applied, session, &self.heads, now);
         node.told = told;
+        node.applied_earlier = furthest;
         self.insert(node);
         self.wait_for(&name, applied);
         self.registered.insert(name);

@@ -47,6 +47,9 @@ pub(super) struct Node {
     pub(super) who: NodeRegistration,
     /// The furthest it ever told in this registration.
     pub(super) applied: Position,
+    /// The furthest position of its earlier registrations. A new registration can carry a lower one,
+    /// after a restart or when gossip overtakes it, and stored receipts must not go back.
+    pub(super) applied_earlier: Position,
     /// The number of its session.
     pub(super) session: Option<u64>,
     /// The largest number of any session that it had.
@@ -91,6 +94,7 @@ impl Node {
         Self {
             who,
             applied,
+            applied_earlier: Position::ORIGIN,
             session,
             latest_session,
             told,
@@ -114,6 +118,7 @@ impl Node {
         Self {
             who,
             applied,
+            applied_earlier: Position::ORIGIN,
             session,
             latest_session,
             told,
@@ -123,6 +128,11 @@ impl Node {
             departure: None,
             last_message: Some(now),
         }
+    }
+
+    /// Returns the furthest position that it has reported in any registration.
+    pub(super) fn furthest_applied(&self) -> Position {
+        self.applied.max(self.applied_earlier)
     }
 
     /// Marks it as present. Returns whether it was lost or had left.

@@ -230,7 +230,7 @@ pub(super) fn bring_up(receipt: &mut admin::Receipt, nodes: &BTreeMap<NodeId, No
     let last = Position::from(receipt.change.as_ref().and_then(|change| change.last));
     let has_applied = |name: &str| {
         let node = name.parse().ok().and_then(|name: NodeId| nodes.get(&name));
-        node.is_some_and(|node| node.applied.epoch == last.epoch && node.applied >= last)
+        node.map(Node::furthest_applied).is_some_and(|at| at.epoch == last.epoch && at >= last)
     };
     for line in &mut receipt.nodes {
         if line.state() != NodeState::Applied && has_applied(&line.node) {

@@ -364,6 +364,25 @@ async fn persisted_receipt_includes_later_confirmations() {
 }
 
 #[tokio::test]
+async fn persisted_receipt_stays_complete_after_a_delayed_registration_or_a_restart() {
+    let (mut tracker, mut clock) = two();
+    tracker.committed([change("x", 1, 1)], at(1), clock.0, clock.0);
+    tracker.heard(&name("a"), at(1), clock.0);
+    tracker.sweep(clock.pass(5_100));
+    let done = swept(&mut tracker, clock.pass(15_000)).done;
+    tracker.kept(&done);
+    assert!(!done[0].complete);
+    tracker.confirmed(who("b", true), at(1), clock.0, clock.0);
+    for (session, incarnation) in [(3, 1), (4, 2)] {
+        let registration = NodeRegistration { incarnation, ..who("b", true) };
+        tracker.registered(registration, at(0), session, clock.pass(1));
+        let mut receipt = done[0].clone();
+        tracker.bring_up(&mut receipt);
+        assert!(receipt.complete, "session {session}: {receipt:?}");
+    }
+}
+
+#[tokio::test]
 async fn memory_is_bounded_and_the_oldest_receipts_go_first() {
     let (mut tracker, clock) = two();
     for seq in 1..=(MAX_OPEN as u64 + 10) {
