@@ -35,7 +35,7 @@ async fn start_with(aggregators: u16, edges: u16, change: impl FnOnce(&mut Topol
         topology.latency = Latency::MAINNET.with_instant_publisher();
         (topology.encoding, topology.max_body) = (Encoding::PUBLIC, usize::MAX);
         (topology.aggregators, topology.edges_per_region) = (aggregators, edges.div_ceil(3));
-        topology.control_plane = true;
+        (topology.control_plane, topology.control.storing.preload) = (true, false);
         change(topology);
     })
     .await

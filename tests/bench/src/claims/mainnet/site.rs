@@ -49,7 +49,9 @@ async fn run(rounds: u16) -> anyhow::Result<Figures> {
         let before = aggregator_stat(&fleet, "/requests").await;
         edge.0.push(load_page(&files, from_edge).await?);
         wait_until_idle(&fleet).await;
-        requests.0.push(aggregator_stat(&fleet, "/requests").await - before);
+        let sent = aggregator_stat(&fleet, "/requests").await - before;
+        ensure!(sent > 0.0, "the site's quilt was cached");
+        requests.0.push(sent);
     }
 
     let patches =

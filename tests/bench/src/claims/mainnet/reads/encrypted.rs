@@ -17,7 +17,7 @@ const SIZE: ByteSize = ByteSize::mib(60);
 /// Measures both files once on each of `rounds` edges, so every read includes the lookup of its name and key.
 pub(crate) async fn cold_seek(rounds: u16) -> anyhow::Result<Figures> {
     let fleet = start_with(3, rounds, |topology| {
-        (topology.control.healing.warm, topology.control.storing.preload) = (false, false);
+        topology.control.healing.warm = false;
     })
     .await;
     let (rest, body) = (Uploader::of(&fleet), bytes(1, SIZE.bytes().try_into()?));
