@@ -132,6 +132,27 @@ async fn a_receipt_outlives_the_process_that_wrote_it() {
 }
 
 #[tokio::test]
+async fn a_late_confirmation_survives_a_restart() {
+    let mut stage = Stage::with(|config| config.receipts.lease = "300ms".parse().unwrap()).await;
+    let edge = stage.edge_named("a", None).await;
+    let change = purge(&mut stage, 1).await;
+    let url = format!("sqlite://{}", stage.config.store.path.display());
+    let mut store = sqlx::SqliteConnection::connect(&url).await.unwrap();
+    let confirm_late = async {
+        let stored = || sqlx::query("SELECT 1 FROM receipts WHERE change_id = $1").bind(&change.id);
+        while stored().fetch_optional(&mut store).await.unwrap().is_none() {}
+        edge.report(&change.last, vec![]).await;
+        // A receipt that is still open has a time.
+        let is_late = |receipt: Receipt| receipt.complete && receipt.nodes[0].applied_after_us == 0;
+        while !is_late(receipt(&mut stage, &change).await) {}
+    };
+    timeout(std::time::Duration::from_secs(30), confirm_late).await.expect("the receipt completes");
+    store.close().await.unwrap();
+    let mut stage = stage.restart(|_| {}).await;
+    assert!(receipt(&mut stage, &change).await.complete);
+}
+
+#[tokio::test]
 async fn a_receipt_that_is_no_longer_in_memory_is_watched_until_it_is_settled() {
     let mut stage = Stage::with(|config| {
         config.receipts.lease = "60s".parse().unwrap();

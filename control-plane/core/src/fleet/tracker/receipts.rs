@@ -65,7 +65,7 @@ impl Tracker {
     fn begin(&self, change: CommittedChange, since: Instant) -> Open {
         let mut open = Open::new(change, since);
         open.log = open.log.max(self.heads.last().epoch);
-        for Node { who, applied, lost, .. } in
+        for node @ Node { who, lost, .. } in
             self.nodes.values().filter(|node| node.departure.is_none())
         {
             match lost {
@@ -77,7 +77,7 @@ impl Tracker {
                 }
                 Some(_) => continue,
             }
-            if open.is_covered_by(*applied) {
+            if open.is_covered_by(node.furthest_applied()) {
                 open.applied(&who.node, since);
             }
         }
@@ -109,8 +109,8 @@ impl Tracker {
             }
             let Some(open) = self.open.get_mut(&place) else { continue };
             open.log = open.log.max(epoch);
-            for Node { who, applied, .. } in self.nodes.values() {
-                if open.is_covered_by(*applied) {
+            for node @ Node { who, .. } in self.nodes.values() {
+                if open.is_covered_by(node.furthest_applied()) {
                     open.applied(&who.node, now);
                 }
             }

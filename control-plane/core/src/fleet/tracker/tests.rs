@@ -379,6 +379,7 @@ async fn persisted_receipt_stays_complete_after_a_delayed_registration_or_a_rest
         let mut receipt = done[0].clone();
         tracker.bring_up(&mut receipt);
         assert!(receipt.complete, "session {session}: {receipt:?}");
+        assert!(tracker.late_receipt(change("x", 1, 1), clock.0).complete, "session {session}");
     }
 }
 

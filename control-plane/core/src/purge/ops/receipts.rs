@@ -94,8 +94,16 @@ async fn kept(records: &Records, nodes: &Nodes, id: &str) -> Result<admin::Recei
         return Ok(pending(nodes, change));
     }
     match records.store.change(id).await? {
-        Some((_, Some(mut receipt))) => {
+        Some((_, Some(stored))) => {
+            let (mut receipt, store) = (stored.clone(), &records.store);
             nodes.tracker.lock().bring_up(&mut receipt);
+            // A late confirmation that a caller has seen must survive a restart or a failover.
+            if receipt != stored
+                && let Err(error) =
+                    store.in_time(store.keep_receipts(std::slice::from_ref(&receipt))).await
+            {
+                tracing::warn!(change = id, %error, "cannot store a late confirmation");
+            }
             Ok(receipt)
         }
         Some((change, None)) => Ok(nodes.tracker.lock().late_receipt(change, Instant::now())),
