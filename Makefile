@@ -4,10 +4,11 @@ CARGO := cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 ARGS ?=
 
-# What is run here and what is tested is one build: the same profile, and the same features.
 SERVERS := wcdn-dev wcdn-node wcdn-control-plane
 PROGRAMS := $(SERVERS) wcdn
+# `make run` enables the same features as the tests, so they share each crate that the test profile does not affect.
 TRIED := --locked --features wcdn-dev/as-tested
+TEST_BUILD := build --profile test $(TRIED) --workspace
 
 # With huge pages, where Linux has them, the compiler is quicker: its tables are gigabytes.
 COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:always )$(CARGO)
@@ -17,8 +18,10 @@ TEST := CARGO="$(CARGO)" COMPILE="$(COMPILE)" scripts/test
 # Lints and documentation see the crates through one program, so that each is checked once for both.
 LINTED := RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings RUSTDOCFLAGS=-Dwarnings
 
-# Builds the CLI with the same features as `make run` and `make test`, so they share the compiled crates.
-BUILD_CLI := $(COMPILE) build $(TRIED) --workspace --bin wcdn
+BUILD_CLI := $(COMPILE) $(TEST_BUILD) --bin wcdn
+
+# Optimized builds keep the entropy source that .cargo/config.toml disables.
+RELEASE_COMPILE := AWS_LC_SYS_NO_JITTER_ENTROPY=0 $(COMPILE)
 
 .DEFAULT_GOAL := help
 .PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy test-timed upgrade check references bench fuzz release cargo-is-here
@@ -28,7 +31,6 @@ help: ## list the targets
 
 cargo-is-here:
 	@command -v $(CARGO) >/dev/null || { echo "cargo is missing; install Rust with rustup (https://rustup.rs) or your distribution's package"; exit 1; }
-	@[ -n "$$CI" ] || ! cmp -s .ci/cargo.toml .cargo/config.toml || { echo ".cargo/config.toml holds CI's settings; wait for .ci/run, or delete the file if that was killed"; exit 1; }
 
 # The control plane takes the pages in that are there when it is built; without Node it has none.
 dashboard: ## build the web dashboard
@@ -41,7 +43,7 @@ run: cargo-is-here dashboard ## build and run three local regions with a Walrus 
 	@COMPILE="$(COMPILE)" scripts/build-cli $(TRIED) $(PROGRAMS:%=-p %) & exec "$(TARGET)/debug/wcdn-dev" $(ARGS)
 
 build: cargo-is-here dashboard ## build optimized binaries into target/release
-	$(COMPILE) build --release --locked $(PROGRAMS:%=-p %)
+	$(RELEASE_COMPILE) build --release --locked $(PROGRAMS:%=-p %)
 
 test: cargo-is-here ## run all four tiers of tests below; ARGS=purge runs only tests that match "purge"
 	@$(TEST) all $(ARGS)
@@ -64,7 +66,7 @@ test-timed: cargo-is-here ## check documented time limits and run scale tests at
 upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit; set FROM=<commit>
 	@scripts/install deploy
 	CARGO="$(CARGO)" scripts/upgrade "$(FROM)"
-	$(COMPILE) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
+	$(COMPILE) $(TEST_BUILD) --tests $(PROGRAMS:%=--bin %)
 	WCDN_OLDER="$(abspath $(TARGET))/upgrade/older" \
 	$(CARGO) test $(TRIED) --workspace --test deploy -- --ignored --nocapture an_older_version
 
@@ -75,8 +77,8 @@ check: cargo-is-here ## check formatting, lints, docs, file lengths and generate
 	@python3 libs/python/generate.py --check
 ifdef SHARED_BUILD # Set by .ci/run, whose compiler is Clippy.
 	@dashboard/scripts/make build --needed
-	scripts/phase "build with Clippy" env $(COMPILE) build $(TRIED) --workspace --all-targets --timings
-	scripts/phase "OTLP build with Clippy" env $(COMPILE) build --locked --workspace --features wcdn-daemon/otlp --test otlp
+	scripts/phase "build with Clippy" env $(COMPILE) $(TEST_BUILD) --all-targets --timings
+	scripts/phase "OTLP build with Clippy" env $(COMPILE) build --profile test --locked --workspace --features wcdn-daemon/otlp --test otlp
 	scripts/phase "OTLP documentation" $(CARGO) test --locked -p wcdn-daemon --features otlp --doc
 else
 	scripts/phase Clippy env $(LINTED) $(COMPILE) check $(TRIED) --workspace --features wcdn-daemon/otlp --all-targets
@@ -92,8 +94,8 @@ references: cargo-is-here ## regenerate the CLI, configuration and Helm values r
 
 bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches, and check performance targets
 	@scripts/install bench
-	$(COMPILE) bench --locked -p wcdn-bench
-	$(COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn -p wcdn-bench
+	$(RELEASE_COMPILE) bench --locked -p wcdn-bench
+	$(RELEASE_COMPILE) build --release --locked -p wcdn-node -p wcdn-control-plane -p wcdn -p wcdn-bench
 	"$(TARGET)/release/wcdn-bench" $(ARGS)
 	@[ -n "$(ARGS)" ] || $(MAKE) test-timed
 
@@ -102,10 +104,10 @@ bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches,
 fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests and the API fuzzer with more cases
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 WCDN_MODEL_SEEDS=$${WCDN_MODEL_SEEDS:-500} \
-	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-crypto -p wcdn-gossip -p wcdn-daemon -p wcdn-disk -p wcdn-node \
+	$(RELEASE_COMPILE) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-crypto -p wcdn-gossip -p wcdn-daemon -p wcdn-disk -p wcdn-node \
 		-p wcdn-control-plane-config -p wcdn-control-plane-store -p wcdn-control-plane-core -p wcdn-control-plane-grpc -p wcdn-control-plane-rest -p wcdn-control-plane-s3
-	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --bins -p wcdn
-	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --tests -p wcdn-encoding
+	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --bins -p wcdn
+	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer
 
 release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles

@@ -140,7 +140,7 @@ pub fn find(program: &str) -> anyhow::Result<PathBuf> {
     let found = found.into_iter().find(|path| path.exists());
     found.with_context(|| {
         format!(
-            "cannot find {program} next to {}; build it with `cargo build --workspace --bins`",
+            "cannot find {program} next to {}; build it with `cargo build --workspace --bins`, and add `--profile test` for tests",
             this.display()
         )
     })

@@ -1,4 +1,4 @@
-//! `make run`, `make test` and `cargo test -p CRATE` share one build, and the dashboard is optional where it can be.
+//! `make run`, `make test` and `cargo test -p CRATE` enable the same features, and the dashboard is optional where it can be.
 
 use std::{collections::BTreeSet, env, os::unix::fs::symlink, path::PathBuf, process::Command};
 
@@ -53,6 +53,29 @@ fn release_builds_have_no_test_features() {
     assert!(!release.keys().any(|package| package.starts_with("wcdn-workspace-hack ")));
     let (_, features) = release.iter().find(|(package, _)| package.starts_with("tokio ")).unwrap();
     assert!(!features.contains("test-util"), "{features}");
+}
+
+/// Returns the lines of `make --dry-run TARGET` that contain `text`.
+fn make_commands(target: &str, text: &str) -> Vec<String> {
+    let mut make = Command::new("make");
+    make.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).env_remove("MAKEFLAGS");
+    let output = make.args(["--dry-run", target, "SHARED_BUILD=1"]).output().unwrap();
+    let commands = String::from_utf8(output.stdout).unwrap();
+    commands.lines().filter(|line| line.contains(text)).map(str::to_owned).collect()
+}
+
+#[test]
+fn ci_builds_the_test_profile_and_optimized_builds_keep_jitter_entropy() {
+    for (target, setting) in
+        [("check", "--profile test"), ("build", "AWS_LC_SYS_NO_JITTER_ENTROPY=0")]
+    {
+        let builds = make_commands(target, "cargo build");
+        assert!(!builds.is_empty(), "make {target} builds nothing");
+        assert!(builds.iter().all(|build| build.contains(setting)), "{builds:#?}");
+    }
+    assert!(include_str!("../../../scripts/test").contains("build --profile test"));
+    let release = include_str!("../../../scripts/release-programs");
+    assert!(release.contains("export AWS_LC_SYS_NO_JITTER_ENTROPY=0"));
 }
 
 /// Where this program is.
