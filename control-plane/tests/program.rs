@@ -50,9 +50,11 @@ impl Log {
 
     /// All until a line with these words.
     async fn until(&mut self, words: &str) -> String {
+        let _waiting = wcdn_failure_report::waiting_for(words);
         let said = async {
             let mut logged = String::new();
             while let Some(line) = self.0.next_line().await.unwrap() {
+                eprintln!("{line}");
                 logged.push_str(&line);
                 if line.contains(words) {
                     return logged;

@@ -44,6 +44,7 @@ impl Process {
     pub async fn start(program: &str, config: &Path, serves: &str) -> anyhow::Result<Self> {
         let path = find(program)?;
         let log = config.with_extension("log");
+        wcdn_failure_report::add_log(&log);
         let from = fs::metadata(&log).map_or(0, |log| log.len());
         let file = fs::OpenOptions::new().create(true).append(true).open(&log);
         let file = file.with_context(|| format!("cannot write {}", log.display()))?;

@@ -60,6 +60,7 @@ impl RedisServer {
         }
         std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let log = dir.join("redis.log");
+        wcdn_failure_report::add_log(&log);
         let mut command = Command::new("redis-server");
         command.args(["--save", "", "--appendonly", "no", "--maxmemory-policy", "allkeys-lfu"]);
         command.args(["--maxmemory", "256mb", "--loglevel", "warning", "--dir"]).arg(dir);

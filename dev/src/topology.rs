@@ -200,6 +200,7 @@ impl Topology {
     /// # Panics
     /// Never: 100 shards are a valid number.
     pub fn for_tests() -> Self {
+        wcdn_failure_report::install();
         let encoding = Encoding::new(100).expect("100 shards make a code");
         let (redis, control_plane, peers) = (false, false, false);
         let (ports, tusky, ipfs) = (Ports::Any, false, false);

@@ -173,6 +173,7 @@ impl Running {
 }
 
 async fn eventually<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> F) {
+    let _waiting = wcdn_failure_report::waiting_for(what);
     let end = Instant::now() + DEADLINE;
     while !holds().await {
         assert!(Instant::now() < end, "not within {DEADLINE:?}: {what}");

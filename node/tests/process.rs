@@ -58,6 +58,7 @@ struct Edge {
 impl Edge {
     fn start(config: &Path) -> Self {
         let log = config.with_extension("log");
+        wcdn_failure_report::add_log(&log);
         let mut command = Command::new(env!("CARGO_BIN_EXE_wcdn-node"));
         let command = command.arg("--config").arg(config).stdout(Stdio::null());
         let child = command.stderr(fs::File::create(&log).unwrap()).spawn().unwrap();
@@ -94,6 +95,7 @@ impl Drop for Edge {
 }
 
 async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let _waiting = wcdn_failure_report::waiting_for(what);
     let end = Instant::now() + DEADLINE;
     while !holds() {
         assert!(Instant::now() < end, "not within {DEADLINE:?}: {what}");

@@ -81,6 +81,7 @@ impl Seat {
     /// When it does not.
     pub async fn start(&self) -> ControlPlaneProcess {
         let told = self.data.join("control-plane.log");
+        wcdn_failure_report::add_log(&told);
         let log = File::options().create(true).append(true).open(&told);
         let log = log.expect("the folder is ours");
         let home = self.data.join("control-plane");

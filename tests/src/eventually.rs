@@ -12,6 +12,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// # Panics
 /// Names `what` when it has not become true in time.
 pub async fn eventually<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> F) {
+    let _waiting = wcdn_failure_report::waiting_for(what);
     let started = Instant::now();
     while !holds().await {
         assert!(started.elapsed() < DEADLINE, "not within {DEADLINE:?}: {what}");

@@ -12,6 +12,7 @@ use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{net::UdpSocket, sync::Semaphore};
+use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 use wcdn_dev::{Cluster, GossipPlace, Topology};
 use wcdn_node::config::OriginSpec;
 use wcdn_proto::BlobId;
@@ -100,8 +101,9 @@ impl Fleet {
     /// # Panics
     /// When it does not start.
     pub async fn among(places: Vec<GossipPlace>, change: impl FnOnce(&mut Topology)) -> Self {
-        // A failed test shows the servers' errors, or the levels in `RUST_LOG`.
-        let filter = tracing_subscriber::EnvFilter::from_default_env();
+        // A failed test shows the servers' warnings, or the levels in `RUST_LOG`. A benchmark's output is not captured.
+        let level = if cfg!(debug_assertions) { LevelFilter::WARN } else { LevelFilter::ERROR };
+        let filter = EnvFilter::builder().with_default_directive(level.into()).from_env_lossy();
         drop(tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init());
         let home = tempfile::tempdir().expect("a temporary folder");
         let mut topology = Topology::for_tests();

@@ -5,7 +5,7 @@ mod regions;
 
 use std::{
     net::SocketAddr,
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Output},
 };
 
@@ -31,6 +31,7 @@ impl Lab {
     /// # Panics
     /// When it does not start.
     pub fn up(options: &[&str]) -> Self {
+        wcdn_failure_report::install();
         let home = tempfile::tempdir().expect("a temporary folder");
         let mut lab = Self { home, began: Value::Null };
         lab.up_again(options);
@@ -68,7 +69,11 @@ impl Lab {
     pub fn run(&self, words: &[&str]) -> String {
         let output = self.try_to_run(words);
         let told = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "lab {words:?}: {told}\n{}", self.logs());
+        for log in std::fs::read_dir(self.home.path().join("logs")).into_iter().flatten().flatten()
+        {
+            wcdn_failure_report::add_log(&log.path());
+        }
+        assert!(output.status.success(), "lab {words:?}: {told}");
         String::from_utf8(output.stdout).expect("it says text")
     }
 
@@ -124,17 +129,6 @@ impl Lab {
         let reply = Client::default().request(Method::PUT, &url).body(body).send().await;
         let id = reply.json()["newlyCreated"]["blobObject"]["blobId"].clone();
         id.as_str().expect("it is new").parse().expect("a blob id")
-    }
-
-    fn logs(&self) -> String {
-        let files = std::fs::read_dir(self.home.path().join("logs")).into_iter().flatten();
-        let files = files.flatten().map(|file| file.path());
-        let last = |file: PathBuf| {
-            let text = std::fs::read_to_string(&file).unwrap_or_default();
-            let lines: Vec<_> = text.lines().rev().take(5).collect();
-            format!("{}: {lines:#?}\n", file.display())
-        };
-        files.map(last).collect()
     }
 }
 

@@ -18,6 +18,7 @@ use crate::{Fleet, client::Client, signal::Signal};
 /// # Panics
 /// When it is not built.
 pub fn program(name: &str) -> PathBuf {
+    wcdn_failure_report::install();
     wcdn_dev::process::find(name).expect("it is built")
 }
 
@@ -47,6 +48,7 @@ impl Program {
     /// When it ends before.
     pub async fn start(name: &str, config: &Path, serves: &str) -> Self {
         let log = config.with_extension("log");
+        wcdn_failure_report::add_log(&log);
         let file = fs::File::create(&log).expect("a log");
         let mut command = Command::new(program(name));
         command.arg("--config").arg(config).args(["--log-format", "json"]);

@@ -70,6 +70,7 @@ impl Stage {
         config.limits.drain_delay = "0s".parse().unwrap();
         config.walrus.n_shards = encoding().n_shards();
         config.liveness = Liveness::Relaxed;
+        wcdn_failure_report::install();
         change(&mut config);
         let (plane, shutdown) = run(&config).await;
         let key = plane.first_key().unwrap().expose().to_owned();

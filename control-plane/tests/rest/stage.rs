@@ -72,6 +72,7 @@ impl Stage {
         config.limits.drain_delay = "0s".parse().unwrap();
         config.walrus.n_shards = encoding().n_shards();
         config.liveness = Liveness::Relaxed;
+        wcdn_failure_report::install();
         change(&mut config);
         let shutdown = CancellationToken::new();
         let listeners = Listeners::bind(&config.listen).unwrap();

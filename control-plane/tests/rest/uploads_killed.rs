@@ -58,6 +58,12 @@ impl Process {
             said
         };
         let said = timeout(PATIENCE, serving).await.expect("it serves");
+        #[expect(clippy::disallowed_methods, reason = "the task ends with the process's log")]
+        tokio::spawn(async move {
+            while let Ok(Some(line)) = lines.next_line().await {
+                eprintln!("{line}");
+            }
+        });
         let address = said.split("\"http\":\"").nth(1).unwrap().split('"').next().unwrap();
         let key = std::fs::read_to_string(key).unwrap();
         Self { child, address: address.to_owned(), key: key.trim().to_owned() }

@@ -170,6 +170,7 @@ impl Postgres {
             account.take(&socket)?;
         }
         let log = self.dir.join("postgres.log");
+        wcdn_failure_report::add_log(&log);
         let log = File::options().create(true).append(true).read(true).open(log)?;
         let folder = if self.is_temporary { self.dir.as_path() } else { Path::new("") };
         let mut shell = Command::new("sh");

@@ -4,7 +4,6 @@ use std::{
     fs,
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
-    process::Stdio,
 };
 
 use serde_json::json;
@@ -47,13 +46,15 @@ impl Pebble {
         ] {
             fs::write(home.path().join(name), content).expect("the directory is writable");
         }
+        let log = home.path().join("pebble.log");
+        wcdn_failure_report::add_log(&log);
         let process = Command::new("pebble")
             .args(["-config", "config.json", "-dnsserver", &dns.to_string()])
             // By default Pebble sleeps, rejects nonces and reuses validations at random.
             .envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_WFE_NONCEREJECT", "0")])
             .env("PEBBLE_AUTHZREUSE", "0")
             .current_dir(&home)
-            .stdout(Stdio::null())
+            .stdout(fs::File::create(log).expect("the directory is writable"))
             .kill_on_drop(true)
             .spawn()
             .expect("pebble is installed; run `scripts/install fleet`");

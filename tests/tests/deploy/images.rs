@@ -176,6 +176,7 @@ async fn an_edge_serves_from_its_image() {
     let workshop = Workshop::new();
     let image = workshop.image("node");
     let log = tempfile::NamedTempFile::new().unwrap();
+    wcdn_failure_report::add_log(log.path());
     let mut edge = inside(&image, "wcdn-node");
     edge.envs([
         ("WCDN_LISTEN__EDGE", "127.0.0.1:0"),

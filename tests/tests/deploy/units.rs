@@ -134,7 +134,9 @@ fn systemd_hears_that_they_are_ready_that_they_live_and_that_they_stop() {
         let mut command = Command::new(program(name));
         command.current_dir(&folder).env("WCDN_CONFIG", &file);
         command.env("NOTIFY_SOCKET", &path).env("WATCHDOG_USEC", "400000");
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let log = file.with_extension("log");
+        wcdn_failure_report::add_log(&log);
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(fs::File::create(log).unwrap());
         let mut running = Running(command.spawn().unwrap());
         for word in ["READY=1", "WATCHDOG=1", "WATCHDOG=1"] {
             hear(&socket, word);

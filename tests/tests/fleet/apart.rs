@@ -1,6 +1,6 @@
 //! The system with each part in a process of its own, as `wcdn-dev --processes` runs it.
 
-use std::{os::unix::fs::MetadataExt as _, path::Path, process::Stdio};
+use std::{fs::File, os::unix::fs::MetadataExt as _, path::Path, process::Stdio};
 
 use http::{Method, StatusCode};
 use tokio::process::{Child, Command};
@@ -35,7 +35,10 @@ pub(crate) async fn kill(run: &ProcessInfo) {
 pub(crate) async fn again(run: &ProcessInfo, admin: &str) -> Child {
     let mut words = run.command.split_whitespace();
     let mut command = Command::new(words.next().expect("a program"));
-    command.args(words).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
+    // Appends to the log of the first run, which a failed test prints.
+    let config = Path::new(words.clone().last().expect("a configuration file"));
+    let log = File::options().append(true).open(config.with_extension("log")).unwrap();
+    command.args(words).stdout(Stdio::null()).stderr(log).kill_on_drop(true);
     let child = command.spawn().expect("it starts");
     wait_until_ready(admin).await;
     child

@@ -115,6 +115,7 @@ fn with_setup(steps: Vec<Step>) -> Vec<Step> {
 fn follow(page: &str) {
     let folder = tempfile::tempdir().unwrap();
     let home = folder.path();
+    wcdn_failure_report::add_log(&home.join("run.log"));
     let programs = program("wcdn-dev").parent().unwrap().to_owned();
     fs::create_dir(home.join("target")).unwrap();
     symlink(&programs, home.join("target/debug")).unwrap();

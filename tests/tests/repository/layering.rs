@@ -5,7 +5,8 @@ use cargo_metadata::{DependencyKind, MetadataCommand};
 /// Which of our crates each one may depend on, directly or through another. Dependencies of tests count too. Names omit `wcdn-`.
 const ARROWS: &[(&str, &[&str])] = &[
     ("workspace-hack", &[]),
-    ("postgres", &[]),
+    ("failure-report", &[]),
+    ("postgres", &["failure-report"]),
     ("ipfs", &[]),
     ("crypto", &[]),
     ("types", &["ipfs"]),
@@ -17,7 +18,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("daemon", &["types"]),
     ("acme", &["daemon"]),
     ("disk", &["types"]),
-    ("node", &["walrus", "site", "gossip", "acme", "disk", "crypto"]),
+    ("node", &["walrus", "site", "gossip", "acme", "disk", "crypto", "failure-report"]),
     ("proto", &["types"]),
     ("json", &["proto"]),
     ("wcdn", &["json", "site", "walrus", "crypto"]),
@@ -36,7 +37,7 @@ const ARROWS: &[(&str, &[&str])] = &[
 ];
 
 /// What the programs that are shipped use in their tests only.
-const FOR_TESTS: [&str; 2] = ["wcdn-postgres", "wcdn-workspace-hack"];
+const FOR_TESTS: [&str; 3] = ["wcdn-failure-report", "wcdn-postgres", "wcdn-workspace-hack"];
 
 /// Returns whether `upper` may depend on `lower`.
 fn may_depend(upper: &str, lower: &str) -> bool {
@@ -74,7 +75,9 @@ fn changes_to_the_operator_api_and_the_dashboard_recompile_little() {
 #[test]
 fn shipped_crates_have_no_test_only_dependencies() {
     for package in metadata().packages {
-        if !["wcdn-dev", "wcdn-tests", "wcdn-bench"].contains(&package.name.as_str()) {
+        if !["wcdn-dev", "wcdn-postgres", "wcdn-tests", "wcdn-bench"]
+            .contains(&package.name.as_str())
+        {
             let normal =
                 package.dependencies.iter().filter(|it| it.kind != DependencyKind::Development);
             for dependency in normal {
