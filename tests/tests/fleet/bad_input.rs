@@ -192,14 +192,17 @@ async fn an_idle_connection_is_closed_after_its_answer() {
 #[tokio::test]
 async fn a_viewer_that_reads_nothing_is_cut_and_its_memory_returned() {
     let fleet = Fleet::single(|topology| {
-        // The download that fills the cache must not be cut if this thread pauses.
-        topology.edge.limits.send_timeout = Span::millis(1_500);
         topology.edge.limits.min_send_rate = ByteSize::mib(1);
         topology.max_body = 64 << 20;
     })
     .await;
     let id = fleet.store(bytes(1, 20_000_000)).await;
     fleet.get(&format!("/cdn/{id}")).await;
+    // The short timeout must not apply to the download that fills the cache.
+    let node = fleet.cluster.edges()[0].node();
+    let mut config = node.config().clone();
+    config.limits.send_timeout = Span::millis(1_500);
+    node.reload(&config).unwrap();
     let mut stream = connect(&fleet).await;
     let request = format!("GET /cdn/{id} HTTP/1.1\r\nhost: x\r\n\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();

@@ -13,13 +13,10 @@ use wcdn_tests::{
     timed,
 };
 
-/// Rounds as fast as a test wants them, and deadlines that a busy machine meets.
+/// Enables the control plane, with frequent health probes.
 pub(crate) fn watched(topology: &mut Topology) {
     topology.control_plane = true;
     topology.control.health.interval = Span::millis(200);
-    topology.control.health.timeout = Span::secs(3);
-    topology.edge.fetch.head_timeout = Span::secs(3);
-    topology.edge.fetch.idle_timeout = Span::secs(3);
 }
 
 /// Shortens the wait for response headers to just under the 1.5 s latency that `weather_health` injects.
@@ -91,11 +88,12 @@ async fn what_is_known_outlasts_a_restart() {
 #[tokio::test]
 async fn each_way_to_fail_has_its_reason() {
     // Rounds are made by hand.
-    let fleet = fleet(|topology| {
+    let with_short_timeout = fleet(|topology| {
         topology.control.health.timeout = Span::secs(2);
         topology.control.health.interval = Span::secs(600);
     })
     .await;
+    let fleet = fleet(|topology| topology.control.health.interval = Span::secs(600)).await;
     let (operator, blob) = (fleet.operator(), fleet.store(bytes(1, 100)).await);
     for (fault, result, reason) in [
         (json!({"latency_ms": 9_000}), "timeout", "no response within 2s"),
@@ -117,6 +115,8 @@ async fn each_way_to_fail_has_its_reason() {
         ),
         (json!({}), "ok", ""),
     ] {
+        let fleet = if result == "timeout" { &with_short_timeout } else { &fleet };
+        let operator = fleet.operator();
         fleet.fault(1, fault.clone()).await;
         let probes = operator.probe(&["aggregator-2"]).await;
         assert_eq!(probes.len(), 1, "no blob is known to live");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use http::{Method, StatusCode};
 use parking_lot::Mutex;
-use serde_json::{Value, json};
+use serde_json::Value;
 use wcdn_dev::Topology;
 use wcdn_node::config::OriginSpec;
 use wcdn_proto::Span;
@@ -14,6 +14,7 @@ use wcdn_tests::{
     client::Reply,
     eventually,
     operator::Operator,
+    relay::Relay,
     script::{self, ScriptedOrigin},
 };
 use wcdn_walrus::blob_id;
@@ -130,7 +131,13 @@ async fn a_key_that_is_none_is_as_good_as_no_key() {
 
 #[tokio::test]
 async fn viewers_with_keys_behind_one_address_have_misses_of_their_own() {
+    // The relay holds the first edge's origin requests until it has a target.
+    let relay = Relay::bind().await.unwrap();
+    let url = format!("http://{}", relay.address());
+    let origin = OriginSpec::new("aggregator-1".parse().unwrap(), url.parse().unwrap());
     let fleet = Fleet::with(|topology| {
+        topology.origin_ways = vec![vec![origin]];
+        topology.edge.fetch.head_timeout = Span::secs(600);
         topology.control_plane = true;
         let limits = &mut topology.edge.limits;
         (limits.requests_per_minute_per_key, limits.fills_per_client) = (1_000, 1);
@@ -142,7 +149,6 @@ async fn viewers_with_keys_behind_one_address_have_misses_of_their_own() {
     for seed in 0..5 {
         paths.push(format!("/cdn/{}", fleet.store(bytes(seed, 1_000)).await));
     }
-    fleet.fault_all(json!({"latency_ms": 1_500})).await;
     let [one, two] = keys.each_ref().map(|key| Some(("x-api-key", key.as_str())));
     let first = ask(&fleet, 0, &paths[0], None);
     let others = async {
@@ -154,7 +160,15 @@ async fn viewers_with_keys_behind_one_address_have_misses_of_their_own() {
         let asked = asked.map(|(n, key)| ask(&fleet, 0, &paths[n], key));
         join_all(asked).await
     };
-    let (first, others) = tokio::join!(first, others);
+    let release = async {
+        eventually("every request has a fill or is rejected", || async {
+            let fills = fleet.metric("wcdn_fills_in_flight", "").await;
+            fills + fleet.metric("wcdn_shed_total", "").await >= 4.0
+        })
+        .await;
+        relay.lead_to(fleet.aggregator(0).trim_start_matches("http://").parse().unwrap());
+    };
+    let (first, others, ()) = tokio::join!(first, others, release);
     assert_eq!(first.status, StatusCode::OK);
     let statuses: Vec<_> = others.iter().map(|reply| reply.status.as_u16()).collect();
     assert_eq!(statuses, [429, 200, 200]);

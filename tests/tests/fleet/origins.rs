@@ -13,17 +13,20 @@ use wcdn_tests::{
 };
 use wcdn_walrus::blob_id;
 
-/// Shortens the origin timeouts. They still outlast a two-second stall of a healthy origin on a busy host.
-fn impatient(topology: &mut Topology) {
-    topology.edge.fetch.head_timeout = Span::secs(3);
-    topology.edge.fetch.idle_timeout = Span::secs(3);
-}
+/// An origin timeout that still outlasts a two-second stall of a healthy origin on a busy host.
+const SHORT_TIMEOUT: Span = Span::secs(3);
 
-/// Starts a fleet with short timeouts only if a fault needs them, because they can also hit a healthy origin.
+/// Starts a fleet and shortens only the timeouts that the faults need, because they can also hit a healthy origin.
 async fn fleet_for(faults: &[&Value]) -> Fleet {
-    let needs_timeout =
-        faults.iter().any(|it| it["latency_ms"].is_u64() || it["stall_at"].is_u64());
-    if needs_timeout { Fleet::with(impatient).await } else { Fleet::start().await }
+    Fleet::with(|topology| {
+        if faults.iter().any(|it| it["latency_ms"].is_u64()) {
+            topology.edge.fetch.head_timeout = SHORT_TIMEOUT;
+        }
+        if faults.iter().any(|it| it["stall_at"].is_u64()) {
+            topology.edge.fetch.idle_timeout = SHORT_TIMEOUT;
+        }
+    })
+    .await
 }
 
 /// Every way of failing that the stand-in knows.
@@ -138,7 +141,7 @@ async fn where_every_origin_breaks_off_again_and_again_a_blob_still_gets_done() 
 
 #[tokio::test]
 async fn all_origins_down_serves_what_is_cached_and_names_those_tried_otherwise() {
-    let fleet = Fleet::single(impatient).await;
+    let fleet = Fleet::single(|topology| topology.edge.fetch.head_timeout = SHORT_TIMEOUT).await;
     let (cached, uncached) = (bytes(1, 9_000), bytes(2, 9_000));
     let known = fleet.store(cached.clone()).await;
     let unknown = fleet.store(uncached.clone()).await;

@@ -346,7 +346,6 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
     let issued = Issued::new();
     let deployed = Deployed::new(&issued);
     let fleet = Fleet::with(|topology| {
-        topology.edge.limits.send_timeout = Span::millis(1_500);
         topology.edge.limits.min_send_rate = wcdn_proto::ByteSize::mib(1);
         deployed.serve(topology);
         topology.max_body = 64 << 20;
@@ -355,6 +354,11 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
     let id = fleet.store(bytes(7, 30_000_000)).await;
     let (path, url) = (format!("/cdn/{id}"), fleet.tls(&format!("/cdn/{id}")));
     fleet.get(&path).await;
+    // The short timeout must not apply to the download that fills the cache.
+    let node = fleet.cluster.edges()[0].node();
+    let mut config = node.config().clone();
+    config.limits.send_timeout = Span::millis(1_500);
+    node.reload(&config).unwrap();
     for (protocol, cut) in [(Protocol::Http1, 1.0), (Protocol::Http2, 2.0)] {
         let client = Client::over_tls(protocol, &issued.der, &[&TLS13]);
         let _unread = client.request(Method::GET, &url).open().await.unwrap();
@@ -367,16 +371,18 @@ async fn a_viewer_that_reads_nothing_over_tls_is_cut() {
 
 #[tokio::test]
 async fn an_idle_http2_connection_is_told_to_go() {
-    let fleet = Fleet::with(|topology| {
-        topology.edge.limits.idle_timeout = Span::millis(1_500);
-        // The time between the GOAWAY and the close.
-        topology.edge.limits.head_timeout = Span::millis(300);
-    })
-    .await;
+    let fleet = Fleet::start().await;
     let mut line = Line::open(fleet.address(), &[]).await;
     let block = get(Some("a"), "/status", &[]);
     line.send(&frame(kind::HEADERS, END, 1, &block)).await.unwrap();
     assert!(line.next_of(kind::HEADERS).await.is_some());
+    // The short timeouts must not apply before the request is sent.
+    let node = fleet.cluster.edges()[0].node();
+    let mut config = node.config().clone();
+    config.limits.idle_timeout = Span::millis(1_500);
+    // The time between the GOAWAY and the close.
+    config.limits.head_timeout = Span::millis(300);
+    node.reload(&config).unwrap();
     let goaway = line.next_of(kind::GOAWAY).await.unwrap();
     assert_eq!(
         goaway.payload[..],

@@ -59,8 +59,8 @@ async fn a_file_is_in_every_region_a_moment_after_it_was_uploaded() {
 
 #[tokio::test]
 async fn small_files_share_a_quilt_and_keep_their_content_types() {
-    // Long enough for all of them to come, on a machine that is busy.
-    let delay = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::secs(3);
+    // The batch stays open until the test shortens the vault's delay.
+    let delay = |topology: &mut Topology| topology.control.storing.quilt_delay = Span::secs(3_600);
     let (fleet, uploader) = fleet(delay).await;
     uploader.has_vault(json!({"name": "photos", "batch": true})).await;
     let contents = ["one", "two of them", ""].map(Bytes::from);
@@ -68,6 +68,9 @@ async fn small_files_share_a_quilt_and_keep_their_content_types() {
     for (n, content) in contents.iter().enumerate() {
         files.push(uploader.upload(&format!("{n}"), content).await);
     }
+    let patch = json!({"batchDelay": 1}).to_string();
+    let updated = uploader.ask(Method::PATCH, "/vaults/photos", "application/json", patch).await;
+    assert_eq!(updated.status, StatusCode::OK, "{updated:?}");
     let mut quilts = Vec::new();
     for (file, content) in files.iter().zip(&contents) {
         let file = uploader.sees(file, "certified", 3).await;

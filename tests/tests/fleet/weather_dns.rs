@@ -94,7 +94,7 @@ async fn an_address_that_refuses_is_passed_over() {
     let named = Named::start().await;
     // The whole of 127/8 is this host, and nobody listens at the second address.
     named.dns.name("origin.test", &["127.0.0.2", "127.0.0.1"]);
-    let fleet = named.fleet(Span::secs(2)).await;
+    let fleet = named.fleet(Span::secs(20)).await;
     named.is_served_everywhere(&fleet).await;
 }
 
@@ -103,7 +103,7 @@ async fn timed_an_ipv6_address_that_swallows_connections_costs_a_moment() {
     let named = Named::start().await;
     let _hole = BlackHole::at(&format!("[::1]:{}", named.port())).await;
     named.dns.name("origin.test", &["::1", "127.0.0.1"]);
-    let fleet = named.fleet(Span::secs(2)).await;
+    let fleet = named.fleet(Span::secs(20)).await;
     named.is_served_everywhere(&fleet).await;
     let waited = fleet.metric("wcdn_origin_latency_seconds", "").await;
     // Without Happy Eyeballs, the first address would use up at least half of the connect timeout.

@@ -71,7 +71,11 @@ async fn all_origins_dead_for_one_region_are_told_by_it_and_ejected_for_nobody()
         OriginSpec::new(name.parse().unwrap(), url.parse().unwrap())
     });
     let specs: Vec<_> = specs.collect();
-    let fleet = fleet(|topology| topology.origin_ways = vec![specs]).await;
+    let fleet = fleet(|topology| {
+        topology.origin_ways = vec![specs];
+        topology.edge.fetch.head_timeout = Span::secs(3);
+    })
+    .await;
     for (n, way) in ways.iter().enumerate() {
         way.lead_to(fleet.aggregator(n).trim_start_matches("http://").parse().unwrap());
     }
@@ -128,8 +132,14 @@ async fn one_that_takes_nine_seconds_or_answers_pages_is_told_with_why_and_seen_
         (json!({"latency_ms": 9_000}), &["no response within 2s"][..]),
         (json!({"html": true}), &pages),
     ] {
-        // An ejected one is told with why it was ejected, so nobody may be late for being busy.
-        let fleet = fleet(|topology| topology.control.health.timeout = Span::secs(2)).await;
+        // An ejected origin keeps the reason for its ejection, so only the slow case may have short timeouts.
+        let fleet = fleet(|topology| {
+            if fault["latency_ms"].is_u64() {
+                topology.control.health.timeout = Span::secs(2);
+                topology.edge.fetch.head_timeout = Span::secs(3);
+            }
+        })
+        .await;
         let operator = fleet.operator();
         fleet.fault(1, fault.clone()).await;
         for n in 0..12 {
@@ -298,7 +308,6 @@ async fn slow_then_lying_then_dead_no_fetch_fails_and_the_health_tells_why() {
     let fleet = fleet(|topology| {
         impatient(topology);
         topology.control.health.return_after = 2;
-        topology.control.health.timeout = Span::secs(2);
     })
     .await;
     let operator = fleet.operator();

@@ -173,7 +173,16 @@ async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
 
 #[tokio::test]
 async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
-    let fleet = Fleet::single(|topology| topology.edge.fetch.hedge = 0.0).await;
+    let fleet = Fleet::single(|topology| {
+        topology.edge.fetch.hedge = 0.0;
+        topology.edge.fetch.head_timeout = Span::secs(600);
+        topology.edge.fetch.first_byte_timeout = Span::secs(600);
+    })
+    .await;
+    let relays = fleet.hold_origin_requests().await;
+    for relay in &relays {
+        relay.heal();
+    }
     fleet.fault(0, json!({"refuse": true})).await;
     // The first ejection lasts a second, which further requests could outlast.
     for seed in 0..10 {
@@ -185,11 +194,20 @@ async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
     assert_eq!(state(&fleet, 0).await, "ejected");
     let blobs = store(&fleet, 100..130).await;
     // All thirty requests must reach the edge before the probe ends.
-    fleet.fault(0, json!({"latency_ms": 5_000})).await;
+    relays[0].cut();
+    fleet.fault(0, json!({})).await;
     eventually("its time-out ends", async || state(&fleet, 0).await == "passing").await;
     let before = requests(&fleet, 0).await;
     let paths: Vec<_> = blobs.iter().map(|(id, _)| format!("/cdn/{id}")).collect();
-    for reply in join_all(paths.iter().map(|path| fleet.get(path))).await {
+    let completed = Cell::new(0_usize);
+    let count = || completed.set(completed.get() + 1);
+    let pending = paths.iter().map(|path| fleet.get(path).inspect(move |_| count()));
+    let release = async {
+        eventually("only the probe is pending", || async { completed.get() >= 29 }).await;
+        relays[0].heal();
+    };
+    let (replies, ()) = tokio::join!(join_all(pending), release);
+    for reply in replies {
         assert_eq!(reply.status, StatusCode::OK, "{reply:?}");
     }
     assert_eq!(requests(&fleet, 0).await - before, 1);
