@@ -221,7 +221,7 @@ async fn probes_meet_only_the_new_process_while_the_old_one_drains() {
     let (home, ports) = (tempfile::tempdir().unwrap(), Ports::new(4));
     let config = write(&home, &ports, "old", "");
     let text = fs::read_to_string(&config).unwrap();
-    fs::write(&config, text.replace("300ms", "3s")).unwrap();
+    fs::write(&config, text.replace("300ms", "10s")).unwrap();
     let mut old = Edge::start(&config);
     eventually("the old one is ready", || answers(ports.admin(), "/readyz", "200")).await;
     let new = Edge::start(&write(&home, &ports, "new", ""));

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use sqlx::{Connection as _, SqliteConnection};
 use tonic::{Code, Request, Status};
 use wcdn_proto::pb::admin::v1::{
     ApiKey, BarrierRequest, BlockRequest, Change, CreateKeyRequest, GetCallerRequest,
@@ -225,9 +226,13 @@ async fn a_key_is_good_from_its_networks_and_until_its_end() {
         KeySettings { networks: vec!["192.0.2.0/24".to_owned()], ..scoped(&["cache:read"]) };
     let (_, text) = make(&stage, "elsewhere", elsewhere).await.unwrap();
     assert_eq!(refused(&stage, &text).await, "ADDRESS_NOT_ALLOWED");
-    // The expiry must still be in the future when the request is validated.
-    let soon = KeySettings { expires_at_ms: now_ms() + 2_000, ..scoped(&["cache:read"]) };
+    let soon = KeySettings { expires_at_ms: now_ms() + 3_602_000, ..scoped(&["cache:read"]) };
     let (_, text) = make(&stage, "soon", soon).await.unwrap();
+    // The API rejects an expiry that has passed, so move it in the store, before the first use caches the key.
+    let url = format!("sqlite:{}", stage.config.store.path.display());
+    let mut store = SqliteConnection::connect(&url).await.unwrap();
+    let age = "UPDATE api_keys SET expires_at_ms = expires_at_ms - 3600000 WHERE name = 'soon'";
+    sqlx::query(age).execute(&mut store).await.unwrap();
     let waiting = async {
         while refused(&stage, &text).await.is_empty() {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -371,7 +376,7 @@ async fn no_key_is_called_as_another_one_is_or_as_a_part_of_the_program() {
 
 #[tokio::test]
 async fn who_guesses_keys_locks_out_nobody_who_has_one() {
-    let stage = Stage::begin().await;
+    let stage = Stage::with(|config| config.limits.failures_per_minute = 1).await;
     let (_, text) = make(&stage, "good", scoped(&["cache:read"])).await.unwrap();
     assert_eq!(refused(&stage, &text).await, "");
     let guess = |n: u32| format!("wcdn-guess-that-is-none-{n}");

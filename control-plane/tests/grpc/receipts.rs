@@ -12,7 +12,7 @@ use wcdn_proto::pb::{
     event::v1::Position,
 };
 
-use crate::stage::{Stage, all, blob, next, reason};
+use crate::stage::{PATIENCE, Stage, all, blob, next, reason};
 
 async fn purge(stage: &mut Stage, n: u8) -> Change {
     let request = stage.keyed(PurgeRequest { ids: vec![blob(n)], ..Default::default() });
@@ -79,6 +79,11 @@ async fn an_edge_that_is_silent_is_named_and_one_that_is_gone_is_lost() {
     drop(stage.edge_named("dead", None).await);
     let change = purge(&mut stage, 1).await;
     live.report(&change.last, vec![outcome(&change)]).await;
+    // The report may arrive after the short lease has settled the receipt.
+    let confirmed = async {
+        while receipt(&mut stage, &change).await.nodes[1].state() != NodeState::Applied {}
+    };
+    timeout(PATIENCE, confirmed).await.expect("the report is applied");
     let request = stage.keyed(watch(&change));
     let stream = stage.admin.watch_receipt(request).await.unwrap().into_inner();
     let told = all(stream).await.unwrap();

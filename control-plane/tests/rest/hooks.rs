@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use aws_lc_rs::hmac;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::json;
+use sqlx::{Connection as _, SqliteConnection};
 
 use crate::{
     files::upload,
@@ -75,7 +76,7 @@ async fn a_signed_call_purges_once_and_no_other_does() {
 
 #[tokio::test]
 async fn who_knows_a_hook_but_not_its_secret_shuts_it_for_nobody() {
-    let stage = Stage::begin().await;
+    let stage = Stage::with(|config| config.limits.failures_per_minute = 1).await;
     let hook = Hook::make(&stage, json!({"name": "deploy"})).await;
     let forged = Hook { secret: vec![0; 32], path: hook.path.clone() };
     let asked = json!({"ids": [blob(1)]});
@@ -89,7 +90,7 @@ async fn who_knows_a_hook_but_not_its_secret_shuts_it_for_nobody() {
 
 #[tokio::test]
 async fn whoever_calls_a_hook_that_was_ended_is_a_stranger_again() {
-    let stage = Stage::begin().await;
+    let stage = Stage::with(|config| config.limits.failures_per_minute = 1).await;
     let hook = Hook::make(&stage, json!({"name": "deploy"})).await;
     let asked = json!({"ids": [blob(1)]});
     assert_eq!(hook.call(&stage, "msg_0", 0, asked.clone()).await.status, 202);
@@ -106,8 +107,7 @@ async fn whoever_calls_a_hook_that_was_ended_is_a_stranger_again() {
 #[tokio::test]
 async fn a_hook_ends_with_the_time_of_the_key_that_made_it() {
     let stage = Stage::begin().await;
-    // The key must outlast two commits and the first call.
-    let soon = SystemTime::now() + Duration::from_secs(4);
+    let soon = SystemTime::now() + Duration::from_secs(3_600);
     let soon = jiff::Timestamp::try_from(soon).unwrap().to_string();
     let asked =
         json!({"name": "brief", "scopes": ["hooks:admin", "cache:purge"], "expiresAt": soon});
@@ -117,14 +117,16 @@ async fn a_hook_ends_with_the_time_of_the_key_that_made_it() {
     let hook = Hook::of(&asking.json(&json!({"name": "brief"})).send().await);
     let asked = json!({"ids": [blob(1)]});
     assert_eq!(hook.call(&stage, "msg_0", 0, asked.clone()).await.status, 202);
-    for n in 1.. {
-        let answer = hook.call(&stage, &format!("msg_{n}"), 0, asked.clone()).await;
-        if answer.status != 202 {
-            assert_eq!((answer.status.as_u16(), answer.code()), (401, "HOOK_EXPIRED".into()));
-            break;
-        }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+    let url = format!("sqlite:{}", stage.config.store.path.display());
+    let mut store = SqliteConnection::connect(&url).await.unwrap();
+    for age in [
+        "UPDATE api_keys SET expires_at_ms = expires_at_ms - 3600000 WHERE name = 'brief'",
+        "UPDATE hooks SET expires_at_ms = expires_at_ms - 3600000",
+    ] {
+        sqlx::query(age).execute(&mut store).await.unwrap();
     }
+    let answer = hook.call(&stage, "msg_1", 0, asked).await;
+    assert_eq!((answer.status.as_u16(), answer.code()), (401, "HOOK_EXPIRED".into()));
 }
 
 #[tokio::test]

@@ -285,11 +285,10 @@ async fn truncated_upload_stores_nothing() {
 
 #[tokio::test]
 async fn slow_upload_succeeds_and_a_stalled_one_times_out() {
-    let (stage, spool) = with_vault(|config| {
-        config.limits.call_timeout = "1s".parse().unwrap();
-        config.limits.stall_timeout = "2s".parse().unwrap();
-    })
-    .await;
+    // Each timeout is shortened only for the step that tests it.
+    let (mut stage, spool) = with_vault(|_| {}).await;
+    stage.config.limits.call_timeout = "1s".parse().unwrap();
+    let mut stage = stage.restart().await;
     let form = form(&[("vault", "a")], &[("a.txt", b"slow and steady")]);
     let (first, rest) = form.split_at(form.len() / 2);
     let mut answer = vec![0; 12];
@@ -300,6 +299,9 @@ async fn slow_upload_succeeds_and_a_stalled_one_times_out() {
     slow.write_all(rest).await.unwrap();
     timeout(PATIENCE, slow.read_exact(&mut answer)).await.unwrap().unwrap();
     assert_eq!(answer, b"HTTP/1.1 201");
+    drop(slow);
+    stage.config.limits.stall_timeout = "2s".parse().unwrap();
+    let stage = stage.restart().await;
     let mut silent = TcpStream::connect(stage.plane.http_addr()).await.unwrap();
     silent.write_all(head(&stage, form.len()).as_bytes()).await.unwrap();
     silent.write_all(first).await.unwrap();

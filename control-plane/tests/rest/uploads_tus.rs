@@ -221,7 +221,7 @@ async fn upload_is_accessible_only_to_the_key_that_created_it() {
 async fn invalid_and_abandoned_uploads_are_removed() {
     let (stage, spool) = with_vault(|config| {
         config.uploads.deny = vec!["text/html".parse().unwrap()];
-        config.uploads.expire_after = "2s".parse().unwrap();
+        config.uploads.expire_after = "1h".parse().unwrap();
     })
     .await;
     let page = begin(&stage, "a.html", 6).await;
@@ -230,7 +230,10 @@ async fn invalid_and_abandoned_uploads_are_removed() {
     assert_eq!(ask(&stage, "HEAD", &page).send().await.status, 404);
     let left = begin(&stage, "a.txt", 6).await;
     assert_eq!(patch(&stage, &left, 0, b"abc").await.status, 204);
-    sleep(Duration::from_millis(2_100)).await;
+    let url = format!("sqlite:{}", stage.config.store.path.display());
+    let mut store = SqliteConnection::connect(&url).await.unwrap();
+    let age = "UPDATE uploads SET expires_at_ms = expires_at_ms - 3600000";
+    sqlx::query(age).execute(&mut store).await.unwrap();
     assert_eq!(ask(&stage, "HEAD", &left).send().await.status, 410);
     until(&spool, <[u64]>::is_empty).await;
 }

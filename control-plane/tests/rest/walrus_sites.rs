@@ -14,7 +14,6 @@ async fn start_enabled() -> (Stage, TcpListener) {
     let full_node = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", full_node.local_addr().unwrap()).parse().unwrap();
     let stage = Stage::with(|config| {
-        config.limits.call_timeout = "4s".parse().unwrap();
         let sites = &mut config.walrus_sites;
         sites.domain = "wal.test".into();
         sites.package = Some("0x26".parse().unwrap());
@@ -85,7 +84,9 @@ async fn a_blocked_site_is_rejected_by_name_host_and_url() {
 
 #[tokio::test]
 async fn a_refresh_reports_an_unresponsive_full_node_before_the_request_times_out() {
-    let (stage, _full_node) = start_enabled().await;
+    let (mut stage, _full_node) = start_enabled().await;
+    stage.config.limits.call_timeout = "4s".parse().unwrap();
+    let stage = stage.restart().await;
     let response = refresh(&stage, "docs.sui").await;
     assert_error(&response, 503, "SUI_UNAVAILABLE");
     assert_eq!(response.header("retry-after"), "1");

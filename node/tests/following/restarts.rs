@@ -1,5 +1,7 @@
 //! What a node knows through restarts, and what it does while it knows nothing.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use wcdn_node::events::positions::since_boot;
 use wcdn_types::{
@@ -70,7 +72,7 @@ async fn a_node_that_is_not_confirmed_says_so_or_stops_if_it_is_strict() {
             config.gossip.listen = Some(super::any());
             config.gossip.issuer_keys = vec!["ab".repeat(32)];
             config.cluster.strict = is_strict;
-            config.cluster.lease = Span::secs(2);
+            config.cluster.lease = Span::secs(30);
         });
         node.is_ready().await;
         let positions = &node.node.following().unwrap().log.positions;
@@ -82,10 +84,12 @@ async fn a_node_that_is_not_confirmed_says_so_or_stops_if_it_is_strict() {
             }
         };
         assert!(is_labelled().await, "nothing was ever confirmed");
+        // One second of the lease remains.
+        positions.confirm_at(since_boot().saturating_sub(Duration::from_secs(29)));
+        eventually("the lease is over", is_labelled).await;
+        assert_eq!(viewer::get(node.node.admin_addr(), "/readyz").await.status, 200);
         positions.confirm_at(since_boot());
         assert!(!is_labelled().await);
         assert_eq!(viewer::get(node.edge(), &path).await.status, 200);
-        eventually("the lease is over", is_labelled).await;
-        assert_eq!(viewer::get(node.node.admin_addr(), "/readyz").await.status, 200);
     }
 }

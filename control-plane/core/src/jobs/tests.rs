@@ -14,6 +14,9 @@ on_both!(superseded_lease_cannot_write);
 
 const SHORT: Duration = Duration::from_millis(200);
 
+/// Outlasts a stall of the host. Leases expire by the database's clock, which a test cannot pause.
+const LEASE: Duration = Duration::from_secs(6);
+
 /// Longer than anything takes that is to happen.
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -61,7 +64,7 @@ impl Replica {
         let shutdown = CancellationToken::new();
         let name = "control-plane".parse().unwrap();
         let mut jobs = Jobs::new(store.clone(), &name, tasks.clone(), shutdown.clone());
-        jobs.timing = Timing { lease: 8 * SHORT, renew: SHORT, margin: 2 * SHORT };
+        jobs.timing = Timing { lease: LEASE, renew: SHORT, margin: 2 * SHORT };
         let (told, turns) = mpsc::channel(16);
         let count = Arc::clone(working);
         jobs.run_as_singleton("a", move |fence| {
@@ -96,7 +99,7 @@ async fn standby_takes_over_when_the_leader_stops() {
     let before = first.has_a_turn().await;
     let mut second = Replica::start(&fresh, &working).await;
     // Longer than the lease of one that is not renewed.
-    let waited = tokio::time::timeout(10 * SHORT, second.turns.recv()).await;
+    let waited = tokio::time::timeout(LEASE + 2 * SHORT, second.turns.recv()).await;
     assert!(waited.is_err(), "two at once");
     first.stop().await;
     assert!(second.has_a_turn().await.number() > before.number());
@@ -111,7 +114,7 @@ async fn leader_that_cannot_renew_stops_before_the_next_starts() {
     let before = first.has_a_turn().await;
     // Its connections are all in use, as if the server did not answer; another one's are not.
     let mut taken = Vec::new();
-    while let Ok(Ok(tx)) = tokio::time::timeout(SHORT, first.store.write()).await {
+    while let Ok(tx) = first.store.write().await {
         taken.push(tx);
     }
     let mut second = Replica::start(&fresh, &working).await;

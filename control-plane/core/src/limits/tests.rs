@@ -1,7 +1,8 @@
 use std::{
     path::Path,
     process::{Child, Command, Stdio},
-    sync::Arc,
+    sync::{Arc, mpsc},
+    time::SystemTime,
 };
 
 use proptest::prelude::*;
@@ -175,6 +176,15 @@ async fn is_up(limiter: &Limiter, expected: bool) {
     timeout(Duration::from_secs(20), waiting).await.expect("it comes, or is missed");
 }
 
+/// Stops tokio's clock while the guard lives, for at most a minute, so that requests to Redis cannot time out.
+fn freeze_clock() -> mpsc::Sender<()> {
+    tokio::time::pause();
+    let (guard, released) = mpsc::channel();
+    // A paused clock does not auto-advance while a blocking task runs.
+    drop(tokio::task::spawn_blocking(move || released.recv_timeout(Duration::from_secs(60))));
+    guard
+}
+
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn control_planes_sharing_redis_enforce_one_limit() {
@@ -184,12 +194,14 @@ async fn control_planes_sharing_redis_enforce_one_limit() {
     is_up(&one, true).await;
     is_up(&other, true).await;
     let mut passed = 0;
-    let begin = Instant::now();
+    let _frozen = freeze_clock();
+    // Redis refills the budget by the system clock.
+    let begin = SystemTime::now();
     for n in 0..200 {
         let limiter = if n % 2 == 0 { &one } else { &other };
         passed += u64::from(passes(&limiter.key(&key(1), 0).await));
     }
-    let earned = begin.elapsed().as_secs() + 1;
+    let earned = begin.elapsed().unwrap().as_secs() + 1;
     assert!((60..=60 + earned).contains(&passed), "{passed} of 60 and {earned}");
     assert!(passes(&one.anonymous("192.0.2.1".parse().ok()).await));
 }
@@ -206,13 +218,13 @@ async fn redis_outage_costs_one_timeout_and_falls_back_to_local_limits() {
     let begin = tokio::time::Instant::now();
     assert!(passes(&limiter.key(&key(1), 0).await), "it is counted here");
     assert!(begin.elapsed() < Duration::from_millis(100), "{:?}", begin.elapsed());
-    tokio::time::resume();
     is_up(&limiter, false).await;
     let mut passed = 1;
     while passes(&limiter.key(&key(1), 0).await) {
         passed += 1;
     }
     assert!((50..60).contains(&passed), "{passed}: a half, and what is earned meanwhile");
+    tokio::time::resume();
     redis.signal("-CONT");
     is_up(&limiter, true).await;
     drop(redis);
@@ -236,6 +248,7 @@ async fn corrupt_redis_entry_affects_only_its_own_budget() {
     redis::cmd("RPUSH").arg(place(1)).arg("x").exec(&mut client).unwrap();
     redis::cmd("SET").arg(place(2)).arg("x").exec(&mut client).unwrap();
     redis::cmd("SET").arg(place(3)).arg("99999999999999999").exec(&mut client).unwrap();
+    let _frozen = freeze_clock();
     for n in [1, 2] {
         assert_eq!(limiter.key(&key(n), 0).await.unwrap().left, 59);
     }

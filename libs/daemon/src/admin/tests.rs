@@ -206,12 +206,14 @@ async fn idle_connections_do_not_delay_the_end() {
     let client = async {
         let mut idle = TcpStream::connect(address).await.unwrap();
         assert!(is_answered(&mut idle).await);
+        tokio::time::pause();
         shutdown.cancel();
-        idle
+        tokio::time::sleep(HEAD_TIMEOUT / 2).await;
     };
-    let serving = serve(listener, admin(&Health::new()), shutdown.clone());
-    let ended = timeout(HEAD_TIMEOUT / 2, async { tokio::join!(serving, client) });
-    assert!(ended.await.is_ok());
+    tokio::select! {
+        () = serve(listener, admin(&Health::new()), shutdown.clone()) => assert!(shutdown.is_cancelled()),
+        () = client => panic!("the idle connection delayed the shutdown"),
+    }
 }
 
 #[tokio::test]

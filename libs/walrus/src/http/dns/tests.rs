@@ -36,10 +36,16 @@ async fn concurrent_lookups_share_one_dns_timeout() {
 #[tokio::test]
 async fn cancelled_caller_does_not_abort_a_shared_lookup() {
     let (_socket, resolver) = silent().await;
-    let impatient =
-        tokio::time::timeout(Duration::from_millis(50), resolver.addresses("a.example"));
-    let (left, waited) = tokio::join!(impatient, resolver.addresses("a.example"));
-    assert!(left.is_err());
+    // Starts the lookup on the first poll and abandons it on the second.
+    let impatient = async {
+        tokio::select! {
+            biased;
+            () = tokio::task::yield_now() => true,
+            _ = resolver.addresses("a.example") => false,
+        }
+    };
+    let (has_left, waited) = tokio::join!(impatient, resolver.addresses("a.example"));
+    assert!(has_left);
     assert!(waited.is_err(), "it was told, not kept waiting");
 }
 
