@@ -101,6 +101,26 @@ impl Fleet {
     /// # Panics
     /// When it does not start.
     pub async fn among(places: Vec<GossipPlace>, change: impl FnOnce(&mut Topology)) -> Self {
+        Self::start_on(ClusterRuntime::new(), places, change).await
+    }
+
+    /// Starts a system with a single edge on the test's own thread, so that the test can pause its clock.
+    ///
+    /// # Panics
+    /// If it does not start.
+    pub async fn on_test_clock(change: impl FnOnce(&mut Topology)) -> Self {
+        let single = |topology: &mut Topology| {
+            topology.regions = 1;
+            change(topology);
+        };
+        Box::pin(Self::start_on(ClusterRuntime::CALLER, Vec::new(), single)).await
+    }
+
+    async fn start_on(
+        runtime: ClusterRuntime,
+        places: Vec<GossipPlace>,
+        change: impl FnOnce(&mut Topology),
+    ) -> Self {
         // A failed test shows the servers' warnings, or the levels in `RUST_LOG`. A benchmark's output is not captured.
         let level = if cfg!(debug_assertions) { LevelFilter::WARN } else { LevelFilter::ERROR };
         let filter = EnvFilter::builder().with_default_directive(level.into()).from_env_lossy();
@@ -111,7 +131,6 @@ impl Fleet {
         if topology.control_plane && topology.data.is_none() {
             topology.store_template = Some(sqlite_template::sqlite_template().await);
         }
-        let runtime = ClusterRuntime::new();
         let starting = runtime.run(Cluster::start_among(&topology, places));
         let cluster = starting.await.expect("the system starts");
         let (client, encoding) = (Client::default(), topology.encoding);

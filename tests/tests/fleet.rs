@@ -55,6 +55,8 @@ mod doctor;
 mod domains;
 #[path = "fleet/fills.rs"]
 mod fills;
+#[path = "fleet/frozen_clock.rs"]
+mod frozen_clock;
 #[path = "fleet/healing.rs"]
 mod healing;
 #[path = "fleet/health.rs"]

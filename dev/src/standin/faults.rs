@@ -215,7 +215,10 @@ pub(super) async fn before(
     if faults.connection_mib_s > 0.0 {
         mib_s = faults.connection_mib_s;
     }
-    sleep(delay).await;
+    // Even a sleep of zero waits for the next timer tick, which never comes if a test has frozen the clock.
+    if !delay.is_zero() {
+        sleep(delay).await;
+    }
     let respond_at = Instant::now() + overlapped;
     let response = respond(&daemon, &faults, request, next).await;
     if !overlapped.is_zero() {

@@ -243,7 +243,10 @@ impl Daemon {
             self.store.precompute_symbols(&id, &blob.bytes).await;
             sleep_until(received + delay).await;
         }
-        sleep(faults.time_to_store(length)).await;
+        let time_to_store = faults.time_to_store(length);
+        if !time_to_store.is_zero() {
+            sleep(time_to_store).await;
+        }
         if faults.unconfirmed {
             return Err(UNCONFIRMED.into());
         }

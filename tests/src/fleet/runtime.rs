@@ -7,11 +7,15 @@ use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 /// With several workers, one long computation does not block the other tasks.
 const WORKER_THREADS: usize = 3;
 
-/// The runtime of a cluster. It is `None` if the caller's runtime already has worker threads.
+/// The runtime of a cluster. It is `None` if the cluster uses the caller's runtime.
 #[derive(Debug)]
 pub(super) struct ClusterRuntime(Option<Runtime>);
 
 impl ClusterRuntime {
+    /// The caller's runtime, and therefore its clock.
+    pub(super) const CALLER: Self = Self(None);
+
+    /// Starts worker threads, unless the caller's runtime has some.
     pub(super) fn new() -> Self {
         let is_single_threaded = Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread;
         Self(is_single_threaded.then(|| {

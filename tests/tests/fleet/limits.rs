@@ -18,11 +18,13 @@ use wcdn_dev::Topology;
 use wcdn_proto::{BlobId, ByteSize, Span};
 use wcdn_tests::{
     Fleet, bytes,
-    client::{Client, Protocol},
+    client::{Client, Protocol, Reply},
     eventually,
     relay::Relay,
     timed,
 };
+
+use crate::frozen_clock::with_frozen_clock;
 
 /// Another address of this machine.
 fn neighbour(n: u8) -> IpAddr {
@@ -209,11 +211,15 @@ async fn requests_under_way_of_one_client_have_a_limit_over_http2() {
 #[tokio::test]
 async fn the_rate_of_requests_is_limited_and_a_reload_changes_it() {
     let fleet =
-        Fleet::single(|topology| topology.edge.limits.requests_per_second_per_client = 1).await;
-    for _ in 0..2 {
-        assert_eq!(fleet.get("/status").await.status, StatusCode::OK);
-    }
-    let refused = fleet.get("/status").await;
+        Fleet::on_test_clock(|topology| topology.edge.limits.requests_per_second_per_client = 1)
+            .await;
+    let refused = with_frozen_clock(async {
+        for _ in 0..2 {
+            assert_eq!(fleet.get("/status").await.status, StatusCode::OK);
+        }
+        fleet.get("/status").await
+    })
+    .await;
     assert_eq!(refused.status, StatusCode::TOO_MANY_REQUESTS);
     assert_eq!((refused.code().as_str(), refused.header("retry-after")), ("RATE_LIMITED", "1"));
     assert_eq!(refused.header("access-control-allow-origin"), "*");
@@ -234,7 +240,7 @@ async fn the_rate_of_requests_is_limited_and_a_reload_changes_it() {
 
 #[tokio::test]
 async fn timed_the_body_of_a_request_is_not_waited_for_within_a_limit_or_beyond_it() {
-    let fleet = Fleet::single(|topology| {
+    let fleet = Fleet::on_test_clock(|topology| {
         let limits = &mut topology.edge.limits;
         limits.requests_per_second_per_client = 1;
         // An edge that waited for the body would never respond.
@@ -243,14 +249,17 @@ async fn timed_the_body_of_a_request_is_not_waited_for_within_a_limit_or_beyond_
     .await;
     let upload = request("content-length: 100000\r\n");
     let mut served = Vec::new();
-    for _ in 0..2 {
-        let began = Instant::now();
-        let answer = raw(&fleet, neighbour(1), &upload).await;
-        timed::assert_within(began.elapsed(), std::time::Duration::from_secs(2));
-        served.push(answer.starts_with("HTTP/1.1 200"));
-        raw(&fleet, neighbour(1), &request("")).await;
-        raw(&fleet, neighbour(1), &request("")).await;
-    }
+    with_frozen_clock(async {
+        for _ in 0..2 {
+            let began = std::time::SystemTime::now();
+            let answer = raw(&fleet, neighbour(1), &upload).await;
+            timed::assert_within(began.elapsed().unwrap(), std::time::Duration::from_secs(2));
+            served.push(answer.starts_with("HTTP/1.1 200"));
+            raw(&fleet, neighbour(1), &request("")).await;
+            raw(&fleet, neighbour(1), &request("")).await;
+        }
+    })
+    .await;
     assert_eq!(served, [true, false]);
 }
 
@@ -317,9 +326,17 @@ async fn a_herd_after_one_blob_is_charged_once_and_hits_are_free() {
     }
 }
 
+/// Downloads a blob. The miss budget starts to refill only after it has rejected a slice.
+async fn get_beyond_budget(fleet: &Fleet, id: &BlobId) -> Reply {
+    let path = format!("/cdn/{id}");
+    let exhausted = async { while fleet.metric("wcdn_shed_total", "misses").await == 0.0 {} };
+    let ((), reply) = tokio::join!(with_frozen_clock(exhausted), fleet.get(&path));
+    reply
+}
+
 #[tokio::test]
 async fn a_large_blob_slows_down_with_its_viewers_budget_but_is_not_cut() {
-    let fleet = Fleet::single(|topology| {
+    let fleet = Fleet::on_test_clock(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::mib(1);
         let limits = &mut topology.edge.limits;
@@ -328,24 +345,24 @@ async fn a_large_blob_slows_down_with_its_viewers_budget_but_is_not_cut() {
     .await;
     let body = bytes(4, 8_000_000);
     let id = fleet.store(body.clone()).await;
-    let reply = fleet.get(&format!("/cdn/{id}")).await;
+    let reply = get_beyond_budget(&fleet, &id).await;
     assert!(reply.complete && reply.body == body, "{} bytes came", reply.body.len());
     assert!(fleet.metric("wcdn_shed_total", "misses_per_client").await >= 1.0);
 }
 
 #[tokio::test]
 async fn a_large_blob_waits_for_the_budget_of_the_node_and_is_not_cut() {
-    let fleet = Fleet::single(|topology| {
+    let fleet = Fleet::on_test_clock(|topology| {
         topology.edge.cache.memory = ByteSize::mib(16);
         topology.edge.fetch.slice = ByteSize::new(192 << 10);
         let limits = &mut topology.edge.limits;
-        // Twelve slices exceed the burst of eight, even if a busy host fetches them slowly.
+        // Twelve slices exceed the burst of eight.
         (limits.misses_per_client, limits.misses_per_second) = (0, 2);
     })
     .await;
     let body = bytes(5, 2_200_000);
     let id = fleet.store(body.clone()).await;
-    let reply = fleet.get(&format!("/cdn/{id}")).await;
+    let reply = get_beyond_budget(&fleet, &id).await;
     assert!(reply.complete && reply.body == body, "{} bytes came", reply.body.len());
     assert!(fleet.metric("wcdn_shed_total", "reason=\"misses\"").await >= 1.0);
 }
@@ -391,7 +408,7 @@ async fn a_client_with_many_fills_under_way_leaves_room_for_others() {
 
 #[tokio::test]
 async fn all_clients_together_have_a_budget_of_the_node() {
-    let fleet = Fleet::single(|topology| {
+    let fleet = Fleet::on_test_clock(|topology| {
         let limits = &mut topology.edge.limits;
         (limits.misses_per_client, limits.misses_per_second) = (0, 1);
     })
@@ -402,9 +419,8 @@ async fn all_clients_together_have_a_budget_of_the_node() {
         let id = fleet.store(bytes(100 + u64::from(n), 100)).await;
         viewers.push((client, fleet.edge(0, &format!("/cdn/{id}"))));
     }
-    // The requests are concurrent, so that the budget does not refill between them.
     let requests = viewers.iter().map(|(client, url)| client.get(url));
-    let replies = futures_util::future::join_all(requests).await;
+    let replies = with_frozen_clock(futures_util::future::join_all(requests)).await;
     let mut statuses: Vec<_> = replies.iter().map(|reply| reply.status.as_u16()).collect();
     statuses.sort_unstable();
     assert_eq!(statuses[..4], [200; 4]);

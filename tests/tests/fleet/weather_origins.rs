@@ -13,6 +13,8 @@ use wcdn_tests::{
     script::{self, ScriptedOrigin},
 };
 
+use crate::frozen_clock::with_frozen_clock;
+
 /// What the first edge tells of its origins.
 async fn origins(fleet: &Fleet) -> Value {
     let url = format!("{}/debug/origins", fleet.cluster.edges()[0].admin_url);
@@ -88,9 +90,10 @@ async fn an_origin_that_fails_is_soon_left_alone() {
         (json!({"status": 500}), "refused", 5.0),
         (json!({"status": 429}), "busy", 3.0),
     ] {
-        let fleet = Fleet::single(|_| {}).await;
+        let fleet = Fleet::on_test_clock(|_| {}).await;
         fleet.fault(2, fault.clone()).await;
-        all_served(&fleet, 0..40).await;
+        // Each ejection that ended would allow one more failure.
+        with_frozen_clock(all_served(&fleet, 0..40)).await;
         let labels = format!("origin=\"aggregator-3\",outcome=\"{outcome}\"");
         let failed = fleet.metric("wcdn_origin_requests_total", &labels).await;
         assert!((1.0..=most).contains(&failed), "{fault}: failed {failed} times");
@@ -144,27 +147,29 @@ async fn an_origin_that_trickles_is_ejected() {
 
 #[tokio::test]
 async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::on_test_clock(|_| {}).await;
     let cached = store(&fleet, 0..1).await.remove(0);
     fleet.get(&format!("/cdn/{}", cached.0)).await;
     let uncached = store(&fleet, 1..2).await.remove(0);
     let path = format!("/cdn/{}", uncached.0);
     fleet.fault_all(json!({"status": 429})).await;
-    // The first backoff lasts 500 ms, which is too short to observe on a busy host. The fourth lasts four seconds.
     for _ in 0..3 {
         assert_eq!(fleet.get(&path).await.code(), "ORIGINS_BUSY");
         for n in 0..3 {
             eventually("the backoff ends", || async { state(&fleet, n).await == "passing" }).await;
         }
     }
-    let reply = fleet.get(&path).await;
-    assert_eq!(reply.status, StatusCode::SERVICE_UNAVAILABLE);
-    assert_eq!(reply.code(), "ORIGINS_BUSY");
-    assert!(reply.header("retry-after").parse::<u64>().unwrap() >= 1);
-    for n in 0..3 {
-        assert_eq!(state(&fleet, n).await, "backing_off");
-    }
-    assert_eq!(fleet.metric("wcdn_origin_passing", "").await, 0.0);
+    with_frozen_clock(async {
+        let reply = fleet.get(&path).await;
+        assert_eq!(reply.status, StatusCode::SERVICE_UNAVAILABLE);
+        assert_eq!(reply.code(), "ORIGINS_BUSY");
+        assert!(reply.header("retry-after").parse::<u64>().unwrap() >= 1);
+        for n in 0..3 {
+            assert_eq!(state(&fleet, n).await, "backing_off");
+        }
+        assert_eq!(fleet.metric("wcdn_origin_passing", "").await, 0.0);
+    })
+    .await;
     let hit = fleet.get(&format!("/cdn/{}", cached.0)).await;
     assert!(hit.status == StatusCode::OK && hit.body == cached.1);
     fleet.fault_all(json!({})).await;
@@ -173,7 +178,7 @@ async fn all_origins_busy_is_503_with_retry_after_and_hits_go_on() {
 
 #[tokio::test]
 async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
-    let fleet = Fleet::single(|topology| {
+    let fleet = Fleet::on_test_clock(|topology| {
         topology.edge.fetch.hedge = 0.0;
         topology.edge.fetch.head_timeout = Span::secs(600);
         topology.edge.fetch.first_byte_timeout = Span::secs(600);
@@ -184,14 +189,16 @@ async fn an_origin_that_comes_back_is_tried_by_one_request_at_a_time() {
         relay.heal();
     }
     fleet.fault(0, json!({"refuse": true})).await;
-    // The first ejection lasts a second, which further requests could outlast.
-    for seed in 0..10 {
-        all_served(&fleet, seed..seed + 1).await;
-        if requests(&fleet, 0).await > 0 {
-            break;
+    with_frozen_clock(async {
+        for seed in 0..10 {
+            all_served(&fleet, seed..seed + 1).await;
+            if requests(&fleet, 0).await > 0 {
+                break;
+            }
         }
-    }
-    assert_eq!(state(&fleet, 0).await, "ejected");
+        assert_eq!(state(&fleet, 0).await, "ejected");
+    })
+    .await;
     let blobs = store(&fleet, 100..130).await;
     // All thirty requests must reach the edge before the probe ends.
     relays[0].cut();

@@ -17,7 +17,10 @@ use wcdn_tests::{
     client::Client,
     eventually,
     frames::{END, Line, PREFACE, frame, get, kind},
+    relay::Relay,
 };
+
+use crate::frozen_clock::with_frozen_clock;
 
 /// Serves a request while a connection is flooded, and sees that connection end.
 async fn flood(name: &str, bytes: impl Fn(u32) -> Vec<u8>) {
@@ -50,18 +53,23 @@ async fn requests_that_are_reset_at_once_end_the_connection() {
 
 #[tokio::test]
 async fn requests_that_are_reset_once_answered_end_the_connection() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::on_test_clock(|_| {}).await;
     let mut line = Line::open(fleet.address(), &[]).await;
     let block = get(Some("a"), "/status", &[]);
     let mut answered = 0;
-    for stream in (1..8_000).step_by(2) {
-        let sent = line.send(&frame(kind::HEADERS, END, stream, &block)).await;
-        if sent.is_err() || line.next_of(kind::HEADERS).await.is_none() {
-            break;
+    // The budget refills by 50 resets a second, so a slower host would get more responses.
+    with_frozen_clock(async {
+        for stream in (1..8_000).step_by(2) {
+            let sent = line.send(&frame(kind::HEADERS, END, stream, &block)).await;
+            if sent.is_err() || line.next_of(kind::HEADERS).await.is_none() {
+                break;
+            }
+            answered += 1;
+            let _ended =
+                line.send(&frame(kind::RST_STREAM, 0, stream, &[0, 0, 0, 8])).await.is_err();
         }
-        answered += 1;
-        let _ended = line.send(&frame(kind::RST_STREAM, 0, stream, &[0, 0, 0, 8])).await.is_err();
-    }
+    })
+    .await;
     assert!((400..2_000).contains(&answered), "{answered} were answered");
     assert_eq!(fleet.metric("wcdn_shed_total", "reason=\"flood\"").await, 1.0);
 }
@@ -119,15 +127,16 @@ fn quick(topology: &mut Topology) {
 
 #[tokio::test]
 async fn a_viewer_that_gives_no_window_is_cut_and_its_memory_returned() {
-    let fleet = Fleet::with(|topology| {
-        quick(topology);
-        // The download that fills the cache must not be cut if this thread pauses.
-        topology.edge.limits.send_timeout = Span::millis(1_500);
-    })
-    .await;
+    let fleet = Fleet::with(|topology| topology.max_body = 64 << 20).await;
     let id = fleet.store(bytes(1, 20_000_000)).await;
     let url = format!("/cdn/{id}");
     fleet.get(&url).await;
+    // The download that filled the cache had the default limits, so a busy host could not cut it.
+    let node = fleet.cluster.edges()[0].node();
+    let mut config = node.config().clone();
+    config.limits.send_timeout = Span::millis(1_500);
+    config.limits.min_send_rate = ByteSize::mib(1);
+    assert!(node.reload(&config).unwrap().needs_restart.is_empty());
     // SETTINGS_INITIAL_WINDOW_SIZE = 0
     let mut line = Line::open(fleet.address(), &[(4, 0)]).await;
     for stream in [1, 3, 5] {
@@ -215,7 +224,8 @@ async fn a_viewer_may_leave_at_any_stage_and_nothing_stays_behind() {
     nothing_is_left(&fleet, "in the middle of a body").await;
 
     // The fill must last until a metrics request has seen it.
-    fleet.fault_all(json!({"latency_ms": 2_000})).await;
+    fleet.fault_all(json!({})).await;
+    let relays = fleet.hold_origin_requests().await;
     let small = fleet.store(bytes(4, 1_000)).await;
     let mut line = Line::open(fleet.address(), &[]).await;
     let block = get(Some("a"), &format!("/cdn/{small}"), &[]);
@@ -223,6 +233,7 @@ async fn a_viewer_may_leave_at_any_stage_and_nothing_stays_behind() {
     eventually("the fill runs", || async { fleet.metric("wcdn_fills_in_flight", "").await == 1.0 })
         .await;
     drop(line);
+    relays.iter().for_each(Relay::heal);
     nothing_is_left(&fleet, "before the first byte").await;
 
     let held = fleet.metric("wcdn_cache_bytes", "").await;
