@@ -15,8 +15,7 @@ pub struct Peer {
     /// Where the others reach `listen.peer`, if that is another address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advertise: Option<SocketAddr>,
-    /// To open a connection to a peer, its handshake included; one that takes longer is left alone
-    /// for a while.
+    /// Timeout for the TCP connection to a peer. Together with the handshake, it gets at least two seconds.
     pub connect_timeout: Span,
     /// Requests to one peer under way; one more goes to the next one, or to origins. As many are
     /// answered to one.

@@ -8,7 +8,11 @@ use hyper::client::conn::http2;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use parking_lot::Mutex;
 use rustls::{ClientConfig, pki_types::ServerName};
-use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
+use tokio::{
+    net::TcpStream,
+    sync::Semaphore,
+    time::{Instant, timeout},
+};
 use tokio_rustls::TlsConnector;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_types::Liveness;
@@ -36,6 +40,8 @@ pub(super) struct Connection {
     open: Mutex<Option<Sender>>,
     /// One opens it, the others wait for that.
     opening: Semaphore,
+    /// The time of the last TCP connect timeout. The requests that were waiting for that attempt fail with it.
+    timed_out_at: Mutex<Option<Instant>>,
 }
 
 /// Why there is no connection.
@@ -61,7 +67,12 @@ const PING_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Connection {
     pub(super) fn new(address: SocketAddr) -> Self {
-        Self { address, open: Mutex::default(), opening: Semaphore::new(1) }
+        Self {
+            address,
+            open: Mutex::default(),
+            opening: Semaphore::new(1),
+            timed_out_at: Mutex::default(),
+        }
     }
 
     /// What to send a request by; opens the connection if there is none.
@@ -69,11 +80,17 @@ impl Connection {
         if let Some(sender) = self.ready() {
             return Ok(sender);
         }
-        let patience = dialer.connect_timeout;
+        // A busy peer's kernel accepts the connection at once, but the handshake waits for the process. It gets as long
+        // as a ping does, so that a peer is not ejected for a delay that an open connection would tolerate.
+        let patience = dialer.connect_timeout.max(dialer.liveness.scale(PING_TIMEOUT));
+        let queued_at = Instant::now();
         let opening = timeout(patience, async {
             let _turn = self.opening.acquire().await;
             match self.ready() {
                 Some(sender) => Ok(sender),
+                None if self.has_timed_out_since(queued_at) => {
+                    Err(ConnectionError::Late(dialer.connect_timeout))
+                }
                 None => self.connect(dialer).await,
             }
         });
@@ -84,8 +101,17 @@ impl Connection {
         self.open.lock().as_ref().filter(|sender| !sender.is_closed()).cloned()
     }
 
+    fn has_timed_out_since(&self, time: Instant) -> bool {
+        self.timed_out_at.lock().is_some_and(|timed_out_at| timed_out_at > time)
+    }
+
     async fn connect(&self, dialer: &Dialer) -> Result<Sender, ConnectionError> {
-        let tcp = TcpStream::connect(self.address).await?;
+        let Ok(tcp) = timeout(dialer.connect_timeout, TcpStream::connect(self.address)).await
+        else {
+            *self.timed_out_at.lock() = Some(Instant::now());
+            return Err(ConnectionError::Late(dialer.connect_timeout));
+        };
+        let tcp = tcp?;
         tcp.set_nodelay(true)?;
         let name = ServerName::try_from(NAME).map_err(io::Error::other)?;
         let tls = TlsConnector::from(Arc::clone(&dialer.tls)).connect(name, tcp).await?;

@@ -53,6 +53,8 @@ pub(crate) fn configs(
     also: Option<&[u8; 32]>,
 ) -> Result<(Arc<ClientConfig>, Arc<ServerConfig>), Error> {
     let provider = Arc::new(aws_lc_rs::default_provider());
+    // The first use seeds the generator from CPU jitter, which would block a request thread during the first handshake.
+    provider.secure_random.fill(&mut [0])?;
     let shown = Arc::new(certified(current)?);
     let mut keys = vec![public(&shown)?];
     if let Some(also) = also {

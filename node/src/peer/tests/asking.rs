@@ -90,6 +90,28 @@ async fn an_owner_that_is_gone_costs_nothing_but_a_fetch_and_is_left_alone() {
 }
 
 #[tokio::test]
+async fn an_owner_with_a_slow_handshake_is_not_ejected() {
+    let (id, body) = blob(4, 1_000);
+    let tasks = TaskTracker::new();
+    let peer = FakePeer::start(&tasks, honest(id, body.clone())).await;
+    let busy = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let connect_timeout = crate::Config::default().peer.connect_timeout;
+    let (scene, origin) = Scene::with(&id, body, busy.local_addr().unwrap(), |config| {
+        config.peer.connect_timeout = connect_timeout;
+        config.fetch.hedge = 0.0;
+    })
+    .await;
+    tasks.spawn(async move {
+        let (mut client, _) = busy.accept().await.unwrap();
+        tokio::time::sleep(2 * connect_timeout.duration()).await;
+        let mut server = tokio::net::TcpStream::connect(peer.address).await.unwrap();
+        tokio::io::copy_bidirectional(&mut client, &mut server).await
+    });
+    assert_eq!(scene.get(id).await.unwrap().source, Source::Peer);
+    assert!(scene.asks_peers(id) && origin.asked.lock().is_empty());
+}
+
+#[tokio::test]
 async fn an_owner_that_says_nothing_is_not_waited_for() {
     let (id, body) = blob(5, 1_000);
     let peer = FakePeer::start(&TaskTracker::new(), |_: &_| Reply::Nothing).await;
