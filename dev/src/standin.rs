@@ -40,7 +40,7 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tokio::{
     net::TcpListener,
-    sync::{Semaphore, SemaphorePermit},
+    sync::{Notify, Semaphore, SemaphorePermit},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
@@ -131,6 +131,7 @@ struct Daemon {
     symbol_workers: Arc<Semaphore>,
     latency: Arc<Mutex<Latency>>,
     faults: Mutex<Faults>,
+    faults_changed: Notify,
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
     stats: Mutex<Stats>,
@@ -195,6 +196,7 @@ impl Standin {
                 symbol_workers: Arc::clone(&symbol_workers),
                 latency: Arc::clone(&latency),
                 faults: Mutex::default(),
+                faults_changed: Notify::new(),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
                 line: SharedBandwidth::default(),

@@ -73,6 +73,8 @@ pub struct Faults {
     pub dead_rows: f64,
     /// Aggregators: answer a range with the whole blob.
     pub ignore_ranges: bool,
+    /// Aggregators: hold each request for a range that starts after byte 0, until the faults change.
+    pub hold_resumes: bool,
     /// Aggregators: have no `/byte-range` route, like versions before 1.38.
     pub no_byte_range: bool,
     /// Aggregators: cache a 404 for a blob until the faults change or a request with `Cache-Control` finds it.
@@ -194,6 +196,12 @@ pub(super) async fn before(
 ) -> Response {
     daemon.stats.lock().count(request.uri().path());
     let in_flight = InFlight::start(&daemon);
+    if is_resume(&request) {
+        let changed = daemon.faults_changed.notified();
+        if daemon.faults.lock().hold_resumes {
+            changed.await;
+        }
+    }
     let (mut faults, latency) = (daemon.faults.lock().clone(), *daemon.latency.lock());
     let (mut delay, mut mib_s, mut overlapped) = (Duration::ZERO, 0.0, Duration::ZERO);
     if rand::random::<f64>() < faults.latency_share.unwrap_or(1.0) {
@@ -227,6 +235,14 @@ pub(super) async fn before(
     response.map(|body| in_flight.send(body, mib_s))
 }
 
+/// Checks whether a request is for a range that starts after the first byte.
+fn is_resume(request: &Request) -> bool {
+    let range = request.headers().get(header::RANGE);
+    let mut parameters = request.uri().query().unwrap_or_default().split('&');
+    range.is_some_and(|range| !range.as_bytes().starts_with(b"bytes=0-"))
+        || parameters.any(|it| it.starts_with("start=") && it != "start=0")
+}
+
 /// Returns the daemon's response, or the one that a fault replaces it with.
 async fn respond(daemon: &Daemon, faults: &Faults, request: Request, next: Next) -> Response {
     if faults.refuse {
@@ -258,6 +274,7 @@ impl Daemon {
     fn misbehave(&self, faults: Faults) {
         *self.faults.lock() = faults;
         self.missed.lock().clear();
+        self.faults_changed.notify_waiters();
     }
 }
 

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
-use http::StatusCode;
+use http::{Method, StatusCode};
+use http_body_util::BodyExt as _;
 use serde_json::json;
 use tempfile::TempDir;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
+use wcdn_node::Config;
 use wcdn_proto::{BlobId, Span};
 use wcdn_tests::{
     Fleet, bytes,
@@ -25,6 +27,9 @@ use wcdn_tests::{
 const LENGTH: usize = 2_000_000;
 const MIDDLE: usize = 1_300_000;
 
+/// Time after which a viewer fails the test.
+const DEADLINE: Duration = Duration::from_secs(60);
+
 /// Three edges of a region, each a process of its own.
 struct Trio {
     fleet: Fleet,
@@ -33,7 +38,7 @@ struct Trio {
 }
 
 impl Trio {
-    async fn start() -> Self {
+    async fn start(change: impl Fn(&mut Config)) -> Self {
         let data = tempfile::tempdir().unwrap();
         let fleet = Fleet::with(|topology| {
             topology.edges_per_region = 0;
@@ -47,8 +52,8 @@ impl Trio {
             let edge = EdgeProcess::of(&fleet, data.path(), &name, |config| {
                 config.node.region = "us-west".parse().unwrap();
                 config.listen.peer = Some(([127, 0, 0, 1], 0).into());
-                config.peer.connect_timeout = Span::secs(2);
                 config.fetch.hedge = 0.0;
+                change(config);
             });
             edges.push(edge.await);
         }
@@ -70,26 +75,31 @@ impl Trio {
     /// Two hundred viewers at the two nodes that do not own a blob; when what they read comes through
     /// the owner, and origins stand still, `befall` befalls it.
     async fn while_two_hundred_read(&self, id: &BlobId, seed: u64, befall: impl FnOnce(usize)) {
-        self.fleet.fault_all(json!({"stall_at": MIDDLE, "latency_ms": 5_000})).await;
+        // The owner's first request stalls, and it cannot resume the blob elsewhere.
+        self.fleet.fault_all(json!({"stall_at": MIDDLE, "hold_resumes": true})).await;
         let [owner, second, third] = owners(id)[..] else { panic!("three nodes") };
-        let viewers = (0..200).map(|n| self.get([second, third][n % 2], id, seed));
-        let befalling = async {
-            // The owner's first request stalls, and it must not be able to resume the blob elsewhere.
-            eventually("the owner fetches the blob", async || self.fleet.fetches(id).await > 0)
-                .await;
-            self.fleet.fault_all(json!({"latency_ms": 3_600_000})).await;
-            for edge in [second, third] {
-                eventually("bytes come through the owner", || async {
-                    let read = self.edges[edge].metric("wcdn_peer_bytes_total", "").await;
-                    // The end of what there is waits for more, and for the check.
-                    read >= (MIDDLE - (64 << 10)) as f64
-                })
-                .await;
-            }
-            befall(owner);
-            self.fleet.fault_all(json!({})).await;
-        };
-        join(join_all(viewers), befalling).await;
+        let client = Client::default();
+        let urls = [second, third].map(|edge| format!("{}/cdn/{id}", self.edges[edge].url));
+        let viewers = join_all((0..200).map(|n| client.request(Method::GET, &urls[n % 2]).open()));
+        let responses = timeout(DEADLINE, viewers).await.expect("every response starts");
+        assert!(self.fleet.fetches(id).await > 0);
+        for edge in [second, third] {
+            eventually("bytes come through the owner", || async {
+                let read = self.edges[edge].metric("wcdn_peer_bytes_total", "").await;
+                // The end of what there is waits for more, and for the check.
+                read >= (MIDDLE - (64 << 10)) as f64
+            })
+            .await;
+        }
+        befall(owner);
+        self.fleet.fault_all(json!({})).await;
+        let expected = bytes(seed, LENGTH);
+        for response in responses {
+            let (status, _, body) = response.unwrap();
+            assert_eq!(status, StatusCode::OK);
+            let body = timeout(DEADLINE, body.collect()).await.expect("the download resumes");
+            assert_eq!(body.expect("the body is complete").to_bytes(), expected);
+        }
         // The second may go to origins even sooner, when the third asks it.
         let mut resumed = 0.0;
         for edge in [second, third] {
@@ -97,6 +107,17 @@ impl Trio {
         }
         assert!(resumed >= 1.0);
     }
+}
+
+/// Disables the configurable timeouts, so that only a closed connection or a lost ping reveals a dead owner.
+fn without_timeouts(config: &mut Config) {
+    let hour = Span::secs(3_600);
+    config.peer.connect_timeout = hour;
+    config.fetch.head_timeout = hour;
+    config.fetch.first_byte_timeout = hour;
+    config.fetch.idle_timeout = hour;
+    config.fetch.min_rate_window = hour;
+    config.limits.send_timeout = hour;
 }
 
 /// The seed and id of a blob that this node owns.
@@ -116,14 +137,14 @@ async fn owned_by(
 
 #[tokio::test]
 async fn an_owner_killed_under_two_hundred_viewers_is_missed_by_none() {
-    let trio = Trio::start().await;
+    let trio = Trio::start(without_timeouts).await;
     let id = trio.fleet.store(bytes(1, LENGTH)).await;
     trio.while_two_hundred_read(&id, 1, |owner| trio.edges[owner].signal(Signal::Kill)).await;
 }
 
 #[tokio::test]
 async fn an_owner_that_hangs_under_two_hundred_viewers_is_missed_by_none() {
-    let trio = Trio::start().await;
+    let trio = Trio::start(without_timeouts).await;
     let id = trio.fleet.store(bytes(2, LENGTH)).await;
     let owner = owners(&id)[0];
     let (seed, other) = owned_by(&trio.fleet, owner, 100..130).await;
@@ -143,7 +164,7 @@ async fn an_owner_that_hangs_under_two_hundred_viewers_is_missed_by_none() {
 
 #[tokio::test]
 async fn timed_an_owner_that_hangs_before_it_answers_costs_seconds_once() {
-    let trio = Trio::start().await;
+    let trio = Trio::start(|config| config.peer.connect_timeout = Span::secs(2)).await;
     let (seed, id) = owned_by(&trio.fleet, 0, 200..230).await;
     const MORE: u64 = 6;
     let mut others = Vec::new();
@@ -170,9 +191,9 @@ async fn timed_an_owner_that_hangs_before_it_answers_costs_seconds_once() {
 
 #[tokio::test]
 async fn an_owner_that_drains_ends_what_it_began_and_is_asked_no_more() {
-    let fleet = peered(|_| {}).await;
+    let fleet = peered(|topology| without_timeouts(&mut topology.edge)).await;
     let (seed, id) = owned_by(&fleet, 0, 300..330).await;
-    fleet.fault_all(json!({"stall_at": MIDDLE})).await;
+    fleet.fault_all(json!({"stall_at": MIDDLE, "hold_resumes": true})).await;
     let reading = async { get(&fleet, 1, &id, seed, LENGTH).await };
     let draining = async {
         eventually("bytes come through the owner", || async {
@@ -197,6 +218,8 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
     }
     let fleet = peered(|topology| {
         topology.peer_ways = ways.iter().map(Relay::address).collect();
+        without_timeouts(&mut topology.edge);
+        // New connections through a cut relay must time out.
         topology.edge.peer.connect_timeout = Span::secs(2);
         topology.edge.liveness = wcdn_proto::Liveness::Production;
     })
@@ -205,7 +228,7 @@ async fn peers_that_cannot_reach_each_other_go_on_by_themselves() {
         way.lead_to(edge.peer_addr().unwrap());
     }
     let (seed, id) = owned_by(&fleet, 0, 400..430).await;
-    fleet.fault_all(json!({"stall_at": MIDDLE})).await;
+    fleet.fault_all(json!({"stall_at": MIDDLE, "hold_resumes": true})).await;
     let reading = join_all([1, 2].map(|edge| get(&fleet, edge, &id, seed, LENGTH)));
     let cutting = async {
         for edge in [1, 2] {
