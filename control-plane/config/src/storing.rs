@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{ByteSize, OriginName, Span};
+use wcdn_proto::{ByteSize, ObjectId, OriginName, Span};
 
 use crate::{not_zero, takes_time};
 
@@ -31,6 +31,8 @@ pub struct Storing {
     pub quilt_bytes: ByteSize,
     /// Daily spending limit across publishers, in FROST (10⁻⁹ WAL); 0 for no limit.
     pub max_frost_per_day: u64,
+    /// Sui addresses of the publishers' wallets, whose balances fund renewals.
+    pub wallets: Vec<ObjectId>,
     /// Whether every region fetches a new upload before its first request.
     pub preload: bool,
     /// Bytes of one owner's uploads that are preloaded per hour; 0 for no limit. The rest is fetched on demand.
@@ -96,6 +98,7 @@ impl Default for Storing {
             quilt_delay: Self::AUTO_DELAY,
             quilt_bytes: ByteSize::mib(16),
             max_frost_per_day: 0,
+            wallets: Vec::new(),
             preload: true,
             preload_per_hour: ByteSize::mib(1_024),
             tokens: Vec::new(),

@@ -5,13 +5,13 @@ use std::{collections::BTreeSet, path::PathBuf};
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
 use wcdn_proto::{
-    ObjectId, OriginName,
+    ObjectId, OriginName, Span,
     pb::edge::v1::{Origin, OriginPool},
 };
 use wcdn_tusky::Dialect;
 use wcdn_walrus::{BaseUrl, Encoding, Network, NetworkOperator};
 
-use crate::PublisherToken;
+use crate::{PublisherToken, takes_time};
 
 /// The Walrus network.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -35,6 +35,11 @@ pub struct Walrus {
     /// A file that says so instead: what `walrus info committee --json` prints.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub committee_file: Option<PathBuf>,
+    /// Maximum time between two reads of the committee and the current epoch.
+    pub refresh_interval: Span,
+    /// The Sui coin type of WAL. Defaults to that of the public network.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wal_coin_type: Option<String>,
 }
 
 /// A network.
@@ -91,6 +96,8 @@ impl Default for Walrus {
             full_node_headers_file: None,
             staking_object: None,
             committee_file: None,
+            refresh_interval: Span::secs(3_600),
+            wal_coin_type: None,
         }
     }
 }
@@ -120,6 +127,7 @@ impl Walrus {
         if let Err(error) = Encoding::new(self.n_shards) {
             problems.push("walrus.n_shards", format!("is invalid: {error}"));
         }
+        takes_time(problems, [("walrus.refresh_interval", self.refresh_interval)]);
         let has_path = |url: &BaseUrl| !url.to_string().ends_with(url.authority());
         if let Some(url) = self.full_node.as_ref().filter(|url| has_path(url)) {
             let problem = format!(
