@@ -1,5 +1,6 @@
-//! A Sui full node client that reads the Walrus storage committee.
+//! A Sui full node client that reads the Walrus storage committee and wallet balances.
 //!
+//! - `balance`: the funds of an address
 //! - `messages`: gRPC requests and responses
 //! - `field`, `layout`: on-chain object IDs and formats
 //! - `channel`, `connection`: the connection and gRPC calls
@@ -7,6 +8,7 @@
 //!
 //! A single full node is trusted, because a wrong committee costs time but cannot corrupt content.
 
+mod balance;
 mod channel;
 pub(crate) mod connection;
 pub(crate) mod field;
@@ -18,7 +20,10 @@ use bytes::Bytes;
 use tonic::{Code, Status};
 use wcdn_types::ObjectId;
 
-pub use self::headers::{Headers, InvalidHeaders};
+pub use self::{
+    balance::{Balance, SUI_COIN_TYPE},
+    headers::{Headers, InvalidHeaders},
+};
 use self::{
     connection::Connection,
     field::field_id,
@@ -48,6 +53,8 @@ pub struct CommitteeSnapshot {
     pub epoch: u32,
     /// Earliest start of the next epoch, in Unix milliseconds. `None` during the change to the current epoch.
     pub ends_at_ms: Option<u64>,
+    /// Length of an epoch in milliseconds.
+    pub epoch_duration_ms: u64,
     /// Number of shards in the network.
     pub n_shards: u16,
     /// Object version, which increases whenever the committee changes.
@@ -58,7 +65,7 @@ pub struct CommitteeSnapshot {
 #[deprecated(note = "renamed to `CommitteeSnapshot`")]
 pub type OnChain = CommitteeSnapshot;
 
-/// An error from reading the committee from a full node.
+/// An error from reading the committee or a balance from a full node.
 #[derive(Debug, thiserror::Error)]
 pub enum FullNodeError {
     /// The full node is unreachable or rejected the call.
@@ -108,14 +115,14 @@ impl FullNode {
         let id = field_id(staking, version);
         let (contents, version) = connection.fetch_object(&id).await?;
         let staking = StakingState::from_bcs(&contents).ok_or(FullNodeError::Layout { id })?;
-        let (n_shards, epoch, ends_at_ms) = (staking.n_shards, staking.epoch, staking.ends_at_ms);
+        let StakingState { n_shards, epoch, epoch_duration_ms, ends_at_ms, .. } = staking;
         let seats = staking.seats();
         let mut members = Vec::new();
         for seats in seats.chunks(OBJECTS_PER_BATCH_CALL) {
             members.extend(connection.fetch_members(seats).await?);
         }
         let committee = Committee::new(members)?;
-        Ok(CommitteeSnapshot { committee, epoch, ends_at_ms, n_shards, version })
+        Ok(CommitteeSnapshot { committee, epoch, ends_at_ms, epoch_duration_ms, n_shards, version })
     }
 }
 

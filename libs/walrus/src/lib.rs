@@ -5,7 +5,7 @@
 //! - [`quilt`]: many small files in one blob
 //! - [`Aggregator`], [`Publisher`]: the HTTP interfaces, with an error for each of their answers
 //! - [`Committee`], [`StorageNode`]: who has the hashes by which a blob is proved
-//! - [`FullNode`]: where Sui tells who that is
+//! - [`FullNode`]: reads the committee, the epoch and wallet balances from Sui
 //! - [`sites`]: reads Walrus Sites and SuiNS names from Sui
 //! - [`Network`], [`Operators`]: the public networks and who runs aggregators and publishers
 //!
@@ -35,8 +35,8 @@ pub use committee::{Committee, InvalidCommittee, Member};
 #[allow(deprecated)]
 pub use full_node::OnChain;
 pub use full_node::{
-    CommitteeSnapshot, FullNode, FullNodeError, Headers, InvalidHeaders, field::field_id,
-    messages as sui,
+    Balance, CommitteeSnapshot, FullNode, FullNodeError, Headers, InvalidHeaders, SUI_COIN_TYPE,
+    field::field_id, messages as sui,
 };
 #[allow(deprecated)]
 pub use http::Pieces;

@@ -90,6 +90,18 @@ impl Network {
         id.parse().expect("the constant is a valid ID")
     }
 
+    /// Returns the Sui coin type of WAL, which pays for storage.
+    pub fn wal_coin_type(self) -> &'static str {
+        match self {
+            Self::Mainnet => {
+                "0x356a26eb9e012a68958082340d4c4116e7f55615cf27affcff209cf0ae544f59::wal::WAL"
+            }
+            Self::Testnet => {
+                "0x8270feb7375eee355e64fdb69c50abb6b5f9393a722883c1cf45f8e26048810a::wal::WAL"
+            }
+        }
+    }
+
     fn lists(self) -> Lists {
         let json = match self {
             Self::Mainnet => include_str!("../networks/mainnet.json"),

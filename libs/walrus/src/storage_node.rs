@@ -11,6 +11,7 @@ use crate::{
     http::{Body, outage::Unanswered},
 };
 
+mod health;
 mod row;
 mod status;
 mod symbols;

@@ -22,6 +22,7 @@ use crate::bcs::Reader;
 pub(super) struct StakingState {
     pub(super) n_shards: u16,
     pub(super) epoch: u32,
+    pub(super) epoch_duration_ms: u64,
     pub(super) committee: Vec<CommitteeSeat>,
     pub(super) previous: Vec<CommitteeSeat>,
     /// End of the epoch in Unix milliseconds. `None` during an epoch change.
@@ -56,7 +57,8 @@ impl StakingState {
         let mut reader = Reader::new(field);
         let (_id, _version) = (read_object_id(&mut reader)?, reader.u64()?);
         let n_shards = reader.u16()?;
-        let (duration, _first_start) = (reader.u64()?, reader.u64()?);
+        let epoch_duration_ms = reader.u64()?;
+        let _first_start = reader.u64()?;
         let _pools = (read_object_id(&mut reader)?, reader.u64()?);
         let epoch = reader.u32()?;
         let _active_set = read_object_id(&mut reader)?;
@@ -65,12 +67,19 @@ impl StakingState {
         let _parameters = reader.option(Reader::array::<24>)?;
         let ends_at_ms = match reader.u8()? {
             0 => reader.u16().map(|_| None)?,
-            1 | 2 => Some(reader.u64()?.saturating_add(duration)),
+            1 | 2 => Some(reader.u64()?.saturating_add(epoch_duration_ms)),
             _ => return None,
         };
         let shards = committee.iter().chain(&previous).flat_map(|seat| &seat.shards);
         let is_valid = shards.into_iter().all(|shard| *shard < n_shards);
-        is_valid.then_some(Self { n_shards, epoch, committee, previous, ends_at_ms })
+        is_valid.then_some(Self {
+            n_shards,
+            epoch,
+            epoch_duration_ms,
+            committee,
+            previous,
+            ends_at_ms,
+        })
     }
 }
 
@@ -172,6 +181,7 @@ mod tests {
             let staking = StakingState {
                 n_shards: 1000,
                 epoch: 34,
+                epoch_duration_ms: duration,
                 committee: vec![seat(0xa1, &[0, 2]), seat(0xb2, &[1])],
                 previous: vec![seat(0xc3, &[0, 1, 2])],
                 ends_at_ms,

@@ -12,8 +12,8 @@ pub use self::{
     names::{LookupNameRequest, LookupNameResponse, NameRecord},
     protobuf::{Struct, Timestamp, Value},
     state::{
-        DynamicField, ListDynamicFieldsRequest, ListDynamicFieldsResponse, ListOwnedObjectsRequest,
-        ListOwnedObjectsResponse,
+        Balance, DynamicField, GetBalanceRequest, GetBalanceResponse, ListDynamicFieldsRequest,
+        ListDynamicFieldsResponse, ListOwnedObjectsRequest, ListOwnedObjectsResponse,
     },
 };
 

@@ -1,4 +1,4 @@
-//! Messages of `StateService`, which lists dynamic fields and owned objects.
+//! Messages of `StateService`, which reads balances and lists dynamic fields and owned objects.
 
 use bytes::Bytes;
 
@@ -81,4 +81,40 @@ pub struct ListOwnedObjectsResponse {
     /// Token of the next page. Absent on the last page.
     #[prost(bytes = "bytes", optional, tag = "2")]
     pub next_page_token: Option<Bytes>,
+}
+
+/// Request of `StateService/GetBalance`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct GetBalanceRequest {
+    /// Address whose balance is read.
+    #[prost(string, optional, tag = "1")]
+    pub owner: Option<String>,
+    /// Move type of the coin, such as `0x2::sui::SUI`.
+    #[prost(string, optional, tag = "2")]
+    pub coin_type: Option<String>,
+}
+
+/// Response of `GetBalance`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct GetBalanceResponse {
+    /// The balance.
+    #[prost(message, optional, tag = "1")]
+    pub balance: Option<Balance>,
+}
+
+/// An address's funds in one coin type, in its smallest unit.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct Balance {
+    /// Move type of the coin.
+    #[prost(string, optional, tag = "1")]
+    pub coin_type: Option<String>,
+    /// Sum of the address balance and the coin objects.
+    #[prost(uint64, optional, tag = "3")]
+    pub balance: Option<u64>,
+    /// Amount in the address balance. Absent if it is zero.
+    #[prost(uint64, optional, tag = "4")]
+    pub address_balance: Option<u64>,
+    /// Amount in coin objects. Absent if it is zero.
+    #[prost(uint64, optional, tag = "5")]
+    pub coin_balance: Option<u64>,
 }

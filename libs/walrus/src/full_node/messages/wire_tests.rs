@@ -1,4 +1,4 @@
-//! Field numbers of the messages for Walrus Sites, compared with bytes written from the `sui.rpc.v2` definitions.
+//! Field numbers of the messages for Walrus Sites and balances, compared with bytes written from the `sui.rpc.v2` definitions.
 
 use bytes::Bytes;
 use prost::Message;
@@ -98,5 +98,23 @@ fn owned_objects_are_listed_in_pages() {
     assert_wire(
         ListOwnedObjectsResponse { objects: vec![Object::default()], next_page_token: bytes("t") },
         b"\x0a\x00\x12\x01t",
+    );
+}
+
+#[test]
+fn a_balance_has_a_total_and_two_parts() {
+    assert_wire(
+        GetBalanceRequest { owner: text("o"), coin_type: text("T") },
+        b"\x0a\x01o\x12\x01T",
+    );
+    let balance = Balance {
+        coin_type: text("T"),
+        balance: Some(7),
+        address_balance: Some(2),
+        coin_balance: Some(5),
+    };
+    assert_wire(
+        GetBalanceResponse { balance: Some(balance) },
+        b"\x0a\x09\x0a\x01T\x18\x07\x20\x02\x28\x05",
     );
 }
