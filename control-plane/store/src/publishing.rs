@@ -10,6 +10,7 @@ pub mod blob_key;
 pub mod budget;
 pub(crate) mod certify;
 pub mod due;
+pub mod epoch;
 pub mod expiry;
 pub(crate) mod lost;
 pub mod mixed;

@@ -58,6 +58,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0042_site_settings"
     "0043_server_side_encryption"
     "0044_protected_sites"
+    "0045_renewal_planning"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.
