@@ -15,6 +15,7 @@
 //! - [`cluster`]: starts and stops it all
 //! - [`process_cluster`]: the same, with each edge and the control plane in a process of its own
 //! - [`seed`]: something to look at, stored through the publisher
+//! - [`skip_epochs`]: moves a running Walrus simulator ahead in time
 //! - [`banner`]: the table of URLs and the commands to try
 
 pub mod banner;
@@ -35,6 +36,7 @@ mod read_only_key;
 pub mod redis;
 mod secret_file;
 pub mod seed;
+pub mod skip_epochs;
 pub mod standin;
 pub mod topology;
 pub mod tusky;

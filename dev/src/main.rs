@@ -1,6 +1,6 @@
 //! `wcdn-dev`: the whole system, in one process or in many.
 
-use std::{net::IpAddr, path::PathBuf, process::ExitCode};
+use std::{net::IpAddr, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{Parser, Subcommand};
 use wcdn_daemon::{
@@ -8,15 +8,25 @@ use wcdn_daemon::{
     args::{Common, HasCommon},
 };
 use wcdn_dev::{
-    Cluster, Latency, ProcessCluster, Topology, WalrusNetwork, banner::Banner, network_check, seed,
+    Cluster, Latency, ProcessCluster, Topology, WalrusNetwork,
+    banner::Banner,
+    network_check, seed,
+    skip_epochs::{Arrival, EpochSkipper},
     walrus,
 };
 use wcdn_proto::{ByteSize, Span};
+use wcdn_walrus::BaseUrl;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const DEFAULT_DISK_CACHE: ByteSize = ByteSize::mib(256);
+
+/// How often the control plane reads the simulated chain, so that it notices skipped epochs.
+const REFRESH_INTERVAL: Span = Span::secs(1);
+
+/// Time that `skip-epochs` stays in each epoch. It must exceed [`REFRESH_INTERVAL`].
+const EPOCH_PAUSE: Duration = Duration::from_millis(1_500);
 
 const AFTER_HELP: &str = "\
 Ports (on 127.0.0.1):
@@ -35,6 +45,7 @@ Examples:
   wcdn-dev --data ./data --verbose          Keep data across restarts and print every address
   wcdn-dev --data ./data --processes        Run edges and control planes as separate processes
   wcdn-dev --latency mainnet                Make the Walrus simulator as slow as mainnet
+  wcdn-dev skip-epochs 30                   Move a running network 30 epochs ahead
   make run ARGS=\"--edges-per-region 3\"      Pass options from a source checkout";
 
 const CONFIG_HELP: &str = "TOML file with edge settings to apply to every edge, in the format of \
@@ -92,12 +103,12 @@ struct Args {
     #[arg(env = "WCDN_DEV_KEY", hide_env_values = true, long = "dev-key", hide = true)]
     dev_key: Option<String>,
     #[command(subcommand)]
-    part: Option<Part>,
+    command: Option<Command>,
 }
 
-/// A component to run on its own.
+/// A task other than running the whole network.
 #[derive(Debug, Subcommand)]
-enum Part {
+enum Command {
     /// Run only the Walrus simulator, as an origin for edges that run elsewhere.
     #[command(after_help = "Examples:\n  wcdn-dev --data ./data walrus --address 0.0.0.0")]
     Walrus {
@@ -105,6 +116,25 @@ enum Part {
         #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
         address: IpAddr,
     },
+    /// Move the Walrus simulator of a running wcdn-dev ahead in time, to test expiry and renewal.
+    #[command(
+        after_help = "Examples:\n  wcdn-dev skip-epochs 30\n  wcdn-dev skip-epochs 30 --at-once"
+    )]
+    SkipEpochs(SkipArgs),
+}
+
+#[derive(Debug, clap::Args)]
+struct SkipArgs {
+    /// Number of epochs to skip. An epoch of the simulator is one day.
+    #[arg(value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    count: u16,
+    /// Skip all epochs in one step, as if WCDN had been down. By default, the control plane can renew
+    /// files in each epoch.
+    #[arg(long)]
+    at_once: bool,
+    /// URL of the simulator's publisher.
+    #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4590")]
+    publisher: BaseUrl,
 }
 
 impl HasCommon for Args {
@@ -115,6 +145,13 @@ impl HasCommon for Args {
 
 fn main() -> ExitCode {
     wcdn_daemon::run("wcdn-dev", |args: Args, Signals { shutdown, .. }| async move {
+        if let Some(Command::SkipEpochs(skip)) = &args.command
+            && !args.common.check_config
+        {
+            let skipped = shutdown.run_until_cancelled(Box::pin(skip_epochs(skip))).await;
+            skipped.unwrap_or(Ok(()))?;
+            return Ok(());
+        }
         let mut edge: wcdn_node::Config = wcdn_daemon::config::load(
             args.common.config.as_deref(),
             wcdn_daemon::config::variables(),
@@ -148,11 +185,12 @@ fn main() -> ExitCode {
         topology.edge.check()?;
         if topology.network == WalrusNetwork::Local {
             topology.control.health.known_blob = Some(seed::demo_blob(topology.encoding)?);
+            topology.control.walrus.refresh_interval = REFRESH_INTERVAL;
         }
         if args.common.check_config {
             return Ok(());
         }
-        if let Some(Part::Walrus { address }) = args.part {
+        if let Some(Command::Walrus { address }) = args.command {
             let standin = walrus::start(&topology, address, shutdown).await?;
             println!("Walrus simulator started; the publisher is at {}", standin.publisher_url);
             standin.join().await;
@@ -185,6 +223,25 @@ fn main() -> ExitCode {
     })
 }
 
+/// Runs `skip-epochs`, and prints each epoch that it enters.
+async fn skip_epochs(args: &SkipArgs) -> anyhow::Result<()> {
+    let skipper = EpochSkipper::new(args.publisher.clone());
+    let steps = if args.at_once { 1 } else { args.count };
+    for _ in 0..steps {
+        let Arrival { epoch, expired } = match args.at_once {
+            true => skipper.jump(args.count).await?,
+            false => skipper.step().await?,
+        };
+        match expired {
+            0 => println!("Now in epoch {epoch}"),
+            1 => println!("Now in epoch {epoch}; 1 blob expired"),
+            _ => println!("Now in epoch {epoch}; {expired} blobs expired"),
+        }
+        tokio::time::sleep(EPOCH_PAUSE).await;
+    }
+    Ok(())
+}
+
 /// Applies the cache flags. Each edge uses a subdirectory of `cache.disk.path`.
 fn configure_caches(edge: &mut wcdn_node::Config, args: &Args) {
     if let Some(memory) = args.memory_cache {
@@ -212,7 +269,11 @@ async fn welcome(
         Some(standin) => {
             standin.sites.publish_examples().await?;
             let seeding = seed::through_publisher(&standin.publisher_url);
-            Some(standin.with_instant_publisher(seeding).await?)
+            let seeded = standin.with_instant_publisher(seeding).await?;
+            // Nothing renews the samples, and the control plane probes aggregators with the blob.
+            standin.exempt_from_expiry(seeded.blob);
+            standin.exempt_from_expiry(seeded.quilt);
+            Some(seeded)
         }
         None => None,
     };

@@ -5,7 +5,7 @@ use wcdn_node::config::OriginSpec;
 use wcdn_walrus::BaseUrl;
 
 use crate::{
-    standin::{Standin, chain::STAKING_OBJECT, sites},
+    standin::{Standin, chain::STAKING_OBJECT, funds, sites},
     topology::{Topology, WalrusNetwork},
 };
 
@@ -38,6 +38,7 @@ pub(crate) fn watch(topology: &Topology, standin: Option<&Standin>) -> anyhow::R
     if let Some(standin) = standin {
         config.walrus.full_node.get_or_insert_with(|| standin.full_node_url.clone());
         config.walrus.staking_object.get_or_insert(STAKING_OBJECT);
+        config.walrus.wal_coin_type.get_or_insert_with(|| funds::WAL_COIN_TYPE.to_owned());
         configure_walrus_sites(&mut config.walrus_sites, topology, standin);
     }
     let Some(standin) = standin.filter(|_| config.origins.is_empty()) else { return Ok(config) };
@@ -46,6 +47,9 @@ pub(crate) fn watch(topology: &Topology, standin: Option<&Standin>) -> anyhow::R
     config.origins = own.into_iter().map(watched).collect();
     let publisher = OriginSpec::new("publisher-1".parse()?, standin.publisher_url.clone());
     config.publishers = vec![watched(publisher)];
+    if config.storing.wallets.is_empty() {
+        config.storing.wallets.push(funds::WALLET_ADDRESS);
+    }
     Ok(config)
 }
 

@@ -10,14 +10,18 @@
 mod aggregator;
 mod answer;
 pub mod chain;
+pub(crate) mod control;
 pub mod faults;
 mod form;
 pub mod full_node;
+pub mod funds;
 mod identity;
 mod path_id;
 mod publisher;
 mod range;
 mod reading;
+mod routes;
+mod saved;
 pub mod sites;
 mod slivers;
 pub(crate) mod socket;
@@ -27,14 +31,7 @@ mod symbols;
 
 use std::{collections::HashMap, io, path::PathBuf, sync::Arc, time::Duration};
 
-use axum::{
-    Router,
-    body::Body,
-    extract::Request,
-    middleware::{self, Next},
-    response::Response,
-};
-use http::{HeaderValue, Method, header};
+use axum::{Router, body::Body};
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
@@ -73,7 +70,7 @@ pub struct StandinOptions {
     pub full_node: TcpListener,
     /// How long an epoch lasts.
     pub epoch_duration: Duration,
-    /// Where blobs are kept; memory only if not given.
+    /// Directory for the blobs, their end epochs, the current epoch and the prices. Memory only if not given.
     pub dir: Option<PathBuf>,
     /// How long aggregators do not see a blob just stored.
     pub visible_after: Duration,
@@ -88,9 +85,6 @@ pub const MAX_BODY: usize = 10 << 20;
 
 /// The same, for quilts.
 pub const MAX_QUILT_BODY: usize = 100 << 20;
-
-/// The epoch it always is in.
-const EPOCH: u32 = 34;
 
 /// Number of `recoverySymbols` requests that all storage nodes together process at once. Further requests get 503.
 const SYMBOL_WORKERS: u32 = 256;
@@ -114,6 +108,7 @@ pub struct Standin {
     pub chain: Arc<Chain>,
     /// Publishes Walrus Sites on the chain.
     pub sites: Sites,
+    publisher: Arc<Daemon>,
     store: Arc<Store>,
     latency: Arc<Mutex<Latency>>,
     storage_node_rtt: RoundTrip,
@@ -169,8 +164,6 @@ impl Standin {
     /// # Errors
     /// When the folder cannot be made or read, or a listener has no address.
     pub async fn start(options: StandinOptions, shutdown: CancellationToken) -> io::Result<Self> {
-        let store = Store::open(options.encoding, options.dir, options.visible_after).await?;
-        let store = Arc::new(store);
         let tasks = TaskTracker::new();
         let (mut identities, mut on_chain) = (Vec::new(), Vec::new());
         for (number, listener) in (1..).zip(&options.storage_nodes) {
@@ -184,12 +177,16 @@ impl Standin {
             identities.push(identity);
         }
         let n_shards = options.encoding.n_shards();
-        let chain = Arc::new(Chain::new(on_chain, n_shards, options.epoch_duration));
+        let chain = Chain::open(on_chain, n_shards, options.epoch_duration, options.dir.as_deref());
+        let chain = Arc::new(chain?);
+        let store =
+            Store::open(options.encoding, Arc::clone(&chain), options.dir, options.visible_after);
+        let store = Arc::new(store.await?);
         let latency = Arc::new(Mutex::new(Latency::INSTANT));
         let storage_node_rtt = RoundTrip::default();
         let symbol_workers = Arc::new(Semaphore::new(SYMBOL_WORKERS as usize));
-        let serve = |listener: TcpListener, kind: Kind, identity| -> io::Result<BaseUrl> {
-            let daemon = Daemon {
+        let new_daemon = |kind: Kind| {
+            Arc::new(Daemon {
                 kind,
                 store: Arc::clone(&store),
                 chain: Arc::clone(&chain),
@@ -203,27 +200,33 @@ impl Standin {
                 max_body: options.max_body,
                 max_quilt_body: options.max_quilt_body,
                 memory: publisher::Memory::default(),
-            };
+            })
+        };
+        let serve = |listener: TcpListener, daemon: Arc<Daemon>, identity| -> io::Result<BaseUrl> {
             let url = format!("http://{}", listener.local_addr()?);
-            let router = with_manners(Arc::new(daemon));
-            let rtt = match kind {
+            let rtt = match daemon.kind {
                 Kind::StorageNode(_) => storage_node_rtt.clone(),
                 Kind::Publisher | Kind::Aggregator => RoundTrip::default(),
             };
+            let router = routes::with_manners(daemon);
             tasks.spawn(accept(listener, identity, rtt, router, tasks.clone(), shutdown.clone()));
             url.parse().map_err(io::Error::other)
         };
-        let publisher_url = serve(options.publisher, Kind::Publisher, None)?;
+        let publisher = new_daemon(Kind::Publisher);
+        let publisher_url = serve(options.publisher, Arc::clone(&publisher), None)?;
         let aggregators = options.aggregators.into_iter();
-        let aggregator_urls = aggregators.map(|listener| serve(listener, Kind::Aggregator, None));
+        let aggregator_urls =
+            aggregators.map(|listener| serve(listener, new_daemon(Kind::Aggregator), None));
         let aggregator_urls = aggregator_urls.collect::<io::Result<_>>()?;
         let mut storage_node_urls = Vec::new();
         for (index, (listener, identity)) in
             options.storage_nodes.into_iter().zip(identities).enumerate()
         {
-            storage_node_urls.push(serve(listener, Kind::StorageNode(index), Some(identity))?);
+            let daemon = new_daemon(Kind::StorageNode(index));
+            storage_node_urls.push(serve(listener, daemon, Some(identity))?);
         }
-        let full_node = FullNode::start(Arc::clone(&chain), options.full_node, &tasks, &shutdown)?;
+        let full_node =
+            FullNode::start(Arc::clone(&publisher), options.full_node, &tasks, &shutdown)?;
         tasks.close();
         Ok(Self {
             publisher_url,
@@ -234,6 +237,7 @@ impl Standin {
             full_node,
             sites: Sites::new(Arc::clone(&chain), Arc::clone(&store)),
             chain,
+            publisher,
             store,
             latency,
             storage_node_rtt,
@@ -248,7 +252,8 @@ impl Standin {
     /// # Errors
     /// Fails if the listener has no address.
     pub fn add_full_node(&mut self, listener: TcpListener) -> io::Result<()> {
-        let node = FullNode::start(Arc::clone(&self.chain), listener, &self.tasks, &self.shutdown)?;
+        let node =
+            FullNode::start(Arc::clone(&self.publisher), listener, &self.tasks, &self.shutdown)?;
         self.full_nodes.push(node);
         Ok(())
     }
@@ -358,43 +363,6 @@ async fn accept(
             let _broken = stop.run_until_cancelled(connection).await;
         });
     }
-}
-
-/// The routes of a daemon, with what every one has: routes that no fault touches, faults on the others,
-/// and CORS on everything.
-fn with_manners(daemon: Arc<Daemon>) -> Router {
-    let status = Router::new().route("/status", axum::routing::get(|| async { "OK" }));
-    let (routes, always) = match daemon.kind {
-        Kind::Publisher => (publisher::routes(), status.merge(publisher::own_routes())),
-        Kind::Aggregator => (aggregator::routes(), status),
-        Kind::StorageNode(_) => {
-            (storage_node::routes().merge(symbols::routes()), storage_node::health_route())
-        }
-    };
-    routes
-        .route_layer(middleware::from_fn_with_state(Arc::clone(&daemon), faults::before))
-        .merge(always)
-        .merge(faults::routes())
-        .layer(middleware::from_fn(cors))
-        .with_state(daemon)
-}
-
-/// CORS as the real daemons have it: everything allowed, nothing exposed, `OPTIONS` answered.
-async fn cors(request: Request, next: Next) -> Response {
-    let is_preflight = request.method() == Method::OPTIONS;
-    let mut response =
-        if is_preflight { Response::new(Body::empty()) } else { next.run(request).await };
-    let headers = response.headers_mut();
-    headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
-    let vary = "origin, access-control-request-method, access-control-request-headers";
-    headers.insert(header::VARY, HeaderValue::from_static(vary));
-    if is_preflight {
-        for name in [header::ACCESS_CONTROL_ALLOW_METHODS, header::ACCESS_CONTROL_ALLOW_HEADERS] {
-            headers.insert(name, HeaderValue::from_static("*"));
-        }
-        headers.insert(header::ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static("86400"));
-    }
-    response
 }
 
 #[cfg(test)]

@@ -42,7 +42,8 @@ pub struct Topology {
     pub aggregators: u16,
     /// How long the stand-in answers 404 for a blob just stored, as real aggregators may.
     pub visible_after: Duration,
-    /// How long an epoch of the stand-in lasts.
+    /// Time after which the simulator enters the next epoch, and blobs expire. To make control planes notice a change
+    /// quickly, shorten `control.walrus.refresh_interval` instead; below a minute, that also disables the full nodes' rate limit.
     pub epoch_duration: Duration,
     /// The largest blob that the stand-in's publisher takes.
     pub max_body: usize,

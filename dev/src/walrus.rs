@@ -1,6 +1,6 @@
 //! The stand-in Walrus of a system, which may run without the rest of it.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, time::Duration};
 
 use anyhow::Context;
 use tokio::net::TcpListener;
@@ -11,6 +11,9 @@ use crate::{
     standin::{self, Standin, StandinOptions},
     topology::{AGGREGATORS, PUBLISHER_PORT, Ports, STORAGE_NODES, Topology},
 };
+
+/// A control plane that reads the chain more often than this can exceed the rate limit of a public full node.
+const MIN_LIMITED_REFRESH: Duration = Duration::from_secs(60);
 
 /// Starts a publisher, several aggregators, several storage nodes and a full node at `address`; they run until
 /// `shutdown`.
@@ -58,7 +61,8 @@ pub async fn start(
     for _ in 1..topology.full_nodes {
         standin.add_full_node(bind(0).await?)?;
     }
-    if topology.full_node_requests_per_second.is_some() {
+    let refreshes_often = topology.control.walrus.refresh_interval.duration() < MIN_LIMITED_REFRESH;
+    if refreshes_often || topology.full_node_requests_per_second.is_some() {
         standin.full_nodes.iter().for_each(|node| node.set_rate_limit(None));
     }
     if topology.latency != Latency::INSTANT {

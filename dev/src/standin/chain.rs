@@ -1,15 +1,19 @@
 //! The simulator's on-chain state: its storage nodes, in the layout of the Walrus contract, and a ledger of other objects.
 
+mod epochs;
 mod history;
 pub(super) mod layout;
 pub(super) mod ledger;
 
 use std::{
+    io,
+    path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::field_id;
@@ -18,7 +22,7 @@ use self::{
     history::History,
     ledger::{ChainObject, Ledger, Owner},
 };
-use super::EPOCH;
+use super::saved;
 
 /// The simulated blockchain. Tests can modify it while the full node serves it.
 #[derive(Debug)]
@@ -27,6 +31,25 @@ pub struct Chain {
     history: Mutex<History>,
     /// The time of creation, on the monotonic clock and as Unix time in milliseconds.
     created: (Instant, u64),
+    /// The file that holds the [`SavedState`], if there is a data directory.
+    file: Option<PathBuf>,
+}
+
+/// The part of [`State`] that survives a restart. No time passes while the simulator is stopped, because no control
+/// plane could renew blobs then: the saved epoch starts again.
+#[derive(Debug, Serialize, Deserialize)]
+struct SavedState {
+    epoch: u32,
+    prices: Prices,
+}
+
+/// Prices in FROST per MiB of encoded data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Prices {
+    /// Price of storage for one epoch.
+    pub storage: u64,
+    /// One-time fee for each purchase.
+    pub write: u64,
 }
 
 /// The state of the chain at one checkpoint.
@@ -54,6 +77,8 @@ pub struct State {
     pub is_changing: bool,
     /// Duration of an epoch.
     pub epoch_duration: Duration,
+    /// The prices that the publisher pays, and that the system object shows.
+    pub prices: Prices,
     /// Number of shards in the network.
     pub n_shards: u16,
     /// Contract version, which is the key of the dynamic field that holds the rest of the state.
@@ -85,6 +110,14 @@ pub const SYSTEM_OBJECT: ObjectId = ObjectId::from_bytes([0x53; 32]);
 /// ID of the package that defines the types of the staking object and of `Blob` objects.
 pub const WALRUS_PACKAGE: ObjectId = ObjectId::from_bytes([0x77; 32]);
 
+/// The epoch in which a new simulator starts.
+pub const FIRST_EPOCH: u32 = 34;
+
+/// The longest storage period that Walrus sells, in epochs.
+pub(super) const MAX_EPOCHS_AHEAD: u32 = 53;
+
+const FIRST_PRICES: Prices = Prices { storage: 100_000, write: 20_000 };
+
 /// Time between two checkpoints without transactions.
 const CHECKPOINT_INTERVAL_MS: u64 = 250;
 
@@ -92,16 +125,30 @@ const CHECKPOINT_INTERVAL_MS: u64 = 250;
 const CONTRACT_VERSION: u64 = 3;
 
 impl Chain {
-    /// Creates a chain at the start of an epoch, with all `nodes` in the committee.
-    pub(super) fn new(nodes: Vec<ChainNode>, n_shards: u16, epoch_duration: Duration) -> Self {
+    /// Creates a chain at the start of an epoch, with all `nodes` in the committee. The epoch and the prices are those
+    /// that were saved in `dir`, if any.
+    pub(super) fn open(
+        nodes: Vec<ChainNode>,
+        n_shards: u16,
+        epoch_duration: Duration,
+        dir: Option<&Path>,
+    ) -> io::Result<Self> {
+        let file = dir.map(|dir| dir.join("chain.json"));
+        let found = match &file {
+            Some(file) => saved::load(file)?,
+            None => None,
+        };
+        let SavedState { epoch, prices } =
+            found.unwrap_or(SavedState { epoch: FIRST_EPOCH, prices: FIRST_PRICES });
         let committee: Vec<_> = (0..nodes.len()).collect();
         let state = State {
             previous: committee.clone(),
             committee,
             nodes,
-            epoch: EPOCH,
+            epoch,
             is_changing: false,
             epoch_duration,
+            prices,
             n_shards,
             contract: CONTRACT_VERSION,
             started_ms: now_ms(),
@@ -110,7 +157,7 @@ impl Chain {
         };
         let created = (state.started, state.started_ms);
         let history = Mutex::new(History::new(Ledger::new(state.clone())));
-        Self { state: Mutex::new(state), history, created }
+        Ok(Self { state: Mutex::new(state), history, created, file })
     }
 
     /// Returns the current state, which a full node can later serve as a lagging replica.
@@ -120,6 +167,8 @@ impl Chain {
 
     /// Returns the state as it was `lag` ago, or the oldest state that is kept.
     pub(super) fn snapshot_behind(&self, lag: Duration) -> Snapshot {
+        // This adds an epoch that is due to the history.
+        drop(self.current());
         let history = self.history.lock();
         let clock_ms = self.clock_ms();
         let (at_ms, ledger) = history.at(clock_ms.saturating_sub(millis(lag)));
@@ -146,21 +195,29 @@ impl Chain {
         created_ms.saturating_add(millis(created.elapsed()))
     }
 
-    /// Modifies the on-chain state.
+    /// Modifies the on-chain state. If the epoch changes, it starts now, and blobs that end by then expire.
     pub fn change(&self, change: impl FnOnce(&mut State)) {
-        let mut state = self.state.lock();
+        let mut state = self.current();
         let epoch = state.epoch;
         change(&mut state);
-        state.version += 1;
         if state.epoch != epoch {
             (state.started_ms, state.started) = (now_ms(), Instant::now());
         }
-        self.transact(|ledger| ledger.walrus = Arc::new(state.clone()));
+        self.commit(&mut state);
     }
 
-    /// Returns the current epoch.
-    pub(super) fn epoch(&self) -> u32 {
-        self.state.lock().epoch
+    /// Returns the current prices.
+    pub fn prices(&self) -> Prices {
+        self.state.lock().prices
+    }
+
+    /// Publishes the locked state to full nodes, and saves it.
+    fn commit(&self, state: &mut State) {
+        state.version += 1;
+        self.transact(|ledger| ledger.walrus = Arc::new(state.clone()));
+        if let Some(file) = &self.file {
+            saved::save(file, &SavedState { epoch: state.epoch, prices: state.prices });
+        }
     }
 
     /// Whether a shard is assigned to a node in the current epoch.

@@ -97,6 +97,12 @@ pub struct Faults {
     /// Publishers: so much is left in the wallet, in FROST, and each purchase takes from it. What it does not suffice for is
     /// 500, as everything is that the contract refuses. Without end if not given.
     pub wallet_frost: Option<u64>,
+    /// Publishers: the SUI balance in MIST, from which each purchase pays its gas. Otherwise like `wallet_frost`.
+    pub wallet_mist: Option<u64>,
+    /// Publishers: WAL in the address balance, in FROST. The full node reports it, but it cannot be spent.
+    pub unspendable_frost: u64,
+    /// Publishers: SUI in the address balance, in MIST.
+    pub unspendable_mist: u64,
     /// Publishers: pay from so many wallets, by turns, as the real one does (`--n-clients`); from one if 0. What one has bought
     /// is of no use to the next.
     pub wallets: usize,
@@ -135,7 +141,7 @@ pub struct Faults {
 pub struct Stats {
     requests: u64,
     /// Number of requests whose response is incomplete and whose connection is still open.
-    in_flight: u64,
+    pub(super) in_flight: u64,
     /// Response body bytes handed to connections. If a client disconnects, this includes what was still buffered.
     body_bytes: u64,
     /// By the text form, as ids have no other in JSON.
@@ -143,8 +149,10 @@ pub struct Stats {
     /// Number of times that an aggregator started to read a whole blob.
     pub(super) whole_reads: u64,
     /// What a publisher paid, in FROST, and how often for each blob.
-    paid_frost: u64,
+    pub(super) paid_frost: u64,
     purchases: BTreeMap<String, u64>,
+    /// Gas that a publisher paid, in MIST.
+    pub(super) paid_mist: u64,
 }
 
 /// Marks a response that is not to be sent: the connection is closed instead.
@@ -357,8 +365,9 @@ impl Faults {
 
 impl Stats {
     /// Counts a purchase.
-    pub(super) fn paid(&mut self, blob: &BlobId, frost: u64) {
+    pub(super) fn paid(&mut self, blob: &BlobId, frost: u64, mist: u64) {
         self.paid_frost = self.paid_frost.saturating_add(frost);
+        self.paid_mist = self.paid_mist.saturating_add(mist);
         *self.purchases.entry(blob.to_string()).or_default() += 1;
     }
 

@@ -3,6 +3,7 @@
 //! It implements each [`Method`] of `sui.rpc.v2`, for the current state only. Like public nodes, it allows each client
 //! 100 calls in 30 seconds, and then returns a proxy's plain 429 without a gRPC status.
 
+mod balances;
 mod lists;
 mod objects;
 
@@ -41,6 +42,7 @@ use wcdn_walrus::{
 };
 
 use super::{
+    Daemon,
     chain::{Chain, Snapshot},
     sites::SITE_ID_KEY,
 };
@@ -50,6 +52,8 @@ use super::{
 pub struct FullNode {
     url: BaseUrl,
     chain: Arc<Chain>,
+    /// The publisher, whose wallet is the only one with funds.
+    publisher: Arc<Daemon>,
     faults: Mutex<FullNodeFaults>,
     rate_limit: Mutex<Option<usize>>,
     /// Times of each client's calls within the rate limit window.
@@ -102,6 +106,8 @@ pub enum Method {
     ListOwnedObjects,
     /// `NameService/LookupName`.
     LookupName,
+    /// `StateService/GetBalance`.
+    GetBalance,
 }
 
 /// The faults and the state for one call. The response and its headers describe the same checkpoint.
@@ -126,14 +132,15 @@ const LOCAL_CHAIN: &str = "unknown";
 impl FullNode {
     /// Starts a full node that serves connections until `shutdown`.
     pub(super) fn start(
-        chain: Arc<Chain>,
+        publisher: Arc<Daemon>,
         listener: TcpListener,
         tasks: &TaskTracker,
         shutdown: &CancellationToken,
     ) -> io::Result<Arc<Self>> {
         let node = Arc::new(Self {
             url: format!("http://{}", listener.local_addr()?).parse().map_err(io::Error::other)?,
-            chain,
+            chain: Arc::clone(&publisher.chain),
+            publisher,
             faults: Mutex::default(),
             rate_limit: Mutex::new(Some(RATE_LIMIT_CALLS)),
             recent_calls: Mutex::default(),
@@ -205,6 +212,7 @@ impl FullNode {
             Method::ListDynamicFields => call.respond(request, Call::list_dynamic_fields).await,
             Method::ListOwnedObjects => call.respond(request, Call::list_owned_objects).await,
             Method::LookupName => call.respond(request, Call::lookup_name).await,
+            Method::GetBalance => call.respond(request, Call::get_balance).await,
         }
     }
 
@@ -253,6 +261,7 @@ impl Method {
             "StateService/ListDynamicFields" => Self::ListDynamicFields,
             "StateService/ListOwnedObjects" => Self::ListOwnedObjects,
             "NameService/LookupName" => Self::LookupName,
+            "StateService/GetBalance" => Self::GetBalance,
             _ => return None,
         })
     }

@@ -28,12 +28,13 @@ use wcdn_walrus::{
 
 use self::{concurrency::ConcurrencyLimiter, token::UsedTokens, wallet::Wallets};
 use super::{
-    Daemon, EPOCH,
+    Daemon,
     answer::{Aip, Refusal, event, internal, json_response, malformed},
+    chain::MAX_EPOCHS_AHEAD,
     faults::Faults,
     form,
     path_id::IdPathParam,
-    store::{Encoded, KeepError},
+    store::{Encoded, KeepError, Term},
 };
 
 /// What a publisher knows while it runs.
@@ -113,9 +114,6 @@ impl Default for Parameters {
     }
 }
 
-/// Epochs ahead that can be paid for.
-const MAX_EPOCHS: u32 = 53;
-
 impl Parameters {
     fn check(&self) -> Result<(), Refusal> {
         if self.permanent && self.deletable {
@@ -132,13 +130,13 @@ impl Parameters {
         Ok(())
     }
 
-    fn end_epoch(&self) -> u32 {
-        EPOCH.saturating_add(self.epochs)
-    }
-
-    /// The epoch up to which nobody can delete the blob.
-    fn permanent_until(&self) -> Option<u32> {
-        self.permanent.then(|| self.end_epoch())
+    /// Returns the storage period of a purchase in `epoch`.
+    fn term(&self, epoch: u32) -> Term {
+        Term {
+            start_epoch: epoch,
+            end_epoch: epoch.saturating_add(self.epochs),
+            is_permanent: self.permanent,
+        }
     }
 }
 
@@ -222,21 +220,23 @@ impl Daemon {
             }}));
         }
         // The contract refuses it, and so the transaction fails.
-        if !(1..=MAX_EPOCHS).contains(&parameters.epochs) {
+        if !(1..=MAX_EPOCHS_AHEAD).contains(&parameters.epochs) {
             return Err(internal().into());
         }
-        let (id, length, end) = (blob.id, blob.bytes.len(), parameters.end_epoch());
-        let until = self.store.object(&id).permanent_until;
+        let id = blob.id;
+        let length = blob.bytes.len();
+        let term = parameters.term(self.chain.epoch());
+        let until = self.store.lifetimes.get(&id).permanent_until;
         // A deletable blob is bought on every request.
         let may_reuse = parameters.permanent && !parameters.force;
-        if let Some(until) = until.filter(|until| *until >= end && may_reuse) {
+        if let Some(until) = until.filter(|until| *until >= term.end_epoch && may_reuse) {
             let id = id.to_string();
             return Ok(json!({
                 "alreadyCertified": {"blobId": id, "event": event(), "endEpoch": until},
             }));
         }
-        let purchase = self.buy_storage(&id, length, parameters)?;
-        self.store.register(id, parameters.permanent_until());
+        let purchase = self.buy_storage(&id, length, parameters, term.end_epoch)?;
+        self.store.lifetimes.register(id, term);
         let delay = self.latency.lock().publisher;
         if !delay.is_zero() {
             // The simulator's own encoding is part of the delay.
@@ -253,7 +253,7 @@ impl Daemon {
         if faults.fail_after_payment {
             return Err(internal().into());
         }
-        let storing = self.store.put(blob, parameters.permanent_until()).await;
+        let storing = self.store.put(blob, term).await;
         let object = storing.map_err(|error| failed(&error))?.to_string();
         self.memory.wallets.consume_registration(&id, &purchase);
         if faults.silent {
@@ -263,15 +263,15 @@ impl Daemon {
         let mut created = json!({
             "blobObject": {
                 "id": object,
-                "registeredEpoch": EPOCH,
+                "registeredEpoch": term.start_epoch,
                 "blobId": id.to_string(),
                 "size": length,
                 "encodingType": "RS2",
-                "certifiedEpoch": EPOCH,
+                "certifiedEpoch": term.start_epoch,
                 "storage": {
                     "id": format!("0x{}", object.trim_start_matches("0x").chars().rev().collect::<String>()),
-                    "startEpoch": EPOCH,
-                    "endEpoch": end,
+                    "startEpoch": term.start_epoch,
+                    "endEpoch": term.end_epoch,
                     "storageSize": encoded,
                 },
                 "deletable": !parameters.permanent,

@@ -25,7 +25,7 @@ use super::{
         Chain,
         ledger::{ChainObject, Owner},
     },
-    store::Store,
+    store::{Store, Term},
 };
 
 /// The domain under which a development cluster serves Walrus Sites.
@@ -103,7 +103,10 @@ impl Sites {
                 changed.push(file);
             }
         }
-        let upload = blobs::upload(&self.store, changed.clone(), site.uses_quilts).await?;
+        let start_epoch = self.chain.epoch();
+        let end_epoch = start_epoch.saturating_add(site.epochs);
+        let term = Term { start_epoch, end_epoch, is_permanent: false };
+        let upload = blobs::upload(&self.store, changed.clone(), site.uses_quilts, term).await?;
 
         let mut update = SiteUpdate {
             sites: self.clone(),
@@ -113,9 +116,7 @@ impl Sites {
             additions: VecDeque::new(),
             unused_blobs: HashMap::new(),
         };
-        let start_epoch = self.chain.epoch();
         for (blob, size) in upload.sizes {
-            let end_epoch = start_epoch.saturating_add(site.epochs);
             let purchase = Purchase { blob, size, start_epoch, end_epoch };
             update.blobs.push(layout::blob(id, site.owner, &purchase));
             staged.purchases.push((site.owner, purchase));
@@ -164,7 +165,7 @@ impl Sites {
         self.chain.transact(|ledger| ledger.delete(&id));
     }
 
-    /// Sets the end epoch in all `Blob` objects of a site. Aggregators serve the blobs even after that epoch.
+    /// Sets the end epoch of a site's `Blob` objects, and of its blobs that have not expired yet.
     pub fn set_end_epoch(&self, id: ObjectId, end_epoch: u32) {
         let staged = self.staged.lock();
         self.chain.transact(|ledger| {
@@ -172,6 +173,9 @@ impl Sites {
                 ledger.put(layout::blob(id, *owner, &Purchase { end_epoch, ..*purchase }));
             }
         });
+        for (_, purchase) in staged.get(&id).iter().flat_map(|site| &site.purchases) {
+            self.store.lifetimes.set_deletable_end(purchase.blob, end_epoch);
+        }
     }
 
     /// Creates an object that is not a site.

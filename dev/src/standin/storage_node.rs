@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use wcdn_walrus::{BlobId, shard_of};
 
 use super::{
-    Daemon, EPOCH, Kind,
+    Daemon, Kind,
     answer::{Aip, Refusal, event, internal, json_response},
     path_id::IdPathParam,
     slivers::{self, MISSING_SLIVER_TIMEOUT},
@@ -104,9 +104,10 @@ async fn serve_blob_status(
     let deletable =
         |count: u8| json!({"count_deletable_total": count, "count_deletable_certified": count});
     let is_invalid = daemon.faults.lock().inconsistent;
-    let (object, is_stored) = (daemon.store.object(&id), daemon.store.registered(&id).is_some());
+    let lifetime = daemon.store.lifetimes.get(&id);
+    let is_stored = lifetime.end_epoch().is_some();
     // A certified purchase takes precedence over one that is only registered.
-    let permanent_until = object.permanent_until.or(object.bought_until);
+    let permanent_until = lifetime.permanent_until.or(lifetime.bought_until);
     let status = if daemon.simulates_missing_blob(&id) || !(is_stored || permanent_until.is_some())
     {
         json!("nonexistent")
@@ -115,13 +116,16 @@ async fn serve_blob_status(
     } else if let Some(end) = permanent_until {
         json!({"permanent": {
             "endEpoch": end,
-            "isCertified": object.permanent_until.is_some(),
+            "isCertified": lifetime.permanent_until.is_some(),
             "statusEvent": event(),
             "deletableCounts": deletable(0),
-            "initialCertifiedEpoch": is_stored.then_some(EPOCH),
+            "initialCertifiedEpoch": lifetime.certified_epoch,
         }})
     } else {
-        json!({"deletable": {"initialCertifiedEpoch": EPOCH, "deletableCounts": deletable(1)}})
+        json!({"deletable": {
+            "initialCertifiedEpoch": lifetime.certified_epoch,
+            "deletableCounts": deletable(1),
+        }})
     };
     success_response(&status)
 }

@@ -1,5 +1,7 @@
 //! The blobs of the stand-in, and what the chain says of them.
 
+mod lifetimes;
+
 use std::{
     collections::HashMap,
     io,
@@ -20,15 +22,22 @@ use wcdn_walrus::{
     BlobId, BlobTooLarge, Encoding, ObjectId, SliverHashes, quilt::Tags, symbols::Symbols,
 };
 
+use self::lifetimes::Lifetimes;
+pub(super) use self::lifetimes::Term;
+use super::chain::Chain;
+
 /// Blobs by id, in memory and, if there is a folder, in files named by their ids.
+///
+/// An expired blob is hidden at once. Its memory and its file are freed at the next start.
 #[derive(Debug)]
 pub(super) struct Store {
     encoding: Encoding,
     dir: Option<PathBuf>,
     visible_after: Duration,
     blobs: RwLock<HashMap<BlobId, Arc<Blob>>>,
-    /// Not in the folder: what is not here has no attributes and may be deleted.
-    objects: RwLock<HashMap<BlobId, Object>>,
+    pub(super) lifetimes: Lifetimes,
+    /// The attributes of each blob's Sui object. They are not saved.
+    attributes: RwLock<HashMap<BlobId, Tags>>,
     symbols: Mutex<Option<(BlobId, Arc<Symbols>)>>,
 }
 
@@ -40,16 +49,6 @@ struct Blob {
     visible_at: Instant,
     /// Computed when the blob is stored, or else when somebody first asks.
     metadata: OnceCell<Bytes>,
-}
-
-/// What Sui has of a blob.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Object {
-    pub(super) attributes: Tags,
-    /// The epoch up to which nobody can delete it.
-    pub(super) permanent_until: Option<u32>,
-    /// The end epoch of the longest permanent purchase, whether or not it was certified.
-    pub(super) bought_until: Option<u32>,
 }
 
 /// A blob that is to be stored.
@@ -81,9 +80,11 @@ pub(super) enum KeepError {
 impl Store {
     pub(super) async fn open(
         encoding: Encoding,
+        chain: Arc<Chain>,
         dir: Option<PathBuf>,
         visible_after: Duration,
     ) -> io::Result<Self> {
+        let lifetimes = Lifetimes::new(chain, dir.clone());
         let mut blobs = HashMap::new();
         if let Some(dir) = &dir {
             fs::create_dir_all(dir).await?;
@@ -92,6 +93,12 @@ impl Store {
                 let name = file.file_name();
                 // What a write left half done has another name.
                 if let Some(id) = name.to_str().and_then(|name| name.parse().ok()) {
+                    lifetimes.load(id)?;
+                    if lifetimes.get(&id).end_epoch().is_none() {
+                        fs::remove_file(file.path()).await?;
+                        lifetimes.remove(&id);
+                        continue;
+                    }
                     let bytes = fs::read(file.path()).await?.into();
                     let (visible_at, metadata) = (Instant::now(), OnceCell::new());
                     blobs.insert(
@@ -101,9 +108,15 @@ impl Store {
                 }
             }
         }
-        let (blobs, objects) = (RwLock::new(blobs), RwLock::default());
-        let symbols = Mutex::default();
-        Ok(Self { encoding, dir, visible_after, blobs, objects, symbols })
+        Ok(Self {
+            encoding,
+            dir,
+            visible_after,
+            blobs: RwLock::new(blobs),
+            lifetimes,
+            attributes: RwLock::default(),
+            symbols: Mutex::default(),
+        })
     }
 
     /// All symbols of a blob. Those of the last one are kept, and take half as much as the blob.
@@ -166,16 +179,19 @@ impl Store {
         }
     }
 
+    /// Returns a blob that has not expired.
     fn blob(&self, id: &BlobId) -> Option<Arc<Blob>> {
+        self.lifetimes.get(id).end_epoch()?;
         self.blobs.read().get(id).cloned()
     }
 
     /// Deletes a blob, unless it is permanent.
     pub(super) fn delete(&self, id: &BlobId) {
-        if self.object(id).permanent_until.is_some() {
+        if self.lifetimes.get(id).permanent_until.is_some() {
             return;
         }
         self.blobs.write().remove(id);
+        self.lifetimes.remove(id);
         if let Some(dir) = &self.dir {
             // A file that remains only brings the blob back after a restart.
             std::fs::remove_file(dir.join(id.to_string())).ok();
@@ -188,21 +204,14 @@ impl Store {
         self.blobs.read().contains_key(&id).then_some(id)
     }
 
-    /// What Sui has of a blob that is here.
-    pub(super) fn object(&self, id: &BlobId) -> Object {
-        self.objects.read().get(id).cloned().unwrap_or_default()
-    }
-
-    /// Records a purchase on the chain, where storage nodes see it before they have the blob.
-    pub(super) fn register(&self, id: BlobId, permanent_until: Option<u32>) {
-        let mut objects = self.objects.write();
-        let until = &mut objects.entry(id).or_default().bought_until;
-        *until = permanent_until.max(*until);
+    /// Returns the attributes of a blob's Sui object.
+    pub(super) fn attributes(&self, id: &BlobId) -> Tags {
+        self.attributes.read().get(id).cloned().unwrap_or_default()
     }
 
     /// Gives a blob that is here these attributes and no others.
     pub(super) fn set_attributes(&self, id: BlobId, attributes: Tags) {
-        self.objects.write().entry(id).or_default().attributes = attributes;
+        self.attributes.write().insert(id, attributes);
     }
 
     /// A blob with the id that follows from its bytes.
@@ -211,12 +220,8 @@ impl Store {
         Ok(Encoded { id, bytes, metadata: Some(metadata) })
     }
 
-    /// Stores a blob, until an epoch if nobody is to delete it before. The object that holds it.
-    pub(super) async fn put(
-        &self,
-        blob: Encoded,
-        permanent_until: Option<u32>,
-    ) -> Result<ObjectId, KeepError> {
+    /// Stores a blob for `term`, and returns the ID of its Sui object.
+    pub(super) async fn put(&self, blob: Encoded, term: Term) -> Result<ObjectId, KeepError> {
         let Encoded { id, bytes, metadata } = blob;
         let old = self.blob(&id);
         self.precompute_symbols(&id, &bytes).await;
@@ -235,11 +240,7 @@ impl Store {
                 .write()
                 .insert(id, Arc::new(Blob { bytes, stored_at, visible_at, metadata }));
         }
-        if permanent_until.is_some() {
-            let mut objects = self.objects.write();
-            let until = &mut objects.entry(id).or_default().permanent_until;
-            *until = permanent_until.max(*until);
-        }
+        self.lifetimes.certify(id, term);
         Ok(object_of(&id))
     }
 }

@@ -1,3 +1,4 @@
+mod epochs;
 mod faults;
 mod full_node;
 mod latency;
@@ -19,6 +20,8 @@ use wcdn_walrus::{
 };
 
 use super::*;
+
+const EPOCH: u32 = chain::FIRST_EPOCH;
 
 struct Walrus {
     standin: Standin,
@@ -58,6 +61,12 @@ impl Walrus {
     async fn store(&self, blob: impl Into<Bytes>) -> BlobId {
         let stored = self.publisher.store(blob.into(), StoreOptions::default()).await;
         stored.unwrap().blob_id()
+    }
+
+    /// Stores a blob that outlasts the next epoch change.
+    async fn store_for_two_epochs(&self, blob: &'static str) -> BlobId {
+        let options = StoreOptions { epochs: Some(2), ..StoreOptions::default() };
+        self.publisher.store(blob.into(), options).await.unwrap().blob_id()
     }
 
     /// Stores a blob, and tells its object, too.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use anyhow::Context;
 use bytes::Bytes;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::{task::spawn_blocking, time::sleep};
 use wcdn_walrus::{QuiltPart, StoreOptions, Stored, blob_id};
 
@@ -112,7 +112,8 @@ impl Account {
         self.store_on_walrus(files, mode).await?;
         self.sleep_between_storage_steps().await;
         for id in ids {
-            self.update_file(&id, to_resource(json!({"certifiedEpoch": 34})));
+            let epoch = self.stored_epoch(&id);
+            self.update_file(&id, to_resource(json!({"certifiedEpoch": epoch})));
         }
         Ok(())
     }
@@ -134,7 +135,7 @@ impl Account {
                 };
                 let blob = stored.blob_id().to_string();
                 let extra = json!({"blobId": blob, "blobObjectId": object, "ref": object});
-                self.mark_stored(&id, to_resource(extra));
+                self.mark_stored(&id, &stored, to_resource(extra));
             }
             return Ok(());
         }
@@ -146,19 +147,28 @@ impl Account {
         let quilt = publisher.store_quilt(parts.collect(), options).await;
         let quilt = quilt.context("the publisher failed to store the quilt")?;
         for patch in &quilt.patches {
-            let (quilt, patch_id) = (quilt.blob_id().to_string(), patch.id.to_string());
-            let extra = json!({"quiltId": quilt, "quiltPatchId": patch_id});
-            self.mark_stored(&patch.identifier, to_resource(extra));
+            let quilt_id = quilt.blob_id().to_string();
+            let extra = json!({"quiltId": quilt_id, "quiltPatchId": patch.id.to_string()});
+            self.mark_stored(&patch.identifier, &quilt.stored, to_resource(extra));
         }
         Ok(())
     }
 
-    fn mark_stored(&self, id: &str, extra: Resource) {
+    fn mark_stored(&self, id: &str, stored: &Stored, extra: Resource) {
+        let (Stored::NewlyCreated { end_epoch, .. } | Stored::AlreadyCertified { end_epoch, .. }) =
+            stored;
+        let stored_epoch = end_epoch.saturating_sub(STORAGE_EPOCHS);
         let mut fields = to_resource(json!({
-            "storedAt": now_ms_string(), "storedEpoch": 34, "endEpoch": 34 + STORAGE_EPOCHS, "expiresAt": timestamp_in_days(STORAGE_EPOCHS.into()),
+            "storedAt": now_ms_string(), "storedEpoch": stored_epoch, "endEpoch": end_epoch, "expiresAt": timestamp_in_days(STORAGE_EPOCHS.into()),
         }));
         fields.extend(extra);
         self.update_file(id, fields);
+    }
+
+    /// Returns the epoch in which a file was stored, unless it was deleted.
+    fn stored_epoch(&self, id: &str) -> Option<Value> {
+        let resources = self.resources.lock();
+        resources.get(ResourceKind::File, id).ok()?.get("storedEpoch").cloned()
     }
 
     fn update_file(&self, id: &str, fields: Resource) {

@@ -1,12 +1,13 @@
 //! Control planes read who stores blobs from the chain, and tell edges, which so prove blobs with nothing configured.
 
-use std::{os::unix::fs::OpenOptionsExt as _, time::Duration};
+use std::os::unix::fs::OpenOptionsExt as _;
 
 use tonic::Code;
 use wcdn_dev::{
     Topology,
     standin::{chain::State, full_node::FullNodeFaults},
 };
+use wcdn_proto::Span;
 use wcdn_tests::{Fleet, bytes, eventually};
 
 /// One with a control plane, and something else about it.
@@ -72,7 +73,8 @@ async fn edge_verifies_with_the_saved_committee_after_an_offline_restart() {
 
 #[tokio::test]
 async fn when_the_epoch_changes_edges_ask_old_and_new_nodes_and_in_the_end_the_new_ones() {
-    let fleet = fleet(|topology| topology.epoch_duration = Duration::from_millis(500)).await;
+    let fleet =
+        fleet(|topology| topology.control.walrus.refresh_interval = Span::millis(500)).await;
     let (chain, operator) = (&fleet.cluster.standin().unwrap().chain, fleet.operator());
     let known = async || operator.status().await.committee.expect("it is read");
     knows(&fleet, 0, 3.0).await;

@@ -1,6 +1,6 @@
 //! A purchase that a publisher may have made counts against the budget, is reused, and is never recorded as free.
 
-use std::{sync::mpsc, time::Duration};
+use std::sync::mpsc;
 
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -160,7 +160,7 @@ async fn an_unreported_cost_is_estimated_for_a_quilt_and_a_blob_that_walrus_has_
 #[tokio::test]
 async fn a_renewal_that_was_paid_without_a_response_is_reused_and_estimated() {
     let (mut fleet, uploader) =
-        fleet(|topology| topology.epoch_duration = Duration::from_millis(500)).await;
+        fleet(|topology| topology.control.walrus.refresh_interval = Span::millis(500)).await;
     let enter = async |fleet: &wcdn_tests::Fleet, epoch: u32| {
         fleet.cluster.standin().unwrap().chain.change(|state| state.epoch = epoch);
         eventually("the epoch is known", async || {
@@ -168,26 +168,25 @@ async fn a_renewal_that_was_paid_without_a_response_is_reused_and_estimated() {
         })
         .await;
     };
-    // The simulated publisher is always in epoch 34.
-    enter(&fleet, 33).await;
-    uploader.has_vault(json!({"name": "photos", "epochs": 1, "renew": true})).await;
+    uploader.has_vault(json!({"name": "photos", "epochs": 2, "renew": true})).await;
     let (publisher, content) = (fleet.publisher(), bytes(1, 5_000));
     let id = id_of(fleet.encoding, &content);
     let file = uploader.upload("a", &content).await;
     uploader.sees(&file, "certified", 3).await;
+    let first_cost = paid_frost(&publisher).await;
     fault(&publisher, json!({"unconfirmed": true})).await;
-    enter(&fleet, 34).await;
+    enter(&fleet, 35).await;
     eventually("the renewal is paid", async || purchases(&publisher, &id).await == 2).await;
     // A restart begins the next round of renewals.
     fleet.stop_control_plane().await;
     fault(&publisher, json!({})).await;
     fleet.start_control_plane().await;
     let uploader = Uploader::of(&fleet);
-    eventually("it is renewed", async || uploader.file(&file).await["endEpoch"] == 36).await;
+    eventually("it is renewed", async || uploader.file(&file).await["endEpoch"] == 37).await;
     let (file, paid) = (uploader.file(&file).await, paid_frost(&publisher).await);
     assert_eq!(purchases(&publisher, &id).await, 2);
     assert_eq!(
         (&file["costFrost"], &file["estimatedCostFrost"]),
-        (&json!(paid), &json!(paid - PRICE))
+        (&json!(paid), &json!(paid - first_cost))
     );
 }

@@ -140,6 +140,7 @@ async fn wrong_unverified_symbols_are_replaced_by_verified_ones() {
 async fn during_an_epoch_change_rows_of_old_and_new_blobs_come_from_the_owner_that_has_them() {
     let fleet = Fleet::start().await;
     let old = Blob::store(&fleet, 1).await;
+    walrus(&fleet).exempt_from_expiry(old.id);
     walrus(&fleet).chain.change(|state| {
         (state.epoch, state.is_changing) = (35, true);
         (state.previous, state.committee) = (vec![0, 1], vec![1, 2]);

@@ -1,8 +1,6 @@
 //! What is uploaded is on Walrus and in every region a moment later, whatever the weather at publishers, and paid for
 //! once.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -186,25 +184,14 @@ async fn daily_spending_stays_within_the_budget() {
 
 #[tokio::test]
 async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
-    let (fleet, uploader) = fleet(|topology| {
-        // So that it is looked often which one it is.
-        topology.epoch_duration = Duration::from_millis(500);
+    let (mut fleet, uploader) = fleet(|topology| {
         topology.control.storing.at_once = 1;
         // An epoch costs 120,000 for the small file, and ten times as much for the large one: both once, and one of them again.
         topology.control.storing.max_frost_per_day = 2_000_000;
     })
     .await;
-    let (chain, operator) = (&fleet.cluster.standin().unwrap().chain, fleet.operator());
-    let enter = async |epoch: u32| {
-        chain.change(|state| state.epoch = epoch);
-        eventually("the epoch is known", async || {
-            operator.status().await.committee.is_some_and(|known| known.epoch == epoch)
-        })
-        .await;
-    };
-    // Publishers of the stand-in are in epoch 34 for ever, so the chain gets there later.
-    enter(33).await;
-    uploader.has_vault(json!({"name": "photos", "epochs": 1, "renew": true})).await;
+    // The files are in their last epoch from the start, so renewal stays off until both are stored.
+    uploader.has_vault(json!({"name": "photos", "epochs": 1, "renew": false})).await;
     let large = bytes(1, 2_000_000);
     let large_id = id_of(fleet.encoding, &large);
     // They are looked at by their ids: once the small one is stored again, the large one was refused.
@@ -216,7 +203,13 @@ async fn blobs_are_renewed_once_before_expiry_and_within_the_budget() {
         assert_eq!(uploader.sees(&file, "certified", 3).await["endEpoch"], 35);
         files.push(file);
     }
-    enter(34).await;
+    let renew = json!({"renew": true}).to_string();
+    let updated = uploader.ask(Method::PATCH, "/vaults/photos", "application/json", renew).await;
+    assert_eq!(updated.status, StatusCode::OK, "{updated:?}");
+    // A restart begins the next round of renewals.
+    fleet.stop_control_plane().await;
+    fleet.start_control_plane().await;
+    let uploader = Uploader::of(&fleet);
     eventually("the small one is stored for longer", async || {
         uploader.file(&files[0]).await["endEpoch"] == 36
     })

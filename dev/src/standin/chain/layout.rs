@@ -2,16 +2,13 @@
 
 use wcdn_proto::ObjectId;
 
-use super::{ChainNode, State, WALRUS_PACKAGE, millis, node_id};
+use super::{ChainNode, MAX_EPOCHS_AHEAD, State, WALRUS_PACKAGE, millis, node_id};
 
 /// Filler for fields that readers skip.
 const UNUSED_FIELD_BYTES: [u8; 32] = [0x0f; 32];
 
 /// Filler for BLS public keys. The simulated nodes sign nothing.
 const BLS_KEY: [u8; 96] = [0xb1; 96];
-
-/// The longest storage period that Walrus sells, in epochs.
-const MAX_EPOCHS_AHEAD: u32 = 53;
 
 #[derive(Debug, Default)]
 pub(in crate::standin) struct BcsWriter(pub(in crate::standin) Vec<u8>);
@@ -126,7 +123,7 @@ pub(super) fn encode_system_field(state: &State, id: &ObjectId) -> Vec<u8> {
     }
     out.u16(state.n_shards).u32(state.epoch).bytes(&BLS_KEY);
     // Total and used capacity, storage price and write price.
-    out.u64(1 << 50).u64(0).u64(1).u64(2);
+    out.u64(1 << 50).u64(0).u64(state.prices.storage).u64(state.prices.write);
     // A ring buffer with the used capacity and the rewards of each future epoch.
     out.u32(0).u32(MAX_EPOCHS_AHEAD).put_length(MAX_EPOCHS_AHEAD as usize);
     for ahead in 0..MAX_EPOCHS_AHEAD {

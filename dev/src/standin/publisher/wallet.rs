@@ -1,4 +1,4 @@
-//! Storage prices and the publisher's wallets.
+//! Storage purchases and the publisher's wallets.
 
 use std::{
     collections::HashMap,
@@ -10,10 +10,7 @@ use serde_json::{Value, json};
 use wcdn_walrus::BlobId;
 
 use super::Parameters;
-use crate::standin::{
-    Daemon,
-    answer::{Refusal, internal},
-};
+use crate::standin::{Daemon, answer::Refusal};
 
 /// The publisher's wallets, used round-robin.
 #[derive(Debug, Default)]
@@ -35,10 +32,6 @@ pub(super) struct StoragePurchase {
     pub(super) operation: Value,
 }
 
-/// Prices in FROST per MiB of encoded data: storage per epoch, and a one-time write fee.
-const STORAGE_PRICE: u64 = 100_000;
-const WRITE_PRICE: u64 = 20_000;
-
 impl Wallets {
     /// Consumes the registration of a blob that is now certified.
     pub(super) fn consume_registration(&self, id: &BlobId, purchase: &StoragePurchase) {
@@ -50,15 +43,16 @@ impl Daemon {
     /// Pays for a blob of `length` bytes, unless the next wallet has a reusable registration for it.
     ///
     /// # Errors
-    /// Returns 500 if the balance is too low.
+    /// Returns 500 if the WAL or SUI balance is too low.
     pub(super) fn buy_storage(
         &self,
         id: &BlobId,
         length: usize,
         parameters: &Parameters,
+        end: u32,
     ) -> Result<StoragePurchase, Refusal> {
         let encoded = self.store.encoding().encoded_len(length as u64).unwrap_or_default();
-        let (epochs, end) = (parameters.epochs, parameters.end_epoch());
+        let epochs = parameters.epochs;
         let (wallets, count) = (&self.memory.wallets, self.faults.lock().wallets.max(1));
         let wallet = wallets.next_wallet.fetch_add(1, Relaxed) % count;
         let mut registered = wallets.registered.lock();
@@ -67,13 +61,11 @@ impl Daemon {
             let operation = json!({"reuseRegistration": {"encodedLength": encoded}});
             return Ok(StoragePurchase { wallet, cost: 0, encoded, operation });
         }
-        let price = STORAGE_PRICE * u64::from(epochs) + WRITE_PRICE;
-        let cost = encoded.div_ceil(1 << 20) * price;
-        if let Some(balance) = &mut self.faults.lock().wallet_frost {
-            *balance = balance.checked_sub(cost).ok_or_else(internal)?;
-        }
+        let prices = self.chain.prices();
+        let price = prices.storage.saturating_mul(u64::from(epochs)).saturating_add(prices.write);
+        let cost = encoded.div_ceil(1 << 20).saturating_mul(price);
+        self.pay(id, cost)?;
         registered.insert((wallet, *id), end);
-        self.stats.lock().paid(id, cost);
         let operation =
             json!({"registerFromScratch": {"encodedLength": encoded, "epochsAhead": epochs}});
         Ok(StoragePurchase { wallet, cost, encoded, operation })

@@ -11,7 +11,7 @@ use wcdn_walrus::{
 };
 
 use super::{SiteFile, examples, layout::hash_id};
-use crate::standin::store::{Encoded, Store};
+use crate::standin::store::{Encoded, Store, Term};
 
 /// The location of a file's body.
 #[derive(Debug, Clone, Copy)]
@@ -43,6 +43,7 @@ pub(super) async fn upload(
     store: &Store,
     files: Vec<&SiteFile>,
     uses_quilts: bool,
+    term: Term,
 ) -> anyhow::Result<Upload> {
     let mut upload = Upload::default();
     let (missing, files): (Vec<_>, Vec<_>) = files.into_iter().partition(|it| it.is_blob_missing);
@@ -56,7 +57,7 @@ pub(super) async fn upload(
         // The other half of the columns is for the index and for files that need several.
         for files in files.chunks(usize::from(store.encoding().columns()).div_ceil(2)) {
             let quilt = build_quilt(store.encoding(), files).context("cannot build a quilt")?;
-            let id = upload.put(store, quilt.blob).await?;
+            let id = upload.put(store, quilt.blob, term).await?;
             for patch in quilt.index.patches() {
                 upload.contents.insert(patch.identifier.clone(), Content::Patch(patch.id(id)));
             }
@@ -65,7 +66,7 @@ pub(super) async fn upload(
         let mut ids = HashMap::new();
         for file in files {
             if !ids.contains_key(&file.body) {
-                ids.insert(&file.body, upload.put(store, file.body.clone()).await?);
+                ids.insert(&file.body, upload.put(store, file.body.clone(), term).await?);
             }
             upload.contents.insert(file.path.clone(), Content::Blob(ids[&file.body]));
         }
@@ -87,14 +88,14 @@ pub(super) fn build_quilt(
 }
 
 impl Upload {
-    async fn put(&mut self, store: &Store, bytes: Bytes) -> anyhow::Result<BlobId> {
+    async fn put(&mut self, store: &Store, bytes: Bytes, term: Term) -> anyhow::Result<BlobId> {
         let blob = match examples::precomputed_id(store.encoding(), &bytes) {
             Some(id) => Encoded::with_known_id(id, bytes),
             None => store.encode(bytes).await?,
         };
         let id = blob.id;
         self.sizes.insert(id, blob.bytes.len() as u64);
-        store.put(blob, None).await?;
+        store.put(blob, term).await?;
         Ok(id)
     }
 }

@@ -334,7 +334,7 @@ async fn during_an_epoch_change_old_blobs_are_at_the_previous_owner_and_new_ones
         }
         statuses
     };
-    let old = walrus.store("old").await;
+    let old = walrus.store_for_two_epochs("old").await;
     walrus.standin.chain.change(|state| {
         (state.epoch, state.is_changing) = (35, true);
         (state.previous, state.committee) = (vec![0], vec![1]);

@@ -5,6 +5,7 @@ use std::time::Duration;
 use http::Method;
 use serde_json::json;
 use tokio::time::Instant;
+use wcdn_proto::Span;
 use wcdn_tests::{bytes, eventually, timed::assert_within};
 
 use super::{
@@ -148,8 +149,10 @@ async fn an_owners_budget_holds_back_only_its_own_uploads(database: Database) {
 
 #[tokio::test]
 async fn shared_bytes_are_renewed_by_the_owner_that_has_a_budget_left() {
-    let network =
-        Network::start(Database::Sqlite, |it| it.epoch_duration = Duration::from_millis(500)).await;
+    let network = Network::start(Database::Sqlite, |it| {
+        it.control.walrus.refresh_interval = Span::millis(500)
+    })
+    .await;
     let enter = async |epoch| {
         network.fleet.cluster.standin().unwrap().chain.change(|state| state.epoch = epoch);
         let committee = async || network.fleet.operator().status().await.committee;
@@ -158,20 +161,18 @@ async fn shared_bytes_are_renewed_by_the_owner_that_has_a_budget_left() {
         })
         .await;
     };
-    // The simulated publisher is always in epoch 34.
-    enter(33).await;
     let (operator, mut vaults) = (&network.operator, Vec::new());
     for owner in ["ann", "bob"] {
-        let vault = json!({"name": owner, "owner": owner, "epochs": 1, "renew": true});
+        let vault = json!({"name": owner, "owner": owner, "epochs": 2, "renew": true});
         vaults.push((text(&operator.post("/vaults", vault).await["id"]), owner));
-        assert_eq!(operator.store(owner, "a", "shared").await["endEpoch"], 35);
+        assert_eq!(operator.store(owner, "a", "shared").await["endEpoch"], 36);
     }
     // With equal terms, the vault with the higher ID is asked to pay first.
     vaults.sort();
     operator.run(&format!("owners limit {} --budget 0.000000001", vaults[1].1)).await;
-    enter(34).await;
+    enter(35).await;
     let file = format!("/files/{}%2Fa", vaults[0].1);
-    eventually("the file is renewed", async || operator.get(&file).await["endEpoch"] == 36).await;
+    eventually("the file is renewed", async || operator.get(&file).await["endEpoch"] == 37).await;
 }
 
 #[tokio::test]
