@@ -2,7 +2,7 @@
 # Runs a Walrus publisher that pays for storage from its own wallet.
 #
 #   publisher.sh             start the publisher; the first run creates the wallet and waits until it is funded
-#   publisher.sh wallets     show the spendable WAL and SUI in each wallet
+#   publisher.sh wallets     show the WAL and SUI in each wallet, and any that Walrus cannot spend
 #   publisher.sh get-wal     exchange testnet SUI for the WAL that the publisher is waiting for
 #
 # PUBLISHER_HOME contains the wallet keys. Only one process may use it: two would lock each other's coins for a day.
@@ -40,8 +40,8 @@ address() { sed -n 's/^active_address: *"*\(0x[0-9a-f]*\).*/\1/p' "$1"; }
 
 byte() { printf '\\%03o' "$1"; }
 
-# Prints an address's balance of a coin, or "?" if the full node does not return it. With a third argument, prints the
-# exact amount in billionths. Excludes the "address balance", which Walrus cannot spend.
+# Prints an address's balance of a coin, or "?" if the full node does not return it. Excludes the "address balance",
+# which Walrus cannot spend. The third argument can be `exact` for billionths, or `unspendable` for the address balance.
 # Calls sui.rpc.v2.StateService/GetBalance over gRPC-Web. A frame is a flag byte, a four-byte
 # length and a protobuf message. Each field is a tag followed by a varint, or by a length and bytes.
 coin_balance() {
@@ -49,7 +49,7 @@ coin_balance() {
   printf "\\000\\000\\000\\000$(byte $((4 + ${#1} + ${#2})))\\012$(byte ${#1})$1\\022$(byte ${#2})$2" |
     curl -fsS --max-time 10 --data-binary @- -H 'content-type: application/grpc-web+proto' -H 'x-grpc-web: 1' \
       "$node/sui.rpc.v2.StateService/GetBalance" 2>/dev/null |
-    od -An -v -tu1 | awk -v exact="${3:-}" '
+    od -An -v -tu1 | awk -v mode="${3:-}" '
       { for (i = 1; i <= NF; i++) bytes[n++] = $i }
       function varint(  value, scale) {
         for (scale = 1; bytes[pos] > 127; scale *= 128) value += (bytes[pos++] - 128) * scale
@@ -63,17 +63,30 @@ coin_balance() {
           tag = varint(); value = varint()
           if (tag % 8 == 2) pos += value
           # Field 3 is the total and field 4 the address balance. Field 5, the coins, is omitted when it is zero.
-          else if (tag == 24) coins += value
-          else if (tag == 32) coins -= value
+          else if (tag == 24) total = value
+          else if (tag == 32) unspendable = value
         }
-        if (exact) printf "%.0f\n", coins
-        else printf "%.2f\n", coins / 1000000000
+        amount = mode == "unspendable" ? unspendable : total - unspendable
+        if (mode == "exact") printf "%.0f\n", amount
+        else printf "%.2f\n", amount / 1000000000
       }'
 }
 
+# Prints an address's WAL and SUI. A second argument is passed to `coin_balance`.
+amounts() { echo "WAL $(coin_balance "$1" "$wal" "${2:-}") SUI $(coin_balance "$1" 0x2::sui::SUI "${2:-}")"; }
+
+# Prints the WAL and SUI in an address's address balance, or nothing if there is none.
+unspendable() { amounts "$1" unspendable | grep '[1-9]' || true; }
+
+conversion_hint='Walrus cannot spend an address balance; convert it to coins as described in docs/production/mainnet.md, "Convert an address balance"'
+
 wallets() {
   for file in "$wallet" "$home"/sub/sui_client_*.yaml; do
-    [ ! -e "$file" ] || echo "$(address "$file") WAL $(coin_balance "$(address "$file")" "$wal") SUI $(coin_balance "$(address "$file")" 0x2::sui::SUI)"
+    [ -e "$file" ] || continue
+    owner=$(address "$file")
+    held=$(unspendable "$owner")
+    echo "$owner $(amounts "$owner")${held:+ (unspendable: $held)}"
+    [ -z "$held" ] || echo "$conversion_hint" >&2
   done
 }
 
@@ -168,7 +181,15 @@ funding_hint="send at least $min_balance WAL and $min_balance SUI to $(address "
 if [ ! -e "$home/sub/sui_client_0.yaml" ] && is_low; then
   echo "waiting for the wallet to be funded: $funding_hint"
   trap exit INT TERM
-  while is_low; do sleep 10; done
+  reported=
+  while is_low; do
+    held=$(unspendable "$(address "$wallet")")
+    if [ -n "$held" ] && [ "$held" != "$reported" ]; then
+      echo "the wallet has an address balance of $held. $conversion_hint"
+      reported=$held
+    fi
+    sleep 10
+  done
 fi
 # Walrus exits if a refill fails at startup. With a threshold of zero it makes no refills, and spends what the sub-wallets
 # have left. Once funds arrive, SIGINT stops it gracefully, and the service manager starts this script again.

@@ -33,6 +33,9 @@ done
 /// Of a coin, in its smallest unit.
 const ONE: u64 = 1_000_000_000;
 
+/// The address balance that the mock full node reports, as `wallets` prints it.
+const UNSPENDABLE: &str = "(unspendable: WAL 50.00 SUI 50.00)";
+
 /// A container, and a full node that says how much its wallet has.
 struct Container {
     home: TempDir,
@@ -217,12 +220,12 @@ async fn keys_are_never_written_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn wallets_command_prints_the_spendable_balance() {
+async fn wallets_command_prints_spendable_and_unspendable_balances() {
     let container = Container::with(1_234_567 * ONE + ONE / 4).await;
     let _started = container.start();
     container.says(" publisher --bind-address").await;
     let Output { stdout, .. } = container.script().arg("wallets").output().unwrap();
-    let expected = format!("{} WAL 1234567.25 SUI 1234567.25\n", container.address());
+    let expected = format!("{} WAL 1234567.25 SUI 1234567.25 {UNSPENDABLE}\n", container.address());
     assert_eq!(String::from_utf8(stdout).unwrap(), expected);
 }
 
@@ -231,9 +234,11 @@ async fn an_address_balance_without_coins_is_not_counted() {
     let container = Container::with(0).await;
     let _started = container.start();
     container.says("waiting for the wallet to be funded").await;
-    let Output { stdout, .. } = container.script().arg("wallets").output().unwrap();
-    let expected = format!("{} WAL 0.00 SUI 0.00\n", container.address());
+    container.says("the wallet has an address balance of WAL 50.00 SUI 50.00").await;
+    let Output { stdout, stderr, .. } = container.script().arg("wallets").output().unwrap();
+    let expected = format!("{} WAL 0.00 SUI 0.00 {UNSPENDABLE}\n", container.address());
     assert_eq!(String::from_utf8(stdout).unwrap(), expected);
+    assert!(String::from_utf8(stderr).unwrap().contains("Convert an address balance"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
