@@ -268,7 +268,7 @@ services:
       PUBLISHER_NETWORK: testnet
       PUBLISHER_HOME: /var/tmp/publisher
       PUBLISHER_JWT: /run/secrets/publisher.jwt
-      # Maximum request size in MiB. It must exceed uploads.max_file.
+      # Maximum request size in MiB. It must exceed uploads.max_file, and equal storing.max_blob.
       PUBLISHER_MAX_BODY: "101"
       # Optional: URL of a Sui full node with higher rate limits than the public ones.
       PUBLISHER_FULL_NODE:

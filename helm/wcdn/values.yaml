@@ -211,7 +211,8 @@ controlPlane:
   # -- gRPC URLs of other regions' control planes, such as `https://control-eu-west.example.com:4501`.
   endpoints: []
   # -- Configuration of the control plane (`wcdn-control-plane`), such as `{audit: {retention: 800d}}`. To host sites, set
-  # `{sites: {domain: example.net}}`. To serve Walrus Sites, set `{walrus_sites: {domain: wal.example.net}}`.
+  # `{sites: {domain: example.net}}`. To serve Walrus Sites, set `{walrus_sites: {domain: wal.example.net}}`. To renew the files of
+  # new vaults and watch the publisher's balance, set `{storing: {renew_by_default: true, wallets: ["0x…"]}}`.
   config: {}
   # -- Resource requests and limits.
   resources:

@@ -17,6 +17,10 @@ pub struct Storing {
     /// Storage term in epochs, unless the upload or its vault sets one. An epoch is two weeks on mainnet and a day on
     /// testnet.
     pub epochs: u32,
+    /// Whether a new vault renews its storage, unless the request that creates it says otherwise.
+    pub renew_by_default: bool,
+    /// Whether a new vault batches small files, unless the request that creates it says otherwise.
+    pub batch_by_default: bool,
     /// Base timeout of a publisher request. Five seconds are added per MiB.
     pub timeout: Span,
     /// Delay before the first retry. It doubles with each failure, up to half an hour.
@@ -29,6 +33,8 @@ pub struct Storing {
     pub quilt_delay: Span,
     /// Maximum total size of the files in a quilt. A larger file is stored as its own blob.
     pub quilt_bytes: ByteSize,
+    /// Size of the largest blob that the publishers accept; 0 if unknown.
+    pub max_blob: ByteSize,
     /// Daily spending limit across publishers, in FROST (10⁻⁹ WAL); 0 for no limit.
     pub max_frost_per_day: u64,
     /// Sui addresses of the publishers' wallets, whose balances fund renewals.
@@ -92,11 +98,14 @@ impl Default for Storing {
         Self {
             at_once: 4,
             epochs: 26,
+            renew_by_default: false,
+            batch_by_default: false,
             timeout: Span::secs(60),
             retry_after: Span::secs(5),
             give_up_after: Span::secs(86_400),
             quilt_delay: Self::AUTO_DELAY,
             quilt_bytes: ByteSize::mib(16),
+            max_blob: ByteSize::new(0),
             max_frost_per_day: 0,
             wallets: Vec::new(),
             preload: true,

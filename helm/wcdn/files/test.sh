@@ -102,7 +102,10 @@ purge() {
   return 1
 }
 
-create_vault() { api /vaults --header 'Content-Type: application/json' --data "{\"name\":\"$VAULT\"}" >/dev/null; }
+# With renewal, the file's single epoch would be bought again at once.
+create_vault() {
+  api /vaults --header 'Content-Type: application/json' --data "{\"name\":\"$VAULT\",\"renew\":false,\"batch\":false}" >/dev/null
+}
 
 # The content is always the same, so it costs WAL only if Walrus does not have it.
 upload() {

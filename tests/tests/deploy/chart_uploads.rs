@@ -29,6 +29,7 @@ fn control_planes_and_their_publisher_know_each_other() {
     let (publisher, token) = (&config["publisher"][0], &config["storing"]["tokens"][0]);
     assert_eq!(token["publisher"], publisher["name"]);
     assert_eq!(publisher["url"].as_str(), Some("http://wcdn-publisher.wcdn.svc:31415"));
+    assert_eq!(config["storing"]["max_blob"].as_str(), Some("151 MiB"));
     let place = "/run/secrets/publisher";
     let shared = secret(&release, "wcdn-publisher", place);
     assert_eq!(secret(&release, "wcdn-control-plane", place), shared);

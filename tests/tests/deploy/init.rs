@@ -65,7 +65,11 @@ fn both_configurations_are_valid_and_have_the_safe_settings() {
         assert!(files["edge.toml"].contains("\nonly = \"names\"\n"));
         let control_plane = &files["control-plane.toml"];
         assert!(control_plane.contains(&format!("\nmax_frost_per_day = {frost}\n")));
-        assert!(control_plane.contains("\nencrypt_private = true\n"));
+        for key in ["encrypt_private", "renew_by_default", "batch_by_default"] {
+            assert!(control_plane.contains(&format!("\n{key} = true\n")), "{key}");
+        }
+        assert!(control_plane.contains("\nmax_blob = \"101 MiB\"\n"));
+        assert!(files["publisher.env"].contains("\nPUBLISHER_MAX_BODY=101\n"));
     }
 }
 

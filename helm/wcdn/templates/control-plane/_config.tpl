@@ -58,6 +58,10 @@
 {{- $token := list (dict "publisher" .Values.region "file" "/run/secrets/publisher/jwt") -}}
 {{- $storing := deepCopy ($config.storing | default dict) -}}
 {{- $_ := set $storing "tokens" (concat $token ($storing.tokens | default list)) -}}
+{{- /* Other publishers may accept larger blobs than the region's own. */ -}}
+{{- if not (or $config.publisher (hasKey $storing "max_blob")) -}}
+{{- $_ := set $storing "max_blob" (printf "%s MiB" (include "wcdn.controlPlane.largestFile" .)) -}}
+{{- end -}}
 {{- toJson (dict "publisher" (concat $own ($config.publisher | default list)) "storing" $storing) -}}
 {{- end }}
 
