@@ -10,7 +10,6 @@ use super::{date, print_fields, warn_if_no_url};
 use crate::{
     args::{WaitArgs, sites::NoWaitArgs},
     client::Client,
-    commands::files::signed,
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
@@ -68,15 +67,12 @@ impl Published {
         if let Some(change) = self.change.as_ref().filter(|_| !output.is_quiet()) {
             receipt::announce(output, change, !args.no_wait)?;
         }
-        let renews = !output.is_json()
-            && !output.is_quiet()
-            && signed::vault(client, &self.site.vault_id).await.is_ok_and(|vault| vault.renew);
         if let Some(change) = self.change.as_ref().filter(|_| !args.no_wait) {
             let wait = WaitArgs { wait: true, timeout: args.timeout };
-            let show = |receipt: Option<&Receipt>| self.print(output, receipt, renews);
+            let show = |receipt: Option<&Receipt>| self.print(output, receipt);
             return receipt::wait_and_show(client, output, &change.id, &wait, show).await;
         }
-        self.print(output, None, renews)?;
+        self.print(output, None)?;
         if args.no_wait {
             return Ok(CommandOutcome::Done);
         }
@@ -94,7 +90,7 @@ impl Published {
         if self.is_live() { &self.site.url } else { &self.deploy.url }
     }
 
-    fn print(&self, output: &Output, receipt: Option<&Receipt>, renews: bool) -> io::Result<()> {
+    fn print(&self, output: &Output, receipt: Option<&Receipt>) -> io::Result<()> {
         let Self { deploy, change, upload, .. } = self;
         if output.is_json() {
             return output.document(&PublishedJson {
@@ -132,7 +128,7 @@ impl Published {
                 },
             ));
         }
-        fields.push(match (renews, date(deploy.expires_at_ms)) {
+        fields.push(match (self.site.renews, date(deploy.expires_at_ms)) {
             (true, Some(date)) => {
                 ("storage", format!("renews automatically; paid until about {date}"))
             }
