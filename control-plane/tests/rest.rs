@@ -14,6 +14,8 @@ mod calls;
 mod cors;
 #[path = "rest/encryption.rs"]
 mod encryption;
+#[path = "rest/expired.rs"]
+mod expired;
 #[path = "rest/files.rs"]
 mod files;
 #[path = "rest/files_apart.rs"]

@@ -233,7 +233,7 @@ pub(crate) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
 
 /// Set the current version of a file
 ///
-/// Rolls the file back, or forward, to one of its existing versions.
+/// Rolls the file back, or forward, to one of its existing versions. An expired version is rejected with `FILE_EXPIRED`.
 #[utoipa::path(put, path = "/files/{id}/current", tag = "files", operation_id = "useVersion",
     params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery),
     request_body = VersionChoice,
@@ -251,7 +251,7 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
 /// Move a file to the trash
 ///
 /// The file can be restored for 30 days, and is then deleted permanently. A file with server-side encryption keeps its
-/// key until then.
+/// key until then. Storage is not renewed in the trash, so the file can expire earlier.
 #[utoipa::path(post, path = "/files/{id}/trash", tag = "files", operation_id = "trashFile",
     params(("id" = String, Path, description = "File ID, or the file's path as `vault/name` with each slash encoded as %2F."), ForceQuery),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
@@ -266,6 +266,8 @@ pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
 }
 
 /// Restore a file from the trash
+///
+/// A file whose current version has expired is rejected with `FILE_EXPIRED`.
 #[utoipa::path(post, path = "/files/{id}/restore", tag = "files", operation_id = "restoreFile",
     params(("id" = String, Path, description = "File ID.")),
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
@@ -372,6 +374,10 @@ async fn trash_response(
             Ok(changed_file_response(admin::File { warning, ..file }, change))
         }
         Some("FILE_NAME_TAKEN") => Err(Refusal::FileNameTaken { name: before.name }.into()),
+        Some("FILE_EXPIRED") => {
+            let number = before.current.map_or(0, |version| version.number);
+            Err(Refusal::FileExpired { number }.into())
+        }
         // The file was deleted concurrently.
         _ => Err(Refusal::NoFile { file: before.id }.into()),
     }

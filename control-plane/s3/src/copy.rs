@@ -99,7 +99,7 @@ pub(crate) async fn find_source(
     let (bucket, key) = parse_source(&headers::text(headers, COPY_SOURCE).unwrap_or_default())?;
     let vault = buckets::find(s3, &caller.for_operation(Operation::GetFile)?, &bucket).await?;
     check_owner(headers, "x-amz-source-expected-bucket-owner", &vault)?;
-    let object = objects::head(s3, &vault, &key).await?;
+    let object = objects::find_for_read(s3, &vault, &key).await?;
     if !conditions::is_modified(headers, "x-amz-copy-source-", &object)? {
         return Err(conditions::failed("x-amz-copy-source-if-none-match or -if-modified-since"));
     }

@@ -52,12 +52,15 @@ pub(crate) async fn get_object(request: S3Request) -> S3Result<Response> {
     let S3Request { services, parts, query, key, caller, .. } = request;
     check_version(query.get("versionId"))?;
     objects::check_restriction(&services.s3, &vault, parts.method == Method::GET).await?;
-    let mut object = objects::head(&services.s3, &vault, &key).await?;
+    let mut object = match parts.method == Method::GET {
+        true => objects::find_for_read(&services.s3, &vault, &key).await?,
+        false => objects::head(&services.s3, &vault, &key).await?,
+    };
     let mut retries = 0..MAX_OVERWRITE_RETRIES;
     loop {
         match respond(&services.s3, &vault, &object, &parts, &query, &caller.request_id).await {
             Err(error) if error.code == S3Code::ServiceUnavailable && retries.next().is_some() => {
-                let current = objects::head(&services.s3, &vault, &key).await?;
+                let current = objects::find_for_read(&services.s3, &vault, &key).await?;
                 if current == object {
                     return Err(error);
                 }

@@ -5,6 +5,7 @@ mod change;
 pub(crate) mod delete;
 pub mod deployed;
 mod encryption;
+pub(crate) mod expired;
 mod list;
 pub mod log_change;
 pub mod media_type;

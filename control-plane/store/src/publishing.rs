@@ -17,6 +17,7 @@ pub mod mixed;
 pub mod pending;
 pub mod price;
 mod remote;
+mod renewal;
 mod retained;
 pub(crate) mod scope;
 mod served;
@@ -72,6 +73,7 @@ pub(crate) async fn enqueue_received_blob(
         if is_placeholder { BATCHING_REQUIRED } else { i64::from(vault.settings.batches) };
     let has_content_id = batches == 0 && vault.settings.backend.is_empty();
     let now = sql(now_ms());
+    // The cost of an expired blob paid for storage that is gone. That of a failed one may still be reused.
     let spool: String = sqlx::query_scalar(
         "UPDATE blobs SET length = $2, digest = $3, cid = $12, chunk_hashes = $13, retained = '', \
            epochs = CASE WHEN ABS(epochs) < $6 THEN $6 ELSE ABS(epochs) END \
@@ -85,6 +87,8 @@ pub(crate) async fn enqueue_received_blob(
            batches = CASE WHEN state >= $10 THEN $7 ELSE batches END, \
            content = CASE WHEN state >= $10 THEN $9 ELSE content END, \
            served = CASE WHEN state >= $10 THEN '' ELSE served END, \
+           cost_frost = CASE WHEN state = $14 THEN 0 ELSE cost_frost END, \
+           estimated_cost_frost = CASE WHEN state = $14 THEN 0 ELSE estimated_cost_frost END, \
            state = CASE WHEN state >= $10 THEN $4 ELSE state END \
          WHERE id = $1 RETURNING spool",
     )
@@ -102,6 +106,7 @@ pub(crate) async fn enqueue_received_blob(
     .bind(&new.media_type)
     .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())
     .bind(&blob.chunk_hashes[..])
+    .bind(state_code(VersionState::Expired))
     .fetch_one(&mut **tx)
     .await?;
     Ok(spool == blob.spool)

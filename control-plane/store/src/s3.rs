@@ -1,5 +1,6 @@
 //! Vaults and files as S3 buckets and objects.
 
+mod absent;
 pub mod access;
 mod buckets;
 mod conditions;

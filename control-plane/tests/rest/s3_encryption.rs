@@ -14,14 +14,14 @@ use crate::{
 const SSE: &str = "x-amz-server-side-encryption";
 
 /// A control plane with the unencrypted bucket `docs`, and credentials for it.
-struct Bucket {
-    stage: Stage,
+pub(crate) struct Bucket {
+    pub(crate) stage: Stage,
     id: String,
     secret: String,
 }
 
 impl Bucket {
-    async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         let stage = Stage::with(|config| config.listen.s3 = Some(([127, 0, 0, 1], 0).into())).await;
         let (id, secret) = create_key(&stage, json!({"name": "app", "scopes": ["*"]})).await;
         let bucket = Self { stage, id, secret };
@@ -29,7 +29,7 @@ impl Bucket {
         bucket
     }
 
-    async fn send(&self, method: &str, target: &str, body: &str) -> Answer {
+    pub(crate) async fn send(&self, method: &str, target: &str, body: &str) -> Answer {
         let url = presign(&self.stage, &self.id, &self.secret, method, &format!("/docs{target}"));
         let request =
             Request::builder().method(method).uri(url).header("content-length", body.len());

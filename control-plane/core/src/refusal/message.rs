@@ -298,6 +298,9 @@ impl Refusal {
                  `wcdn edges list` shows it as lost"
             ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
+            Self::FileExpired { number } => {
+                format!("version {number} of the file has expired on Walrus, so nothing was changed; upload its content again")
+            }
             Self::NoFiles => "no stored file matches the filter; nothing was purged".into(),
             Self::NoImport { id } => {
                 format!(

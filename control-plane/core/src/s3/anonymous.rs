@@ -48,7 +48,7 @@ pub async fn edge_url(
     if vault.settings.access != VaultAccessPolicy::Public {
         return Ok(None);
     }
-    if objects::head(s3, &vault, key).await?.content.is_none() {
+    if objects::find_for_read(s3, &vault, key).await?.content.is_none() {
         return Err(S3Code::NoSuchKey.error("only signed requests can read a folder marker"));
     }
     let no_edge = || S3Code::ServiceUnavailable.error("no edge is available; retry later");

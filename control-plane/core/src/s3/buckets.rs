@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
 use wcdn_store::{
     now_ms,
     purge::bulk::model::BulkJob,
-    s3::model::CorsRule,
+    s3::model::{CorsRule, ListQuery, ObjectFilter, WriteConditions},
     vaults::{
         VaultQuery,
         model::{Vault, VaultId},
@@ -16,6 +16,7 @@ use wcdn_store::{
 use super::{
     api::S3Api,
     error::{S3Code, S3Error, S3Result},
+    objects,
 };
 use crate::{auth::Caller, purge::ops::bulk, refusal::Refusal, vaults::ops};
 
@@ -96,13 +97,15 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
     Err(refusal.into())
 }
 
-/// Deletes a bucket that has no objects, together with its trash. Its multipart uploads are removed in the background.
+/// Deletes a bucket that has no objects, together with its trash and its expired files. Its multipart uploads are removed in the
+/// background.
 pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
     let (records, store) = (&s3.records, &s3.records.store);
     loop {
         if store.in_time(store.has_objects(&vault.id)).await? {
-            return Err(S3Code::BucketNotEmpty.error("the bucket has objects; delete them first"));
+            return Err(not_empty());
         }
+        delete_absent_objects(s3, caller, vault).await?;
         let trashed = store.in_time(store.trashed_files(&vault.id, BATCH_SIZE)).await?;
         if trashed.is_empty() {
             break;
@@ -119,6 +122,41 @@ pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> 
     s3.intake.spawn_multipart_sweep();
     ops::try_notify_edges(records, caller).await;
     Ok(())
+}
+
+/// Deletes the files that listings omit, which a client therefore cannot find and delete itself.
+async fn delete_absent_objects(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
+    let store = &s3.records.store;
+    let mut query = ListQuery { limit: BATCH_SIZE, ..ListQuery::default() };
+    loop {
+        let listing = store.list_filtered_objects(&vault.id, &query, ObjectFilter::Absent);
+        let page = store.in_turn(vault.owner_key(), store.in_time(listing)).await?;
+        let mut absent = Vec::with_capacity(page.objects.len());
+        for object in page.objects {
+            // An object that was uploaded again in the meantime stays, and keeps the bucket from being deleted.
+            let unchanged = WriteConditions {
+                if_match: vec![object.etag],
+                if_modified_at_ms: Some(object.modified_at_ms),
+                ..WriteConditions::default()
+            };
+            absent.push((object.key, unchanged));
+        }
+        if absent.is_empty() {
+            return Ok(());
+        }
+        for result in objects::delete(s3, caller, vault, &absent).await? {
+            result.map_err(|error| match error.code {
+                S3Code::PreconditionFailed => not_empty(),
+                _ => error,
+            })?;
+        }
+        let Some(next) = page.next else { return Ok(()) };
+        query.after = next;
+    }
+}
+
+fn not_empty() -> S3Error {
+    S3Code::BucketNotEmpty.error("the bucket has objects; delete them first")
 }
 
 /// Enables server-side encryption for a bucket's new objects.

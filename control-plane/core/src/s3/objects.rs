@@ -32,11 +32,23 @@ use super::{
 };
 use crate::{auth::Caller, refusal::Refusal};
 
-/// Looks up an object.
+/// Looks up an object's metadata.
+///
+/// # Errors
+/// `NoSuchKey`, also for an expired object, so that clients upload it again.
+pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
+    let object = find_for_read(s3, vault, key).await?;
+    if object.is_absent() {
+        return Err(S3Code::NoSuchKey.error("the object has expired on Walrus; upload it again"));
+    }
+    Ok(object)
+}
+
+/// Looks up an object whose bytes are going to be read. For an expired one, the read reports the error.
 ///
 /// # Errors
 /// `NoSuchKey`, also for a key that a vault cannot hold.
-pub async fn head(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
+pub async fn find_for_read(s3: &S3Api, vault: &Vault, key: &str) -> S3Result<Object> {
     let (store, key) = (&s3.records.store, ObjectKey::parse(key).map_err(|_| not_found())?);
     store.in_time(store.find_object(&vault.id, &key)).await?.ok_or_else(not_found)
 }

@@ -59,6 +59,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0043_server_side_encryption"
     "0044_protected_sites"
     "0045_renewal_planning"
+    "0046_expired_blobs"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::{
     FileRefused, bump_revision,
     deployed::{self, SiteFile},
+    expired::has_version_expired,
     load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
@@ -114,7 +115,7 @@ impl Store {
         .await
     }
 
-    /// Sets a file's current version.
+    /// Sets a file's current version, unless that version has expired.
     pub async fn set_current_version(
         &self,
         id: &FileId,
@@ -133,6 +134,9 @@ impl Store {
                     .await?;
             if existing.is_none() {
                 return Ok(Rollback(Err(FileRefused::NoVersion { number })));
+            }
+            if has_version_expired(&mut tx, id, number).await? {
+                return Ok(Rollback(Err(FileRefused::Expired { number })));
             }
             sqlx::query("UPDATE files SET current = $1 WHERE id = $2")
                 .bind(i64::from(number))
@@ -167,7 +171,7 @@ impl Store {
         .await
     }
 
-    /// Moves a file to the trash, or restores it.
+    /// Moves a file to the trash, or restores it unless its current version has expired.
     pub async fn set_trashed(
         &self,
         id: &FileId,
@@ -181,6 +185,10 @@ impl Store {
             if is_trashed == (file.trashed_at_ms > 0) {
                 // Already in the requested state.
                 return Ok(Rollback(Ok(())));
+            }
+            let number = file.current.number;
+            if !is_trashed && has_version_expired(&mut tx, id, number).await? {
+                return Ok(Rollback(Err(FileRefused::Expired { number })));
             }
             if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
                 return Ok(Rollback(Err(FileRefused::NameTaken(file.name.to_string()))));

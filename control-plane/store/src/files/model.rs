@@ -212,6 +212,8 @@ pub enum FileRefused {
     RevisionMismatch { revision: u64 },
     /// The file has no such version.
     NoVersion { number: u32 },
+    /// The version that would be served has expired on Walrus.
+    Expired { number: u32 },
     /// The vault would exceed its quota.
     VaultQuotaExceeded { max_bytes: u64 },
     /// The API key would exceed its upload quota.

@@ -52,7 +52,7 @@ impl Store {
         Ok(select.bind(vault.as_str()).fetch_optional(&self.readers).await?.is_some())
     }
 
-    /// Returns whether a vault has a folder marker, or a file that is not in the trash.
+    /// Returns whether a vault has a folder marker, or a file that is neither in the trash nor absent.
     pub async fn has_objects(&self, vault: &VaultId) -> Result<bool, StoreError> {
         let query = ListQuery { limit: 1, ..Default::default() };
         Ok(!self.list_objects(vault, &query).await?.objects.is_empty())

@@ -16,6 +16,7 @@ impl WriteConditions {
     /// # Errors
     /// `NoSuchKey` or `PreconditionFailed`.
     pub fn check(&self, existing: Option<&Object>) -> Result<(), ObjectRefused> {
+        let existing = existing.filter(|object| !object.is_absent());
         self.evaluate(existing.map(|object| Validators {
             etag: &object.details.etag,
             size: object.size,

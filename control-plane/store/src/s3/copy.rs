@@ -14,6 +14,7 @@ use crate::{
     db::{row::from_row, states::with_states, transaction::lock_vaults_of_files},
     files::{
         FileRefused,
+        expired::has_version_expired,
         model::{NewVersion, ReceivedBlob},
     },
     publishing::{blob_key::BlobKey, scope},
@@ -72,6 +73,10 @@ impl Store {
             let Some(source) = load_source(&mut tx, content).await? else {
                 return Ok(Rollback(Err(ObjectRefused::SourceChanged)));
             };
+            // Only an edge may still have the bytes.
+            if has_version_expired(&mut tx, &content.file, content.version.number).await? {
+                return Ok(Rollback(Err(ObjectRefused::NeedsBytes)));
+            }
             let source_key = BlobKey::parse(&source.blob).ok_or(CORRUPT_OBJECT_ERROR)?;
             let (version, is_same_vault) =
                 (content.version.to_stored(), source.vault == vault.id.as_str());

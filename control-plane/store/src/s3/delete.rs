@@ -135,6 +135,7 @@ impl Store {
                     }
                 } else if let Some(file) = files.get(name) {
                     let site_file = on_site.get(name);
+                    let is_absent = file.is_absent();
                     let checked = conditions.evaluate(Some(file.validators())).and_then(|()| {
                         deployed::check(site_file, author).map_err(ObjectRefused::File)
                     });
@@ -147,7 +148,11 @@ impl Store {
                         drafts.push(draft);
                         files.remove(name);
                     }
-                    result = checked.map(drop);
+                    result = match checked {
+                        // Deleting a missing key succeeds, whatever its conditions.
+                        Err(ObjectRefused::PreconditionFailed) if is_absent => Ok(()),
+                        checked => checked.map(drop),
+                    };
                 }
                 results.push(result);
             }

@@ -10,7 +10,7 @@ use super::{
     details::CORRUPT_OBJECT_ERROR,
     lifecycle::{LifecycleRule, decode_rules, expiry_of, next_midnight},
     markers,
-    model::{ListQuery, ListedObject, ObjectKey, ObjectPage, WriteConditions},
+    model::{ListQuery, ListedObject, ObjectFilter, ObjectKey, ObjectPage, WriteConditions},
     versions::load_live_files,
 };
 use crate::{
@@ -79,7 +79,8 @@ impl Store {
         let page = match prefixes.get(index).cloned() {
             Some(prefix) => {
                 let query = ListQuery { prefix, delimiter: String::new(), after, limit };
-                self.list_objects(vault, &query).await?
+                // Rules also delete the objects that have expired on Walrus, which still count against quotas.
+                self.list_filtered_objects(vault, &query, ObjectFilter::All).await?
             }
             None => ObjectPage::default(),
         };

@@ -5,8 +5,9 @@ use std::collections::VecDeque;
 use sqlx::AnyConnection;
 
 use super::{
+    absent::may_have_absent_objects,
     details::{etag_of_version, last_modified_ms, parse_key},
-    model::{ListQuery, ListedObject, ObjectPage},
+    model::{ListQuery, ListedObject, ObjectFilter, ObjectPage},
 };
 use crate::{
     Store, StoreError, db::statement::Statement, files::prefix_upper_bound, number, sql,
@@ -53,6 +54,7 @@ impl KeyIndex {
         self,
         connection: &AnyConnection,
         vault: &VaultId,
+        filter: ObjectFilter,
         (from, until): (&[u8], &[u8]),
         limit: usize,
     ) -> Statement {
@@ -75,6 +77,12 @@ impl KeyIndex {
         select.push(" AND f.vault = ").bind(vault.as_str());
         select.push(" AND ").push(key).push(" >= ").bind(from);
         select.push(" AND ").push(key).push(" < ").bind(until);
+        select.push(match (self, filter) {
+            (Self::Names | Self::Spellings, _) => filter.sql(),
+            // Markers are not on Walrus, so they never expire.
+            (Self::Markers, ObjectFilter::Absent) => " AND 1 = 0",
+            (Self::Markers, _) => "",
+        });
         select.push(" ORDER BY ").push(key).push(" LIMIT ").bind(sql(limit as u64));
         select
     }
@@ -83,6 +91,7 @@ impl KeyIndex {
 /// A buffered scan of one index.
 struct Scan {
     index: KeyIndex,
+    filter: ObjectFilter,
     buffer: VecDeque<ListedObject>,
     /// Every key below this has been read or skipped.
     read_until: Vec<u8>,
@@ -108,7 +117,7 @@ impl Scan {
             return Ok(());
         }
         let limit = std::mem::take(&mut self.batch_rows).max(ROWS_PER_LISTED_ENTRY).min(limit);
-        let select = self.index.statement(connection, vault, (from, until), limit);
+        let select = self.index.statement(connection, vault, self.filter, (from, until), limit);
         let rows: Vec<Row> = select.build_as().fetch_all(connection).await?;
         self.read_until = match rows.get(limit - 1) {
             Some((last, ..)) => successor(last),
@@ -157,22 +166,39 @@ impl ListQuery {
 }
 
 impl Store {
-    /// Lists one page of a vault's files and folder markers. A limit of 0 gives an empty last page.
+    /// Lists one page of a vault's files and folder markers, except the absent ones. A limit of 0 gives an empty last page.
     pub async fn list_objects(
         &self,
         vault: &VaultId,
         query: &ListQuery,
+    ) -> Result<ObjectPage, StoreError> {
+        self.list_filtered_objects(vault, query, ObjectFilter::Present).await
+    }
+
+    /// Like [`Self::list_objects`], for the objects that match `filter`.
+    pub async fn list_filtered_objects(
+        &self,
+        vault: &VaultId,
+        query: &ListQuery,
+        mut filter: ObjectFilter,
     ) -> Result<ObjectPage, StoreError> {
         let mut page = ObjectPage::default();
         if query.limit == 0 {
             return Ok(page);
         }
         let connection = &mut *self.begin_index_scan_snapshot().await?;
+        // The filter costs two index lookups per file, which most buckets can skip.
+        if filter != ObjectFilter::All && !may_have_absent_objects(connection, vault).await? {
+            if filter == ObjectFilter::Absent {
+                return Ok(page);
+            }
+            filter = ObjectFilter::All;
+        }
         let end = end_of_prefix(&query.prefix);
         let mut from = query.position_after(&query.after).max(query.prefix.clone().into_bytes());
         let batch_rows = if query.delimiter.is_empty() { usize::MAX } else { FIRST_BATCH_ROWS };
         let mut scans = [KeyIndex::Spellings, KeyIndex::Markers, KeyIndex::Names].map(|index| {
-            Scan { index, buffer: VecDeque::new(), read_until: Vec::new(), batch_rows }
+            Scan { index, filter, buffer: VecDeque::new(), read_until: Vec::new(), batch_rows }
         });
         for remaining in (0..=query.limit as usize).rev() {
             let [spellings, markers, names] = &mut scans;

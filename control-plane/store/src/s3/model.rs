@@ -187,6 +187,14 @@ pub struct ListQuery {
     pub limit: u32,
 }
 
+/// The objects that a listing includes. See [`Object::is_absent`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ObjectFilter {
+    All,
+    Present,
+    Absent,
+}
+
 /// One page of a listing, in the byte order of UTF-8.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObjectPage {

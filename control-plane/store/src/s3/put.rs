@@ -210,8 +210,9 @@ async fn accept<'a>(
     put: &'a Put,
     mut existing: Option<&'a LiveFile>,
 ) -> Result<Result<AcceptedPut<'a>, ObjectRefused>, StoreError> {
+    let present = existing.filter(|file| !file.is_absent());
     if let Some(write) = &put.write
-        && let Err(refused) = write.conditions.evaluate(existing.map(LiveFile::validators))
+        && let Err(refused) = write.conditions.evaluate(present.map(LiveFile::validators))
     {
         return Ok(Err(refused));
     }

@@ -1,5 +1,6 @@
 //! Helpers for the tests of objects.
 
+mod absent;
 mod copies;
 mod expiry;
 mod listings;

@@ -8,6 +8,7 @@ use sqlx::AnyConnection;
 use wcdn_proto::{NameKey, pb::admin::v1::VersionState};
 
 use super::{
+    absent::is_absent,
     conditions::Validators,
     details::{CORRUPT_OBJECT_ERROR, etag_of_version, last_modified_ms, parse_key},
 };
@@ -92,6 +93,11 @@ pub(super) struct StoredVersion {
 }
 
 impl LiveFile {
+    /// Returns whether S3 treats the file as missing.
+    pub(super) fn is_absent(&self) -> bool {
+        is_absent(self.current.state)
+    }
+
     pub(super) fn validators(&self) -> Validators<'_> {
         let StoredVersion { etag, size, .. } = &self.current;
         Validators { etag, size: *size, modified_at_ms: self.modified_at_ms }

@@ -101,7 +101,7 @@ async fn write_object(
         || sources.iter().any(|(name, _)| Spool::is_sealed(name));
     objects::check_upload(s3, caller, vault, key, Some(size))?;
     let current = store.in_time(store.find_object(&vault.id, &ObjectKey::parse(key)?)).await?;
-    match current {
+    match current.filter(|object| !object.is_absent()) {
         // Writing the object again would fail a condition such as `If-None-Match`.
         Some(object) if lease.follows_interruption && object.details == details => {
             return Ok(object);

@@ -276,8 +276,9 @@ async fn progress(
         records.store.in_time(records.store.settle_deploy_cost(site, deploy)).await?;
     }
     save_progress(records, sites, site, deploy, &progress).await;
-    // Files are marked as expired with a delay.
-    if sites.committees.epoch().is_some_and(|epoch| (1..=epoch).contains(&progress.end_epoch)) {
+    // Files are marked as expired with a delay. An estimated epoch must not reject files that may still be stored.
+    let confirmed_epoch = sites.committees.confirmed_epoch().unwrap_or(0);
+    if (1..=confirmed_epoch).contains(&progress.end_epoch) {
         progress.missing = progress.missing.max(1);
     }
     Ok(progress)

@@ -8,7 +8,7 @@ use crate::{
     files::{FileChange, model::FileName},
     s3::{
         list::KeyIndex,
-        model::{ListQuery, ListedObject, ObjectPage},
+        model::{ListQuery, ListedObject, ObjectFilter, ObjectPage},
         versions::live_files_statement,
     },
     testing::{Backend, add_file, author, on_both},
@@ -102,12 +102,14 @@ async fn pages_and_writes_read_few_rows(on: Backend) {
         (KeyIndex::Spellings, "files_spelling"),
         (KeyIndex::Markers, "folder_markers_spelling"),
     ] {
-        let select = index.statement(&tx, &vault, (b"0005/", &[u8::MAX]), 100);
-        let plan = explain(&mut tx, select).await;
-        plan.assert_reads_at_most(110, &index);
-        let mentions = |text: &str| plan.steps.iter().any(|step| step.contains(text));
-        assert!(mentions(name) || matches!(on, Backend::Postgres), "{plan:#?}");
-        assert!(!mentions("TEMP B-TREE"), "{plan:#?}");
+        for filter in [ObjectFilter::All, ObjectFilter::Present] {
+            let select = index.statement(&tx, &vault, filter, (b"0005/", &[u8::MAX]), 100);
+            let plan = explain(&mut tx, select).await;
+            plan.assert_reads_at_most(110, &(index, filter));
+            let mentions = |text: &str| plan.steps.iter().any(|step| step.contains(text));
+            assert!(mentions(name) || matches!(on, Backend::Postgres), "{plan:#?}");
+            assert!(!mentions("TEMP B-TREE"), "{plan:#?}");
+        }
     }
     drop(tx);
     let mut tx = store.write().await.unwrap();

@@ -1,0 +1,59 @@
+//! Whether the content of a version is gone from Walrus.
+
+use super::model::FileId;
+use crate::{StoreError, Tx, db::states::with_states, publishing::epoch::confirmed_epoch};
+
+/// Returns whether a version has expired, even if the expiry job has not marked it yet. One that is being stored again has not.
+pub(crate) async fn has_version_expired(
+    tx: &mut Tx,
+    file: &FileId,
+    number: u32,
+) -> Result<bool, StoreError> {
+    let epoch = confirmed_epoch(tx).await?;
+    let select = sqlx::query(with_states!(
+        "SELECT r.number FROM versions r JOIN blobs b ON b.id = r.blob WHERE r.file = $1 AND r.number = $2 \
+         AND (b.state = {blob.expired} \
+         OR (b.state = {blob.certified} AND b.spool = '' AND b.end_epoch BETWEEN 1 AND $3))"
+    ));
+    let select = select.bind(file.as_str()).bind(i64::from(number)).bind(i64::from(epoch));
+    Ok(select.fetch_optional(&mut **tx).await?.is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{
+        files::FileRefused,
+        publishing::epoch::{EpochClock, SavedEpoch},
+        testing::{Backend, StoreExt as _, add_file, add_vault, author, on_both},
+    };
+
+    on_both!(a_version_past_the_confirmed_epoch_is_rejected_until_it_is_uploaded_again);
+
+    async fn a_version_past_the_confirmed_epoch_is_rejected_until_it_is_uploaded_again(
+        on: Backend,
+    ) {
+        let (_fresh, store) = on.store().await;
+        let by = author("test");
+        let vault = add_vault(&store, "notes").await;
+        let file = add_file(&store, &vault, "a", 1).await;
+        store.run("UPDATE blobs SET state = 3, spool = '', end_epoch = 9").await;
+        add_file(&store, &vault, "a", 2).await;
+        let save_confirmed_epoch = async |confirmed_epoch| {
+            // The estimated epoch is far ahead, and has no effect.
+            let clock = EpochClock { confirmed_epoch, ..EpochClock::without_schedule(50, 1, 1) };
+            store.save_epoch("test", &SavedEpoch { clock, committee: Vec::new() }).await.unwrap();
+        };
+
+        save_confirmed_epoch(8).await;
+        store.set_current_version(&file, 1, &by).await.unwrap().unwrap();
+        store.set_trashed(&file, true, &by).await.unwrap().unwrap();
+
+        save_confirmed_epoch(9).await;
+        let expired = FileRefused::Expired { number: 1 };
+        assert_eq!(store.set_trashed(&file, false, &by).await.unwrap().unwrap_err(), expired);
+        assert_eq!(store.set_current_version(&file, 1, &by).await.unwrap().unwrap_err(), expired);
+
+        add_file(&store, &vault, "same bytes", 1).await;
+        store.set_trashed(&file, false, &by).await.unwrap().unwrap();
+    }
+}

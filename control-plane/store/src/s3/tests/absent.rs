@@ -1,0 +1,55 @@
+use wcdn_proto::pb::admin::v1::VersionState;
+
+use super::{Bucket, if_match, if_none_match};
+use crate::{
+    s3::model::{ListQuery, ObjectFilter, ObjectRefused},
+    testing::{Backend, StoreExt as _, on_both},
+};
+
+on_both!(listings_omit_expired_objects_and_their_prefixes, an_expired_object_is_stored_again);
+
+impl Bucket {
+    /// Certifies the pending objects at a cost, and marks them as expired.
+    async fn expire_on_walrus(&self) {
+        self.certify().await;
+        let expire = "UPDATE blobs SET state = 5, cost_frost = 7, estimated_cost_frost = 3";
+        self.store.run(expire).await;
+    }
+}
+
+async fn listings_omit_expired_objects_and_their_prefixes(on: Backend) {
+    let (_fresh, bucket) = Bucket::open(on).await;
+    for key in ["a", "gone/a", "kept/a", "u\u{308}"] {
+        bucket.put(key, 1).await;
+    }
+    bucket.expire_on_walrus().await;
+    assert!(!bucket.store.has_objects(&bucket.vault).await.unwrap());
+    bucket.put("kept/b", 2).await;
+    bucket.put_marker("marker/").await;
+
+    let query = ListQuery { delimiter: "/".into(), limit: 2, ..ListQuery::default() };
+    let page = bucket.store.list_objects(&bucket.vault, &query).await.unwrap();
+    assert_eq!(page.common_prefixes, ["kept/", "marker/"]);
+    assert_eq!((page.objects.len(), page.next), (0, None));
+
+    let query = ListQuery { limit: 9, ..ListQuery::default() };
+    let absent = bucket.store.list_filtered_objects(&bucket.vault, &query, ObjectFilter::Absent);
+    let keys: Vec<String> = absent.await.unwrap().objects.into_iter().map(|it| it.key).collect();
+    assert_eq!(keys, ["a", "gone/a", "kept/a", "u\u{308}"]);
+}
+
+async fn an_expired_object_is_stored_again(on: Backend) {
+    let (_fresh, bucket) = Bucket::open(on).await;
+    bucket.put("a", 1).await;
+    bucket.expire_on_walrus().await;
+    assert!(bucket.find("a").await.unwrap().is_absent());
+    assert_eq!(bucket.put_if("a", 1, if_match("e1")).await.unwrap_err(), ObjectRefused::NoSuchKey);
+    assert_eq!(bucket.delete(&[("a", if_match("other"))]).await.results, [Ok(())]);
+
+    let written = bucket.put_if("a", 1, if_none_match("*")).await.unwrap();
+    assert!(written.needs_spool);
+    let stored = written.object.content.unwrap().version.stored;
+    assert_eq!(stored.state, VersionState::Received);
+    assert_eq!((stored.cost_frost, stored.estimated_cost_frost), (0, 0));
+    assert!(bucket.store.has_objects(&bucket.vault).await.unwrap());
+}
