@@ -75,6 +75,10 @@ pub(crate) enum Failure {
 /// The name of the call that reads the event log.
 pub(crate) const EVENTS: &str = "the event log";
 
+/// The next step after `FILE_TOO_LARGE`.
+pub(crate) const FILE_LIMIT_HINT: &str = "the limit is set by uploads.max_file in the control plane's \
+    configuration, or by the API key's --max-file";
+
 const USAGE: u8 = 2;
 const REFUSED: u8 = 3;
 const UNREACHABLE: u8 = 4;
@@ -276,10 +280,7 @@ impl Failure {
                 Code::PermissionDenied if status.get_details_error_info().is_none() => {
                     Some("use an API key that has the required scope")
                 }
-                Code::OutOfRange if self.is_refused_for("FILE_TOO_LARGE") => Some(
-                    "the limit is set by uploads.max_file in the control plane's configuration, or by the API \
-                     key's --max-file",
-                ),
+                Code::OutOfRange if self.is_refused_for("FILE_TOO_LARGE") => Some(FILE_LIMIT_HINT),
                 Code::OutOfRange if *what == EVENTS || self.is_refused_for("LOG_TRUNCATED") => {
                     Some("`wcdn status --verbose` shows the oldest retained sequence number")
                 }

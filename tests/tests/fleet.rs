@@ -27,6 +27,8 @@ mod cached_aggregators;
 mod cli_grammar;
 #[path = "fleet/cli_sites.rs"]
 mod cli_sites;
+#[path = "fleet/cli_storage_limits.rs"]
+mod cli_storage_limits;
 #[path = "fleet/cli_transfers.rs"]
 mod cli_transfers;
 #[path = "fleet/cold_reads.rs"]

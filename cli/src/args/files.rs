@@ -256,7 +256,7 @@ pub(crate) struct UploadArgs {
     /// Overwrite or trash files even if a site's live deploy uses them; requires the files:write scope
     #[arg(long)]
     pub(crate) force: bool,
-    /// List the uploads, exclusions and deletions, and estimate the cost, without changing anything
+    /// List the uploads, exclusions and deletions, estimate the cost and check the size limits, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL

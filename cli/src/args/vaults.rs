@@ -246,11 +246,12 @@ pub(crate) struct VaultSettingsArgs {
     /// for the period set on the control plane, normally 26 epochs (one year on mainnet)
     #[arg(long, value_name = "N")]
     pub(crate) epochs: Option<u32>,
-    /// Automatically pay to extend each file's storage before it expires [default for a new vault: false]
+    /// Automatically pay to extend each file's storage before it expires. Without renewal, files disappear after their
+    /// storage period [default for a new vault: the control plane's storing.renew_by_default setting]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) renew: Option<bool>,
     /// Store small files on Walrus in batches instead of one by one. Batching costs much less, but each file takes
-    /// slightly longer to reach Walrus [default for a new vault: false]
+    /// slightly longer to reach Walrus [default for a new vault: the control plane's storing.batch_by_default setting]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) batch: Option<bool>,
     /// How long a small file waits for other files to batch with, such as 5m, at most 1h. A longer delay lowers the

@@ -18,7 +18,7 @@ use crate::{
     },
     failure::{EncryptionError, Failure},
     outcome::CommandOutcome,
-    output::{Output, complain},
+    output::{Output, complain, print_warning},
     text::count,
 };
 
@@ -52,6 +52,7 @@ pub(super) async fn create_encrypted_vault(
     let request = CreateVaultRequest { encrypted: true, ..request };
     let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
     let response = client.call(VAULT_LABEL, request, rpc).await?;
+    print_warning(&response.warning);
     let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
     register_identity(client, &vault.id, &identity).await?;
     let recipients = BTreeSet::from([identity.to_public_key()]);

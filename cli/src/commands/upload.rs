@@ -186,8 +186,11 @@ impl PreparedUpload {
             Err(_) if self.args.max_cost.is_none() => Default::default(),
             estimate => estimate?,
         };
-        dry_run::print(output, self, &stale, estimate)?;
+        dry_run::print(output, self, &stale, &estimate)?;
         estimate::check(&estimate, self.args.max_cost)?;
+        let files = self.inspection.assets.iter().chain(&self.inspection.pages);
+        let names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
+        estimate::check_limits(&estimate, &names)?;
         Ok(CommandOutcome::Done)
     }
 

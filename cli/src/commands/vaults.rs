@@ -203,9 +203,9 @@ async fn create(
         owner,
         tags: args.tags,
         epochs: args.epochs.unwrap_or(0),
-        renew: args.renew.unwrap_or(false),
+        renew: args.renew,
         max_bytes: args.max_bytes.map_or(0, ByteSize::bytes),
-        batch: args.batch.unwrap_or(false),
+        batch: args.batch,
         batch_delay_s: args.batch_delay.map_or(0, ceil_seconds),
         backend: args.backend.unwrap_or_default(),
         encrypted: false,
@@ -222,6 +222,7 @@ async fn create(
         None => {
             let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
             let response = client.call(VAULT_LABEL, request, rpc).await?;
+            print_warning(&response.warning);
             client.present(VAULT_LABEL, response.vault, "no vault")?
         }
     };

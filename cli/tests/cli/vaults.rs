@@ -20,8 +20,8 @@ async fn vault_is_created_with_the_given_settings() {
     let (control_plane, shell) = control_plane().await;
     assert_eq!(
         control_plane.state().asked[0],
-        "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: true, \
-         max_bytes: 53687091200, batch: false, backend: \"\", \
+        "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: Some(true), \
+         max_bytes: 53687091200, batch: None, backend: \"\", \
          encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
          server_side_encryption: false }"
     );

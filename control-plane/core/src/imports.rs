@@ -23,7 +23,12 @@ use tokio::{
 };
 use wcdn_config::Config;
 use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
-use wcdn_store::{Store, imports::model::Import, jobs::FencingToken};
+use wcdn_store::{
+    Store,
+    imports::model::Import,
+    jobs::FencingToken,
+    vaults::model::{VaultAccessPolicy, VaultSettings},
+};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
@@ -61,8 +66,8 @@ struct ImporterInner {
     encoding: Encoding,
     /// The value of `storing.epochs`.
     default_epochs: u32,
-    /// The value of `uploads.encrypt_private`.
-    encrypts_private_vaults: bool,
+    /// The settings of a vault that an import creates, except its owner and tags.
+    new_vault_settings: VaultSettings,
     sources: ContentPresenceProber,
     wake: Notify,
 }
@@ -103,6 +108,14 @@ impl Importer {
             (EndEpochResolver::new(committees.clone()), ContentPresenceProber::new(nodes, health));
         let wake = Notify::new();
         let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
+        let new_vault_settings = VaultSettings {
+            // Only the account holder could see its file names.
+            access: VaultAccessPolicy::Private,
+            server_side_encryption: config.uploads.encrypt_private,
+            renews: config.storing.renew_by_default,
+            batches: config.storing.batch_by_default,
+            ..VaultSettings::default()
+        };
         let shared = Arc::new(ImporterInner {
             accounts,
             store,
@@ -111,7 +124,7 @@ impl Importer {
             committees,
             encoding,
             default_epochs,
-            encrypts_private_vaults: config.uploads.encrypt_private,
+            new_vault_settings,
             sources,
             wake,
         });

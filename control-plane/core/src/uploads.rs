@@ -394,7 +394,7 @@ impl UploadPipeline {
     }
 
     /// Returns the effective size limit for an uploader whose own limit is `max_file`; 0 means it has none.
-    fn size_limit(&self, max_file: u64) -> u64 {
+    pub(crate) fn size_limit(&self, max_file: u64) -> u64 {
         let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
         if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE_BYTES) } else { configured }
     }

@@ -37,9 +37,11 @@ pub(crate) async fn call(services: &Services, request: Request<Body>) -> Respons
     };
     let Some(Handler(handler)) = table::visit(operation) else {
         let upload = service_fn(|request| async {
-            let Services { records, intake, file_view, metrics, .. } = services;
+            let Services { records, intake, publishing, file_view, metrics, .. } = services;
             let (caller, messages) = admit::operator(request)?;
-            let upload = uploads::ops::upload_stream(records, intake, file_view, &caller, messages);
+            let upload = uploads::ops::upload_stream(
+                records, intake, publishing, file_view, &caller, messages,
+            );
             to_grpc_response(metrics, upload.await)
         });
         let mut transport = transport(services, service, pb::Codec::default());

@@ -239,8 +239,14 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
     let response = call.services.run(caller, admin::GetCallerRequest {}).await?;
     let address = Some(response.address).filter(|address| !address.is_empty());
     let view = &call.services.file_view;
-    let (default_epochs, epoch_seconds) = (view.default_epochs(), view.epoch_seconds());
-    Ok(Json(Me { key: response.key.map(Key::from), address, default_epochs, epoch_seconds }))
+    Ok(Json(Me {
+        key: response.key.map(Key::from),
+        address,
+        default_epochs: view.default_epochs(),
+        default_renew: call.services.storing.renew_by_default,
+        default_batch: call.services.storing.batch_by_default,
+        epoch_seconds: view.epoch_seconds(),
+    }))
 }
 
 fn tagged(key: admin::ApiKey) -> Response {

@@ -15,6 +15,7 @@ use wcdn_core::{
     auth::{Caller, Operation},
     files,
     ops::parse,
+    publishing::ops::warn_if_unstorable,
     refusal::Refusal,
     services::Services,
     uploads::{ops, ops::AcceptedFiles},
@@ -119,7 +120,7 @@ async fn receive_form(
     mut form: MultipartReader,
     force: bool,
 ) -> Result<AcceptedFiles, Refusal> {
-    let Services { records, intake, file_view: view, .. } = services;
+    let Services { records, intake, publishing, file_view: view, .. } = services;
     let (mut fields, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
     while let Some(FormPart { name, file_name, media_type }) = form.next_part().await? {
         if name == "file" {
@@ -131,7 +132,8 @@ async fn receive_form(
             let head = ops::read_head(records, caller, head).await?;
             fields.remaining_files = fields.remaining_files.and_then(|count| count.checked_sub(1));
             let bytes = pin!(form.stream_part());
-            let file = ops::ingest(records, intake, &head, bytes).await?;
+            let mut file = ops::ingest(records, intake, &head, bytes).await?;
+            warn_if_unstorable(publishing, &head.vault, head.epochs, &mut file).await;
             files.push(view, caller, &file);
             continue;
         }
@@ -192,7 +194,7 @@ async fn receive_form(
     responses((status = 200, body = Upload)))]
 pub(crate) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Problem> {
     let caller = call.admit(Operation::GetUpload).await?;
-    let Services { records, intake, file_view: view, .. } = &*call.services;
+    let Services { records, intake, publishing, file_view: view, .. } = &*call.services;
     let upload = ops::get_upload(records, intake, &caller, &upload.read()?).await?;
     let file = match &upload.version {
         None => None,
@@ -204,7 +206,10 @@ pub(crate) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Probl
             {
                 None
             }
-            Ok(file) => Some(File::from(ops::file_visible_to_uploader(view, &caller, &file))),
+            Ok(file) => {
+                let file = ops::with_storage_warning(records, publishing, &upload, file).await?;
+                Some(File::from(ops::file_visible_to_uploader(view, &caller, &file)))
+            }
             // The file has been deleted since the upload.
             Err(Refusal::NoFile { .. }) => None,
             Err(refusal) => return Err(refusal.into()),

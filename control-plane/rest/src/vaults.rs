@@ -19,7 +19,7 @@ use wcdn_core::{
 };
 use wcdn_json::{
     Page,
-    vaults::{ChangedVault, EmptyVaultResult, NewVault, Vault, VaultPatch},
+    vaults::{ChangedVault, CreatedVault, EmptyVaultResult, NewVault, Vault, VaultPatch},
 };
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::RevisionPrecondition;
@@ -75,14 +75,15 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
 /// Create a vault
 #[utoipa::path(post, path = "/vaults", tag = "vaults", operation_id = "createVault",
     request_body = NewVault,
-    responses((status = 201, body = Vault, headers(("location" = String), ("etag" = String)))))]
+    responses((status = 201, body = CreatedVault, headers(("location" = String), ("etag" = String)))))]
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateVault).await?;
     let params: NewVault = read::json(&call.head, body, read::BODY).await?;
     let created = call.services.run(&caller, admin::CreateVaultRequest::from(params)).await?;
-    let vault = created.vault.unwrap_or_default();
-    let location = [(LOCATION, format!("{HOME}/vaults/{}", vault.id))];
-    Ok((StatusCode::CREATED, location, vault_response(vault)).into_response())
+    let created = CreatedVault::from(created);
+    let location = [(LOCATION, format!("{HOME}/vaults/{}", created.vault.id))];
+    let tag = [(ETAG, etags::tag(created.vault.revision))];
+    Ok((StatusCode::CREATED, location, tag, Json(created)).into_response())
 }
 
 /// Get a vault

@@ -2,6 +2,7 @@
 
 pub mod change;
 pub mod model;
+mod owner_budget;
 mod reserved;
 mod size_limit;
 

@@ -62,9 +62,32 @@ async fn a_vault_is_made_by_the_short_path_too() {
     let asking = stage.bare("POST", "/upload/vaults").header("x-api-key", &stage.key);
     let made = asking.json(&json!({"name": "photos", "epochs": 10})).send().await;
     assert_eq!(made.status, 201, "{made:?}");
+    let mut created = made.json();
+    let warning = created.as_object_mut().unwrap().remove("warning").unwrap();
+    assert!(warning.as_str().unwrap().contains("disappears within 10 Walrus epochs"), "{warning}");
     let found = stage.ask("GET", "/vaults/photos").send().await;
-    assert_eq!((found.status.as_u16(), found.json()), (200, made.json()));
+    assert_eq!((found.status.as_u16(), found.json()), (200, created));
     assert_eq!(found.json()["epochs"], 10);
+}
+
+#[tokio::test]
+async fn the_deployments_defaults_apply_unless_the_request_says_otherwise() {
+    let stage = Stage::with(|config| {
+        config.storing.renew_by_default = true;
+        config.storing.batch_by_default = true;
+    })
+    .await;
+    let me = stage.ask("GET", "/me").send().await.json();
+    assert_eq!((&me["defaultRenew"], &me["defaultBatch"]), (&json!(true), &json!(true)));
+    for (request, renews, batches) in [
+        (json!({"name": "a"}), true, true),
+        (json!({"name": "b", "renew": false}), false, true),
+        (json!({"name": "c", "batch": false}), true, false),
+    ] {
+        let vault = stage.ask("POST", "/vaults").json(&request).send().await.json();
+        assert_eq!((&vault["renew"], &vault["batch"]), (&json!(renews), &json!(batches)));
+        assert_eq!(vault.get("warning").is_none(), renews, "{vault}");
+    }
 }
 
 #[tokio::test]

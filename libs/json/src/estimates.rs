@@ -43,6 +43,20 @@ pub struct CostEstimate {
     files: u64,
     /// Total size of those files, in bytes.
     bytes: u64,
+    /// Descriptions of the files that would be accepted, but exceed a whole daily storage budget or the publishers' size limit.
+    /// Omitted if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    warnings: Vec<String>,
+    /// Size of the largest file that the API key may upload, in bytes. Older servers omit this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    max_file_bytes: Option<u64>,
+    /// Positions in the request's `files`, from 0, of the files that would be rejected with `FILE_TOO_LARGE`. Omitted if there
+    /// are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    oversized_files: Vec<u32>,
 }
 
 impl PlannedUpload {
@@ -66,7 +80,14 @@ impl PlannedUpload {
 
 impl From<admin::EstimateCostResponse> for CostEstimate {
     fn from(response: admin::EstimateCostResponse) -> Self {
-        let admin::EstimateCostResponse { cost_frost, blobs, files, bytes } = response;
-        Self { cost_frost, blobs, files, bytes }
+        Self {
+            cost_frost: response.cost_frost,
+            blobs: response.blobs,
+            files: response.files,
+            bytes: response.bytes,
+            warnings: response.warnings,
+            max_file_bytes: Some(response.max_file_bytes).filter(|bytes| *bytes > 0),
+            oversized_files: response.oversized_files,
+        }
     }
 }

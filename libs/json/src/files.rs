@@ -41,7 +41,8 @@ pub struct File {
     /// Time when the file was moved to the trash.
     #[schema(format = DateTime)]
     pub trashed_at: Option<String>,
-    /// Present only in the response to a change that affects a site's deploy. It names the site and the path.
+    /// Present only in the response to a change that affects a site's deploy, and for an upload that exceeds a whole daily
+    /// storage budget or the publishers' size limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub warning: Option<String>,

@@ -91,7 +91,7 @@ pub struct S3Credentials {
     pub region: String,
 }
 
-/// The API key that authenticated the request, and the server's default storage duration.
+/// The API key that authenticated the request, and the server's storage defaults.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Me {
@@ -102,6 +102,12 @@ pub struct Me {
     /// default duration. Older servers omit this field.
     #[schema(required = false, example = 26)]
     pub default_epochs: u32,
+    /// Whether a new vault renews its storage if the request omits `renew`. Older servers omit this field.
+    #[schema(required = false)]
+    pub default_renew: bool,
+    /// Whether a new vault batches small files if the request omits `batch`. Older servers omit this field.
+    #[schema(required = false)]
+    pub default_batch: bool,
     /// Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
     /// network with a Sui full node, the control plane assumes one day.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -104,16 +104,17 @@ pub struct NewVault {
     /// plane's default storage duration.
     #[serde(default)]
     epochs: Option<u32>,
-    /// Whether to automatically renew the Walrus storage for each file's current version before it expires.
+    /// Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
+    /// renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
     #[serde(default)]
-    renew: bool,
+    renew: Option<bool>,
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
     #[serde(default)]
     max_bytes: Option<u64>,
     /// Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
-    /// their Walrus IDs slightly later than other files.
+    /// their Walrus IDs slightly later than other files. Default: `defaultBatch` in `GET /me`, or false with a `backend`.
     #[serde(default)]
-    batch: bool,
+    batch: Option<bool>,
     /// How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
     /// the cost of slow uploads, but the files reach Walrus later. It applies only while `batch` is true. Null or 0 to
     /// use the control plane's default delay.
@@ -204,6 +205,17 @@ pub struct VaultPatch {
     server_side_encryption: Option<bool>,
 }
 
+/// A new vault.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CreatedVault {
+    #[serde(flatten)]
+    pub vault: Vault,
+    /// Present if the vault does not renew its storage. It states when the vault's files will disappear.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    warning: Option<String>,
+}
+
 /// An updated vault.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ChangedVault {
@@ -270,6 +282,12 @@ impl From<admin::Vault> for Vault {
             created_by: vault.created_by,
             revision: vault.revision,
         }
+    }
+}
+
+impl From<admin::CreateVaultResponse> for CreatedVault {
+    fn from(response: admin::CreateVaultResponse) -> Self {
+        Self { vault: response.vault.unwrap_or_default().into(), warning: some(response.warning) }
     }
 }
 

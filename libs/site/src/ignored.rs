@@ -11,6 +11,17 @@ pub struct Ignored {
     pub reason: Reason,
 }
 
+impl Ignored {
+    /// Corrects the size in [`Reason::FileTooLarge`], for a caller that read only the start of a file of `size` bytes.
+    #[must_use]
+    pub fn with_file_size(mut self, size: u64) -> Self {
+        if let Reason::FileTooLarge { bytes } = &mut self.reason {
+            *bytes = usize::try_from(size).unwrap_or(usize::MAX).max(*bytes);
+        }
+        self
+    }
+}
+
 /// The cause of an [`Ignored`] line. Its message quotes values from the file with control characters escaped.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -70,7 +70,7 @@ pub(crate) struct DeployArgs {
     /// Go live as soon as the files are uploaded, and store them on Walrus in the background
     #[arg(long)]
     pub(crate) instant: bool,
-    /// Check the folder and estimate the cost, without changing anything
+    /// Check the folder and the size limits, and estimate the cost, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL

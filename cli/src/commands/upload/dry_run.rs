@@ -36,7 +36,7 @@ pub(super) fn print(
     output: &Output,
     upload: &PreparedUpload,
     deleted: &[RemoteOnlyFile],
-    cost: EstimateCostResponse,
+    cost: &EstimateCostResponse,
 ) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
     let files = files.map(|local_file| PlannedFileJson {
@@ -50,7 +50,7 @@ pub(super) fn print(
         files: files.collect(),
         excluded,
         deleted,
-        estimate: cost.cost_frost.map(|_| cost.into()),
+        estimate: cost.cost_frost.map(|_| cost.clone().into()),
     };
     if output.is_json() {
         output.document(&document)?;
@@ -76,7 +76,7 @@ pub(super) fn print(
             document.excluded.len(),
             deleted.len()
         ));
-        complain(&estimate::describe(&cost));
+        complain(&estimate::describe(cost));
     }
     Ok(())
 }

@@ -1,13 +1,16 @@
-//! The estimated cost of an upload or a deploy, for `--dry-run` and `--max-cost`.
+//! The estimated cost of an upload or a deploy, and the limits that it exceeds, for `--dry-run` and `--max-cost`.
 
-use wcdn_proto::pb::admin::v1::{EstimateCostRequest, EstimateCostResponse, PlannedFile};
+use wcdn_proto::{
+    ByteSize,
+    pb::admin::v1::{EstimateCostRequest, EstimateCostResponse, PlannedFile},
+};
 
 use super::PreparedUpload;
 use crate::{
     client::{Admin, Client},
     encryption::FileEncryptor,
-    failure::{Failure, UploadError},
-    output::Output,
+    failure::{FILE_LIMIT_HINT, Failure, UploadError},
+    output::{Output, complain, print_warning},
     progress::Progress,
     text::{bytes, count, wal},
 };
@@ -25,6 +28,7 @@ pub(crate) async fn request(
     let mut total = EstimateCostResponse { cost_frost: Some(0), ..EstimateCostResponse::default() };
     let rpc = async |admin: &mut Admin, request| admin.files.estimate_cost(request).await;
     let has_names = files.iter().any(|file| !file.name.is_empty());
+    let mut first_position = 0_u32;
     for files in files.chunks(if has_names { FILES_PER_REQUEST } else { usize::MAX }) {
         let request =
             EstimateCostRequest { vault: vault.to_owned(), files: files.to_vec(), epochs };
@@ -34,8 +38,31 @@ pub(crate) async fn request(
         total.blobs += part.blobs;
         total.files += part.files;
         total.bytes += part.bytes;
+        total.warnings.extend(part.warnings);
+        total.max_file_bytes = part.max_file_bytes;
+        let positions = part.oversized_files.iter().map(|it| it.saturating_add(first_position));
+        total.oversized_files.extend(positions);
+        first_position =
+            first_position.saturating_add(u32::try_from(files.len()).unwrap_or(u32::MAX));
     }
     Ok(total)
+}
+
+/// Reports the files that exceed a limit, and fails if the real command would. `names` are in the order of the request.
+pub(crate) fn check_limits(estimate: &EstimateCostResponse, names: &[&str]) -> Result<(), Failure> {
+    for warning in &estimate.warnings {
+        print_warning(warning);
+    }
+    let limit = ByteSize::new(estimate.max_file_bytes);
+    for name in estimate.oversized_files.iter().filter_map(|it| names.get(*it as usize)) {
+        complain(&format!(
+            "{name}: the file is too large; the maximum is {limit} (FILE_TOO_LARGE); {FILE_LIMIT_HINT}"
+        ));
+    }
+    match estimate.oversized_files.len() {
+        0 => Ok(()),
+        failed => Err(Failure::NotAll { failed, of: names.len(), what: "files would be rejected" }),
+    }
 }
 
 /// Fails unless the cost is known to be within `max_cost`, if that is set.

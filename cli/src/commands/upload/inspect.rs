@@ -30,7 +30,9 @@ pub(super) fn inspect_files<'a>(
             local_file,
             if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { INSPECTED_HEAD_BYTES },
         );
-        inspection.ignored_rules.extend(site_rules::ignored_rule_warnings(&local_file.name, &head));
+        let warnings =
+            site_rules::ignored_rule_warnings(&local_file.name, &head, local_file.size());
+        inspection.ignored_rules.extend(warnings);
         if local_file.name.rsplit_once('/').is_some_and(|(_, name)| is_site_rules_file(name)) {
             let problem = "ignored: rule files apply only at the top level of the vault";
             inspection.ignored_rules.push(format!("{}: {problem}", local_file.name));

@@ -121,6 +121,7 @@ impl UploadWorker<'_> {
         let token = if is_first && local_file.should_skip_resume() { "" } else { &source.token };
         let offset = match query_progress(&mut self.client, token).await? {
             UploadProgress::Done(file) => {
+                print_warning(&file.warning);
                 return Ok(AcceptedUpload {
                     file: *file,
                     terms: None,

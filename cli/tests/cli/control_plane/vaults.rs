@@ -44,9 +44,9 @@ impl VaultService for Service {
             owner: if asked.owner.is_empty() { "ci".to_owned() } else { asked.owner },
             tags: asked.tags,
             epochs: asked.epochs,
-            renew: asked.renew,
+            renew: asked.renew.unwrap_or(false),
             max_bytes: asked.max_bytes,
-            batch: asked.batch,
+            batch: asked.batch.unwrap_or(false),
             batch_delay_s: asked.batch_delay_s,
             created_at_ms: COMMITTED_AT_MS,
             created_by: "ci".to_owned(),
@@ -65,7 +65,7 @@ impl VaultService for Service {
             plain_text_files: None,
         };
         state.vaults.push(vault.clone());
-        Ok(Response::new(CreateVaultResponse { vault: Some(vault) }))
+        Ok(Response::new(CreateVaultResponse { vault: Some(vault), warning: String::new() }))
     }
 
     async fn get_vault(

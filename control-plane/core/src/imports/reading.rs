@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 use wcdn_store::{
     imports::model::{Import, ImportFile},
     now_ms,
-    vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+    vaults::model::{Vault, VaultId, VaultSettings},
 };
 use wcdn_tusky::{Dialect, RemoteFile, RemoteVault, Status, Tusky, TuskyError};
 
@@ -74,7 +74,7 @@ impl ImportWorker {
         }
         let names = names::local_vault_names(&vaults, &import.prefix);
         for (vault, name) in vaults.iter().zip(&names) {
-            let local_vault = new_vault(import, vault, name, self.shared.encrypts_private_vaults);
+            let local_vault = new_vault(import, vault, name, &self.shared.new_vault_settings);
             let ensure_vault =
                 || self.store().ensure_import_vault(self.fence, import, &local_vault);
             let is_writable = self.store().retry_forever("create import vault", ensure_vault).await;
@@ -219,21 +219,13 @@ fn next_cursor(before: Option<String>, next: Option<String>) -> Option<String> {
 }
 
 /// Builds the local vault to create if none has this name.
-fn new_vault(
-    import: &Import,
-    vault: &RemoteVault,
-    name: &str,
-    server_side_encryption: bool,
-) -> Vault {
+fn new_vault(import: &Import, vault: &RemoteVault, name: &str, defaults: &VaultSettings) -> Vault {
     let now = now_ms();
     let tags = vault.tags.iter().filter(|tag| !tag.contains(char::is_control));
     let settings = VaultSettings {
         owner: import.author.name.clone(),
         tags: tags.cloned().collect(),
-        // Only the account holder could see its file names.
-        access: VaultAccessPolicy::Private,
-        server_side_encryption,
-        ..VaultSettings::default()
+        ..defaults.clone()
     };
     Vault {
         id: VaultId::new(now),

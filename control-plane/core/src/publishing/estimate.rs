@@ -8,6 +8,12 @@ use super::{PriceModel, Publishing, plan::BatchingLimits};
 const PATCH_OVERHEAD_BYTES: u64 = 100;
 
 impl Publishing {
+    /// Returns the term of an upload from its own setting and its vault's, either of which may be 0.
+    pub(super) fn effective_epochs(&self, upload_epochs: u32, vault_epochs: u32) -> u32 {
+        let requested = [upload_epochs, vault_epochs].into_iter().find(|epochs| *epochs > 0);
+        requested.unwrap_or(self.0.config.epochs)
+    }
+
     /// Returns the cost in FROST of each blob that files of these sizes become.
     pub(super) fn estimate(
         &self,

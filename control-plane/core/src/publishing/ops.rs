@@ -1,16 +1,27 @@
 //! Publishing operations: retrying failed uploads, and estimating costs.
 
+mod unstorable;
+
 use std::collections::HashMap;
 
+use wcdn_crypto::content::ciphertext_len;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_proto::{
     Scope,
     pb::admin::v1::{self as admin, VersionState},
 };
-use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES};
+use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES, vaults::model::Vault};
 
+use self::unstorable::PurchaseLimits;
+pub use self::unstorable::warn_if_unstorable;
 use super::{PriceModel, Publishing, plan::covers_requested_epochs};
-use crate::{auth::Caller, files, ops::parse, records::Records, refusal::Refusal, vaults};
+use crate::{
+    auth::Caller, files, ops::parse, records::Records, refusal::Refusal, uploads::UploadPipeline,
+    vaults,
+};
+
+/// Maximum number of files that the warnings of an estimate describe.
+const MAX_WARNINGS: usize = 20;
 
 /// Queues the retained uploads of a file or a vault again.
 ///
@@ -42,10 +53,11 @@ pub async fn requeue_retained_uploads(
     }
 }
 
-/// Estimates the cost of the files that a vault does not have yet.
+/// Estimates the cost of the files that a vault does not have yet, and reports those that exceed a limit.
 pub async fn estimate_cost(
     records: &Records,
     publishing: &Publishing,
+    intake: &UploadPipeline,
     caller: &Caller,
     request: admin::EstimateCostRequest,
 ) -> Result<admin::EstimateCostResponse, Refusal> {
@@ -61,8 +73,8 @@ pub async fn estimate_cost(
         name => Some(vaults::ops::find(records, caller, name).await?),
     };
     let settings = vault.as_ref().map(|vault| &vault.settings);
-    let terms = [parse::epochs(epochs)?, settings.map_or(0, |it| it.epochs)];
-    let epochs = terms.into_iter().find(|epochs| *epochs > 0).unwrap_or(publishing.0.config.epochs);
+    let epochs =
+        publishing.effective_epochs(parse::epochs(epochs)?, settings.map_or(0, |it| it.epochs));
     let (store, is_deploy, mut stored) =
         (&records.store, files.iter().all(|file| file.name.is_empty()), HashMap::new());
     // A key that cannot read files must not learn which content the vault has.
@@ -83,13 +95,23 @@ pub async fn estimate_cost(
         |end| !is_deploy && now.is_none_or(|now| !covers_requested_epochs(end, now, epochs));
     // File sizes by the blob that is bought again for them, or by `None` for new content.
     let mut groups: HashMap<_, Vec<u64>> = HashMap::new();
-    for file in &files {
-        let blob =
-            match stored.insert(file.digest.to_vec(), None).filter(|_| !file.digest.is_empty()) {
-                None => None,
-                Some(Some((blob, end))) if ends_soon(end) && file.size > 0 => Some(blob),
-                Some(_) => continue,
-            };
+    let max_file_bytes = intake.size_limit(caller.key.settings.max_file);
+    let mut oversized_files = Vec::new();
+    let mut new_files = Vec::new();
+    for (position, file) in (0_u32..).zip(&files) {
+        let known = stored.insert(file.digest.to_vec(), None).filter(|_| !file.digest.is_empty());
+        // An upload sends every file, but a deploy sends only new content.
+        let is_sent = !is_deploy || known.is_none();
+        if is_sent && file.size > max_file_bytes {
+            oversized_files.push(position);
+        } else if known.is_none() {
+            new_files.push(file);
+        }
+        let blob = match known {
+            None => None,
+            Some(Some((blob, end))) if ends_soon(end) && file.size > 0 => Some(blob),
+            Some(_) => continue,
+        };
         groups.entry(blob).or_default().push(file.size);
     }
     let price = PriceModel::new(store.in_time(store.observed_price()).await?);
@@ -106,10 +128,43 @@ pub async fn estimate_cost(
         });
     }
     let cost = costs.iter().copied().fold(0, u64::saturating_add);
+    let warnings =
+        unstorable_warnings(publishing, caller, vault.as_ref(), epochs, &new_files).await?;
     Ok(admin::EstimateCostResponse {
         cost_frost: settings.is_none_or(|it| it.backend.is_empty()).then_some(cost),
         blobs: costs.len() as u64,
         files: groups.values().flatten().count() as u64,
         bytes: groups.into_values().flatten().fold(0, u64::saturating_add),
+        warnings,
+        max_file_bytes,
+        oversized_files,
     })
+}
+
+/// Returns the warnings that uploading these files would give. Without a vault, they are for a new site of the caller.
+async fn unstorable_warnings(
+    publishing: &Publishing,
+    caller: &Caller,
+    vault: Option<&Vault>,
+    epochs: u32,
+    files: &[&admin::PlannedFile],
+) -> Result<Vec<String>, Refusal> {
+    let owner = match vault {
+        Some(vault) if !vault.settings.backend.is_empty() => return Ok(Vec::new()),
+        Some(vault) => vault.settings.owner.clone(),
+        // For a key with several owners, only the deployment's limits are known.
+        None => vaults::ops::resolve_owner(caller, String::new()).unwrap_or_default(),
+    };
+    let limits = PurchaseLimits::load(publishing, &owner, epochs).await?;
+    let is_encrypted = vault.is_some_and(|vault| vault.settings.server_side_encryption);
+    let mut all = files.iter().filter_map(|file| {
+        let size = if is_encrypted { ciphertext_len(file.size) } else { file.size };
+        limits.warning(&file.name, size)
+    });
+    let mut warnings: Vec<String> = all.by_ref().take(MAX_WARNINGS).collect();
+    let omitted = all.count();
+    if omitted > 0 {
+        warnings.push(format!("and {omitted} more"));
+    }
+    Ok(warnings)
 }

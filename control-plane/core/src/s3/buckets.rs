@@ -86,8 +86,8 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
     let request = admin::CreateVaultRequest {
         name: name.to_owned(),
         access: access.into(),
-        batch: true,
-        renew: true,
+        batch: Some(true),
+        renew: Some(true),
         ..admin::CreateVaultRequest::default()
     };
     let Err(refusal) = ops::create(&s3.records, caller, request).await else { return Ok(()) };

@@ -84,7 +84,7 @@ handlers! {
     RemoveDomain            => domains::ops::remove(records, domains).await;
 
     // FileService
-    GetUpload               => uploads::ops::get(records, intake, file_view).await;
+    GetUpload               => uploads::ops::get(records, intake, publishing, file_view).await;
     GetFile                 => files::ops::get(records, file_view).await;
     ListFiles               => files::ops::list(records, file_view).await;
     UpdateFile              => files::ops::update(records, intake, file_view).await;
@@ -94,7 +94,7 @@ handlers! {
     TrashFiles              => files::ops::trash(records).await;
     RestoreFiles            => files::ops::restore(records).await;
     RetryUploads            => publishing::ops::requeue_retained_uploads(records).await;
-    EstimateCost            => publishing::ops::estimate_cost(records, publishing).await;
+    EstimateCost            => publishing::ops::estimate_cost(records, publishing, intake).await;
     DeleteFiles             => files::ops::delete(records, file_view).await;
     WatchFile               => files::ops::watch_file_status(records, file_view, streams).await as stream;
 
@@ -160,7 +160,7 @@ handlers! {
     ReserveSiteName         => sites::ops::reserve_name(records).await;
 
     // VaultService
-    CreateVault             => vaults::ops::create_with_backend(records, tusky).await;
+    CreateVault             => vaults::ops::create_with_defaults(records, tusky, storing, committees).await;
     GetVault                => vaults::ops::get(records).await;
     ListVaults              => vaults::ops::list(records).await;
     UpdateVault             => vaults::ops::update_with_backend(records, tusky).await;

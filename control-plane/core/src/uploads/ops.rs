@@ -35,6 +35,7 @@ use crate::{
     auth::{Caller, Operation},
     files::{ops, ops::FileView},
     ops::parse,
+    publishing::{Publishing, ops::warn_if_unstorable},
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
@@ -72,13 +73,15 @@ fn audit_refusal<T>(
 pub async fn upload_stream(
     records: &Records,
     intake: &UploadPipeline,
+    publishing: &Publishing,
     view: &FileView,
     caller: &Caller,
     messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<admin::UploadFileResponse, Refusal> {
     let (records, task_intake, task_caller) = (records.clone(), intake.clone(), caller.clone());
     let work = async move { receive_upload(&records, &task_intake, &task_caller, messages).await };
-    let (spec, file) = intake.run_detached(work).await?;
+    let (spec, mut file) = intake.run_detached(work).await?;
+    warn_if_unstorable(publishing, &spec.vault, spec.epochs, &mut file).await;
     let (file, terms) =
         (Some(file_visible_to_uploader(view, caller, &file)), Some(view.upload_terms(&spec)));
     Ok(admin::UploadFileResponse { file, terms })
@@ -95,10 +98,27 @@ pub fn file_visible_to_uploader(view: &FileView, caller: &Caller, file: &File) -
     visible
 }
 
+/// Adds the warning of [`warn_if_unstorable`] to the file of a finished resumable upload.
+///
+/// # Errors
+/// The database failed.
+pub async fn with_storage_warning(
+    records: &Records,
+    publishing: &Publishing,
+    upload: &Upload,
+    mut file: File,
+) -> Result<File, Refusal> {
+    if let Some(vault) = records.store.in_time(records.store.vault(file.vault.as_str())).await? {
+        warn_if_unstorable(publishing, &vault, upload.head.epochs, &mut file).await;
+    }
+    Ok(file)
+}
+
 /// Returns the progress of the upload with the given token.
 pub async fn get(
     records: &Records,
     intake: &UploadPipeline,
+    publishing: &Publishing,
     view: &FileView,
     caller: &Caller,
     request: admin::GetUploadRequest,
@@ -108,7 +128,10 @@ pub async fn get(
         .find_upload(&derive_upload_id_from_token(&caller.key.id, &token), caller.key.id.as_str())
         .await?;
     let file = match &upload.version {
-        Some(_) => Some(file_of_finished_upload(records, intake, caller, &upload).await?),
+        Some(_) => {
+            let file = file_of_finished_upload(records, intake, caller, &upload).await?;
+            Some(with_storage_warning(records, publishing, &upload, file).await?)
+        }
         None => None,
     };
     let file = file.map(|file| file_visible_to_uploader(view, caller, &file));

@@ -1,8 +1,10 @@
 //! Vault operations: create, get, list, update, empty and delete.
 
 mod encryption;
+mod lifetime;
 pub mod reserved_names;
 
+use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     files::log_change::FileDeletion,
@@ -18,6 +20,7 @@ use wcdn_store::{
 
 use crate::{
     auth::Caller,
+    committee::CommitteeTracker,
     files::ops::names,
     ops::{page::PageBuilder, parse},
     publishing::TuskyEndpoints,
@@ -51,22 +54,36 @@ pub async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Resul
     if caller.can_access(&records.store, &vault).await? { Ok(vault) } else { Err(not_found()) }
 }
 
-/// Creates a vault after checking that its backend is configured.
-pub async fn create_with_backend(
+/// Creates a vault with the deployment's defaults, and warns if its files will expire.
+pub async fn create_with_defaults(
     records: &Records,
     tusky: &TuskyEndpoints,
+    storing: &Storing,
+    committees: &CommitteeTracker,
     caller: &Caller,
-    request: admin::CreateVaultRequest,
+    mut request: admin::CreateVaultRequest,
 ) -> Result<admin::CreateVaultResponse, Refusal> {
     check_backend(tusky, &request.backend)?;
-    create(records, caller, request).await
+    // Tusky decides retention and batching itself.
+    let uses_publishers = request.backend.is_empty();
+    if uses_publishers {
+        request.renew = request.renew.or(Some(storing.renew_by_default));
+        request.batch = request.batch.or(Some(storing.batch_by_default));
+    }
+    let vault = create(records, caller, request).await?;
+    let warning = match uses_publishers && !vault.renew {
+        true => lifetime::expiry_warning(&vault, storing, committees),
+        false => String::new(),
+    };
+    Ok(admin::CreateVaultResponse { vault: Some(vault), warning })
 }
 
+/// Creates a vault. Renewal and batching are off unless the request turns them on.
 pub async fn create(
     records: &Records,
     caller: &Caller,
     request: admin::CreateVaultRequest,
-) -> Result<admin::CreateVaultResponse, Refusal> {
+) -> Result<admin::Vault, Refusal> {
     let name = parse_name(request.name)?;
     let access = match request.access {
         0 if request.server_side_encryption => VaultAccessPolicy::Private,
@@ -81,8 +98,8 @@ pub async fn create(
         owner: resolve_owner(caller, request.owner)?,
         tags: parse::tags(request.tags)?,
         epochs: parse::epochs(request.epochs)?,
-        renews: request.renew,
-        batches: request.batch,
+        renews: request.renew.unwrap_or(false),
+        batches: request.batch.unwrap_or(false),
         batch_delay_s: parse_batch_delay(request.batch_delay_s)?,
         max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
         backend: request.backend,
@@ -113,8 +130,7 @@ pub async fn create(
     // Edges may have cached that this name does not exist.
     try_notify_edges(records, caller).await;
     let plain_text_files = vault.settings.server_side_encryption.then_some(0);
-    let vault = Some(admin::Vault { plain_text_files, ..vault.to_wire() });
-    Ok(admin::CreateVaultResponse { vault })
+    Ok(admin::Vault { plain_text_files, ..vault.to_wire() })
 }
 
 pub async fn get(

@@ -37,7 +37,7 @@ impl PreparedDeploy {
             self.check_rule_targets(&site)?;
             self.print_sensitive_files(self.manifest.files.values().map(|(file, _)| file));
             if output.is_json() {
-                output.document(&json!({"dryRun": true, "files": files.len(), "estimate": CostEstimate::from(cost)}))?;
+                output.document(&json!({"dryRun": true, "files": files.len(), "estimate": CostEstimate::from(cost.clone())}))?;
             } else {
                 output.remark(&format!(
                     "dry run, nothing was changed: {} to deploy",
@@ -46,6 +46,11 @@ impl PreparedDeploy {
                 output.line(&estimate::describe(&cost))?;
             }
         }
-        Ok(estimate::check(&cost, self.args.max_cost)?)
+        estimate::check(&cost, self.args.max_cost)?;
+        if self.args.dry_run {
+            let paths: Vec<&str> = self.manifest.files.keys().map(String::as_str).collect();
+            estimate::check_limits(&cost, &paths)?;
+        }
+        Ok(())
     }
 }

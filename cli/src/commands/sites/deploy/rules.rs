@@ -181,7 +181,10 @@ impl RuleFile {
     /// Reads the file, and returns its problems.
     fn load(&mut self) -> Result<Vec<(Severity, String)>, UploadError> {
         self.content = read(&self.path)?;
-        Ok(self.describe(checks::ignored_rules(self.name, &self.content)))
+        // Only the start of a very large file was read.
+        let size = self.path.metadata().map_or(0, |metadata| metadata.len());
+        let ignored = checks::ignored_rules(self.name, &self.content).into_iter();
+        Ok(self.describe(ignored.map(|it| it.with_file_size(size)).collect()))
     }
 
     fn describe(&self, ignored: Vec<Ignored>) -> Vec<(Severity, String)> {

@@ -1,0 +1,154 @@
+//! Warnings for files that no amount of waiting gets onto Walrus, because they exceed a whole daily budget or the publishers' limit.
+//!
+//! A warning never states a budget: the uploader may be a tenant, or a member of another tenant's vault.
+
+use wcdn_proto::{ByteSize, pb::admin::v1::VersionState};
+use wcdn_store::{StoreError, files::model::File, vaults::model::Vault};
+use wcdn_walrus::Encoding;
+
+use crate::publishing::{PriceModel, Publishing};
+
+const FROST_PER_WAL: u64 = 1_000_000_000;
+
+/// The limits on a single purchase for one owner and storage term. A limit of 0 does not apply.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PurchaseLimits {
+    max_blob: ByteSize,
+    /// Daily budgets in FROST.
+    owner_budget: u64,
+    deployment_budget: u64,
+    price: PriceModel,
+    encoding: Encoding,
+    epochs: u32,
+}
+
+impl PurchaseLimits {
+    pub(super) async fn load(
+        publishing: &Publishing,
+        owner: &str,
+        epochs: u32,
+    ) -> Result<Self, StoreError> {
+        let context = &publishing.0;
+        let store = &context.records.store;
+        let owner_budget = store.in_time(store.whole_budget_of_owner(owner)).await?;
+        let deployment_budget = context.config.max_frost_per_day;
+        // This runs for every upload, and the price matters only with a budget.
+        let observed_price = match owner_budget > 0 || deployment_budget > 0 {
+            true => store.in_time(store.observed_price()).await?,
+            false => None,
+        };
+        Ok(Self {
+            max_blob: context.config.max_blob,
+            owner_budget,
+            deployment_budget,
+            price: PriceModel::new(observed_price),
+            encoding: context.encoding,
+            epochs,
+        })
+    }
+
+    /// Returns the warning for a file of `size` stored bytes, if it exceeds a limit. The name of a deploy's file is empty.
+    pub(super) fn warning(&self, name: &str, size: u64) -> Option<String> {
+        let problem = self.problem(size)?;
+        let file = match name {
+            "" => format!("a file of {}", ByteSize::new(size)),
+            name => format!("{:?}", String::from_iter(name.chars().take(200))),
+        };
+        Some(format!("{file} cannot be stored on Walrus: {problem}"))
+    }
+
+    fn problem(&self, size: u64) -> Option<String> {
+        // An empty file buys nothing.
+        if size == 0 {
+            return None;
+        }
+        let exceeds = |amount: u64, limit: u64| limit > 0 && amount > limit;
+        if exceeds(size, self.max_blob.bytes()) {
+            return Some(format!(
+                "the publishers accept at most {}; split the file, or ask an operator to raise their limit and \
+                 storing.max_blob",
+                self.max_blob
+            ));
+        }
+        let encoded = self.encoding.encoded_len(size).unwrap_or(u64::MAX);
+        let cost = self.price.estimate(encoded, self.epochs);
+        let (holder, remedy) = if exceeds(cost, self.owner_budget) {
+            ("its owner's", "the budget with `wcdn owners limit`")
+        } else if exceeds(cost, self.deployment_budget) {
+            ("the deployment's", "storing.max_frost_per_day")
+        } else {
+            return None;
+        };
+        Some(format!(
+            "it costs about {}.{:04} WAL, which is more than {holder} whole daily storage budget; ask an operator \
+             to raise {remedy}",
+            cost / FROST_PER_WAL,
+            cost % FROST_PER_WAL / 100_000
+        ))
+    }
+}
+
+/// Adds a warning to a file that was uploaded to `vault`, if it exceeds a limit. `epochs` is the upload's own term, or 0.
+pub async fn warn_if_unstorable(
+    publishing: &Publishing,
+    vault: &Vault,
+    epochs: u32,
+    file: &mut File,
+) {
+    let settings = &vault.settings;
+    let is_pending =
+        matches!(file.current.stored.state, VersionState::Received | VersionState::Storing);
+    // Tusky has its own prices and limits.
+    if !is_pending || !settings.backend.is_empty() {
+        return;
+    }
+    let epochs = publishing.effective_epochs(epochs, settings.epochs);
+    let limits = match PurchaseLimits::load(publishing, &settings.owner, epochs).await {
+        Ok(limits) => limits,
+        Err(error) => {
+            // The upload has succeeded, and the publishing job reports the same problem later.
+            tracing::debug!(%error, "cannot compare an upload with the storage budgets");
+            return;
+        }
+    };
+    if let Some(warning) = limits.warning(file.name.as_str(), file.current.to_stored().size) {
+        let separator = if file.warning.is_empty() { "" } else { "; " };
+        file.warning = format!("{}{separator}{warning}", file.warning);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The list price of a small blob for 26 epochs.
+    const SMALL_BLOB_FROST: u64 = 63 * 2_620_000;
+
+    fn limits(owner_budget: u64, deployment_budget: u64) -> PurchaseLimits {
+        PurchaseLimits {
+            max_blob: ByteSize::mib(100),
+            owner_budget,
+            deployment_budget,
+            price: PriceModel::default(),
+            encoding: Encoding::PUBLIC,
+            epochs: 26,
+        }
+    }
+
+    #[test]
+    fn a_file_may_use_a_whole_budget_but_no_more() {
+        assert_eq!(limits(SMALL_BLOB_FROST, SMALL_BLOB_FROST).warning("a", 17), None);
+        assert_eq!(limits(1, 1).warning("a", 0), None);
+        let owner = limits(SMALL_BLOB_FROST - 1, 0).warning("a", 17).unwrap();
+        assert!(owner.contains("0.1650 WAL, which is more than its owner's"), "{owner}");
+        let deployment = limits(0, SMALL_BLOB_FROST - 1).warning("a", 17).unwrap();
+        assert!(deployment.ends_with("raise storing.max_frost_per_day"), "{deployment}");
+    }
+
+    #[test]
+    fn a_file_may_reach_the_publishers_limit_but_not_exceed_it() {
+        assert_eq!(limits(0, 0).warning("", 100 << 20), None);
+        let warning = limits(0, 0).warning("", 101 << 20).unwrap();
+        assert!(warning.starts_with("a file of 101 MiB cannot be stored"), "{warning}");
+    }
+}

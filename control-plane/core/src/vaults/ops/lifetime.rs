@@ -1,0 +1,70 @@
+//! The warning for a new vault that does not renew its storage.
+
+use jiff::Timestamp;
+use wcdn_config::Storing;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::committee::CommitteeTracker;
+
+const DAY_SECONDS: u64 = 86_400;
+
+/// States how long the vault keeps a file, and how to keep files longer.
+pub(super) fn expiry_warning(
+    vault: &admin::Vault,
+    storing: &Storing,
+    committees: &CommitteeTracker,
+) -> String {
+    let epochs = if vault.epochs > 0 { vault.epochs } else { storing.epochs };
+    let end_epoch = committees.epoch().map(|current| current.saturating_add(epochs));
+    let expires_at_ms = end_epoch.and_then(|epoch| committees.epoch_start_ms(epoch));
+    format!(
+        "this vault does not renew storage, so {}; to keep its files, run `wcdn vaults update {} --renew`",
+        describe_lifetime(epochs, committees.epoch_seconds(), expires_at_ms),
+        vault.id
+    )
+}
+
+/// Describes when files disappear. The term is an upper bound, because the epoch of the upload has already begun.
+fn describe_lifetime(
+    epochs: u32,
+    epoch_seconds: Option<u64>,
+    expires_at_ms: Option<u64>,
+) -> String {
+    let mut term = count(epochs.into(), "Walrus epoch");
+    if let Some(seconds) = epoch_seconds {
+        let days = seconds.saturating_mul(epochs.into()).div_ceil(DAY_SECONDS);
+        term = format!("{} ({term})", count(days, "day"));
+    }
+    let lifetime = format!("each file disappears within {term} of its upload");
+    let expires_at = expires_at_ms
+        .and_then(|ms| i64::try_from(ms).ok())
+        .and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    match expires_at {
+        Some(time) => {
+            format!("{lifetime}, which is about {} for today's files", time.strftime("%Y-%m-%d"))
+        }
+        None => lifetime,
+    }
+}
+
+fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lifetime_has_days_and_a_date_if_they_are_known() {
+        assert_eq!(
+            describe_lifetime(26, Some(14 * DAY_SECONDS), Some(1_798_761_600_000)),
+            "each file disappears within 364 days (26 Walrus epochs) of its upload, which is about 2027-01-01 \
+             for today's files"
+        );
+        assert_eq!(
+            describe_lifetime(1, None, None),
+            "each file disappears within 1 Walrus epoch of its upload"
+        );
+    }
+}

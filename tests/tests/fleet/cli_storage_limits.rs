@@ -1,0 +1,82 @@
+//! What the CLI reports about renewal, and about files that exceed a size limit or a budget.
+
+use serde_json::Value;
+use wcdn_proto::ByteSize;
+use wcdn_tests::{bytes, uploader::fleet};
+
+use crate::cli_transfers::User;
+
+/// Creates an API key with these options, and returns its user.
+async fn user_with_key(fleet: &wcdn_tests::Fleet, options: &str) -> User {
+    let (key, _) = User::of(fleet).succeed(&format!("keys create limited {options} -q")).await;
+    User::at(fleet.cluster.control_plane().unwrap().grpc, key.trim())
+}
+
+#[tokio::test]
+async fn an_explicit_false_overrides_the_deployments_defaults() {
+    let (fleet, _) = fleet(|topology| {
+        topology.control.storing.renew_by_default = true;
+        topology.control.storing.batch_by_default = true;
+    })
+    .await;
+    let user = User::of(&fleet);
+    for (arguments, is_on) in [("kept", true), ("temporary --renew=false --batch=false", false)] {
+        let (stdout, stderr) = user.succeed(&format!("vaults create {arguments} --json")).await;
+        let vault: Value = serde_json::from_str(&stdout).unwrap();
+        assert_eq!([&vault["renew"], &vault["batch"]].map(Value::as_bool), [Some(is_on); 2]);
+        assert_eq!(stderr.contains("each file disappears within"), !is_on, "{stderr}");
+    }
+}
+
+#[tokio::test]
+async fn a_dry_run_fails_for_a_file_above_the_keys_size_limit() {
+    let (fleet, _) = fleet(|_| {}).await;
+    let user =
+        user_with_key(&fleet, "--scope files:read --scope files:write --max-file 1KiB").await;
+    user.succeed("vaults create media").await;
+    user.write("dist/index.html", "<h1>Hello</h1>");
+    user.write("dist/large.bin", bytes(1, 1_025));
+    for command in ["upload dist/ --vault media", "deploy dist --site blog"] {
+        let output = user.run(&format!("{command} --dry-run")).await;
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(1), "{command}: {stderr}");
+        assert!(
+            stderr.contains("large.bin: the file is too large; the maximum is 1 KiB"),
+            "{stderr}"
+        );
+        user.succeed(&format!("{command} --dry-run --exclude large.bin")).await;
+    }
+}
+
+#[tokio::test]
+async fn a_file_that_can_never_be_stored_is_accepted_with_a_warning() {
+    let (fleet, _) = fleet(|topology| {
+        topology.control.storing.max_blob = ByteSize::new(1_024);
+        topology.control.storing.max_frost_per_day = 1;
+    })
+    .await;
+    let user = User::of(&fleet);
+    user.succeed("vaults create media").await;
+    user.write("small.bin", bytes(1, 1_024));
+    user.write("large.bin", bytes(2, 1_025));
+    for options in ["--dry-run", ""] {
+        let command = format!("upload small.bin large.bin --vault media {options}");
+        let (_, stderr) = user.succeed(&command).await;
+        for warning in [
+            "\"small.bin\" cannot be stored on Walrus: it costs about",
+            "\"large.bin\" cannot be stored on Walrus: the publishers accept at most 1 KiB",
+        ] {
+            assert!(stderr.contains(warning), "{command}: {stderr}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_deploy_key_sees_that_its_site_renews() {
+    let (fleet, _) = fleet(|_| {}).await;
+    User::of(&fleet).succeed("sites create blog").await;
+    let user = user_with_key(&fleet, "--scope sites:deploy --vault site-blog").await;
+    user.write("dist/index.html", "<h1>Hello</h1>");
+    let (stdout, _) = user.succeed("deploy dist --site blog").await;
+    assert!(stdout.contains("renews automatically"), "{stdout}");
+}
