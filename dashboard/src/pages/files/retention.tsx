@@ -1,6 +1,7 @@
 /** How long a vault's files are stored on Walrus, in days and in epochs. */
 
 import { useApiQuery } from "@/api/calls";
+import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
 const DAY_SECONDS = 86_400;
@@ -10,8 +11,20 @@ export function RetentionPeriod({ epochs }: { epochs: number | null | undefined 
   const { defaultEpochs, epochSeconds } = useApiQuery("getCaller").data ?? {};
   const count = epochs || defaultEpochs;
   if (!count) return words.unknownRetention;
-  const period = epochSeconds
-    ? words.retention((count * epochSeconds) / DAY_SECONDS, count)
-    : words.epochCount(count);
+  const period = describePeriod(count, epochSeconds);
   return epochs ? period : words.defaultRetention(period);
+}
+
+/** Says when the files of a vault without renewal disappear. */
+export function NoRenewalNotice({ epochs }: { epochs: number | null | undefined }) {
+  const { defaultEpochs, epochSeconds } = useApiQuery("getCaller").data ?? {};
+  const count = epochs || defaultEpochs;
+  if (!count) return <Notice tone="warn">{words.disappearsAfterRetention}</Notice>;
+  return <Notice tone="warn">{words.disappearsWithin(describePeriod(count, epochSeconds))}</Notice>;
+}
+
+function describePeriod(epochs: number, epochSeconds: number | undefined): string {
+  return epochSeconds
+    ? words.retention((epochs * epochSeconds) / DAY_SECONDS, epochs)
+    : words.epochCount(epochs);
 }

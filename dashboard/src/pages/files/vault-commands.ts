@@ -29,12 +29,16 @@ const VAULT_DEFAULTS: Omit<VaultFormValues, "name"> = {
   batch: false,
 };
 
-export function createVaultCommand({ name, ...values }: VaultFormValues): string {
+/** Builds the create command with only the settings that differ from the deployment's defaults. */
+export function createVaultCommand(
+  { name, ...values }: VaultFormValues,
+  deploymentDefaults: Pick<VaultFormValues, "renew" | "batch"> = {},
+): string {
   const access = values.serverSideEncryption ? "private" : VAULT_DEFAULTS.access;
   return wcdnCommand(
     "vaults create",
     [name || "NAME"],
-    vaultCliOptions(changedFields(values, { ...VAULT_DEFAULTS, access })),
+    vaultCliOptions(changedFields(values, { ...VAULT_DEFAULTS, ...deploymentDefaults, access })),
   );
 }
 

@@ -44,6 +44,20 @@ it.each([
   await within(await screen.findByRole("dialog")).findByText(expected);
 });
 
+it("starts from the deployment's defaults, and says when files disappear without renewal", async () => {
+  const me = (overview.getCaller?.({}) ?? {}) as Me;
+  const getCaller = () => ({ ...me, defaultRenew: true, defaultBatch: true });
+  await visitPage("/files", { getCaller });
+  await userEvent.click(screen.getByRole("button", { name: "Create vault" }));
+  const dialog = within(await screen.findByRole("dialog"));
+  await dialog.findByLabelText("Batch delay (seconds)");
+  expect(dialog.getByText("wcdn vaults create NAME")).toBeTruthy();
+  expect(dialog.queryByText(/^Without renewal/)).toBeNull();
+  await userEvent.click(dialog.getByLabelText(/^Renew files/));
+  expect(dialog.getByText("wcdn vaults create NAME --renew=false")).toBeTruthy();
+  expect(dialog.getByText(/disappears within 364 days \(26 epochs\)/)).toBeTruthy();
+});
+
 it("edits the quota in GiB, and keeps the exact value until it is changed", async () => {
   await visitPage("/files?vault=releases");
   await userEvent.click(await screen.findByRole("button", { name: "Edit vault" }));

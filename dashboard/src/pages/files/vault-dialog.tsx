@@ -2,7 +2,7 @@
 
 import type { Vault } from "@wcdn/client";
 import { useState } from "react";
-import { useApiMutation } from "@/api/calls";
+import { useApiMutation, useApiQuery } from "@/api/calls";
 import { escapeInvisible } from "@/format/escape";
 import { CopyableCommand } from "@/ui/copy";
 import { Field, Input, Select } from "@/ui/field";
@@ -11,7 +11,7 @@ import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { toast } from "@/ui/toast";
 import { INVALIDATED_BY_FILE_CHANGE } from "./change";
 import { MasterKeyNotice } from "./encryption";
-import { RetentionPeriod } from "./retention";
+import { NoRenewalNotice, RetentionPeriod } from "./retention";
 import { useUpdateSearchParams } from "./search";
 import {
   changedFields,
@@ -34,9 +34,15 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     encryptionChoice ?? (vault ? Boolean(vault.serverSideEncryption) : access !== "public");
   const [site, setSite] = useState(vault?.site ?? false);
   const [compress, setCompress] = useState(vault?.compress ?? false);
-  const [renew, setRenew] = useState(vault?.renew ?? false);
+  const { defaultRenew = false, defaultBatch = false } = useApiQuery("getCaller").data ?? {};
+  const defaults = { renew: defaultRenew, batch: defaultBatch };
+  // The deployment's defaults may arrive after the dialog has opened.
+  const [renewChoice, setRenewChoice] = useState(vault?.renew);
+  const renew = renewChoice ?? defaults.renew;
   const [epochs, setEpochs] = useState(String(vault?.epochs ?? ""));
-  const [batch, setBatch] = useState(vault?.batch ?? false);
+  const termEpochs = Math.max(0, Math.trunc(Number(epochs)));
+  const [batchChoice, setBatchChoice] = useState(vault?.batch);
+  const batch = batchChoice ?? defaults.batch;
   const [batchDelay, setBatchDelay] = useState(String(vault?.batchDelay ?? ""));
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
   const [quotaInput, setQuotaInput] = useState(quota);
@@ -60,7 +66,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     ? words.siteIgnoresAccess(vault.hostedSite)
     : words.accessHint;
   const mutation = vault ? update : create;
-  const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values);
+  const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values, defaults);
 
   const submit = () => {
     const done = (text: string) => {
@@ -138,13 +144,11 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
       </LabeledCheckbox>
       {!vault?.backend && (
         <>
-          <LabeledCheckbox checked={renew} onCheckedChange={setRenew}>
+          <LabeledCheckbox checked={renew} onCheckedChange={setRenewChoice}>
             {words.renewLabel}
           </LabeledCheckbox>
-          <Field
-            label={words.epochsLabel}
-            hint={<RetentionPeriod epochs={Math.max(0, Math.trunc(Number(epochs)))} />}
-          >
+          {!renew && <NoRenewalNotice epochs={termEpochs} />}
+          <Field label={words.epochsLabel} hint={<RetentionPeriod epochs={termEpochs} />}>
             {(control) => (
               <Input
                 {...control}
@@ -155,7 +159,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
               />
             )}
           </Field>
-          <LabeledCheckbox checked={batch} onCheckedChange={setBatch}>
+          <LabeledCheckbox checked={batch} onCheckedChange={setBatchChoice}>
             {words.batchLabel}
           </LabeledCheckbox>
           {batch && (

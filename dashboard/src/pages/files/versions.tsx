@@ -45,7 +45,10 @@ export function FileVersions({ file }: { file: File }) {
               {version.blobId && <CopyableId value={version.blobId} />}
             </div>
             {version.version === file.version && <Tag>{words.isCurrent}</Tag>}
-            {version.version !== file.version && canRollBack && (
+            {version.version !== file.version && version.status === "expired" && (
+              <Tag>{words.expired}</Tag>
+            )}
+            {version.version !== file.version && version.status !== "expired" && canRollBack && (
               <Button
                 disabled={rollback.isPending}
                 onClick={() => rollback.mutate({ id: file.id, body: { version: version.version } })}

@@ -205,6 +205,9 @@ export const words = selectTranslation({
     siteLabel: "Host a website (serve index.html for folder URLs)",
     compressLabel: "Compress responses with Brotli or gzip (changes their ETags)",
     renewLabel: "Renew files automatically before they expire",
+    disappearsWithin: (period: string) =>
+      `Without renewal, each file disappears within ${period} of its upload.`,
+    disappearsAfterRetention: "Without renewal, each file disappears when its retention ends.",
     batchLabel: "Store small files in batches, which costs less",
     batchDelayLabel: "Batch delay (seconds)",
     batchDelayHint:

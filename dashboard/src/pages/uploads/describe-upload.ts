@@ -79,6 +79,10 @@ function describeSentUpload({ file }: Upload): UploadDescription {
       stages: [1, 0, 0],
     };
   }
+  // The file exceeds a budget or the publishers' limit, but no attempt to store it has failed yet.
+  if (file?.warning) {
+    return { tone: "warn", title: stateText.stalled, detail: file.warning, stages: [1, 0, 0] };
+  }
   if (!file || file.status === "received") {
     const detail = (file && describeStorageFailure(file)) || stateText.receivedDetail;
     return { tone: "ok", title: stateText.received, detail, stages: [1, 0, 0], isBusy: true };

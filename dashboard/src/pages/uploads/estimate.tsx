@@ -6,6 +6,7 @@ import { useId } from "react";
 import { formatWal } from "@/format/cost";
 import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
+import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
 /** The confirm button waits for the estimate, so a slow estimate must fail. */
@@ -38,9 +39,30 @@ export function useCostEstimate(
 export function EstimatedCost({ estimate }: { estimate: UseQueryResult<CostEstimate> }) {
   const [summary, detail] = describeEstimate(estimate);
   return (
-    <p role="status" className="min-h-14 rounded-sm bg-muted px-3 py-2">
-      <b>{summary}</b> <small className="block text-xs text-muted-foreground">{detail}</small>
-    </p>
+    <>
+      <p role="status" className="min-h-14 rounded-sm bg-muted px-3 py-2">
+        <b>{summary}</b> <small className="block text-xs text-muted-foreground">{detail}</small>
+      </p>
+      {estimate.data && <ExceededLimits estimate={estimate.data} />}
+    </>
+  );
+}
+
+/** Lists the files that would be rejected, or accepted but never stored. */
+function ExceededLimits({ estimate }: { estimate: CostEstimate }) {
+  const { oversizedFiles = [], maxFileBytes = 0, warnings = [] } = estimate;
+  const limit = formatQuantity(byteQuantity(maxFileBytes));
+  const rejected = oversizedFiles.length > 0 ? [text.oversized(oversizedFiles.length, limit)] : [];
+  const messages = [...new Set([...rejected, ...warnings])];
+  if (messages.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      <ul className="grid gap-1 wrap-anywhere">
+        {messages.map((message) => (
+          <li key={message}>{escapeInvisible(message)}</li>
+        ))}
+      </ul>
+    </Notice>
   );
 }
 

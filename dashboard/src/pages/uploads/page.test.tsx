@@ -69,6 +69,17 @@ describe("the page of uploads", () => {
     expect(states()).toEqual(["sending"]);
   });
 
+  it("reports the files that exceed a limit before they are uploaded", async () => {
+    const limits = { oversizedFiles: [0], maxFileBytes: 3, warnings: ["b exceeds the budget"] };
+    await visitPage("/uploads?vault=releases", {
+      estimateCost: () => ({ costFrost: 1, blobs: 1, files: 2, bytes: 8, ...limits }),
+    });
+    await waitFor(() => expect(input("files")).toBeTruthy());
+    await userEvent.upload(input("files"), [file("a"), file("b")]);
+    await screen.findByText(/^1 file will be rejected/);
+    expect(screen.getByText("b exceeds the budget")).toBeTruthy();
+  });
+
   it("counts the remaining files, and sends the last one after the other small files", async () => {
     const hints = () => [...sending.values()].map(({ to }) => to.remainingFiles);
     await visitPage("/uploads?vault=releases");

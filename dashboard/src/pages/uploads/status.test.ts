@@ -60,6 +60,15 @@ describe("an upload", () => {
     expect(describeUpload(served).title).toBe("Served in 4 regions");
   });
 
+  it("shows the warning for a file that can never be stored", () => {
+    const warning = "the publishers accept at most 1 MiB";
+    const file = mockFile(1, "film.mp4", 2e7, { status: "received", warning });
+    expect(describeUpload(upload({ state: "sent", file }))).toMatchObject({
+      tone: "warn",
+      detail: warning,
+    });
+  });
+
   it("says why no publisher takes it, and when it is tried again", () => {
     const problem = "main takes no file as large as this";
     const now = new Date("2026-12-22T03:12:00Z");

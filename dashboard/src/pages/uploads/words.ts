@@ -37,6 +37,8 @@ export const words = selectTranslation({
       detail: (files: number, size: string, blobs: number) =>
         `Stores ${formatFileCount(files)} (${size}) in ${plural(blobs, "1 Walrus blob", "# Walrus blobs")} for one retention period. Gas is not included.`,
       nothingNew: "There is no new content to store.",
+      oversized: (files: number, limit: string) =>
+        `${formatFileCount(files)} will be rejected, because the maximum file size is ${limit}.`,
       tusky: "No cost estimate: Tusky bills this vault's storage",
       failed: "Could not estimate the cost. You can continue without an estimate.",
       timeout: "The estimate timed out.",
