@@ -169,7 +169,9 @@ async fn start_components(
     jobs.spawn(store.clone().build_indexes());
     let health = Monitor::start(&config, store.clone(), log.clone(), sub_registry, &jobs);
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
-    let committees = CommitteeTracker::start(&config, secrets.full_node, sub_registry, &jobs);
+    let committees =
+        CommitteeTracker::start(&config, secrets.full_node, &store, sub_registry, &jobs);
+    let committees = Box::pin(committees).await?;
 
     let limiter = Limiter::new(&config.limits, &secrets.limits);
     let limiter = Arc::new(limiter.map_err(|cause| StartError::Limits { cause })?);

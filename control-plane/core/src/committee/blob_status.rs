@@ -1,8 +1,8 @@
-//! The status of a blob on the chain, as a majority of sampled storage nodes reports it.
+//! The status of a blob and the current epoch, as a majority of storage nodes reports them.
 
 use std::time::Duration;
 
-use futures_util::{Stream, StreamExt as _, stream::FuturesUnordered};
+use futures_util::{Stream, StreamExt as _, future::join_all, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use rand::seq::IndexedRandom as _;
 use tokio::time::timeout;
@@ -21,8 +21,8 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(4);
 #[derive(Debug)]
 pub(super) struct BlobStatusClient {
     http: HttpClient,
-    /// Each client has its own connection pool, so they are kept between lookups.
-    nodes: Mutex<Vec<StorageNode>>,
+    /// Each client has its own connection pool, so they are kept between lookups. The number is the node's shards.
+    nodes: Mutex<Vec<(StorageNode, usize)>>,
 }
 
 impl BlobStatusClient {
@@ -33,12 +33,27 @@ impl BlobStatusClient {
     }
 
     pub(super) fn set_members(&self, members: &[Member]) {
-        *self.nodes.lock() =
-            members.iter().map(|member| StorageNode::for_member(&self.http, member)).collect();
+        let node =
+            |member: &Member| (StorageNode::for_member(&self.http, member), member.shards.len());
+        *self.nodes.lock() = members.iter().map(node).collect();
+    }
+
+    /// Queries every node, because the result can mark files as expired, and a sample could be mostly dishonest.
+    pub(super) async fn epoch(&self) -> Option<u32> {
+        let nodes = self.nodes.lock().clone();
+        let query = |(node, shards): (StorageNode, usize)| async move {
+            let epoch = timeout(LOOKUP_TIMEOUT, node.epoch()).await;
+            (epoch.ok().and_then(Result::ok), shards)
+        };
+        majority_epoch(join_all(nodes.into_iter().map(query)).await)
     }
 
     fn sample_nodes(&self) -> Vec<StorageNode> {
-        self.nodes.lock().sample(&mut rand::rng(), NODES_QUERIED_PER_BLOB).cloned().collect()
+        let nodes = self.nodes.lock();
+        nodes
+            .sample(&mut rand::rng(), NODES_QUERIED_PER_BLOB)
+            .map(|(node, _)| node.clone())
+            .collect()
     }
 }
 
@@ -79,11 +94,33 @@ async fn majority_status(
     None
 }
 
+/// Returns the highest epoch that nodes with more than half of the shards have reached. Each report has its node's shards.
+fn majority_epoch(mut reports: Vec<(Option<u32>, usize)>) -> Option<u32> {
+    let total: usize = reports.iter().map(|(_, shards)| shards).sum();
+    reports.sort_unstable();
+    let mut reached = 0;
+    for (epoch, shards) in reports.into_iter().rev() {
+        reached += shards;
+        if reached > total / 2 {
+            return epoch;
+        }
+    }
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use futures_util::stream;
 
     use super::*;
+
+    #[test]
+    fn only_a_majority_of_shards_decides_the_epoch() {
+        let liars = [(Some(999), 1); 4];
+        assert_eq!(majority_epoch([&liars[..], &[(Some(40), 5), (None, 1)]].concat()), Some(40));
+        assert_eq!(majority_epoch([&liars[..], &[(None, 6)]].concat()), None);
+        assert_eq!(majority_epoch(Vec::new()), None);
+    }
 
     #[tokio::test]
     async fn a_minority_of_nodes_cannot_decide_the_status() {

@@ -5,13 +5,12 @@ use std::time::Duration;
 use wcdn_proto::{Backoff, Jitter};
 
 /// Backoff state: the number of consecutive reads that failed or did not show the new epoch.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct RefreshSchedule {
+    /// Refresh interval within an epoch. Addresses and keys can change at any time.
+    interval: Duration,
     failed_attempts: u32,
 }
-
-/// Refresh interval within an epoch. Addresses and keys can change at any time.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// First delay after a failure or an overdue epoch change. It doubles with each attempt.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
@@ -20,6 +19,10 @@ const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_EPOCH_CHANGE_BACKOFF: Duration = Duration::from_secs(60);
 
 impl RefreshSchedule {
+    pub(super) fn new(interval: Duration) -> Self {
+        Self { interval, failed_attempts: 0 }
+    }
+
     /// Returns the delay after a successful read. `ends_at_ms` is `None` during an epoch change.
     pub(super) fn after_success(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
         let remaining_ms = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
@@ -28,16 +31,17 @@ impl RefreshSchedule {
         }
         self.failed_attempts = 0;
         // No jitter on the epoch's end: an earlier read would find nothing new.
-        Jitter::Tenth.apply(REFRESH_INTERVAL).min(Duration::from_millis(remaining_ms))
+        Jitter::Tenth.apply(self.interval).min(Duration::from_millis(remaining_ms))
     }
 
     /// Returns the delay after a failed read.
     pub(super) fn after_failure(&mut self) -> Duration {
-        self.next_backoff(REFRESH_INTERVAL)
+        self.next_backoff(self.interval)
     }
 
     fn next_backoff(&mut self, max: Duration) -> Duration {
-        let delay = Backoff::new(INITIAL_BACKOFF, max).delay(self.failed_attempts);
+        let max = max.min(self.interval);
+        let delay = Backoff::new(INITIAL_BACKOFF.min(max), max).delay(self.failed_attempts);
         self.failed_attempts = self.failed_attempts.saturating_add(1);
         Jitter::Tenth.apply(delay)
     }
@@ -54,7 +58,7 @@ mod tests {
 
     #[test]
     fn polls_hourly_and_frequently_around_the_epoch_change() {
-        let mut schedule = RefreshSchedule::default();
+        let mut schedule = RefreshSchedule::new(Duration::from_secs(3_600));
         assert!(is_about(schedule.after_success(Some(90_000_000), 0), 3_600));
         assert_eq!(schedule.after_success(Some(90_000), 30_000), Duration::from_secs(60));
         for seconds in [1, 2, 4, 8, 16, 32, 60, 60] {
@@ -67,7 +71,7 @@ mod tests {
 
     #[test]
     fn polling_backs_off_until_it_succeeds() {
-        let mut schedule = RefreshSchedule::default();
+        let mut schedule = RefreshSchedule::new(Duration::from_secs(3_600));
         for seconds in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600, 3_600] {
             assert!(is_about(schedule.after_failure(), seconds));
         }

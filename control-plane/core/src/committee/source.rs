@@ -40,6 +40,8 @@ pub(super) struct CommitteeSnapshot {
     pub(super) read_at_ms: u64,
     /// When the next committee is due; `None` during an epoch change.
     pub(super) ends_at_ms: Option<u64>,
+    /// Length of an epoch in milliseconds; 0 if unknown.
+    pub(super) epoch_ms: u64,
 }
 
 /// Failure to read the committee.
@@ -125,8 +127,13 @@ impl ChainSource {
             return Err(CommitteeSourceError::Lagging);
         }
         self.version = found.version;
-        let (committee, ends_at_ms) = (found.committee, found.ends_at_ms);
-        Ok(CommitteeSnapshot { committee, epoch: found.epoch, read_at_ms: now_ms(), ends_at_ms })
+        Ok(CommitteeSnapshot {
+            committee: found.committee,
+            epoch: found.epoch,
+            read_at_ms: now_ms(),
+            ends_at_ms: found.ends_at_ms,
+            epoch_ms: found.epoch_duration_ms,
+        })
     }
 }
 
@@ -146,5 +153,6 @@ async fn read_file(path: &Path) -> Result<CommitteeSnapshot, CommitteeSourceErro
         epoch: 0,
         read_at_ms,
         ends_at_ms: Some(now_ms() + poll_interval_ms),
+        epoch_ms: 0,
     })
 }

@@ -46,10 +46,8 @@ impl EndEpochResolver {
     }
 
     async fn wait_for_epoch(&self) {
-        let mut updates = self.committees.watch_committee();
-        let waiting =
-            async { while self.committees.epoch().is_none() && updates.changed().await.is_ok() {} };
-        let _timed_out = timeout(EPOCH_WAIT_TIMEOUT, waiting).await.is_err();
+        let _timed_out =
+            timeout(EPOCH_WAIT_TIMEOUT, self.committees.wait_for_epoch()).await.is_err();
     }
 }
 
