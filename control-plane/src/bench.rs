@@ -12,7 +12,7 @@ use wcdn_store::{
     audit::model::{AuditAction, AuditDraft},
     db::seed::SEEDED_END_EPOCH,
     now_ms,
-    publishing::expiry::PAGE_ROWS,
+    publishing::expiry::{Cohort, PAGE_ROWS},
     vaults::model::VaultId,
 };
 
@@ -97,7 +97,8 @@ impl Internals {
         &self,
         after: Option<&BlobId>,
     ) -> Result<(usize, Option<BlobId>), StoreError> {
-        let page = self.0.records.store.expiry_page(SEEDED_END_EPOCH, after, PAGE_ROWS).await?;
+        let cohort = Cohort::Certified(SEEDED_END_EPOCH);
+        let page = self.0.records.store.expiry_page(cohort, after, PAGE_ROWS).await?;
         Ok((page.renewals(1).len(), page.last))
     }
 

@@ -19,6 +19,8 @@
 //! - `records`: handles to the store, both logs and the master key
 //! - `uploads`: ingestion, hashing, scanning and the spool
 //! - `committee`: the Walrus committee and epoch
+//! - `price`: estimates of the cost of storage
+//! - `renewal`: the renewal plan, its cost and the publishers' wallets
 //! - `origins`: probing and ejection of origins
 //! - `fleet`: edge sessions, receipts, pins, preloads and self-healing
 //! - `walrus_sites`: reading Walrus Sites from Sui, and keeping them current
@@ -66,10 +68,12 @@ pub mod metrics;
 pub mod ops;
 pub mod origins;
 pub mod pending;
+pub mod price;
 pub mod publishing;
 pub mod purge;
 pub mod records;
 pub mod refusal;
+pub mod renewal;
 pub mod s3;
 pub mod secrets;
 pub mod services;

@@ -3,6 +3,7 @@
 //! One control plane at a time, the leader, does all of this. It records each step in the store before performing it,
 //! so that a successor can resume. Blobs are permanent, so a repeated request finds a blob that was already paid for.
 
+mod admission;
 mod classify;
 mod columns;
 mod deadline;
@@ -17,10 +18,10 @@ pub mod ops;
 mod payments;
 mod plan;
 mod preload;
-mod price;
 mod publish;
 mod publishers;
 mod quilts;
+mod renewal_metrics;
 mod renewals;
 mod request;
 mod schedule;
@@ -28,7 +29,11 @@ pub(crate) mod sources;
 mod tusky;
 mod worker;
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, atomic::AtomicU64},
+    time::Duration,
+};
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -44,16 +49,15 @@ use wcdn_proto::BlobId;
 use wcdn_store::{
     Store,
     jobs::FencingToken,
-    publishing::{blob_key::BlobKey, expiry::ExpiryCounts, pending::BackendKind},
+    now_ms,
+    publishing::{blob_key::BlobKey, budget::RenewalReserves, pending::BackendKind},
 };
 use wcdn_walrus::Encoding;
 
 pub use self::{
     end_epoch::EndEpochResolver,
     endpoints::{TuskyAccount, TuskyEndpoints},
-    price::PriceModel,
     publishers::PublisherSecrets,
-    renewals::renewal_epochs,
 };
 use self::{
     metrics::PublishingMetrics, plan::BatchingLimits, preload::PreloadQueues,
@@ -64,7 +68,9 @@ use crate::{
     fleet::Nodes,
     jobs::Jobs,
     origins::Monitor,
+    price::PriceModel,
     records::Records,
+    renewal::RenewalPlanner,
     uploads::{ContentHasher, spool::Spool},
 };
 
@@ -83,6 +89,12 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Interval between updates of the gauge of pending blobs.
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Maximum interval at which waiting loops check the wall clock and their other conditions.
+const MAX_TICK: Duration = Duration::from_secs(1);
+
+/// The pause after a scan of the store is at least this many times its duration, which limits the load on a large store.
+const PAUSE_TO_SCAN_TIME_RATIO: u32 = 20;
+
 /// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Publishing(Arc<PublishingContext>);
@@ -99,6 +111,7 @@ pub struct PublishingDeps {
     pub health: Monitor,
     pub nodes: Arc<Nodes>,
     pub committees: CommitteeTracker,
+    pub planner: RenewalPlanner,
     pub secrets: PublisherSecrets,
     pub tusky: TuskyEndpoints,
 }
@@ -115,6 +128,9 @@ struct PublishingContext {
     hasher: ContentHasher,
     nodes: Arc<Nodes>,
     committees: CommitteeTracker,
+    planner: RenewalPlanner,
+    /// See [`MAX_TICK`].
+    tick: Duration,
     end_epochs: EndEpochResolver,
     publishers: Publishers,
     tusky: TuskyEndpoints,
@@ -136,6 +152,11 @@ struct PublishingLeader {
     unpack_lock: AsyncMutex<()>,
     preloads: PreloadQueues,
     tusky_state: TuskyEndpointState,
+    /// The budget that uploads leave to urgent renewals.
+    reserves: Mutex<Arc<RenewalReserves>>,
+    /// Counters by which one loop notices the work of another.
+    finished_rounds: AtomicU64,
+    expiries: AtomicU64,
 }
 
 impl Publishing {
@@ -146,8 +167,17 @@ impl Publishing {
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Self {
-        let PublishingDeps { records, spool, hasher, health, nodes, committees, secrets, tusky } =
-            deps;
+        let PublishingDeps {
+            records,
+            spool,
+            hasher,
+            health,
+            nodes,
+            committees,
+            planner,
+            secrets,
+            tusky,
+        } = deps;
         let (metrics, wake) = (PublishingMetrics::default(), WorkerNotifiers::default());
         metrics.register(registry);
         let encoding = config.walrus.encoding();
@@ -164,6 +194,8 @@ impl Publishing {
             nodes,
             end_epochs: EndEpochResolver::new(committees.clone()),
             committees,
+            planner,
+            tick: MAX_TICK.min(config.walrus.refresh_interval.duration()),
             publishers: Publishers::new(config, health, secrets),
             tusky,
             price: Mutex::default(),
@@ -231,8 +263,18 @@ fn batching_limits(
 impl PublishingLeader {
     fn new(shared: Arc<PublishingContext>, fence: FencingToken) -> Self {
         let queues = [(); 2].map(|()| JobQueue::new(job_slots(&shared.config)));
-        let (in_flight, unpack_lock, preloads, tusky_state) = Default::default();
-        Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
+        Self {
+            shared,
+            fence,
+            queues,
+            in_flight: Mutex::default(),
+            unpack_lock: AsyncMutex::default(),
+            preloads: PreloadQueues::default(),
+            tusky_state: TuskyEndpointState::default(),
+            reserves: Mutex::default(),
+            finished_rounds: AtomicU64::new(0),
+            expiries: AtomicU64::new(0),
+        }
     }
 
     async fn run(self) {
@@ -241,6 +283,11 @@ impl PublishingLeader {
                 self.store().take_over_pending_uploads(self.fence)
             })
             .await;
+        let price =
+            self.store().retry_forever("read price", || self.store().observed_price()).await;
+        *self.shared.price.lock() = PriceModel::new(price);
+        // Urgent renewals reserve their budget before any upload can take it.
+        self.plan_renewals().await;
         let (leader, concurrency) = (&self, job_slots(&self.shared.config).total());
         let workers = [BackendKind::Publishers, BackendKind::Tusky]
             .into_iter()
@@ -250,13 +297,23 @@ impl PublishingLeader {
             self.run_preloads(),
             self.run_expiry_loop(),
             self.check_expiry(),
-            self.run_renewal_loop(),
+            Box::pin(self.run_census_loop()),
+            Box::pin(self.run_renewal_loop()),
             self.update_pending_gauge(),
         );
     }
 
     fn store(&self) -> &Store {
         &self.shared.records.store
+    }
+
+    /// Waits until `interval` has passed on the wall clock, or until `is_due` returns true. Expiry follows the wall
+    /// clock, and a monotonic timer stands still while the host is suspended.
+    async fn wait_for(&self, interval: Duration, mut is_due: impl FnMut() -> bool) {
+        let started_ms = now_ms();
+        while !is_due() && Duration::from_millis(now_ms().abs_diff(started_ms)) < interval {
+            sleep(self.shared.tick).await;
+        }
     }
 
     async fn update_pending_gauge(&self) {
@@ -281,7 +338,8 @@ impl Drop for PublishingLeader {
         // The next leader reports these metrics, and will have newer information about the publishers.
         self.shared.metrics.pending_blobs.set(0);
         self.shared.metrics.suspended_bytes.set(0);
-        self.shared.metrics.set_expiry_gauges(ExpiryCounts::default());
+        self.shared.metrics.files_expiring.set(0);
+        self.shared.metrics.renewal.clear();
         self.shared.metrics.clear_publisher_failing_gauges();
         self.shared.publishers.clear_history();
     }

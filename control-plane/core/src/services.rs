@@ -28,6 +28,7 @@ use crate::{
     publishing::{Publishing, TuskyEndpoints},
     purge::{block_matching::BlockMatcher, ops::urls::UrlContext},
     records::Records,
+    renewal::RenewalPlanner,
     s3::api::S3Api,
     sites::SiteHosting,
     uploads::UploadPipeline,
@@ -58,6 +59,7 @@ pub struct Services {
     pub alerting: Alerting,
     /// Committees of Walrus storage nodes.
     pub committees: CommitteeTracker,
+    pub planner: RenewalPlanner,
     pub doctor: Doctor,
     pub streams: StreamFactory,
     /// Renders files for API responses.

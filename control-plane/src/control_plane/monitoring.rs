@@ -13,6 +13,7 @@ use wcdn_core::{
     metrics::Metrics,
     origins::Monitor,
     records::Records,
+    renewal::RenewalPlanner,
     secrets::ServerTls,
     walrus_sites::WalrusSites,
     webhooks::OutboundClient,
@@ -29,6 +30,7 @@ pub(super) struct MonitoringDeps<'a> {
     pub(super) health: &'a Monitor,
     pub(super) metrics: &'a Arc<Metrics>,
     pub(super) walrus_sites: &'a WalrusSites,
+    pub(super) planner: &'a RenewalPlanner,
     pub(super) tls: Option<&'a ServerTls>,
     pub(super) sealer: Sealer,
     pub(super) outbound_client: &'a OutboundClient,
@@ -63,6 +65,7 @@ pub(super) async fn start(
         certificates: deps.tls.map(|tls| tls.certificates.clone()),
         max_frost: config.storing.max_frost_per_day,
         walrus_sites: deps.walrus_sites.clone(),
+        planner: deps.planner.clone(),
     };
     let (records, sealer, outbound_client) =
         (records.clone(), deps.sealer, deps.outbound_client.clone());

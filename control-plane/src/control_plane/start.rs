@@ -40,6 +40,7 @@ use wcdn_core::{
         ops::urls::{S3Addresses, UrlContext},
     },
     records::Records,
+    renewal::{RenewalPlanner, Wallets},
     s3::{api::S3Api, downloads::Downloads},
     secrets::Secrets,
     services::Services,
@@ -170,8 +171,11 @@ async fn start_components(
     let health = Monitor::start(&config, store.clone(), log.clone(), sub_registry, &jobs);
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
     let committees =
-        CommitteeTracker::start(&config, secrets.full_node, &store, sub_registry, &jobs);
+        CommitteeTracker::start(&config, secrets.full_node.clone(), &store, sub_registry, &jobs);
     let committees = Box::pin(committees).await?;
+    let sub_registry = registry.sub_registry_with_prefix("wcdn");
+    let wallets = Wallets::start(&config, secrets.full_node, sub_registry, &jobs);
+    let planner = RenewalPlanner::new(&config, store.clone(), committees.clone(), wallets);
 
     let limiter = Limiter::new(&config.limits, &secrets.limits);
     let limiter = Arc::new(limiter.map_err(|cause| StartError::Limits { cause })?);
@@ -218,6 +222,7 @@ async fn start_components(
         health: health.clone(),
         nodes: Arc::clone(&nodes),
         committees: committees.clone(),
+        planner: planner.clone(),
         secrets: secrets.publishers,
         tusky: tusky.clone(),
     };
@@ -275,6 +280,7 @@ async fn start_components(
         health: &health,
         metrics: &metrics,
         walrus_sites: &walrus_sites,
+        planner: &planner,
         tls: secrets.tls.as_ref(),
         sealer: secrets.sealer,
         outbound_client: webhook_sender.outbound_client(),
@@ -316,6 +322,7 @@ async fn start_components(
         cordons,
         alerting,
         committees,
+        planner,
         doctor: Doctor::new(&config, secrets.tls.as_ref(), walrus_sites.pool().cloned()),
         streams,
         file_view: view,

@@ -35,6 +35,7 @@ use crate::{
     },
     metrics::Metrics,
     origins::Monitor,
+    renewal::RenewalPlanner,
     walrus_sites::{EXPIRY_WARNING_MS, WalrusSites},
 };
 
@@ -52,6 +53,7 @@ pub struct MetricSources {
     /// Daily storage budget in FROST; 0 for no limit.
     pub max_frost: u64,
     pub walrus_sites: WalrusSites,
+    pub planner: RenewalPlanner,
 }
 
 /// Window of traffic metrics, in seconds. A shorter one is noisy, and a longer one reacts late.
@@ -242,9 +244,11 @@ impl MetricSources {
         readings.set_ungrouped_value(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
         readings.set_ungrouped_value(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
         readings.set_ungrouped_value(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
-        let expiry = self.store.in_time(self.store.expiry_counts()).await?;
-        readings.set_ungrouped_value(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
-        readings.set_ungrouped_value(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
+        let expiring = self.store.in_time(self.store.files_expiring()).await?;
+        readings.set_ungrouped_value(AlertMetric::FilesExpiring, expiring as f64);
+        let outlook = self.planner.outlook(self.planner.saved_census().await?).await?;
+        let at_risk = outlook.map_or(0, |outlook| outlook.files_at_risk());
+        readings.set_ungrouped_value(AlertMetric::RenewalsOverdue, at_risk as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
         spent
             .into_iter()

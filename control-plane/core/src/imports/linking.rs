@@ -12,11 +12,7 @@ use wcdn_store::{
 };
 
 use super::{Importer, ImporterInner, presence::ContentPresence};
-use crate::{
-    publishing::{PriceModel, renewal_epochs},
-    refusal::Refusal,
-    uploads::UploadSpec,
-};
+use crate::{price::PriceModel, refusal::Refusal, renewal::renewal_epochs, uploads::UploadSpec};
 
 /// Content on Walrus that a vault can link to.
 #[derive(Debug, Clone, Copy)]

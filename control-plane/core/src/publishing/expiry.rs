@@ -1,17 +1,17 @@
 //! Expiry warnings, expiry of uploaded blobs, and emptying of the trash.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use wcdn_store::{
     audit::author::Author,
     files::log_change::FileDeletion,
     now_ms,
-    publishing::expiry::{ExpiringFiles, ExpiryCounts, ExpiryTotals, PAGE_ROWS, UpcomingExpiry},
+    publishing::expiry::{Cohort, ExpiringFiles, ExpiryTotals, PAGE_ROWS, UpcomingExpiry},
     purge::bulk::model::BulkJob,
 };
 
-use super::{AUDIT_AUTHOR, PublishingLeader};
+use super::{AUDIT_AUTHOR, PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 
 /// Interval between checks. A new epoch triggers one earlier.
 const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(600);
@@ -27,23 +27,18 @@ const TRASH_RETENTION_MS: u64 = 30 * DAY_MS;
 /// Number of vaults warned per transaction.
 const VAULTS_WARNED_PER_TRANSACTION: usize = 1_000;
 
-/// The pause after an expiry check is at least this many times its duration, which limits the load on a large store.
-const PAUSE_TO_CHECK_TIME_RATIO: u32 = 20;
-
-/// A file that was stored this recently may not have been seen by a renewal round yet.
-const RENEWAL_GRACE_MS: u64 = 3_600_000;
-
 impl PublishingLeader {
     /// Expires blobs and empties the trash periodically, while this control plane is the leader.
     pub(super) async fn run_expiry_loop(&self) {
-        let mut epochs = self.shared.committees.watch_committee();
+        let committees = &self.shared.committees;
         loop {
-            epochs.mark_unchanged();
-            if let Some(current_epoch) = self.shared.committees.epoch() {
-                self.mark_expired_blobs(current_epoch).await;
+            let confirmed = committees.confirmed_epoch();
+            if let Some(epoch) = confirmed {
+                self.mark_expired_blobs(epoch).await;
             }
             self.empty_trash().await;
-            drop(timeout(EXPIRY_CHECK_INTERVAL, epochs.changed()).await);
+            self.wait_for(EXPIRY_CHECK_INTERVAL, || committees.confirmed_epoch() != confirmed)
+                .await;
         }
     }
 
@@ -52,7 +47,8 @@ impl PublishingLeader {
         match self.store().expire_blobs(self.fence, current_epoch).await {
             Ok(0) => {}
             Ok(blobs) => {
-                tracing::info!(blobs, epoch = current_epoch, "uploaded blobs expired on Walrus")
+                self.expiries.fetch_add(1, Relaxed);
+                tracing::info!(blobs, epoch = current_epoch, "uploaded blobs expired on Walrus");
             }
             Err(error) => {
                 tracing::warn!(
@@ -65,59 +61,48 @@ impl PublishingLeader {
 
     /// Counts the files that expire soon, and warns their vaults, while this control plane is the leader.
     pub(super) async fn check_expiry(&self) {
-        let mut epochs = self.shared.committees.watch_committee();
+        let committees = &self.shared.committees;
         loop {
-            epochs.mark_unchanged();
-            let (started, current_epoch) = (Instant::now(), self.shared.committees.epoch());
+            let started = Instant::now();
+            let current_epoch = committees.epoch();
             if let Some(current_epoch) = current_epoch {
-                let counts = self.warn_of_expiry(current_epoch).await;
-                self.store()
-                    .retry_forever("set expiry counts", || {
-                        self.store().set_expiry_counts(self.fence, counts)
-                    })
-                    .await;
-                self.shared.metrics.set_expiry_gauges(counts);
+                let files = self.warn_of_expiry(current_epoch).await;
+                let save = || self.store().set_files_expiring(self.fence, files);
+                self.store().retry_forever("count expiring files", save).await;
+                self.shared.metrics.files_expiring.set(i64::try_from(files).unwrap_or(i64::MAX));
             }
-            let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_CHECK_TIME_RATIO);
-            let next_epoch = async {
-                while self.shared.committees.epoch() == current_epoch
-                    && epochs.changed().await.is_ok()
-                {}
-            };
-            let _is_due = timeout(pause, next_epoch).await.is_err();
+            let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO);
+            self.wait_for(pause, || committees.epoch() != current_epoch).await;
         }
     }
 
-    async fn warn_of_expiry(&self, current_epoch: u32) -> ExpiryCounts {
-        let (now, committees, mut total) =
-            (now_ms(), &self.shared.committees, ExpiryCounts::default());
-        for epoch in self
-            .store()
-            .retry_forever("end epochs", || self.store().list_expiry_epochs(current_epoch))
-            .await
-        {
-            let Some(at_ms) = committees.epoch_start_ms(epoch) else { break };
+    /// Warns the vaults whose files expire soon. Returns the number of those files that do not renew.
+    async fn warn_of_expiry(&self, current_epoch: u32) -> u64 {
+        let now = now_ms();
+        let mut files_expiring = 0;
+        let mut cohorts =
+            self.store().retry_forever("end epochs", || self.store().list_cohorts()).await;
+        cohorts.retain(|cohort| *cohort > Cohort::Certified(current_epoch));
+        for cohort in cohorts {
+            let epoch = cohort.end_epoch();
+            let Some(at_ms) = self.shared.committees.epoch_start_ms(epoch) else { break };
             let is_near = |days: &u32| at_ms <= now.saturating_add(u64::from(*days) * DAY_MS);
             let Some(days) = EXPIRY_WARNING_DAYS.into_iter().find(is_near) else { break };
-            let last_epoch_ms = committees.epoch_start_ms(epoch - 1).unwrap_or(at_ms);
-            let overdue_before_ms = overdue_renewal_cutoff_ms(last_epoch_ms, at_ms, now);
-            let mut totals =
-                ExpiryTotals::new(UpcomingExpiry { epoch, at_ms, days }, overdue_before_ms);
+            let mut totals = ExpiryTotals::new(UpcomingExpiry { epoch, at_ms, days });
             let mut last = None;
             loop {
-                let read_page = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
+                let read_page = || self.store().expiry_page(cohort, last.as_ref(), PAGE_ROWS);
                 let page = self.store().retry_forever("list expiring blobs", read_page).await;
-                totals.add(&page);
+                totals.add(&page.blobs(self.shared.config.epochs));
                 last = page.last;
                 if last.is_none() {
                     break;
                 }
             }
-            total.files_expiring += totals.counts.files_expiring;
-            total.renewals_overdue += totals.counts.renewals_overdue;
+            files_expiring += totals.files_expiring;
             self.warn_vaults(&totals, days).await;
         }
-        total
+        files_expiring
     }
 
     async fn warn_vaults(&self, totals: &ExpiryTotals, days: u32) {
@@ -172,24 +157,5 @@ impl PublishingLeader {
                 "cannot empty the trash; will retry"
             ),
         }
-    }
-}
-
-/// Returns the certification time before which a file's renewal is overdue, or 0 if none is.
-///
-/// Renewal starts with a blob's last epoch, and is overdue once a quarter of that epoch has passed.
-fn overdue_renewal_cutoff_ms(last_epoch_ms: u64, expires_at_ms: u64, now_ms: u64) -> u64 {
-    let deadline_ms = last_epoch_ms.saturating_add(expires_at_ms.saturating_sub(last_epoch_ms) / 4);
-    if now_ms < deadline_ms { 0 } else { now_ms.saturating_sub(RENEWAL_GRACE_MS) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_renewal_is_overdue_after_a_quarter_of_the_last_epoch() {
-        let at = |day| overdue_renewal_cutoff_ms(100 * DAY_MS, 116 * DAY_MS, day * DAY_MS);
-        assert_eq!([99, 103, 104].map(at), [0, 0, 104 * DAY_MS - RENEWAL_GRACE_MS]);
     }
 }

@@ -8,7 +8,8 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 use wcdn_proto::OriginName;
-use wcdn_store::publishing::expiry::ExpiryCounts;
+
+use super::renewal_metrics::RenewalMetrics;
 
 /// The metrics of the publishing job. Only the leading control plane reports values.
 #[derive(Debug)]
@@ -17,8 +18,8 @@ pub(super) struct PublishingMetrics {
     pub(super) pending_blobs: Gauge,
     pub(super) suspended_bytes: Gauge,
     pub(super) preloads_skipped: Counter,
-    files_expiring: Gauge,
-    renewals_overdue: Gauge,
+    pub(super) files_expiring: Gauge,
+    pub(super) renewal: RenewalMetrics,
     failures: Family<FailureLabels, Counter>,
     cost_frost: Family<PublisherLabels, Counter>,
     duration: Family<PublisherLabels, Histogram>,
@@ -50,7 +51,7 @@ impl Default for PublishingMetrics {
             suspended_bytes: Gauge::default(),
             preloads_skipped: Counter::default(),
             files_expiring: Gauge::default(),
-            renewals_overdue: Gauge::default(),
+            renewal: RenewalMetrics::default(),
             failures: Family::default(),
             cost_frost: Family::default(),
             duration: Family::new_with_constructor(duration_histogram),
@@ -69,9 +70,7 @@ impl PublishingMetrics {
         registry.register("storing_preloads_skipped", help, self.preloads_skipped.clone());
         let help = "Files that expire within 14 days, in vaults without automatic renewal";
         registry.register("storing_files_expiring", help, self.files_expiring.clone());
-        let help =
-            "Files that are still not renewed a quarter of the way through their last Walrus epoch";
-        registry.register("storing_renewals_overdue", help, self.renewals_overdue.clone());
+        self.renewal.register(registry);
         let help = "Failed store requests to publishers, by reason";
         registry.register("storing_failures", help, self.failures.clone());
         let help = "Storage cost paid through publishers, in FROST";
@@ -82,11 +81,6 @@ impl PublishingMetrics {
         let help =
             "Whether the publisher is failing repeatedly, for example because its wallet is empty";
         registry.register("storing_failing", help, self.failing.clone());
-    }
-
-    pub(super) fn set_expiry_gauges(&self, counts: ExpiryCounts) {
-        self.files_expiring.set(i64::try_from(counts.files_expiring).unwrap_or(i64::MAX));
-        self.renewals_overdue.set(i64::try_from(counts.renewals_overdue).unwrap_or(i64::MAX));
     }
 
     pub(super) fn record_success(&self, publisher: &OriginName, elapsed: Duration, frost: u64) {

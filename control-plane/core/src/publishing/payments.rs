@@ -1,6 +1,6 @@
 //! Attempts that may have been paid: how they count against the budget, and where they are retried.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use wcdn_proto::{BlobId, OriginName};
 use wcdn_store::{
@@ -70,7 +70,10 @@ impl PublishingLeader {
             (self.publish_timeout(upload.length) + ABANDONED_ATTEMPT_MARGIN).as_millis(),
         )
         .unwrap_or(u64::MAX);
+        let is_renewal = upload.uploads.is_empty();
+        let reserves = if is_renewal { Arc::default() } else { Arc::clone(&self.reserves.lock()) };
         PublishAttempt {
+            reserves,
             blob: upload.blob,
             uploads: &upload.uploads,
             payer: &upload.payer,

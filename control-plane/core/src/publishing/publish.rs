@@ -8,7 +8,6 @@ use tokio::{
     time::{Instant, timeout},
 };
 use wcdn_proto::OriginName;
-use wcdn_store::publishing::{budget::OWNER_BUDGET_PROBLEM, pending::BeginAttemptOutcome};
 use wcdn_walrus::{PublisherError, StoreOptions, Stored, StreamingBody};
 
 use super::{
@@ -18,7 +17,10 @@ use super::{
     publishers::PublisherCandidate,
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
-use crate::uploads::spool::{Spool, SpoolError};
+use crate::{
+    committee::EpochReport,
+    uploads::spool::{Spool, SpoolError},
+};
 
 /// The reason why no publisher stored a blob.
 #[derive(Debug, Default)]
@@ -77,19 +79,7 @@ impl PublishingLeader {
         let mut has_fallback = false;
         for (index, publisher) in candidates.iter().enumerate() {
             let attempt = self.build_publish_attempt(upload, &publisher.name);
-            match self
-                .store()
-                .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
-                .await
-            {
-                BeginAttemptOutcome::Started => {}
-                BeginAttemptOutcome::OverBudget => return Err(PublishFailure::over_budget()),
-                BeginAttemptOutcome::OverOwnerBudget => {
-                    let problem = OWNER_BUDGET_PROBLEM.to_owned();
-                    return Err(PublishFailure { problem, ..PublishFailure::over_budget() });
-                }
-                BeginAttemptOutcome::Deleted => return Err(PublishFailure::file_deleted()),
-            }
+            self.begin_attempt(&attempt).await?;
             // An earlier upload of the same bytes may have paid, too.
             let is_retry = upload.attempts + tried > 0 || earlier.has_publisher(&publisher.name);
             match self.try_publisher(publisher, upload, is_retry).await {
@@ -145,7 +135,15 @@ impl PublishingLeader {
                 let cost = certificate.cost_frost;
                 let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
                 let estimate = shared.price.lock().estimate(encoded, upload.epochs);
-                if !(is_retry && is_reused_purchase(cost, estimate)) {
+                let is_reused = is_reused_purchase(cost, estimate);
+                // Only a new purchase ends exactly one term after the current epoch.
+                let epoch = certificate.end_epoch.saturating_sub(upload.epochs);
+                shared.committees.report_epoch(if is_reused {
+                    EpochReport::ExistingStorage(epoch)
+                } else {
+                    EpochReport::Purchase(epoch)
+                });
+                if !(is_retry && is_reused) {
                     let before = shared.price.lock().observed;
                     shared.price.lock().record_purchase(cost, encoded, upload.epochs);
                     let after = shared.price.lock().observed;
@@ -312,22 +310,6 @@ impl PublishFailure {
              [[publisher]] in the configuration or with `wcdn origins create --publisher`"
                 .to_owned();
         Self { problem, retry: RetrySchedule::ShortBackoff, needs_operator: true, attempts_made: 1 }
-    }
-
-    fn file_deleted() -> Self {
-        let problem = "the file was deleted".to_owned();
-        Self { problem, retry: RetrySchedule::Never, needs_operator: false, attempts_made: 1 }
-    }
-
-    fn over_budget() -> Self {
-        let problem = "storing the file would exceed the daily budget (storing.max_frost_per_day)";
-        let problem = problem.to_owned();
-        Self {
-            problem,
-            retry: RetrySchedule::WithinBudget,
-            needs_operator: false,
-            attempts_made: 1,
-        }
     }
 
     /// Adds the error of one more publisher.

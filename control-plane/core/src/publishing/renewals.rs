@@ -1,154 +1,144 @@
-//! Renewal: stores blobs again before they expire, reading their data from any available source.
+//! Renewal: stores blobs again before they expire, or afterwards if an edge still has them.
+//!
+//! One loop takes the census, and another runs a round over the blobs that are due.
 
-use std::time::Duration;
+mod attempt;
+mod progress;
+mod round;
 
-use futures_util::{StreamExt as _, stream};
-use tokio::time::timeout;
-use wcdn_proto::BlobId;
-use wcdn_store::{
-    now_ms,
-    publishing::{
-        budget::OWNER_BUDGET_PROBLEM,
-        expiry::{DueRenewal, ExpiryPage, PAGE_ROWS},
-    },
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
 };
 
-use super::{PublishingLeader, request::PublishRequest};
+use tokio::time::{Instant, sleep};
+use wcdn_proto::Backoff;
+use wcdn_store::{StoreError, now_ms};
 
-/// Interval between scans, unless a new epoch begins first. A failed renewal is retried until the blob expires.
-const SCAN_INTERVAL: Duration = Duration::from_secs(1_800);
+use self::round::Round;
+use super::{PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
+use crate::{fleet::tracker::State, renewal::Outlook};
 
-/// Minimum number of epochs to buy. The blob already lasts until the next epoch, so fewer would not extend it.
-const MIN_RENEWAL_EPOCHS: u32 = 2;
+/// Interval between rounds, and between censuses.
+const INTERVAL: Duration = Duration::from_secs(600);
 
-/// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
-const UNKNOWN_EXPIRY_RENEWAL_LEAD_MS: u64 = 6 * 3_600_000;
+/// Delay after the first round in which a renewal failed. It doubles up to [`INTERVAL`].
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(60);
 
-impl PublishingLeader {
-    /// Renews blobs that expire after the current epoch, if their vault enables renewal. Runs while the lease is held.
-    pub(super) async fn run_renewal_loop(&self) {
-        let mut epochs = self.shared.committees.watch_committee();
-        loop {
-            epochs.mark_unchanged();
-            if let Some(current_epoch) = self.shared.committees.epoch() {
-                let next_epoch = current_epoch.saturating_add(1);
-                self.renew_expiring_blobs(next_epoch, next_epoch).await;
-                self.renew_expiring_blobs(0, next_epoch).await;
-            }
-            drop(timeout(SCAN_INTERVAL, epochs.changed()).await);
-        }
-    }
+/// What can let a renewal succeed that failed before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Conditions {
+    epoch: Option<u32>,
+    /// The number of times that blobs were marked as expired.
+    expiries: u64,
+    live_edges: usize,
+    /// Spendable FROST and MIST.
+    funds: Option<(u64, u64)>,
+}
 
-    /// Renews the blobs that end at `end_epoch`; 0 stands for links whose end is unknown.
-    async fn renew_expiring_blobs(&self, end_epoch: u32, next_epoch: u32) {
-        let mut last = None;
-        loop {
-            let read_page = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
-            let page = self.store().retry_forever("list renewals", read_page).await;
-            let renewals = page.renewals(self.shared.config.epochs);
-            // Renew concurrently, so that one slow blob cannot delay the others until they expire.
-            let renewing =
-                |renewal| Box::pin(self.renew_blob(&page, renewal, end_epoch > 0, next_epoch));
-            stream::iter(renewals).for_each_concurrent(self.shared.config.at_once, renewing).await;
-            last = page.last;
-            if last.is_none() {
-                return;
-            }
-        }
-    }
-
-    async fn renew_blob(
-        &self,
-        page: &ExpiryPage,
-        renewal: DueRenewal,
-        has_end: bool,
-        next_epoch: u32,
-    ) {
-        let DueRenewal { blob, .. } = &renewal;
-        if !has_end && *blob == self.shared.empty_blob {
-            return;
-        }
-        // A concurrent upload of the same content stores it for at least as long.
-        let Some(_claim) = self.try_claim_blobs(vec![*blob]) else { return };
-        if !has_end && !self.is_linked_blob_renewal_due(blob, next_epoch).await {
-            return;
-        }
-        let digest =
-            self.store().retry_forever("digest of", || self.store().blob_blake3_digest(blob)).await;
-        let Some((info, content)) = self.fetch_for_renewal(blob, digest).await else {
-            tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
-            return;
+impl Conditions {
+    fn has_improved_since(self, before: Self) -> bool {
+        let has_more_funds = match (before.funds, self.funds) {
+            (Some((frost, mist)), Some(funds)) => funds.0 > frost || funds.1 > mist,
+            // The wallet has stopped holding renewals back, or was read for the first time.
+            (before, now) => before != now,
         };
-        let spool_name = content.spool_name();
-        let mut upload = PublishRequest {
-            blob: *blob,
-            length: info.length,
-            epochs: renewal_epochs(renewal.epochs),
-            content,
-            uploads: Vec::new(),
-            payer: renewal.payer.clone(),
-            attempts: 1,
-            last_publisher: String::new(),
-        };
-        let mut other_payers = page.other_payers(&renewal, self.shared.config.epochs);
-        let published = loop {
-            // One owner's budget must not let another owner's file with the same bytes expire.
-            match (self.publish(&upload).await, other_payers.pop_last()) {
-                (Err(failure), Some((epochs, payer)))
-                    if failure.problem == OWNER_BUDGET_PROBLEM =>
-                {
-                    (upload.epochs, upload.payer) = (renewal_epochs(epochs), payer);
-                }
-                (result, _) => break result,
-            }
-        };
-        match published {
-            Ok(certificate) => {
-                let files = self
-                    .store()
-                    .retry_forever("certified in", || self.store().uploads_in_blob(blob))
-                    .await;
-                // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
-                self.append_certification_to_log(
-                    info,
-                    files,
-                    &upload.payer,
-                    upload.epochs,
-                    certificate,
-                )
-                .await;
-            }
-            Err(failure) => {
-                tracing::warn!(%blob, problem = failure.problem, "blob renewal failed; will retry");
-            }
-        }
-        if let Some(spool_name) = spool_name {
-            self.remove_from_spool(&spool_name).await;
-        }
-    }
-
-    /// Decides whether to store a linked blob whose end is unknown, and records the end if storage nodes report one.
-    async fn is_linked_blob_renewal_due(&self, blob: &BlobId, next_epoch: u32) -> bool {
-        let committees = &self.shared.committees;
-        let Some(status) = committees.blob_status(blob).await else {
-            // No blob expires before the present epoch ends, so there is time to query again.
-            let expires_at_ms = committees.epoch_start_ms(next_epoch).unwrap_or(0);
-            let can_wait = committees.has_storage_nodes()
-                && now_ms().saturating_add(UNKNOWN_EXPIRY_RENEWAL_LEAD_MS) < expires_at_ms;
-            if can_wait {
-                tracing::warn!(%blob, "storage nodes did not report the expiry epoch of a linked blob; retrying in 30 minutes");
-            }
-            return !can_wait;
-        };
-        let Some(end) = committees.guaranteed_end_epoch(status) else { return true };
-        self.store()
-            .retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
-            .await;
-        end <= next_epoch
+        self.epoch != before.epoch
+            || self.expiries > before.expiries
+            || self.live_edges > before.live_edges
+            || has_more_funds
     }
 }
 
-/// Returns the number of epochs that a renewal buys for a file with a term of `requested` epochs.
-pub fn renewal_epochs(requested: u32) -> u32 {
-    requested.max(MIN_RENEWAL_EPOCHS)
+impl PublishingLeader {
+    /// Runs renewal rounds while the lease is held.
+    pub(super) async fn run_renewal_loop(&self) {
+        // Blobs that failed before this time are retried at once.
+        let mut improved_at_ms = now_ms();
+        let mut failed_rounds = 0;
+        loop {
+            let started_ms = now_ms();
+            let mut conditions = self.conditions();
+            let has_failed = match self.plan_renewals().await {
+                Some(outlook) => Box::pin(Round::new(self, &outlook, improved_at_ms).run()).await,
+                None => false,
+            };
+            self.shared.metrics.renewal.record_round(started_ms);
+            self.finished_rounds.fetch_add(1, Relaxed);
+            let delay = if has_failed {
+                Backoff::new(FIRST_RETRY_DELAY, INTERVAL).delay(failed_rounds)
+            } else {
+                INTERVAL
+            };
+            failed_rounds = if has_failed { failed_rounds.saturating_add(1) } else { 0 };
+            self.wait_for(delay, || {
+                let now = self.conditions();
+                let has_improved = now.has_improved_since(conditions);
+                conditions = now;
+                if has_improved {
+                    improved_at_ms = now_ms();
+                }
+                has_improved
+            })
+            .await;
+        }
+    }
+
+    /// Takes and saves a census whenever it may have changed, while the lease is held.
+    pub(super) async fn run_census_loop(&self) {
+        loop {
+            let started = Instant::now();
+            let log = &self.shared.records.log;
+            let head = log.head();
+            let rounds = self.finished_rounds.load(Relaxed);
+            let is_quick = match self.update_census().await {
+                Ok(is_quick) => is_quick,
+                Err(error) => {
+                    tracing::warn!(%error, "cannot take the census for renewal planning; retrying");
+                    false
+                }
+            };
+            sleep(self.shared.tick.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO)).await;
+            self.wait_for(INTERVAL, || {
+                self.finished_rounds.load(Relaxed) != rounds || (is_quick && log.head() != head)
+            })
+            .await;
+        }
+    }
+
+    /// Plans with the current census, and reserves budget accordingly. Returns `None` while the epoch is unknown.
+    pub(super) async fn plan_renewals(&self) -> Option<Outlook> {
+        let planner = &self.shared.planner;
+        let plan = || async { planner.outlook(planner.current_census().await?).await };
+        let outlook = self.store().retry_forever("plan renewals", plan).await?;
+        *self.reserves.lock() = Arc::new(outlook.reserves());
+        Some(outlook)
+    }
+
+    /// Saves a new census, and updates the reserves and metrics. Returns whether the store is small.
+    async fn update_census(&self) -> Result<bool, StoreError> {
+        let planner = &self.shared.planner;
+        let census = Arc::new(planner.take_census().await?);
+        let taken_at_ms = census.taken_at_ms;
+        let json = serde_json::json!(*census).to_string();
+        self.store().save_census(self.fence, taken_at_ms, &json).await?;
+        if let Some(outlook) = planner.outlook(census).await? {
+            *self.reserves.lock() = Arc::new(outlook.reserves());
+            self.shared.metrics.renewal.record_outlook(&outlook, planner.wallets().total());
+        }
+        self.shared.metrics.renewal.record_census(taken_at_ms);
+        planner.is_census_quick().await
+    }
+
+    fn conditions(&self) -> Conditions {
+        let shared = &*self.shared;
+        let nodes = shared.nodes.tracker.lock().nodes(Instant::now());
+        let funds = shared.planner.wallets().total();
+        Conditions {
+            epoch: shared.committees.epoch(),
+            expiries: self.expiries.load(Relaxed),
+            live_edges: nodes.iter().filter(|node| matches!(node.state, State::Live)).count(),
+            funds: funds.map(|funds| (funds.wal.spendable, funds.sui.spendable)),
+        }
+    }
 }

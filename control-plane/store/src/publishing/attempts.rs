@@ -1,8 +1,13 @@
 //! Requests to publishers that may have been paid without a reported cost.
 
+use std::sync::Arc;
+
 use wcdn_proto::BlobId;
 
-use super::{blob_key::BlobKey, budget};
+use super::{
+    blob_key::BlobKey,
+    budget::{self, Purchase, RenewalReserves},
+};
 use crate::{
     Commit, Store, StoreError, Tx, analytics, db::statement::Statement, jobs::FencingToken, now_ms,
     number, sql,
@@ -27,6 +32,8 @@ pub struct PublishAttempt<'a> {
     pub max_frost_per_day: u64,
     /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
     pub estimated_cost_frost: u64,
+    /// The budget that the attempt must leave unused.
+    pub reserves: Arc<RenewalReserves>,
 }
 
 pub(super) fn encode_blob_keys(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
@@ -161,9 +168,19 @@ pub(super) async fn reserve_budget_for_attempt(
         ..
     } = attempt;
     let now = now_ms();
-    let needed = frost.saturating_sub(budget::held_amount(tx, blob, publisher, now).await?);
+    if attempt.uploads.is_empty() {
+        budget::release_renewal_claim(tx, blob).await?;
+    }
+    let purchase = Purchase {
+        blob,
+        payer,
+        max_frost: *frost,
+        estimated_frost: *estimate,
+        max_frost_per_day: *max_frost_per_day,
+    };
+    let held = budget::held_amount(tx, blob, publisher, now).await?;
     let exceeded =
-        budget::reserve_purchase_cost(tx, blob, payer, needed, *max_frost_per_day, now).await?;
+        budget::reserve_purchase_cost(tx, &purchase, held, &attempt.reserves, now).await?;
     if exceeded.is_some() {
         return Ok(exceeded);
     }

@@ -5,51 +5,148 @@
 //!
 //! A 500 from a publisher creates a hold: one row for each blob and publisher, however many requests fail. A retry at
 //! that publisher draws on the hold, so repeated failures of one blob count once.
+//!
+//! A renewal claims its cost before it downloads the blob. Nothing has been bought at that point, so a crash frees the claim.
+
+use std::collections::BTreeMap;
 
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, pb::admin::v1::Budget};
 
-use crate::{StoreError, Tx, number, sql};
+use crate::{Store, StoreError, Tx, number, sql};
 
 const DAY_MS: u64 = 86_400_000;
 
 /// The problem of an upload that waits for its owner's budget.
 pub const OWNER_BUDGET_PROBLEM: &str = "storing the file would exceed its owner's daily storage budget; `wcdn usage` shows what is left";
 
+/// The suffix of a renewal claim's row ID. It contains a space, like that of a hold.
+const CLAIM_SUFFIX: &str = " renewal";
+
 /// The budget that a purchase does not fit into.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ExceededBudget {
+pub enum ExceededBudget {
     Deployment,
     Owner,
+    /// Enough is left, but renewals that are at risk need it.
+    Reserved,
 }
 
-/// Reserves what a purchase for the vault `payer` may cost, unless that exceeds its owner's budget or `daily_limit`; 0 is no limit.
-pub(super) async fn reserve_purchase_cost(
-    tx: &mut Tx,
-    blob: &BlobId,
-    payer: &str,
-    frost: u64,
-    daily_limit: u64,
-    now_ms: u64,
-) -> Result<Option<ExceededBudget>, StoreError> {
+/// A purchase that is checked against the budgets. Amounts are in FROST.
+#[derive(Debug, Clone, Copy)]
+pub struct Purchase<'a> {
+    pub blob: &'a BlobId,
+    /// The ID of the vault that pays.
+    pub payer: &'a str,
+    pub max_frost: u64,
+    pub estimated_frost: u64,
+    /// The deployment's daily budget; 0 for no limit.
+    pub max_frost_per_day: u64,
+}
+
+/// The parts of the daily budgets that uploads must leave to renewals, in FROST.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RenewalReserves {
+    pub deployment: u64,
+    pub owners: BTreeMap<String, u64>,
+}
+
+impl Store {
+    /// Returns the daily budget in FROST of each owner that has one.
+    pub async fn owner_budgets(&self) -> Result<BTreeMap<String, u64>, StoreError> {
+        let rows: Vec<(String, i64)> = sqlx::query_as(
+            "SELECT owner, max_frost_per_day FROM tenant_limits \
+             WHERE vault = '' AND max_frost_per_day > 0",
+        )
+        .fetch_all(&self.readers)
+        .await?;
+        Ok(rows.into_iter().map(|(owner, frost)| (owner, number(frost))).collect())
+    }
+
+    /// Returns the daily budget in FROST of the owner of a vault; 0 for no limit.
+    pub async fn payer_budget(&self, vault: &str) -> Result<u64, StoreError> {
+        Ok(owner_and_budget(&mut *self.readers.acquire().await?, vault).await?.1)
+    }
+}
+
+async fn owner_and_budget(
+    connection: &mut AnyConnection,
+    vault: &str,
+) -> Result<(String, u64), StoreError> {
     let found: Option<(String, i64)> = sqlx::query_as(
         "SELECT v.owner, COALESCE(l.max_frost_per_day, 0) FROM vaults v \
          LEFT JOIN tenant_limits l ON l.vault = '' AND l.owner = v.owner WHERE v.id = $1",
     )
-    .bind(payer)
-    .fetch_optional(&mut **tx)
+    .bind(vault)
+    .fetch_optional(connection)
     .await?;
-    let ((owner, owner_limit), id) = (found.unwrap_or_default(), blob.to_string());
+    let (owner, budget) = found.unwrap_or_default();
+    Ok((owner, number(budget)))
+}
+
+/// Reserves what a purchase may cost beyond the `held` amount, unless that exceeds a budget.
+pub(super) async fn reserve_purchase_cost(
+    tx: &mut Tx,
+    purchase: &Purchase<'_>,
+    held: u64,
+    reserves: &RenewalReserves,
+    now_ms: u64,
+) -> Result<Option<ExceededBudget>, StoreError> {
+    reserve_as(tx, purchase.blob.to_string(), purchase, held, reserves, now_ms).await
+}
+
+/// Claims the cost of a renewal, unless that exceeds a budget.
+pub(super) async fn claim_for_renewal(
+    tx: &mut Tx,
+    purchase: &Purchase<'_>,
+    now_ms: u64,
+) -> Result<Option<ExceededBudget>, StoreError> {
+    // The retry goes to the publisher that has a hold, and draws on it.
+    let held: i64 = sqlx::query_scalar(
+        "SELECT COALESCE(MAX(frost), 0) FROM spent WHERE at_ms > $1 AND SUBSTR(id, 1, LENGTH($2)) = $2",
+    )
+    .bind(sql(now_ms.saturating_sub(DAY_MS)))
+    .bind(hold_id(purchase.blob, ""))
+    .fetch_one(&mut **tx)
+    .await?;
+    let id = format!("{}{CLAIM_SUFFIX}", purchase.blob);
+    reserve_as(tx, id, purchase, number(held), &RenewalReserves::default(), now_ms).await
+}
+
+/// Returns the claim of a renewal to the budget.
+pub(super) async fn release_renewal_claim(tx: &mut Tx, blob: &BlobId) -> Result<(), StoreError> {
+    let delete = sqlx::query("DELETE FROM spent WHERE id = $1");
+    delete.bind(format!("{blob}{CLAIM_SUFFIX}")).execute(&mut **tx).await?;
+    Ok(())
+}
+
+async fn reserve_as(
+    tx: &mut Tx,
+    id: String,
+    purchase: &Purchase<'_>,
+    held: u64,
+    reserves: &RenewalReserves,
+    now_ms: u64,
+) -> Result<Option<ExceededBudget>, StoreError> {
+    let (owner, owner_limit) = owner_and_budget(tx, purchase.payer).await?;
+    let frost = purchase.max_frost.saturating_sub(held);
     // An attempt that costs nothing, such as one at Tusky, needs no owner's budget.
-    let owner_limit = if frost == 0 { 0 } else { number(owner_limit) };
-    for (budget, owner, limit) in [
-        (ExceededBudget::Owner, Some(owner.as_str()), owner_limit),
-        (ExceededBudget::Deployment, None, daily_limit),
-    ] {
-        if limit > 0
-            && spent_in_last_day(tx, owner, &id, now_ms).await?.saturating_add(frost) > limit
-        {
+    let owner_limit = if frost == 0 { 0 } else { owner_limit };
+    let owner_reserve = reserves.owners.get(&owner).copied().unwrap_or(0);
+    let mut limits = vec![
+        (ExceededBudget::Owner, Some(owner.as_str()), owner_limit, owner_reserve),
+        (ExceededBudget::Deployment, None, purchase.max_frost_per_day, reserves.deployment),
+    ];
+    limits.retain(|(_, _, limit, _)| *limit > 0);
+    for (budget, owner, limit, reserve) in limits {
+        // The safety margin alone must not block a purchase forever. It then needs a whole day's budget.
+        let needed = if purchase.estimated_frost <= limit { frost.min(limit) } else { frost };
+        let total = spent_in_last_day(tx, owner, &id, now_ms).await?.saturating_add(needed);
+        if total > limit {
             return Ok(Some(budget));
+        }
+        if needed > 0 && total.saturating_add(reserve) > limit {
+            return Ok(Some(ExceededBudget::Reserved));
         }
     }
     add_spending(tx, id, &owner, frost, now_ms).await?;
@@ -150,8 +247,12 @@ fn hold_id(blob: &BlobId, publisher: &str) -> String {
     format!("{blob} at {publisher}")
 }
 
-/// Counts every purchase that was in progress as if it had been made.
+/// Counts every purchase that was in progress as if it had been made, and frees the claims of renewals.
 pub(super) async fn charge_all_reservations(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
+    sqlx::query("DELETE FROM spent WHERE id LIKE $1 AND id NOT LIKE '% at %'")
+        .bind(format!("%{CLAIM_SUFFIX}"))
+        .execute(&mut **tx)
+        .await?;
     sqlx::query("UPDATE spent SET id = id || $1 WHERE id NOT LIKE '% %'")
         .bind(format!(" {now_ms}"))
         .execute(&mut **tx)

@@ -1,11 +1,19 @@
 //! Expiry of uploaded blobs on Walrus, and the warnings and renewals that precede it.
 
+mod blob;
+mod losses;
 mod page;
+mod totals;
 
 use serde_json::json;
 use wcdn_proto::BlobId;
 
-pub use self::page::{DueRenewal, ExpiryCounts, ExpiryPage, ExpiryTotals, PAGE_ROWS};
+pub use self::{
+    blob::{Holder, RenewalProblem, StoredBlob, StoredLength},
+    losses::ExpiryLoss,
+    page::{Cohort, ExpiryPage, PAGE_ROWS},
+    totals::ExpiryTotals,
+};
 use super::CORRUPT_BLOB_ERROR;
 use crate::{
     Commit, Store, StoreError, audit,
@@ -40,23 +48,6 @@ const DAY_MS: u64 = 86_400_000;
 const EXPIRE_BATCH_SIZE: i64 = 1_000;
 
 impl Store {
-    /// Returns the epochs after `after` in which blobs expire, in ascending order.
-    pub async fn list_expiry_epochs(&self, after: u32) -> Result<Vec<u32>, StoreError> {
-        // One index lookup for each epoch. DISTINCT would read every blob.
-        let mut epochs = Vec::new();
-        loop {
-            let next: Option<i64> = sqlx::query_scalar(with_states!(
-                "SELECT end_epoch FROM blobs WHERE state = {blob.certified} AND end_epoch > $1 \
-                 ORDER BY end_epoch LIMIT 1"
-            ))
-            .bind(i64::from(epochs.last().copied().unwrap_or(after)))
-            .fetch_optional(&self.readers)
-            .await?;
-            let Some(next) = next else { return Ok(epochs) };
-            epochs.push(u32::try_from(next).map_err(|_| CORRUPT_BLOB_ERROR)?);
-        }
-    }
-
     /// Records an expiry warning for the next `limit` vaults in `totals`, and returns them; none once all have been warned.
     pub async fn record_expiry_warnings(
         &self,
@@ -98,36 +89,30 @@ impl Store {
         .await
     }
 
-    /// Saves the result of an expiry check. Another control plane may evaluate the alerts.
-    pub async fn set_expiry_counts(
+    /// Saves the number of files that expire soon. Another control plane may evaluate the alerts.
+    pub async fn set_files_expiring(
         &self,
         fence: FencingToken,
-        counts: ExpiryCounts,
+        files: u64,
     ) -> Result<(), StoreError> {
         self.execute(fence, || {
             sqlx::query(
-                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, \
-                 $2) ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring, \
-                 renewals_overdue = excluded.renewals_overdue",
+                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, 0) \
+                 ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring",
             )
-            .bind(sql(counts.files_expiring))
-            .bind(sql(counts.renewals_overdue))
+            .bind(sql(files))
         })
         .await
         .map(drop)
     }
 
     /// Returns the result of the latest expiry check.
-    pub async fn expiry_counts(&self) -> Result<ExpiryCounts, StoreError> {
-        let row: Option<(i64, i64)> =
-            sqlx::query_as("SELECT files_expiring, renewals_overdue FROM expiry_counts")
-                .fetch_optional(&self.readers)
-                .await?;
-        let (expiring, overdue) = row.unwrap_or_default();
-        Ok(ExpiryCounts { files_expiring: number(expiring), renewals_overdue: number(overdue) })
+    pub async fn files_expiring(&self) -> Result<u64, StoreError> {
+        let select = sqlx::query_scalar("SELECT files_expiring FROM expiry_counts");
+        Ok(select.fetch_optional(&self.readers).await?.map_or(0, number))
     }
 
-    /// Marks the blobs whose end epoch is `epoch` or earlier as expired, and returns their number.
+    /// Marks the blobs whose end epoch is `epoch` or earlier as expired, and returns their number. `epoch` must be confirmed.
     pub async fn expire_blobs(&self, fence: FencingToken, epoch: u32) -> Result<u64, StoreError> {
         let mut count = 0;
         loop {
@@ -138,7 +123,7 @@ impl Store {
                     .await?;
                 // A blob that is being stored again is checked after that succeeds or fails.
                 let expired: Vec<Vec<u8>> = sqlx::query_scalar(with_states!(
-                    "UPDATE blobs SET state = {blob.expired} WHERE id IN \
+                    "UPDATE blobs SET state = {blob.expired}, recoverable = 0 WHERE id IN \
                      (SELECT id FROM blobs WHERE state = {blob.certified} AND end_epoch > 0 \
                      AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id"
                 ))
@@ -146,8 +131,9 @@ impl Store {
                 .bind(EXPIRE_BATCH_SIZE)
                 .fetch_all(&mut *tx)
                 .await?;
-                // Their names now resolve to a version that is still on Walrus, or to nothing.
+                // Their names may now resolve to a version that is still on Walrus, or to nothing.
                 names::enqueue_for_blobs(&mut tx, &expired).await?;
+                losses::record_expiry(&mut tx, &expired).await?;
                 Ok(Commit(tx, expired))
             });
             let expired = batch.await?;

@@ -75,6 +75,8 @@ pub enum BeginAttemptOutcome {
     OverBudget,
     /// The attempt would exceed the budget of the paying vault's owner.
     OverOwnerBudget,
+    /// The rest of a budget is reserved for renewals that are at risk.
+    Reserved,
     /// The blob's files were deleted.
     Deleted,
 }
@@ -232,6 +234,7 @@ impl Store {
                 return Ok(Rollback(match exceeded {
                     budget::ExceededBudget::Deployment => BeginAttemptOutcome::OverBudget,
                     budget::ExceededBudget::Owner => BeginAttemptOutcome::OverOwnerBudget,
+                    budget::ExceededBudget::Reserved => BeginAttemptOutcome::Reserved,
                 }));
             }
             if !uploads.is_empty() {

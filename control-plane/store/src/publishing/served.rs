@@ -171,14 +171,15 @@ impl Store {
         .await
     }
 
-    /// Returns the uploads in a blob: the blob itself, or the files of a quilt.
+    /// Returns the uploads in a blob: the blob itself, or the files of a quilt. Expired ones count if they are recoverable.
     pub async fn uploads_in_blob(
         &self,
         blob: &BlobId,
     ) -> Result<Vec<CertificationEntry>, StoreError> {
         let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(with_states!(
             "SELECT id, content FROM blobs \
-             WHERE state = {blob.certified} AND content >= $1 AND content < $2"
+             WHERE (state = {blob.certified} OR state = {blob.expired} AND recoverable = 1) \
+             AND content >= $1 AND content < $2"
         ))
         .bind(&blob.as_bytes()[..])
         .bind(content_id_upper_bound(blob))

@@ -7,6 +7,7 @@ mod expiry;
 mod found;
 mod refused;
 mod remote;
+mod renewal;
 mod scope;
 mod served;
 mod told;

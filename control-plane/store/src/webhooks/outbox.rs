@@ -129,7 +129,7 @@ async fn events_for_audit_entry(
             files.iter().map(|file| file.to_event(kind, draft)).collect()
         }
         (_, AuditAction::FILE_DELETE) => files::deletion_events(tx, draft).await?,
-        (_, AuditAction::FILE_SERVE) => {
+        (_, AuditAction::FILE_SERVE | AuditAction::FILE_EXPIRE) => {
             let files = VersionSnapshot::of_versions(tx, &draft.files).await?;
             files.iter().map(|file| file.to_event(kind, draft)).collect()
         }

@@ -11,7 +11,7 @@ use wcdn_store::files::model::{File, Version};
 use crate::{
     committee::CommitteeTracker,
     fleet::{Nodes, tracker::State},
-    publishing::PriceModel,
+    price::PriceModel,
     sites::site_url,
     uploads::UploadSpec,
 };

@@ -125,6 +125,7 @@ impl PublishingLeader {
             max_cost_frost: 0,
             max_frost_per_day: 0,
             estimated_cost_frost: 0,
+            reserves: Default::default(),
         };
         match self
             .store()
@@ -133,6 +134,7 @@ impl PublishingLeader {
         {
             BeginAttemptOutcome::Started => Ok(()),
             BeginAttemptOutcome::Deleted
+            | BeginAttemptOutcome::Reserved
             | BeginAttemptOutcome::OverBudget
             | BeginAttemptOutcome::OverOwnerBudget => Err(TuskyUploadError::NoDestination),
         }

@@ -10,13 +10,8 @@ use wcdn_store::{
 use wcdn_walrus::Encoding;
 
 use crate::{
-    analytics::ops::format_month,
-    auth::Caller,
-    committee::CommitteeTracker,
-    ops::parse,
-    publishing::{PriceModel, renewal_epochs},
-    records::Records,
-    refusal::Refusal,
+    analytics::ops::format_month, auth::Caller, committee::CommitteeTracker, ops::parse,
+    price::PriceModel, records::Records, refusal::Refusal, renewal::renewal_epochs,
 };
 
 /// Maximum number of vaults whose next expiry is listed.

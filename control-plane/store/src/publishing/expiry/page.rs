@@ -1,11 +1,12 @@
-//! The blobs of one end epoch, page by page, and the renewals and warnings that follow from them.
+//! The blobs of one end epoch, page by page.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{cmp::Reverse, collections::BTreeMap};
 
+use serde::{Deserialize, Serialize};
 use sqlx::AnyConnection;
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, ContentId};
 
-use super::{DAY_MS, ExpiringFiles, UpcomingExpiry};
+use super::blob::{Holder, RenewalProblem, StoredBlob, StoredLength};
 use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement, states::with_states},
@@ -16,6 +17,15 @@ use crate::{
 /// Rows of `blobs` in one page. A page is longer if it would otherwise end inside a quilt.
 pub const PAGE_ROWS: u32 = 1_000;
 
+/// The blobs that share an end epoch. Cohorts sort by urgency.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Cohort {
+    /// Blobs that expired at this epoch although they were meant to renew.
+    Recoverable(u32),
+    /// Certified blobs that end at this epoch. 0 stands for links whose end is unknown.
+    Certified(u32),
+}
+
 /// The files whose current version is in a range of blobs.
 pub struct ExpiryPage {
     rows: Vec<Row>,
@@ -23,60 +33,79 @@ pub struct ExpiryPage {
     pub last: Option<BlobId>,
 }
 
-/// A blob that is due for renewal.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DueRenewal {
-    pub blob: BlobId,
-    /// The term that the payer asked for.
-    pub epochs: u32,
-    /// ID of the vault that is billed.
-    pub payer: String,
-}
-
-/// Files that are close to their expiry.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ExpiryCounts {
-    /// Files in vaults that do not renew.
-    pub files_expiring: u64,
-    /// Files that should have been renewed by now.
-    pub renewals_overdue: u64,
-}
-
-/// Totals over the pages of one end epoch.
-#[derive(Debug)]
-pub struct ExpiryTotals {
-    pub(super) expiry: UpcomingExpiry,
-    /// The renewal of a file that was certified before this time is overdue; 0 if none is.
-    overdue_before_ms: u64,
-    /// Files to warn about, by vault ID.
-    pub(super) vaults: BTreeMap<String, ExpiringFiles>,
-    pub counts: ExpiryCounts,
-}
-
 from_row! {
     struct Row {
         content: Vec<u8>,
+        length: i64,
+        walrus_length: i64,
         epochs: i64,
-        spool: String,
         certified_at_ms: i64,
+        renewal_problem: String,
+        renewal_failed_ms: i64,
+        renewal_retry_ms: i64,
         vault: String,
         vault_name: String,
+        owner: String,
+        backend: String,
         renews: i64,
         files: i64,
+        is_live_site: i64,
+    }
+}
+
+impl Cohort {
+    pub fn end_epoch(self) -> u32 {
+        match self {
+            Self::Recoverable(epoch) | Self::Certified(epoch) => epoch,
+        }
+    }
+
+    pub fn is_expired(self) -> bool {
+        matches!(self, Self::Recoverable(_))
+    }
+
+    /// Returns the SQL condition on `blobs b` that matches the partial index of this kind of cohort.
+    fn condition(self) -> &'static str {
+        match self {
+            Self::Recoverable(_) => with_states!("b.state = {blob.expired} AND b.recoverable = 1"),
+            Self::Certified(_) => with_states!("b.state = {blob.certified}"),
+        }
     }
 }
 
 impl Store {
-    /// Reads the next page of certified blobs that end at `epoch`; 0 selects links whose end is unknown.
+    /// Lists the cohorts that have blobs, the most urgent first.
+    pub async fn list_cohorts(&self) -> Result<Vec<Cohort>, StoreError> {
+        let mut connection = self.readers.acquire().await?;
+        let mut cohorts = Vec::new();
+        let kinds: [fn(u32) -> Cohort; 2] = [Cohort::Recoverable, Cohort::Certified];
+        for kind in kinds {
+            let mut after = -1_i64;
+            // One index lookup for each epoch. DISTINCT would read every blob.
+            loop {
+                let mut select =
+                    Statement::new(&connection, "SELECT end_epoch FROM blobs b WHERE ");
+                select.push(kind(0).condition()).push(" AND end_epoch > ").bind(after);
+                select.push(" ORDER BY end_epoch LIMIT 1");
+                let next = select.build_scalar::<i64>().fetch_optional(&mut *connection).await?;
+                let Some(next) = next else { break };
+                cohorts.push(kind(u32::try_from(next).map_err(|_| CORRUPT_BLOB_ERROR)?));
+                after = next;
+            }
+        }
+        Ok(cohorts)
+    }
+
+    /// Reads the next page of a cohort.
     pub async fn expiry_page(
         &self,
-        epoch: u32,
+        cohort: Cohort,
         after: Option<&BlobId>,
         rows: u32,
     ) -> Result<ExpiryPage, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let start = after.map(content_id_upper_bound).unwrap_or_default();
-        let select = contents_statement(&tx, epoch, &start, rows);
+        let select = contents_statement(&tx, cohort, &start, rows);
         let contents: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
         let last = contents
             .last()
@@ -84,10 +113,8 @@ impl Store {
             .transpose()?;
         let rows = match &last {
             Some(last) => {
-                file_counts_statement(&tx, epoch, &start, last)
-                    .build_as()
-                    .fetch_all(&mut *tx)
-                    .await?
+                let select = file_counts_statement(&tx, cohort, &start, last);
+                select.build_as().fetch_all(&mut *tx).await?
             }
             None => Vec::new(),
         };
@@ -97,99 +124,95 @@ impl Store {
 }
 
 impl ExpiryPage {
-    /// Lists each blob with a file in a vault that renews. Of those vaults, the one that asked for the longest term pays.
-    pub fn renewals(&self, default_epochs: u32) -> Vec<DueRenewal> {
-        let mut longest = BTreeMap::new();
-        // A row with spooled bytes is being stored again already.
-        for row in self.rows.iter().filter(|row| row.renews != 0 && row.spool.is_empty()) {
-            let Some(blob) = content_blob_id(&row.content) else { continue };
-            let term =
-                (RequestedEpochs(row.epochs).longest_with_default(default_epochs), &row.vault);
-            let entry = longest.entry(blob).or_insert(term);
-            *entry = term.max(*entry);
+    /// Groups the files by blob, in ID order. `default_epochs` is the term of uploads that chose none.
+    pub fn blobs(&self, default_epochs: u32) -> Vec<StoredBlob> {
+        let mut rows_by_blob = BTreeMap::<BlobId, Vec<&Row>>::new();
+        for row in &self.rows {
+            if let Some(id) = content_blob_id(&row.content) {
+                rows_by_blob.entry(id).or_default().push(row);
+            }
         }
-        let to_renewal = |(blob, (epochs, payer)): (_, (_, &String))| DueRenewal {
-            blob,
-            epochs,
-            payer: payer.clone(),
+        let to_blob = |(id, rows): (BlobId, Vec<&Row>)| StoredBlob {
+            id,
+            length: rows.iter().map(|row| row.length()).max().unwrap_or(StoredLength::Exact(0)),
+            holders: holders(&rows, default_epochs),
+            is_live_site: rows.iter().any(|row| row.is_live_site != 0),
+            certified_at_ms: rows.iter().map(|row| number(row.certified_at_ms)).min().unwrap_or(0),
+            problem: rows.iter().find_map(|row| row.problem()).unwrap_or_default(),
         };
-        longest.into_iter().map(to_renewal).collect()
+        rows_by_blob.into_iter().map(to_blob).collect()
     }
 
-    /// Lists the other vaults that could pay for a renewal, each with its own term. The longest comes last.
-    pub fn other_payers(
-        &self,
-        renewal: &DueRenewal,
-        default_epochs: u32,
-    ) -> BTreeSet<(u32, String)> {
-        let can_pay = |row: &&Row| {
-            row.renews != 0
-                && row.vault != renewal.payer
-                && content_blob_id(&row.content) == Some(renewal.blob)
-        };
-        let term = |row: &Row| RequestedEpochs(row.epochs).longest_with_default(default_epochs);
-        self.rows.iter().filter(can_pay).map(|row| (term(row), row.vault.clone())).collect()
+    /// Returns the blobs that have a file in a vault that renews.
+    pub fn renewals(&self, default_epochs: u32) -> Vec<StoredBlob> {
+        let mut blobs = self.blobs(default_epochs);
+        blobs.retain(|blob| blob.payers().next().is_some());
+        blobs
     }
 }
 
-impl ExpiryTotals {
-    pub fn new(expiry: UpcomingExpiry, overdue_before_ms: u64) -> Self {
-        Self { expiry, overdue_before_ms, vaults: BTreeMap::new(), counts: ExpiryCounts::default() }
-    }
-
-    /// Counts the files of a page.
-    pub fn add(&mut self, page: &ExpiryPage) {
-        let UpcomingExpiry { at_ms, days, .. } = self.expiry;
-        let warning_at_ms = at_ms.saturating_sub(u64::from(days) * DAY_MS);
-        for row in &page.rows {
-            let (files, certified_at_ms, renews) =
-                (number(row.files), number(row.certified_at_ms), row.renews != 0);
-            if renews && certified_at_ms < self.overdue_before_ms {
-                self.counts.renewals_overdue += files;
+impl Row {
+    fn length(&self) -> StoredLength {
+        match ContentId::try_from(&self.content[..]) {
+            _ if self.walrus_length > 0 => StoredLength::Exact(number(self.walrus_length)),
+            Ok(ContentId::Patch(patch)) => {
+                let columns = patch.end().saturating_sub(patch.start()).max(1);
+                StoredLength::QuiltColumn(number(self.length).div_ceil(columns.into()))
             }
-            // The owner of a file that was stored for less than the warning period expects it to expire.
-            if certified_at_ms >= warning_at_ms {
-                continue;
-            }
-            if !renews {
-                self.counts.files_expiring += files;
-            }
-            if !renews || days == 1 {
-                let empty = || ExpiringFiles { vault: row.vault_name.clone(), files: 0 };
-                self.vaults.entry(row.vault.clone()).or_insert_with(empty).files += files;
-            }
+            Ok(ContentId::Blob(_)) | Err(_) => StoredLength::Exact(number(self.length)),
         }
     }
+
+    fn problem(&self) -> Option<RenewalProblem> {
+        (!self.renewal_problem.is_empty()).then(|| RenewalProblem {
+            message: self.renewal_problem.clone(),
+            failed_at_ms: number(self.renewal_failed_ms),
+            retry_at_ms: number(self.renewal_retry_ms),
+        })
+    }
+}
+
+/// Sums the rows of one blob by vault, in the order of [`StoredBlob::holders`].
+fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
+    let mut by_vault = BTreeMap::new();
+    for row in rows {
+        let holder = by_vault.entry(Reverse(&row.vault)).or_insert_with(|| Holder {
+            vault: row.vault.clone(),
+            vault_name: row.vault_name.clone(),
+            owner: row.owner.clone(),
+            renews: row.renews != 0,
+            is_remote: !row.backend.is_empty(),
+            epochs: 0,
+            files: 0,
+        });
+        let epochs = RequestedEpochs(row.epochs).longest_with_default(default_epochs);
+        holder.epochs = holder.epochs.max(epochs);
+        holder.files += number(row.files);
+    }
+    let mut holders: Vec<Holder> = by_vault.into_values().collect();
+    holders.sort_by_key(|holder| Reverse((holder.renews, holder.epochs)));
+    holders
 }
 
 fn content_blob_id(content: &[u8]) -> Option<BlobId> {
     content.first_chunk().copied().map(BlobId::from_bytes)
 }
 
-/// Selects the next contents of an epoch. Only `blobs_expiry` has this order, so the planner cannot choose `blobs_content`.
+/// Selects the next contents of a cohort. Only its partial index has this order, so the planner cannot choose `blobs_content`.
 pub(super) fn contents_statement(
     conn: &AnyConnection,
-    epoch: u32,
+    cohort: Cohort,
     start: &[u8],
     rows: u32,
 ) -> Statement {
-    let mut select = Statement::new(
-        conn,
-        with_states!("SELECT content FROM blobs WHERE state = {blob.certified} AND "),
-    );
+    let epoch = i64::from(cohort.end_epoch());
+    let mut select = Statement::new(conn, "SELECT content FROM blobs b WHERE ");
+    select.push(cohort.condition());
     if conn.backend_name() == "SQLite" {
-        select
-            .push("end_epoch = ")
-            .bind(i64::from(epoch))
-            .push(" AND content > ")
-            .bind(start.to_vec());
+        select.push(" AND end_epoch = ").bind(epoch).push(" AND content > ").bind(start.to_vec());
     } else {
-        select
-            .push("(end_epoch, content) > (")
-            .bind(i64::from(epoch))
-            .push(", ")
-            .bind(start.to_vec());
-        select.push(") AND end_epoch <= ").bind(i64::from(epoch));
+        select.push(" AND (end_epoch, content) > (").bind(epoch).push(", ").bind(start.to_vec());
+        select.push(") AND end_epoch <= ").bind(epoch);
     }
     select.push(" ORDER BY end_epoch, content LIMIT ").bind(i64::from(rows));
     select
@@ -198,24 +221,27 @@ pub(super) fn contents_statement(
 /// Counts the files of each vault for each row of `blobs` up to `last`.
 pub(super) fn file_counts_statement(
     conn: &AnyConnection,
-    epoch: u32,
+    cohort: Cohort,
     start: &[u8],
     last: &BlobId,
 ) -> Statement {
     let mut select = Statement::new(
         conn,
-        // An older row that several vaults share has the longest term of them all.
-        with_states!(
-            "SELECT b.content, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 FROM versions s \
-             CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
-             THEN v.epochs ELSE b.epochs END AS epochs, b.spool, b.certified_at_ms, v.id AS vault, \
-             v.name AS vault_name, v.renews, COUNT(*) AS files FROM blobs b CROSS JOIN versions r \
-             CROSS JOIN files f CROSS JOIN vaults v WHERE r.blob = b.id AND f.id = r.file \
-             AND f.current = r.number AND f.trashed_at_ms = 0 AND v.id = f.vault \
-             AND b.state = {blob.certified} AND b.end_epoch = "
-        ),
+        // An older row that several vaults share has the longest term of them all. Only names with a deploy's hash prefix
+        // can belong to a site.
+        "SELECT b.content, b.length, b.walrus_length, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 \
+         FROM versions s CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
+         THEN v.epochs ELSE b.epochs END AS epochs, b.certified_at_ms, b.renewal_problem, \
+         b.renewal_failed_ms, b.renewal_retry_ms, v.id AS vault, v.name AS vault_name, v.owner, \
+         v.backend, v.renews, COUNT(*) AS files, CAST(MAX(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
+         AND EXISTS (SELECT 1 FROM sites t CROSS JOIN deploy_files d WHERE t.vault = f.vault \
+         AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site \
+         FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
+         WHERE r.blob = b.id AND f.id = r.file AND f.current = r.number AND f.trashed_at_ms = 0 \
+         AND v.id = f.vault AND ",
     );
-    select.bind(i64::from(epoch)).push(" AND b.content > ").bind(start.to_vec());
+    select.push(cohort.condition()).push(" AND b.end_epoch = ").bind(i64::from(cohort.end_epoch()));
+    select.push(" AND b.content > ").bind(start.to_vec());
     select.push(" AND b.content < ").bind(content_id_upper_bound(last));
     select.push(" GROUP BY b.id, v.id");
     select

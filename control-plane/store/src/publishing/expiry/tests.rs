@@ -14,7 +14,7 @@ use crate::{
 on_both!(
     a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews,
     a_page_ends_after_a_whole_quilt_and_skips_no_blob,
-    the_census_separates_expiring_files_from_overdue_renewals,
+    only_current_files_of_vaults_that_do_not_renew_count_as_expiring,
     a_page_reads_only_its_own_blobs,
 );
 
@@ -24,15 +24,16 @@ fn blob(byte: u8) -> BlobId {
     BlobId::from_bytes([byte; 32])
 }
 
-/// Returns the renewals of each page of epoch 40.
-async fn pages(store: &Store, rows: u32) -> Vec<Vec<DueRenewal>> {
+/// Returns the renewals of each page of epoch 40, each with its payer and term.
+async fn pages(store: &Store, rows: u32) -> Vec<Vec<(BlobId, String, u32)>> {
     let (mut pages, mut after) = (Vec::new(), None);
     loop {
-        let page = store.expiry_page(40, after.as_ref(), rows).await.unwrap();
+        let page = store.expiry_page(Cohort::Certified(40), after.as_ref(), rows).await.unwrap();
         if page.last.is_none() {
             return pages;
         }
-        pages.push(page.renewals(26));
+        let paid = |it: &StoredBlob| (it.id, it.holders[0].vault.clone(), it.holders[0].epochs);
+        pages.push(page.renewals(26).iter().map(paid).collect());
         after = page.last;
     }
 }
@@ -52,8 +53,7 @@ async fn a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews(on: Bac
         )
         .await;
     assert_eq!(pages(&store, 1).await, [[]]);
-    let renewal =
-        |vault: usize, epochs| DueRenewal { blob: blob(1), epochs, payer: vaults[vault].clone() };
+    let renewal = |vault: usize, epochs| (blob(1), vaults[vault].clone(), epochs);
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'short'").await;
     assert_eq!(pages(&store, 1).await, [[renewal(1, 3)]]);
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'long'").await;
@@ -83,12 +83,13 @@ async fn a_page_ends_after_a_whole_quilt_and_skips_no_blob(on: Backend) {
     }
     store.run(CERTIFY).await;
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'on'").await;
-    let blobs = |page: Vec<DueRenewal>| page.into_iter().map(|it| it.blob).collect::<Vec<_>>();
+    let blobs =
+        |page: Vec<(BlobId, String, u32)>| page.into_iter().map(|it| it.0).collect::<Vec<_>>();
     let found: Vec<_> = pages(&store, 2).await.into_iter().map(blobs).collect();
     assert_eq!(found, [vec![blob(0)], vec![], vec![blob(7)]]);
 }
 
-async fn the_census_separates_expiring_files_from_overdue_renewals(on: Backend) {
+async fn only_current_files_of_vaults_that_do_not_renew_count_as_expiring(on: Backend) {
     let (_fresh, store) = on.store().await;
     let (renewing, off) = (add_vault(&store, "on").await, add_vault(&store, "off").await);
     for (vault, name, byte) in
@@ -99,24 +100,21 @@ async fn the_census_separates_expiring_files_from_overdue_renewals(on: Backend) 
     store.run(CERTIFY).await;
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'on'").await;
     store.run("UPDATE files SET trashed_at_ms = 1 WHERE folded = 'trash'").await;
-    let page = store.expiry_page(40, None, 10).await.unwrap();
-    let counts = |at_ms, overdue_before_ms| {
-        let mut census =
-            ExpiryTotals::new(UpcomingExpiry { epoch: 40, at_ms, days: 14 }, overdue_before_ms);
-        census.add(&page);
-        (census.counts.files_expiring, census.counts.renewals_overdue)
+    let page = store.expiry_page(Cohort::Certified(40), None, 10).await.unwrap();
+    let expiring = |at_ms| {
+        let mut totals = ExpiryTotals::new(UpcomingExpiry { epoch: 40, at_ms, days: 14 });
+        totals.add(&page.blobs(26));
+        totals.files_expiring
     };
-    assert_eq!(counts(15 * DAY_MS, 0), (2, 0));
-    assert_eq!(counts(15 * DAY_MS, 6), (2, 1));
-    assert_eq!(counts(3 * DAY_MS, 5), (0, 0), "a short term, and a file that was just stored");
+    assert_eq!(expiring(15 * DAY_MS), 2);
+    assert_eq!(expiring(3 * DAY_MS), 0, "a short term");
 
     let fence =
         store.take_job("storing", "test", std::time::Duration::ZERO).await.unwrap().unwrap();
-    assert_eq!(store.expiry_counts().await.unwrap(), ExpiryCounts::default());
-    for files_expiring in [2, 0] {
-        let counts = ExpiryCounts { files_expiring, renewals_overdue: 1 };
-        store.set_expiry_counts(fence, counts).await.unwrap();
-        assert_eq!(store.expiry_counts().await.unwrap(), counts);
+    assert_eq!(store.files_expiring().await.unwrap(), 0);
+    for files in [2, 0] {
+        store.set_files_expiring(fence, files).await.unwrap();
+        assert_eq!(store.files_expiring().await.unwrap(), files);
     }
 }
 
@@ -126,7 +124,7 @@ async fn a_page_reads_only_its_own_blobs(on: Backend) {
     // About 1 in 256 of the seeded blobs lies between these two.
     let (start, last) = ([7; 32], blob(8));
     for epoch in [0, SEEDED_END_EPOCH] {
-        let select = contents_statement(&tx, epoch, &start, 100);
+        let select = contents_statement(&tx, Cohort::Certified(epoch), &start, 100);
         let plan = query_plan::explain(&mut tx, select).await;
         plan.assert_reads_at_most(100, &epoch);
         assert!(plan.steps.iter().any(|step| step.contains("blobs_expiry")), "{plan:#?}");
@@ -134,7 +132,7 @@ async fn a_page_reads_only_its_own_blobs(on: Backend) {
             !plan.steps.iter().any(|step| step.contains("Sort") || step.contains("TEMP")),
             "{plan:#?}"
         );
-        let select = file_counts_statement(&tx, epoch, &start, &last);
+        let select = file_counts_statement(&tx, Cohort::Certified(epoch), &start, &last);
         query_plan::explain(&mut tx, select).await.assert_reads_at_most(200, &epoch);
     }
 }

@@ -28,6 +28,7 @@ pub(super) fn attempt<'a>(
         max_cost_frost: frost,
         max_frost_per_day: 100,
         estimated_cost_frost: frost,
+        reserves: Default::default(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Expiry warnings, renewals, and expiry itself.
 
 use super::*;
-use crate::publishing::expiry::{ExpiryTotals, UpcomingExpiry};
+use crate::publishing::expiry::{Cohort, ExpiryTotals, UpcomingExpiry};
 
 on_both!(
     expiry_is_announced_once_and_only_requested_renewals_are_listed,
@@ -15,13 +15,15 @@ async fn expiry_is_announced_once_and_only_requested_renewals_are_listed(on: Bac
             scene.upload(&n.to_string(), n, 0).await;
             scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 39 + u32::from(n), 0).await;
         }
-        assert_eq!(scene.store.list_expiry_epochs(39).await.unwrap(), [40, 41]);
+        assert_eq!(scene.store.list_cohorts().await.unwrap(), [40, 41].map(Cohort::Certified));
         let told = async |days: u32| {
             // As if it had been stored a day before that.
             let at_ms = now_ms() + (u64::from(days) + 1) * DAY_MS;
             let ending = UpcomingExpiry { epoch: 40, at_ms, days };
-            let mut census = ExpiryTotals::new(ending, 0);
-            census.add(&scene.store.expiry_page(40, None, 10).await.unwrap());
+            let mut census = ExpiryTotals::new(ending);
+            census.add(
+                &scene.store.expiry_page(Cohort::Certified(40), None, 10).await.unwrap().blobs(26),
+            );
             let told = scene.store.record_expiry_warnings(scene.fence, &census, 1).await.unwrap();
             told.into_iter().map(|files| (files.vault, files.files)).collect::<Vec<_>>()
         };
@@ -31,11 +33,16 @@ async fn expiry_is_announced_once_and_only_requested_renewals_are_listed(on: Bac
         assert_eq!(told(1).await, one, "whoever is to be stored again should have been");
         assert!(told(1).await.is_empty());
 
-        let renewals = scene.store.expiry_page(40, None, 10).await.unwrap().renewals(26);
+        let renewals =
+            scene.store.expiry_page(Cohort::Certified(40), None, 10).await.unwrap().renewals(26);
         assert_eq!(renewals.len(), usize::from(renews));
         for renewal in renewals {
-            assert_eq!((renewal.blob, renewal.epochs), (blob(1), 5));
-            let rest = scene.store.expiry_page(40, Some(&renewal.blob), 10).await.unwrap();
+            assert_eq!((renewal.id, renewal.holders[0].epochs), (blob(1), 5));
+            let rest = scene
+                .store
+                .expiry_page(Cohort::Certified(40), Some(&renewal.id), 10)
+                .await
+                .unwrap();
             assert_eq!(rest.last, None);
         }
         assert_eq!(scene.store.blob_blake3_digest(&blob(1)).await.unwrap(), Some([1; 32]));
@@ -53,8 +60,13 @@ async fn blob_with_unknown_end_epoch_is_listed_for_renewal_and_not_expired(on: B
         scene.certify(n, &[(n, ContentId::Blob(blob(n)))], end_epoch, 0).await;
     }
     for (end_epoch, n) in [(0, 1), (40, 2)] {
-        let renewals = scene.store.expiry_page(end_epoch, None, 10).await.unwrap().renewals(26);
-        assert_eq!(renewals.iter().map(|it| it.blob).collect::<Vec<_>>(), [blob(n)]);
+        let renewals = scene
+            .store
+            .expiry_page(Cohort::Certified(end_epoch), None, 10)
+            .await
+            .unwrap()
+            .renewals(26);
+        assert_eq!(renewals.iter().map(|it| it.id).collect::<Vec<_>>(), [blob(n)]);
     }
     assert_eq!(scene.store.expire_blobs(scene.fence, 41).await.unwrap(), 2, "it may be there");
 }

@@ -90,8 +90,13 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     scene.store.run("DELETE FROM blobs WHERE LENGTH(id) > 32").await;
     scene.store.run("UPDATE blobs SET vault = '', epochs = 53").await;
     scene.store.run("UPDATE vaults SET renews = 1 WHERE name = 'photos'").await;
-    let renewals = scene.store.expiry_page(40, None, 10).await.unwrap().renewals(26);
-    assert_eq!(renewals[0].epochs, 5, "the term of the vault that pays");
+    let renewals = scene
+        .store
+        .expiry_page(crate::publishing::expiry::Cohort::Certified(40), None, 10)
+        .await
+        .unwrap()
+        .renewals(26);
+    assert_eq!(renewals[0].holders[0].epochs, 5, "the term of the vault that pays");
     for rows in [0, 100] {
         let (mixed, _) = scene.store.find_cross_vault_quilts(&[], rows).await.unwrap();
         let vaults = mixed[0].vaults.iter().map(|it| (&*it.name, it.is_public, it.files));

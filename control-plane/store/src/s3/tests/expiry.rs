@@ -56,7 +56,12 @@ impl Bucket {
     }
 
     async fn renewals(&self) -> usize {
-        self.store.expiry_page(9, None, 100).await.unwrap().renewals(1).len()
+        self.store
+            .expiry_page(crate::publishing::expiry::Cohort::Certified(9), None, 100)
+            .await
+            .unwrap()
+            .renewals(1)
+            .len()
     }
 }
 

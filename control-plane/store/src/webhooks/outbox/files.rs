@@ -126,6 +126,9 @@ impl VersionSnapshot {
         if kind == "file.served" {
             data["regions"] = draft.detail["regions"].clone();
         }
+        if kind == "file.expired" {
+            data["renews"] = draft.detail["renews"].clone();
+        }
         if ["file.certified", "file.failed"].contains(&kind) {
             data["costFrost"] = json!(self.0.cost_frost);
             if self.0.estimated_cost_frost > 0 {

@@ -1,6 +1,7 @@
 //! Pure logic that estimates the cost of storage.
 
 use wcdn_store::publishing::price::ObservedPrice;
+use wcdn_walrus::Encoding;
 
 /// Prices in FROST per encoded MiB, as of late 2026: storage per epoch, and the one-time write fee. Storage nodes vote
 /// on both, so they are doubled until a real purchase has been observed.
@@ -10,7 +11,7 @@ const WRITE_FROST_PER_MIB: u64 = 2 * 20_000;
 /// A cost model based on the most recent purchase.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PriceModel {
-    pub(super) observed: Option<ObservedPrice>,
+    pub(crate) observed: Option<ObservedPrice>,
 }
 
 /// Returns the number of billed storage units for a blob of `encoded` bytes.
@@ -18,13 +19,18 @@ fn billed_storage_units(encoded: u64) -> u64 {
     encoded.div_ceil(1 << 20).max(1)
 }
 
+/// Returns the number of billed storage units for a blob of `length` bytes before encoding.
+pub(crate) fn storage_units(encoding: Encoding, length: u64) -> u64 {
+    billed_storage_units(encoding.encoded_len(length).unwrap_or(length.saturating_mul(5)))
+}
+
 impl PriceModel {
-    pub(super) fn new(observed: Option<ObservedPrice>) -> Self {
+    pub(crate) fn new(observed: Option<ObservedPrice>) -> Self {
         Self { observed }
     }
 
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
-    pub(super) fn max_cost(self, encoded: u64, epochs: u32) -> u64 {
+    pub(crate) fn max_cost(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
         let unit_price = match self.observed {
             None => {
@@ -39,18 +45,22 @@ impl PriceModel {
 
     /// Estimates the actual cost in FROST, without the safety margin of [`Self::max_cost`].
     pub(crate) fn estimate(self, encoded: u64, epochs: u32) -> u64 {
+        billed_storage_units(encoded).saturating_mul(self.unit_frost(epochs))
+    }
+
+    /// Estimates the cost in FROST of one storage unit.
+    pub(crate) fn unit_frost(self, epochs: u32) -> u64 {
         let list_price = |epochs: u64| {
             STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB) / 2
         };
         let base_price = list_price(u64::from(epochs.max(1)));
-        let unit_price = self.observed.map_or(base_price, |observed| {
+        self.observed.map_or(base_price, |observed| {
             base_price.saturating_mul(observed.frost).div_ceil(list_price(observed.epochs))
-        });
-        billed_storage_units(encoded).saturating_mul(unit_price)
+        })
     }
 
     /// Updates the model from a purchase.
-    pub(super) fn record_purchase(&mut self, frost: u64, encoded: u64, epochs: u32) {
+    pub(crate) fn record_purchase(&mut self, frost: u64, encoded: u64, epochs: u32) {
         // A publisher that reuses storage it already owns reports no cost.
         if frost > 0 {
             let frost = frost.div_ceil(billed_storage_units(encoded));

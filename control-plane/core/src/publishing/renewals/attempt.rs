@@ -1,0 +1,126 @@
+//! The renewal of one blob: download it, send it to a publisher, and record the new end.
+
+use wcdn_proto::BlobId;
+use wcdn_store::{
+    now_ms,
+    publishing::expiry::{Cohort, Holder, StoredBlob, StoredLength},
+};
+
+use crate::{
+    publishing::{
+        PublishingLeader,
+        publish::{PublishFailure, RetrySchedule},
+        request::PublishRequest,
+    },
+    renewal::renewal_epochs,
+};
+
+/// The reason why a renewal failed. Users see the message on the file.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RenewalError {
+    #[error("no edge or aggregator returned the data; `wcdn origins list` shows their health")]
+    NoSource,
+    #[error("the data has expired, and no edge has a copy; upload the file again")]
+    NotCached,
+    /// The blob costs more than was claimed, and the budget does not cover the rest.
+    #[error("the daily storage budget is used up")]
+    Budget,
+    /// Every publisher rejects this blob.
+    #[error("{0}")]
+    Rejected(String),
+    #[error("{0}")]
+    Publishers(String),
+}
+
+/// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
+const UNKNOWN_EXPIRY_RENEWAL_LEAD_MS: u64 = 6 * 3_600_000;
+
+impl From<PublishFailure> for RenewalError {
+    fn from(failure: PublishFailure) -> Self {
+        match failure.retry {
+            RetrySchedule::WithinBudget => Self::Budget,
+            RetrySchedule::Refused | RetrySchedule::Never => Self::Rejected(failure.problem),
+            RetrySchedule::ShortBackoff | RetrySchedule::LongBackoff => {
+                Self::Publishers(failure.problem)
+            }
+        }
+    }
+}
+
+impl PublishingLeader {
+    /// Renews a blob whose cost has been claimed from the budget of `payer`.
+    pub(super) async fn renew_blob(
+        &self,
+        blob: &StoredBlob,
+        cohort: Cohort,
+        payer: &Holder,
+    ) -> Result<(), RenewalError> {
+        let result = self.store_again(blob, cohort, payer).await;
+        if result.is_err() {
+            let release = || self.store().release_renewal_budget(self.fence, &blob.id);
+            self.store().retry_forever("release renewal budget", release).await;
+        }
+        result
+    }
+
+    async fn store_again(
+        &self,
+        blob: &StoredBlob,
+        cohort: Cohort,
+        payer: &Holder,
+    ) -> Result<(), RenewalError> {
+        let store = self.store();
+        let id = &blob.id;
+        let digest = store.retry_forever("digest of", || store.blob_blake3_digest(id)).await;
+        let Some((info, content)) = self.fetch_for_renewal(id, digest).await else {
+            let is_expired = cohort.is_expired();
+            return Err(if is_expired { RenewalError::NotCached } else { RenewalError::NoSource });
+        };
+        if blob.length != StoredLength::Exact(info.length) {
+            // If this attempt fails, the next one claims the right amount before it downloads.
+            let record = || store.set_walrus_length(self.fence, id, info.length);
+            store.retry_forever("record blob length", record).await;
+        }
+        let upload = PublishRequest {
+            blob: *id,
+            length: info.length,
+            epochs: renewal_epochs(payer.epochs),
+            content,
+            uploads: Vec::new(),
+            payer: payer.vault.clone(),
+            attempts: 1,
+            last_publisher: String::new(),
+        };
+        let published = self.publish(&upload).await;
+        if let Some(spool_name) = upload.content.spool_name() {
+            self.remove_from_spool(&spool_name).await;
+        }
+        let certificate = published?;
+        let files = store.retry_forever("certified in", || store.uploads_in_blob(id)).await;
+        // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
+        self.append_certification_to_log(info, files, &upload.payer, upload.epochs, certificate)
+            .await;
+        Ok(())
+    }
+
+    /// Decides whether to store a linked blob whose end is unknown, and records the end if storage nodes report one.
+    pub(super) async fn is_link_due(&self, blob: &BlobId, epoch: u32) -> bool {
+        let committees = &self.shared.committees;
+        let next_epoch = epoch.saturating_add(1);
+        let Some(status) = committees.blob_status(blob).await else {
+            // No blob expires before the present epoch ends, so there is time to query again.
+            let expires_at_ms = committees.epoch_start_ms(next_epoch).unwrap_or(0);
+            let can_wait = committees.has_storage_nodes()
+                && now_ms().saturating_add(UNKNOWN_EXPIRY_RENEWAL_LEAD_MS) < expires_at_ms;
+            if can_wait {
+                tracing::warn!(%blob, "storage nodes did not report the expiry epoch of a linked blob; will retry");
+            }
+            return !can_wait;
+        };
+        let Some(end) = committees.guaranteed_end_epoch(status) else { return true };
+        self.store()
+            .retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
+            .await;
+        end <= next_epoch
+    }
+}

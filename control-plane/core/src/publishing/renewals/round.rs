@@ -1,0 +1,336 @@
+//! One renewal round: visits the blobs that are due in order of priority, and admits those that can be paid for.
+
+use futures_util::{StreamExt as _, stream};
+use parking_lot::Mutex;
+use tokio::sync::Mutex as AsyncMutex;
+use wcdn_proto::BlobId;
+use wcdn_store::{
+    now_ms,
+    publishing::{
+        budget::{ExceededBudget, Purchase},
+        expiry::{Cohort, Holder, PAGE_ROWS, RenewalProblem, StoredBlob},
+    },
+};
+
+use super::{attempt::RenewalError, progress::Progress};
+use crate::{
+    publishing::PublishingLeader,
+    renewal::{Outlook, Urgency, renewal_epochs},
+};
+
+/// A renewal round.
+pub(super) struct Round<'a> {
+    leader: &'a PublishingLeader,
+    outlook: &'a Outlook,
+    started_ms: u64,
+    /// Blobs that failed before this time are retried, whatever their retry time.
+    improved_at_ms: u64,
+    /// Admits blobs one at a time, in order of arrival.
+    gate: AsyncMutex<()>,
+    progress: Mutex<Progress<DueBlob>>,
+    /// Problems to save after the current page.
+    problems: Mutex<Vec<(BlobId, RenewalProblem)>>,
+}
+
+#[derive(Debug, Clone)]
+struct DueBlob {
+    blob: StoredBlob,
+    cohort: Cohort,
+    urgency: Urgency,
+}
+
+/// The blobs of a cohort that one sweep visits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Tier {
+    LiveSites,
+    Others,
+}
+
+/// The reason why a blob is not downloaded in this round.
+enum Hold {
+    /// The publishers are failing with this error.
+    Publishers(String),
+    Wallet,
+    /// Every payer's budget is used up for today.
+    Budget,
+    /// The blob costs more than every payer can spend in a day.
+    TooExpensive,
+}
+
+const WALLET_PROBLEM: &str =
+    "the publisher's wallet has too little WAL or SUI; the operator must fund it";
+const BUDGET_PROBLEM: &str =
+    "the daily storage budget is too small to renew the file in time; see `wcdn usage`";
+const TOO_EXPENSIVE_PROBLEM: &str =
+    "renewing the file costs more than the whole daily storage budget; see `wcdn usage`";
+
+/// Delay before a blob that every publisher rejected is downloaded again.
+const REJECTED_RETRY_MS: u64 = 6 * 3_600_000;
+
+/// Maximum delay between two searches for an expired blob.
+const MAX_SEARCH_DELAY_MS: u64 = 86_400_000;
+
+impl<'a> Round<'a> {
+    pub(super) fn new(
+        leader: &'a PublishingLeader,
+        outlook: &'a Outlook,
+        improved_at_ms: u64,
+    ) -> Self {
+        Self {
+            leader,
+            outlook,
+            started_ms: now_ms(),
+            improved_at_ms,
+            gate: AsyncMutex::new(()),
+            progress: Mutex::new(Progress::new()),
+            problems: Mutex::default(),
+        }
+    }
+
+    /// Renews what is due and can be paid for. Returns whether a renewal failed.
+    pub(super) async fn run(self) -> bool {
+        let store = self.leader.store();
+        loop {
+            let cohorts = store.retry_forever("list cohorts", || store.list_cohorts()).await;
+            let plan = &self.outlook.plan;
+            for (cohort, tier) in sweep_order(cohorts, plan.epoch(), plan.last_due_end_epoch()) {
+                self.sweep(cohort, tier).await;
+            }
+            let probe = self.progress.lock().take_probe();
+            let Some(probe) = probe else { break };
+            self.renew(probe).await;
+            self.save_problems().await;
+            if !self.progress.lock().is_proven() {
+                break;
+            }
+        }
+        self.progress.lock().has_failed()
+    }
+
+    async fn sweep(&self, cohort: Cohort, tier: Tier) {
+        let store = self.leader.store();
+        let config = &self.leader.shared.config;
+        let mut last = None;
+        while self.is_plan_current() {
+            let read_page = || store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);
+            let page = store.retry_forever("list renewals", read_page).await;
+            let mut blobs = page.renewals(config.epochs);
+            blobs.retain(|blob| blob.is_live_site == (tier == Tier::LiveSites));
+            let due = Vec::from_iter(blobs.into_iter().filter_map(|it| self.if_due(cohort, it)));
+            // Renew concurrently, so that one slow blob cannot delay the others until they expire.
+            stream::iter(due)
+                .for_each_concurrent(config.at_once, |due| Box::pin(self.renew(due)))
+                .await;
+            self.save_problems().await;
+            last = page.last;
+            if last.is_none() {
+                return;
+            }
+        }
+    }
+
+    /// Checks that the epoch has neither ended nor been corrected. Either starts another round.
+    fn is_plan_current(&self) -> bool {
+        self.leader.shared.committees.epoch() == Some(self.outlook.plan.epoch())
+    }
+
+    fn if_due(&self, cohort: Cohort, blob: StoredBlob) -> Option<DueBlob> {
+        let RenewalProblem { failed_at_ms, retry_at_ms, .. } = blob.problem;
+        let is_backing_off = failed_at_ms >= self.improved_at_ms && retry_at_ms > self.started_ms;
+        let was_tried = failed_at_ms >= self.started_ms;
+        // An empty file is certified without a purchase, and so has no end.
+        let is_empty = cohort == Cohort::Certified(0) && blob.id == self.leader.shared.empty_blob;
+        if is_backing_off || was_tried || is_empty {
+            return None;
+        }
+        let urgency = match cohort {
+            Cohort::Recoverable(_) => Urgency::Late,
+            Cohort::Certified(0) => Urgency::Due,
+            Cohort::Certified(end_epoch) => {
+                let payer = blob.payers().next()?;
+                self.outlook.plan.urgency(&payer.owner, end_epoch, renewal_epochs(payer.epochs))
+            }
+        };
+        (urgency >= Urgency::Due).then_some(DueBlob { blob, cohort, urgency })
+    }
+
+    async fn renew(&self, due: DueBlob) {
+        let leader = self.leader;
+        let id = due.blob.id;
+        // A concurrent upload of the same content stores it for at least as long.
+        let Some(_claim) = leader.try_claim_blobs(vec![id]) else { return };
+        if due.cohort == Cohort::Certified(0)
+            && !leader.is_link_due(&id, self.outlook.plan.epoch()).await
+        {
+            return;
+        }
+        let gate = self.gate.lock().await;
+        if !self.is_plan_current() {
+            return;
+        }
+        let payer = match self.admit(&due.blob).await {
+            Ok(payer) => payer,
+            Err(hold) => return self.record_hold(&due, hold),
+        };
+        // The gate stays closed until this attempt has shown that the publishers work.
+        let is_proven = self.progress.lock().is_proven();
+        let _gate = if is_proven {
+            drop(gate);
+            None
+        } else {
+            Some(gate)
+        };
+        match Box::pin(leader.renew_blob(&due.blob, due.cohort, payer)).await {
+            Ok(()) => self.progress.lock().record_success(),
+            Err(error) => self.record_error(&due, error),
+        }
+    }
+
+    /// Claims the cost from the budget of the first vault that can pay. One owner's budget must not let another owner's file
+    /// with the same bytes expire.
+    async fn admit<'b>(&self, blob: &'b StoredBlob) -> Result<&'b Holder, Hold> {
+        let shared = &*self.leader.shared;
+        let budgets = &self.outlook.plan.inputs.budgets;
+        let length = blob.length.bytes(shared.encoding.columns());
+        let encoded = shared.encoding.encoded_len(length).unwrap_or(u64::MAX);
+        let mut hold = Hold::TooExpensive;
+        for payer in &blob.holders {
+            let epochs = renewal_epochs(payer.epochs);
+            let price = *shared.price.lock();
+            let purchase = Purchase {
+                blob: &blob.id,
+                payer: &payer.vault,
+                max_frost: price.max_cost(encoded, epochs),
+                estimated_frost: price.estimate(encoded, epochs),
+                max_frost_per_day: budgets.deployment,
+            };
+            if !payer.renews || !budgets.can_ever_pay(&payer.owner, purchase.estimated_frost) {
+                continue;
+            }
+            self.check_publishers(purchase.estimated_frost)?;
+            if self.claim_budget(&payer.owner, &purchase).await {
+                return Ok(payer);
+            }
+            hold = Hold::Budget;
+        }
+        Err(hold)
+    }
+
+    fn check_publishers(&self, frost: u64) -> Result<(), Hold> {
+        let progress = self.progress.lock();
+        if let Some(problem) = progress.outage() {
+            return Err(Hold::Publishers(problem));
+        }
+        let funds = self.leader.shared.planner.wallets().total();
+        let is_short = funds.is_some_and(|it| it.wal.spendable < frost || it.sui.spendable == 0);
+        if is_short && progress.trusts_balance() { Err(Hold::Wallet) } else { Ok(()) }
+    }
+
+    async fn claim_budget(&self, owner: &str, purchase: &Purchase<'_>) -> bool {
+        if self.progress.lock().is_budget_spent_for(owner) {
+            return false;
+        }
+        let store = self.leader.store();
+        let claim = || store.claim_renewal_budget(self.leader.fence, purchase);
+        let Some(exceeded) = store.retry_forever("claim renewal budget", claim).await else {
+            return true;
+        };
+        let owner = (exceeded == ExceededBudget::Owner).then_some(owner);
+        self.progress.lock().record_spent_budget(owner);
+        false
+    }
+
+    fn record_hold(&self, due: &DueBlob, hold: Hold) {
+        let before = &due.blob.problem;
+        // An empty wallet is believed until the renewal is urgent, because the probe is a download that may be wasted.
+        let needs_probe = match hold {
+            Hold::Publishers(_) => true,
+            Hold::Wallet => due.urgency >= Urgency::Urgent,
+            Hold::Budget | Hold::TooExpensive => false,
+        };
+        // A stuck blob would fail again, and show nothing about the publishers.
+        if needs_probe && before.retry_at_ms == 0 {
+            self.progress.lock().offer_probe(before.failed_at_ms, || due.clone());
+        }
+        let was_too_expensive = before.message == TOO_EXPENSIVE_PROBLEM;
+        let (message, retry_at_ms) = match hold {
+            // It is checked again in every round, which costs nothing.
+            Hold::TooExpensive => (TOO_EXPENSIVE_PROBLEM.to_owned(), 1),
+            _ if before.retry_at_ms > 0 && !was_too_expensive => return,
+            Hold::Publishers(problem) => (problem, 0),
+            Hold::Wallet => (WALLET_PROBLEM.to_owned(), 0),
+            Hold::Budget if due.urgency == Urgency::Late => (BUDGET_PROBLEM.to_owned(), 0),
+            // Waiting for its turn is part of the plan.
+            Hold::Budget => (String::new(), 0),
+        };
+        if message != before.message {
+            let problem =
+                RenewalProblem { message, failed_at_ms: before.failed_at_ms, retry_at_ms };
+            self.problems.lock().push((due.blob.id, problem));
+        }
+    }
+
+    fn record_error(&self, due: &DueBlob, error: RenewalError) {
+        let now_ms = now_ms();
+        let message = error.to_string();
+        let retry_at_ms = match error {
+            RenewalError::Budget => return self.record_hold(due, Hold::Budget),
+            RenewalError::NoSource | RenewalError::Publishers(_) => 0,
+            RenewalError::Rejected(_) => now_ms + REJECTED_RETRY_MS,
+            // The longer it has been gone, the less likely it is that an edge turns up with it.
+            RenewalError::NotCached => {
+                let expired_ms = self.outlook.plan.inputs.clock.start_ms(due.cohort.end_epoch());
+                now_ms + (now_ms.saturating_sub(expired_ms) / 4).min(MAX_SEARCH_DELAY_MS)
+            }
+        };
+        if matches!(error, RenewalError::Publishers(_)) {
+            self.progress.lock().record_publisher_failure(&message);
+        } else {
+            self.progress.lock().record_blob_failure();
+        }
+        tracing::warn!(blob = %due.blob.id, problem = message, "blob renewal failed; will retry");
+        let problem = RenewalProblem { message, failed_at_ms: now_ms, retry_at_ms };
+        self.problems.lock().push((due.blob.id, problem));
+    }
+
+    async fn save_problems(&self) {
+        let problems = std::mem::take(&mut *self.problems.lock());
+        if !problems.is_empty() {
+            let store = self.leader.store();
+            let save = || store.set_renewal_problems(self.leader.fence, &problems);
+            store.retry_forever("record renewal problems", save).await;
+        }
+    }
+}
+
+/// Orders the sweeps of a round. Live sites that have expired or are in their last epoch go before everything else. After
+/// that the earliest expiry goes first, as the plan assumes, and within it the live sites.
+fn sweep_order(mut cohorts: Vec<Cohort>, epoch: u32, last_due_end: u32) -> Vec<(Cohort, Tier)> {
+    cohorts.retain(|cohort| cohort.is_expired() || cohort.end_epoch() <= last_due_end);
+    let sweeps = cohorts.into_iter().flat_map(|it| [(it, Tier::LiveSites), (it, Tier::Others)]);
+    let (mut first, rest): (Vec<_>, Vec<_>) = sweeps.partition(|(cohort, tier)| {
+        *tier == Tier::LiveSites && cohort.end_epoch() <= epoch.saturating_add(1)
+    });
+    first.extend(rest);
+    first
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn live_sites_in_their_last_epoch_go_before_expired_files() {
+        let expired = Cohort::Recoverable(58);
+        let [last, next, far] = [60, 61, 70].map(Cohort::Certified);
+        let expected = [
+            (expired, Tier::LiveSites),
+            (last, Tier::LiveSites),
+            (expired, Tier::Others),
+            (last, Tier::Others),
+            (next, Tier::LiveSites),
+            (next, Tier::Others),
+        ];
+        assert_eq!(sweep_order(vec![expired, last, next, far], 59, 61), expected);
+    }
+}

@@ -1,0 +1,154 @@
+//! Renewal planning: what is stored, when its renewal must start, what that costs, and whether the wallets can pay.
+//!
+//! The publishing leader takes a [`Census`] of all stored blobs and saves it. Every control plane derives an [`Outlook`] from a
+//! census and the current epoch, price and budgets. That takes time in proportion to the number of vaults, not of files.
+
+mod census;
+mod forecast;
+mod load;
+mod outlook;
+mod plan;
+mod wallets;
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use wcdn_config::{Config, Storing};
+use wcdn_store::{
+    Store, StoreError, now_ms,
+    publishing::expiry::{Cohort, PAGE_ROWS},
+};
+use wcdn_walrus::Encoding;
+
+use self::census::CensusBuilder;
+pub use self::{
+    census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
+    forecast::{Cost, Forecast},
+    outlook::{FundedUntil, Outlook, WalletShortfall},
+    plan::{BudgetShortfall, Budgets, Plan, PlanInputs, Urgency},
+    wallets::{Funds, Wallet, Wallets},
+};
+use crate::{committee::CommitteeTracker, price::PriceModel};
+
+/// Number of uploads up to which a census is quick enough to take during a request.
+const MAX_QUICK_CENSUS_ROWS: u32 = 5_000;
+
+/// A handle to the planner. Clones share the same state.
+#[derive(Debug, Clone)]
+pub struct RenewalPlanner(Arc<PlannerState>);
+
+#[derive(Debug)]
+struct PlannerState {
+    store: Store,
+    committees: CommitteeTracker,
+    wallets: Wallets,
+    config: Storing,
+    encoding: Encoding,
+    /// The saved census that was parsed last.
+    saved: Mutex<Arc<Census>>,
+}
+
+impl RenewalPlanner {
+    pub fn new(
+        config: &Config,
+        store: Store,
+        committees: CommitteeTracker,
+        wallets: Wallets,
+    ) -> Self {
+        Self(Arc::new(PlannerState {
+            store,
+            committees,
+            wallets,
+            config: config.storing.clone(),
+            encoding: config.walrus.encoding(),
+            saved: Mutex::default(),
+        }))
+    }
+
+    pub fn wallets(&self) -> &Wallets {
+        &self.0.wallets
+    }
+
+    /// Checks whether the store is so small that a census takes only a moment.
+    pub(crate) async fn is_census_quick(&self) -> Result<bool, StoreError> {
+        let store = &self.0.store;
+        Ok(!store.in_time(store.has_more_blobs_than(MAX_QUICK_CENSUS_ROWS)).await?)
+    }
+
+    /// Reads every stored blob, one page at a time.
+    pub fn take_census(&self) -> BoxFuture<'_, Result<Census, StoreError>> {
+        Box::pin(async move {
+            let PlannerState { store, config, encoding, .. } = &*self.0;
+            let mut census = CensusBuilder::new(*encoding, now_ms());
+            let mut cohorts = store.in_time(store.list_cohorts()).await?;
+            // Links without a known end have no date to plan for. Each renewal round tries to find it.
+            cohorts.retain(|cohort| *cohort != Cohort::Certified(0));
+            for cohort in cohorts {
+                let mut last = None;
+                loop {
+                    let read = store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);
+                    let page = store.in_time(read).await?;
+                    for blob in page.blobs(config.epochs) {
+                        census.add(cohort, &blob);
+                    }
+                    last = page.last;
+                    if last.is_none() {
+                        break;
+                    }
+                }
+            }
+            Ok(census.finish())
+        })
+    }
+
+    /// Returns the census that the publishing leader saved last. Before the first, it is empty and has the time 0.
+    pub fn saved_census(&self) -> BoxFuture<'_, Result<Arc<Census>, StoreError>> {
+        Box::pin(async move {
+            let store = &self.0.store;
+            let taken_at_ms = store.in_time(store.census_time()).await?.unwrap_or(0);
+            let parsed = Arc::clone(&self.0.saved.lock());
+            if parsed.taken_at_ms == taken_at_ms {
+                return Ok(parsed);
+            }
+            let json = store.in_time(store.saved_census()).await?.unwrap_or_default();
+            // Another version may have written it. The leader's next census replaces it.
+            let census = Arc::new(serde_json::from_str::<Census>(&json).unwrap_or_default());
+            *self.0.saved.lock() = Arc::clone(&census);
+            Ok(census)
+        })
+    }
+
+    /// Takes a new census of a small store, or returns the saved one of a large store.
+    pub fn current_census(&self) -> BoxFuture<'_, Result<Arc<Census>, StoreError>> {
+        Box::pin(async move {
+            if self.is_census_quick().await? {
+                Ok(Arc::new(self.take_census().await?))
+            } else {
+                self.saved_census().await
+            }
+        })
+    }
+
+    /// Plans the renewals of a census. Returns `None` while the epoch is unknown.
+    pub fn outlook(
+        &self,
+        census: Arc<Census>,
+    ) -> BoxFuture<'_, Result<Option<Outlook>, StoreError>> {
+        Box::pin(async move {
+            let PlannerState { store, committees, config, .. } = &*self.0;
+            let Some(clock) = committees.clock() else { return Ok(None) };
+            let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+            let owners = store.in_time(store.owner_budgets()).await?;
+            let inputs = PlanInputs {
+                clock,
+                now_ms: now_ms(),
+                price,
+                budgets: Budgets { deployment: config.max_frost_per_day, owners },
+                at_once: config.at_once,
+            };
+            let plan = Plan::new(inputs, &census.groups);
+            Ok(Some(Outlook { census, plan }))
+        })
+    }
+}

@@ -1,0 +1,78 @@
+//! An amount of renewal work, and the time that it takes.
+
+use super::census::{Group, Health};
+use crate::price::PriceModel;
+
+/// Blobs to renew. Amounts are in FROST.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Load {
+    blobs: u64,
+    bytes: u64,
+    frost: u64,
+    largest_frost: u64,
+    /// The smallest daily budget into which every blob fits. Unlike the other fields, it includes stuck blobs.
+    pub(super) min_budget: u64,
+}
+
+/// Time after which spent budget is used again: 24 hours, plus the wait for the next round.
+const BUDGET_CYCLE_MS: u64 = 25 * 3_600_000;
+
+/// Assumed time to download and store a blob: a fixed part, and a part for each MiB.
+const BLOB_MS: u64 = 60_000;
+const MIB_MS: u64 = 1_000;
+
+impl Load {
+    pub(super) fn of_group(group: &Group, price: PriceModel) -> Self {
+        let unit_frost = price.unit_frost(group.key.term);
+        let largest_frost = group.largest_units.saturating_mul(unit_frost);
+        if group.key.health == Health::Stuck {
+            return Self { min_budget: largest_frost, ..Self::default() };
+        }
+        Self {
+            blobs: group.blobs,
+            bytes: group.bytes,
+            frost: group.units.saturating_mul(unit_frost),
+            largest_frost,
+            min_budget: largest_frost,
+        }
+    }
+
+    pub(super) fn add(&mut self, other: Self) {
+        self.blobs = self.blobs.saturating_add(other.blobs);
+        self.bytes = self.bytes.saturating_add(other.bytes);
+        self.frost = self.frost.saturating_add(other.frost);
+        self.largest_frost = self.largest_frost.max(other.largest_frost);
+        self.min_budget = self.min_budget.max(other.min_budget);
+    }
+
+    pub(super) fn frost(self) -> u64 {
+        self.frost
+    }
+
+    /// Returns an upper bound on the time that a daily budget needs to pay for the work. A budget of 0 is no limit.
+    ///
+    /// A day ends with the first blob that does not fit. That leaves less than the largest blob unspent, and two days in a row
+    /// spend more than one budget.
+    pub(super) fn payment_ms(self, budget: u64) -> u64 {
+        if budget == 0 {
+            return 0;
+        }
+        let frost_per_day = budget.saturating_sub(self.largest_frost).max(budget.div_ceil(2));
+        let by_cost = cycles_ms(self.frost, frost_per_day);
+        match budget / self.largest_frost.max(1) {
+            0 => by_cost,
+            blobs_per_day => by_cost.min(cycles_ms(self.blobs, blobs_per_day)),
+        }
+    }
+
+    /// Returns the time that the transfers take, with `at_once` of them in parallel.
+    pub(super) fn transfer_ms(self, at_once: usize) -> u64 {
+        let bytes_ms = (self.bytes >> 20).saturating_mul(MIB_MS);
+        self.blobs.saturating_mul(BLOB_MS).saturating_add(bytes_ms) / (at_once as u64).max(1)
+    }
+}
+
+fn cycles_ms(amount: u64, per_cycle: u64) -> u64 {
+    let ms = u128::from(amount) * u128::from(BUDGET_CYCLE_MS) / u128::from(per_cycle);
+    u64::try_from(ms).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,157 @@
+//! What a census and its plan mean for an operator: risks, reserves, and the date until which renewals are funded.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use wcdn_store::publishing::budget::RenewalReserves;
+
+use super::{
+    census::{Census, Group, Health, Role},
+    forecast::Forecast,
+    load::Load,
+    plan::{Plan, Urgency, WARNING_MS},
+    wallets::Funds,
+};
+
+/// A census with its plan.
+#[derive(Debug)]
+pub struct Outlook {
+    pub census: Arc<Census>,
+    pub plan: Plan,
+}
+
+/// How long the wallets and the deployment's budget pay for renewals.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FundedUntil {
+    /// A balance is unknown.
+    Unknown,
+    /// The Unix time in milliseconds at which the first renewal cannot be paid.
+    Date(u64),
+    /// Every renewal up to this time, the end of the forecast, can be paid.
+    AtLeast(u64),
+}
+
+/// What the wallets lack for the renewals that start within 60 days.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct WalletShortfall {
+    pub frost: u64,
+    pub mist: u64,
+}
+
+impl Outlook {
+    /// Checks whether a group is due, has not expired, and is stuck or will not be renewed a week before its expiry.
+    pub fn is_at_risk(&self, group: &Group) -> bool {
+        if !group.renews() || group.key.cohort.is_expired() {
+            return false;
+        }
+        match group.key.health {
+            Health::Recent => false,
+            Health::Normal | Health::Failing => self.urgency(group) == Urgency::Late,
+            Health::Stuck => self.urgency(group) >= Urgency::Due,
+        }
+    }
+
+    /// Counts the files that are [at risk](Self::is_at_risk).
+    pub fn files_at_risk(&self) -> u64 {
+        self.count_files(|group| self.is_at_risk(group))
+    }
+
+    /// Counts the files that have not expired and whose last renewal failed.
+    pub fn files_failing(&self) -> u64 {
+        self.count_files(|group| {
+            group.renews() && !group.key.cohort.is_expired() && group.key.health >= Health::Failing
+        })
+    }
+
+    /// Forecasts the purchases of the whole deployment.
+    pub fn forecast(&self) -> Forecast {
+        Forecast::new(&self.plan, self.paying_groups())
+    }
+
+    /// Returns how long `funds` and the deployment's budget last.
+    pub fn funded_until(&self, funds: Option<Funds>) -> FundedUntil {
+        let Some(Funds { wal, sui }) = funds else { return FundedUntil::Unknown };
+        let forecast = self.forecast();
+        let wallet_ms = forecast.first_unpaid_ms(wal.spendable, sui.spendable);
+        let shortfall = self.plan.budget_shortfalls().into_iter().find(|it| it.owner.is_none());
+        let budget_ms = shortfall.map(|shortfall| shortfall.expires_at_ms);
+        let first_ms = wallet_ms.into_iter().chain(budget_ms).min();
+        first_ms.map_or(FundedUntil::AtLeast(forecast.horizon_ms), FundedUntil::Date)
+    }
+
+    pub fn wallet_shortfall(&self, funds: Funds) -> WalletShortfall {
+        let cost = self.forecast().cost_within(WARNING_MS);
+        WalletShortfall {
+            frost: cost.frost.saturating_sub(funds.wal.spendable),
+            mist: cost.mist().saturating_sub(funds.sui.spendable),
+        }
+    }
+
+    /// Returns the cost of the renewals that go before new uploads.
+    pub fn reserves(&self) -> RenewalReserves {
+        let mut owners = BTreeMap::<String, u64>::new();
+        for group in self.paying_groups().filter(|it| self.urgency(it) >= Urgency::Urgent) {
+            let frost = owners.entry(group.owner.clone()).or_default();
+            *frost = frost.saturating_add(Load::of_group(group, self.plan.inputs.price).frost());
+        }
+        // An owner with a small budget must not hold back everybody's uploads for money that it cannot spend.
+        for (owner, frost) in &mut owners {
+            if let Some(budget) = self.plan.inputs.budgets.owners.get(owner) {
+                *frost = (*frost).min(*budget);
+            }
+        }
+        let deployment = owners.values().copied().fold(0, u64::saturating_add);
+        RenewalReserves { deployment, owners }
+    }
+
+    fn urgency(&self, group: &Group) -> Urgency {
+        self.plan.urgency(&group.owner, group.key.cohort.end_epoch(), group.key.term)
+    }
+
+    fn paying_groups(&self) -> impl Iterator<Item = &Group> {
+        self.census.groups.iter().filter(|group| group.key.role == Role::Pays)
+    }
+
+    fn count_files(&self, is_counted: impl Fn(&Group) -> bool) -> u64 {
+        self.census.groups.iter().filter(|group| is_counted(group)).map(|group| group.files).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_walrus::Balance;
+
+    use super::*;
+    use crate::renewal::plan::{
+        PlanInputs,
+        tests::{BLOB_FROST, at, group},
+    };
+
+    fn outlook(inputs: PlanInputs, groups: Vec<Group>) -> Outlook {
+        let plan = Plan::new(inputs, &groups);
+        Outlook { census: Arc::new(Census { taken_at_ms: 1, groups }), plan }
+    }
+
+    #[test]
+    fn only_urgent_renewals_that_can_be_paid_reserve_budget() {
+        let mut stuck = group("cy", 60, 9);
+        stuck.key.health = Health::Stuck;
+        let groups = vec![group("ann", 60, 50), group("bob", 60, 2), group("bob", 70, 9), stuck];
+        let mut inputs = at(59, 6, 0);
+        inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
+        let outlook = outlook(inputs, groups);
+        assert_eq!(outlook.reserves().deployment, 3 * BLOB_FROST);
+        assert_eq!(outlook.files_at_risk(), 50 + 9);
+    }
+
+    #[test]
+    fn unspendable_funds_pay_for_nothing_and_the_shortfall_appears_60_days_ahead() {
+        let wal = Balance { spendable: BLOB_FROST, unspendable: 99 * BLOB_FROST };
+        let funds = Funds { wal, sui: Balance { spendable: u64::MAX, unspendable: 0 } };
+        let on = |epoch, day| outlook(at(epoch, day, 0), vec![group("ann", 60, 3)]);
+        assert_eq!(on(54, 9).wallet_shortfall(funds), WalletShortfall::default());
+        assert_eq!(on(54, 10).wallet_shortfall(funds).frost, 2 * BLOB_FROST);
+        let start_ms = at(59, 0, 0).now_ms;
+        assert_eq!(on(34, 0).funded_until(Some(funds)), FundedUntil::Date(start_ms));
+        assert_eq!(on(34, 0).funded_until(None), FundedUntil::Unknown);
+    }
+}

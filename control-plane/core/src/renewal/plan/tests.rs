@@ -1,0 +1,114 @@
+//! Start times, urgency and budget shortfalls.
+
+use wcdn_store::publishing::expiry::Cohort;
+
+use super::*;
+use crate::renewal::census::{GroupKey, Health};
+
+/// The list price of one storage unit for 26 epochs.
+pub(in crate::renewal) const BLOB_FROST: u64 = 2_620_000;
+
+const EPOCH_MS: u64 = 14 * DAY_MS;
+
+/// Returns inputs for a day of an epoch. Epoch `n` starts at `n` times its length.
+pub(in crate::renewal) fn at(epoch: u32, day: u64, budget: u64) -> PlanInputs {
+    let now_ms = u64::from(epoch) * EPOCH_MS + day * DAY_MS;
+    let clock = EpochClock {
+        epoch,
+        ends_at_ms: u64::from(epoch + 1) * EPOCH_MS,
+        epoch_ms: EPOCH_MS,
+        confirmed_epoch: epoch,
+        confirmed_at_ms: now_ms,
+    };
+    let budgets = Budgets { deployment: budget, owners: BTreeMap::new() };
+    PlanInputs { clock, now_ms, price: PriceModel::default(), budgets, at_once: 4 }
+}
+
+/// Returns a group of blobs of one storage unit each, with a term of 26 epochs.
+pub(in crate::renewal) fn group(owner: &str, end_epoch: u32, blobs: u64) -> Group {
+    let key = GroupKey {
+        cohort: Cohort::Certified(end_epoch),
+        vault: owner.to_owned(),
+        term: 26,
+        role: Role::Pays,
+        health: Health::Normal,
+    };
+    Group {
+        key,
+        vault_name: owner.to_owned(),
+        owner: owner.to_owned(),
+        files: blobs,
+        blobs,
+        bytes: blobs,
+        units: blobs,
+        largest_units: 1,
+        problem: String::new(),
+    }
+}
+
+#[test]
+fn a_renewal_starts_as_early_as_its_budget_needs_and_no_earlier() {
+    let start = |blobs, budget| {
+        Plan::new(at(34, 0, budget), &[group("ann", 60, blobs)]).start_epoch("ann", 60, 26)
+    };
+    assert_eq!(start(20, 0), 59);
+    assert_eq!(start(4, BLOB_FROST), 59);
+    assert_eq!(start(20, BLOB_FROST), 57);
+    assert_eq!(start(20, 2 * BLOB_FROST - 1), 57, "a day cannot pay for part of a blob");
+    assert_eq!(start(20, 2 * BLOB_FROST), 58);
+    assert_eq!(start(10_000, BLOB_FROST), 47, "half of the term");
+    assert_eq!(start(100_000, 0), 58, "the transfers take 17 days");
+}
+
+#[test]
+fn a_large_later_cohort_moves_an_earlier_one_forward() {
+    let plan = Plan::new(at(34, 0, BLOB_FROST), &[group("ann", 59, 1), group("bob", 60, 40)]);
+    assert_eq!([plan.start_epoch("ann", 59, 26), plan.start_epoch("bob", 60, 26)], [55, 56]);
+}
+
+#[test]
+fn an_owners_budget_moves_only_its_own_renewals() {
+    let mut inputs = at(57, 0, 0);
+    inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
+    let plan = Plan::new(inputs, &[group("ann", 60, 20), group("bob", 60, 20)]);
+    assert_eq!([plan.start_epoch("ann", 60, 26), plan.start_epoch("bob", 60, 26)], [57, 59]);
+    assert_eq!(plan.last_due_end_epoch(), 60);
+}
+
+#[test]
+fn short_epochs_keep_the_margin_as_far_as_the_term_allows() {
+    let mut inputs = at(34, 0, 0);
+    inputs.clock.epoch_ms = DAY_MS;
+    inputs.clock.ends_at_ms = inputs.now_ms + DAY_MS;
+    let plan = Plan::new(inputs, &[]);
+    assert_eq!([26, 9, 2].map(|term| plan.start_epoch("ann", 60, term)), [52, 56, 59]);
+    assert_eq!(plan.last_due_end_epoch(), 43);
+}
+
+#[test]
+fn urgency_rises_as_the_margin_shrinks() {
+    let urgency =
+        |(epoch, day)| Plan::new(at(epoch, day, 0), &[group("ann", 60, 1)]).urgency("ann", 60, 26);
+    let days = [(58, 13), (59, 0), (59, 6), (59, 8), (61, 0)];
+    let expected = [Urgency::NotDue, Urgency::Due, Urgency::Urgent, Urgency::Late, Urgency::Late];
+    assert_eq!(days.map(urgency), expected);
+}
+
+#[test]
+fn a_shortfall_is_reported_ahead_with_the_smallest_budget_that_is_enough() {
+    let groups = [group("ann", 60, 1_000)];
+    let shortfalls = |epoch, budget| Plan::new(at(epoch, 0, budget), &groups).budget_shortfalls();
+    assert_eq!(shortfalls(42, BLOB_FROST), [], "the renewals start in 70 days");
+    let found = shortfalls(43, BLOB_FROST);
+    let [shortfall] = &found[..] else { panic!("{found:?}") };
+    assert_eq!(shortfall.expires_at_ms, 60 * EPOCH_MS);
+    assert_eq!(shortfall.needed_frost_per_day, 6 * BLOB_FROST);
+    assert_eq!(shortfalls(47, 6 * BLOB_FROST), []);
+}
+
+#[test]
+fn a_blob_above_the_whole_budget_is_a_shortfall() {
+    let large = Group { units: 3, largest_units: 3, ..group("ann", 60, 1) };
+    let found = Plan::new(at(56, 0, 2 * BLOB_FROST), &[large]).budget_shortfalls();
+    assert_eq!(Vec::from_iter(found.iter().map(|it| it.needed_frost_per_day)), [3 * BLOB_FROST]);
+}

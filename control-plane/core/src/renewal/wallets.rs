@@ -1,0 +1,166 @@
+//! The balances of the publishers' wallets, read from the Sui full node.
+
+use std::{sync::Arc, time::Duration};
+
+use futures_util::future::{join, join_all};
+use parking_lot::Mutex;
+use prometheus_client::{
+    encoding::EncodeLabelSet,
+    metrics::{family::Family, gauge::Gauge},
+    registry::Registry,
+};
+use tokio::time::{sleep, timeout};
+use wcdn_config::Config;
+use wcdn_proto::ObjectId;
+use wcdn_walrus::{Balance, FullNode, Headers, HttpClient, HttpOptions, Network, SUI_COIN_TYPE};
+
+use crate::jobs::Jobs;
+
+/// A handle to the latest balances. Clones share the same state.
+#[derive(Debug, Clone)]
+pub struct Wallets(Arc<WalletsInner>);
+
+/// A wallet and the result of its latest read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Wallet {
+    pub address: ObjectId,
+    /// The balances, or the reason why they are unknown.
+    pub funds: Result<Funds, String>,
+}
+
+/// Balances in FROST and in MIST.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Funds {
+    pub wal: Balance,
+    pub sui: Balance,
+}
+
+#[derive(Debug)]
+struct WalletsInner {
+    /// The full node and the coin type of WAL, unless the network has none.
+    chain: Option<(FullNode, String)>,
+    wallets: Mutex<Vec<Wallet>>,
+    last_known: Mutex<Option<Funds>>,
+    balances: Family<BalanceLabels, Gauge>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct BalanceLabels {
+    unit: &'static str,
+    state: &'static str,
+}
+
+/// Maximum time between two reads.
+const READ_INTERVAL: Duration = Duration::from_secs(300);
+
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Wallets {
+    /// Starts reading the balances of `storing.wallets`, if it lists any.
+    pub fn start(config: &Config, headers: Headers, registry: &mut Registry, jobs: &Jobs) -> Self {
+        let walrus = &config.walrus;
+        let full_node = walrus
+            .chain()
+            .map(|(url, _)| FullNode::new(&HttpClient::new(HttpOptions::default()), &url, headers));
+        let public_type = walrus.network.public().map(Network::wal_coin_type);
+        let wal_type = walrus.wal_coin_type.clone().or(public_type.map(str::to_owned));
+        let mut wallets = Vec::<Wallet>::new();
+        for address in &config.storing.wallets {
+            // An address that is listed twice would count twice.
+            if wallets.iter().all(|wallet| wallet.address != *address) {
+                let funds = Err("the balance has not been read yet".to_owned());
+                wallets.push(Wallet { address: *address, funds });
+            }
+        }
+        let has_wallets = !wallets.is_empty();
+        let balances = Family::<BalanceLabels, Gauge>::default();
+        let help =
+            "Total balance of storing.wallets, in FROST and MIST; absent while it is unknown";
+        registry.register("wallet_balance", help, balances.clone());
+        let this = Self(Arc::new(WalletsInner {
+            chain: full_node.zip(wal_type),
+            wallets: Mutex::new(wallets),
+            last_known: Mutex::default(),
+            balances,
+        }));
+        if has_wallets {
+            jobs.spawn(this.clone().poll(READ_INTERVAL.min(walrus.refresh_interval.duration())));
+        }
+        this
+    }
+
+    /// Returns the configured wallets.
+    pub fn list(&self) -> Vec<Wallet> {
+        self.0.wallets.lock().clone()
+    }
+
+    /// Sums the wallets. Returns `None` if there are none, or the latest read of one failed.
+    pub fn total(&self) -> Option<Funds> {
+        total(&self.0.wallets.lock())
+    }
+
+    /// Returns the last total that was known, so that an outage of the full node does not resolve an alert.
+    pub fn last_known_total(&self) -> Option<Funds> {
+        *self.0.last_known.lock()
+    }
+
+    /// Reads all balances now.
+    pub async fn refresh(&self) {
+        let read = |Wallet { address, .. }: Wallet| async move {
+            Wallet { address, funds: self.read(&address).await }
+        };
+        let wallets = join_all(self.list().into_iter().map(read)).await;
+        let total = total(&wallets);
+        *self.0.wallets.lock() = wallets;
+        self.export(total);
+        if total.is_some() {
+            *self.0.last_known.lock() = total;
+        }
+    }
+
+    async fn poll(self, interval: Duration) {
+        loop {
+            self.refresh().await;
+            sleep(interval).await;
+        }
+    }
+
+    async fn read(&self, address: &ObjectId) -> Result<Funds, String> {
+        let Some((full_node, wal_type)) = &self.0.chain else {
+            return Err("set walrus.full_node and walrus.wal_coin_type to read balances".to_owned());
+        };
+        let both =
+            join(full_node.balance(address, wal_type), full_node.balance(address, SUI_COIN_TYPE));
+        match timeout(READ_TIMEOUT, Box::pin(both)).await {
+            Ok((Ok(wal), Ok(sui))) => Ok(Funds { wal, sui }),
+            Ok((Err(error), _) | (_, Err(error))) => Err(wcdn_daemon::with_causes(&error)),
+            Err(_) => Err(format!("the Sui full node did not respond within {READ_TIMEOUT:?}")),
+        }
+    }
+
+    fn export(&self, total: Option<Funds>) {
+        let Some(Funds { wal, sui }) = total else { return self.0.balances.clear() };
+        for (unit, state, amount) in [
+            ("frost", "spendable", wal.spendable),
+            ("frost", "unspendable", wal.unspendable),
+            ("mist", "spendable", sui.spendable),
+            ("mist", "unspendable", sui.unspendable),
+        ] {
+            let amount = i64::try_from(amount).unwrap_or(i64::MAX);
+            self.0.balances.get_or_create(&BalanceLabels { unit, state }).set(amount);
+        }
+    }
+}
+
+fn total(wallets: &[Wallet]) -> Option<Funds> {
+    let add = |sum: Balance, more: Balance| Balance {
+        spendable: sum.spendable.saturating_add(more.spendable),
+        unspendable: sum.unspendable.saturating_add(more.unspendable),
+    };
+    let mut sum = Funds::default();
+    for wallet in wallets {
+        let funds = wallet.funds.as_ref().ok()?;
+        sum = Funds { wal: add(sum.wal, funds.wal), sui: add(sum.sui, funds.sui) };
+    }
+    (!wallets.is_empty()).then_some(sum)
+}

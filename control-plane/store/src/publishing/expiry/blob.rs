@@ -1,0 +1,65 @@
+//! A blob or quilt on Walrus, with the vaults that use it and the state of its renewal.
+
+use wcdn_proto::BlobId;
+
+/// A blob or quilt that holds the current version of at least one file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredBlob {
+    pub id: BlobId,
+    pub length: StoredLength,
+    /// Vaults that renew come first, and among them the one with the longest term, which pays.
+    pub holders: Vec<Holder>,
+    /// Whether a site's live deploy uses it.
+    pub is_live_site: bool,
+    pub certified_at_ms: u64,
+    pub problem: RenewalProblem,
+}
+
+/// The size of a blob on Walrus.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StoredLength {
+    /// A quilt whose size was never recorded. Each of its columns has at least this many bytes.
+    QuiltColumn(u64),
+    Exact(u64),
+}
+
+/// A vault with current files in a blob.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Holder {
+    pub vault: String,
+    pub vault_name: String,
+    pub owner: String,
+    pub renews: bool,
+    /// Whether a Tusky account stores the vault's files.
+    pub is_remote: bool,
+    /// The longest term that the vault asked for.
+    pub epochs: u32,
+    pub files: u64,
+}
+
+/// The reason why a blob has not been renewed. The default is no problem.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RenewalProblem {
+    pub message: String,
+    /// When the last attempt failed; 0 if there was none.
+    pub failed_at_ms: u64,
+    /// The time of the next attempt, if the problem is specific to this blob; otherwise 0.
+    pub retry_at_ms: u64,
+}
+
+impl StoredBlob {
+    /// Returns the vaults that can pay for a renewal, in the order in which they are asked.
+    pub fn payers(&self) -> impl Iterator<Item = &Holder> {
+        self.holders.iter().filter(|holder| holder.renews)
+    }
+}
+
+impl StoredLength {
+    /// Returns the size in bytes on a network whose quilts have this many columns.
+    pub fn bytes(self, columns: u16) -> u64 {
+        match self {
+            Self::QuiltColumn(bytes) => bytes.saturating_mul(columns.into()),
+            Self::Exact(bytes) => bytes,
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The record of files that expired: events for all of them, and a lasting count of those that were meant to renew.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+
+use crate::{
+    ROWS, Store, StoreError, Tx, audit,
+    audit::model::{AuditAction, AuditDraft, detail::NAMED},
+    db::{row::from_row, statement::Statement},
+    now_ms, number, sql,
+    webhooks::model::AffectedFile,
+};
+
+/// The files of one vault that expired although the vault renews.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpiryLoss {
+    /// The vault's name when its files expired.
+    pub vault: String,
+    pub files: u64,
+    pub last_at_ms: u64,
+}
+
+from_row! {
+    struct ExpiredFile {
+        blob: Vec<u8>,
+        file: String,
+        number: i64,
+        vault: String,
+        vault_name: String,
+        renews: i64,
+    }
+}
+
+impl Store {
+    /// Lists the losses that no operator has acknowledged, by vault name.
+    pub async fn expiry_losses(&self) -> Result<Vec<ExpiryLoss>, StoreError> {
+        let rows: Vec<(String, i64, i64)> = sqlx::query_as(
+            "SELECT vault_name, files, last_at_ms FROM expiry_losses ORDER BY vault_name",
+        )
+        .fetch_all(&self.readers)
+        .await?;
+        let to_loss = |(vault, files, last_at_ms): (String, i64, i64)| ExpiryLoss {
+            vault,
+            files: number(files),
+            last_at_ms: number(last_at_ms),
+        };
+        Ok(rows.into_iter().map(to_loss).collect())
+    }
+}
+
+/// Records the expiry of these rows of `blobs`, and marks those that were meant to renew as recoverable.
+pub(super) async fn record_expiry(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<(), StoreError> {
+    let (lost, ended): (Vec<_>, Vec<_>) =
+        current_files(tx, keys).await?.into_iter().partition(|file| file.renews != 0);
+    let recoverable = Vec::from_iter(BTreeSet::from_iter(lost.iter().map(|it| it.blob.clone())));
+    for keys in recoverable.chunks(ROWS) {
+        let mut update = Statement::new(tx, "UPDATE blobs SET recoverable = 1 WHERE id IN ");
+        update.list(keys.iter().cloned());
+        update.build().execute(&mut **tx).await?;
+    }
+    add_losses(tx, &lost).await?;
+    let drafts = Vec::from_iter(
+        [audit_draft(&lost, true), audit_draft(&ended, false)].into_iter().flatten(),
+    );
+    if !drafts.is_empty() {
+        audit::append(tx, &drafts).await?;
+    }
+    Ok(())
+}
+
+async fn current_files(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>, StoreError> {
+    let mut files = Vec::new();
+    for keys in keys.chunks(ROWS) {
+        let mut select = Statement::new(
+            tx,
+            "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, v.renews \
+             FROM versions r CROSS JOIN files f CROSS JOIN vaults v WHERE f.id = r.file \
+             AND f.current = r.number AND f.trashed_at_ms = 0 AND v.id = f.vault AND r.blob IN ",
+        );
+        select.list(keys.iter().cloned());
+        files.extend(select.build_as::<ExpiredFile>().fetch_all(&mut **tx).await?);
+    }
+    Ok(files)
+}
+
+async fn add_losses(tx: &mut Tx, lost: &[ExpiredFile]) -> Result<(), StoreError> {
+    let mut counts = BTreeMap::<(String, String), i64>::new();
+    for file in lost {
+        *counts.entry((file.vault.clone(), file.vault_name.clone())).or_default() += 1;
+    }
+    for ((vault, name), files) in counts {
+        sqlx::query(
+            "INSERT INTO expiry_losses (vault, vault_name, files, last_at_ms) VALUES ($1, $2, $3, $4) \
+             ON CONFLICT (vault) DO UPDATE SET vault_name = excluded.vault_name, \
+             files = expiry_losses.files + excluded.files, last_at_ms = excluded.last_at_ms",
+        )
+        .bind(vault)
+        .bind(name)
+        .bind(files)
+        .bind(sql(now_ms()))
+        .execute(&mut **tx)
+        .await?;
+    }
+    Ok(())
+}
+
+/// Returns the audit entry from which the `file.expired` events follow, unless there are no files.
+fn audit_draft(files: &[ExpiredFile], renews: bool) -> Option<AuditDraft> {
+    if files.is_empty() {
+        return None;
+    }
+    let vaults = BTreeSet::from_iter(files.iter().map(|file| file.vault_name.as_str()));
+    let vaults = Vec::from_iter(vaults.into_iter().take(NAMED));
+    let detail = json!({"files": files.len(), "vaults": vaults, "renews": renews});
+    let to_version =
+        |file: &ExpiredFile| AffectedFile::Version { id: file.file.clone(), number: file.number };
+    Some(AuditDraft {
+        count: files.len() as u64,
+        files: files.iter().map(to_version).collect(),
+        ..AuditDraft::system(AuditAction::FILE_EXPIRE, "", detail)
+    })
+}

@@ -1,0 +1,125 @@
+//! Budget claims and reserves, renewal problems, and the recovery of expired files.
+
+use std::sync::Arc;
+
+use super::*;
+use crate::publishing::{
+    budget::{ExceededBudget, Purchase, RenewalReserves},
+    expiry::{Cohort, RenewalProblem, StoredBlob, StoredLength},
+};
+
+on_both!(
+    a_claim_holds_budget_until_it_is_released_or_its_leader_is_replaced,
+    an_upload_leaves_the_reserve_to_renewals,
+    a_purchase_whose_estimate_fits_can_use_a_whole_day,
+    only_current_files_of_renewing_vaults_are_lost_and_recoverable,
+    an_unrecorded_quilt_size_is_estimated_from_its_files,
+);
+
+async fn claim(scene: &Scene, n: u8, frost: u64) -> Option<ExceededBudget> {
+    let purchase = Purchase {
+        blob: &blob(n),
+        payer: scene.vault.id.as_str(),
+        max_frost: frost,
+        estimated_frost: frost,
+        max_frost_per_day: 100,
+    };
+    scene.store.claim_renewal_budget(scene.fence, &purchase).await.unwrap()
+}
+
+async fn renewals(scene: &Scene, cohort: Cohort) -> Vec<StoredBlob> {
+    scene.store.expiry_page(cohort, None, 10).await.unwrap().renewals(26)
+}
+
+async fn a_claim_holds_budget_until_it_is_released_or_its_leader_is_replaced(on: Backend) {
+    let scene = scene(on, true, false).await;
+    assert_eq!(claim(&scene, 1, 60).await, None);
+    assert_eq!(claim(&scene, 2, 60).await, Some(ExceededBudget::Deployment));
+    scene.store.release_renewal_budget(scene.fence, &blob(1)).await.unwrap();
+    assert_eq!(claim(&scene, 2, 60).await, None);
+    scene.store.take_over_pending_uploads(scene.fence).await.unwrap();
+    assert_eq!(claim(&scene, 3, 60).await, None);
+
+    let keys = [key(3)];
+    let renewal = PublishAttempt { uploads: &[], ..attempts::attempt(&scene, &keys, "one", 60) };
+    let outcome = scene.store.begin_attempt(scene.fence, &renewal).await.unwrap();
+    assert_eq!(outcome, BeginAttemptOutcome::Started, "the attempt replaces its claim");
+    scene.store.fail_attempt(scene.fence, &renewal, FailedAttemptCost::ServerError).await.unwrap();
+    assert_eq!(claim(&scene, 4, 60).await, Some(ExceededBudget::Deployment));
+    assert_eq!(claim(&scene, 3, 60).await, None, "a retry draws on its hold");
+}
+
+async fn an_upload_leaves_the_reserve_to_renewals(on: Backend) {
+    let scene = scene(on, true, false).await;
+    scene.upload("a", 1, 0).await;
+    let keys = [key(1)];
+    for (reserve, expected) in
+        [(51, BeginAttemptOutcome::Reserved), (50, BeginAttemptOutcome::Started)]
+    {
+        let reserves = Arc::new(RenewalReserves { deployment: reserve, ..Default::default() });
+        let attempt = PublishAttempt { reserves, ..attempts::attempt(&scene, &keys, "one", 50) };
+        assert_eq!(scene.store.begin_attempt(scene.fence, &attempt).await.unwrap(), expected);
+    }
+}
+
+async fn a_purchase_whose_estimate_fits_can_use_a_whole_day(on: Backend) {
+    let scene = scene(on, true, false).await;
+    scene.upload("a", 1, 0).await;
+    let keys = [key(1)];
+    for (estimate, expected) in
+        [(101, BeginAttemptOutcome::OverBudget), (100, BeginAttemptOutcome::Started)]
+    {
+        let attempt = PublishAttempt {
+            estimated_cost_frost: estimate,
+            ..attempts::attempt(&scene, &keys, "one", 200)
+        };
+        assert_eq!(scene.store.begin_attempt(scene.fence, &attempt).await.unwrap(), expected);
+    }
+}
+
+async fn only_current_files_of_renewing_vaults_are_lost_and_recoverable(on: Backend) {
+    for renews in [false, true] {
+        let scene = scene(on, renews, false).await;
+        // The second upload replaces the first.
+        for n in 1..=2 {
+            scene.upload("a", n, 0).await;
+            scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 40, 0).await;
+        }
+        let problem =
+            RenewalProblem { message: "no funds".to_owned(), failed_at_ms: 7, retry_at_ms: 0 };
+        scene.store.set_renewal_problems(scene.fence, &[(blob(2), problem.clone())]).await.unwrap();
+        assert_eq!(scene.store.expire_blobs(scene.fence, 40).await.unwrap(), 2);
+        if !renews {
+            assert!(scene.store.expiry_losses().await.unwrap().is_empty());
+            assert!(scene.store.list_cohorts().await.unwrap().is_empty());
+            continue;
+        }
+        let due = renewals(&scene, Cohort::Recoverable(40)).await;
+        assert_eq!(
+            Vec::from_iter(due.iter().map(|it| (it.id, &it.problem))),
+            [(blob(2), &problem)]
+        );
+        assert!(scene.store.uploads_in_blob(&blob(1)).await.unwrap().is_empty());
+        assert_eq!(scene.store.uploads_in_blob(&blob(2)).await.unwrap().len(), 1);
+
+        scene.certify(2, &[(2, ContentId::Blob(blob(2)))], 45, 0).await;
+        assert_eq!(scene.store.list_cohorts().await.unwrap(), [Cohort::Certified(45)]);
+        let renewed = renewals(&scene, Cohort::Certified(45)).await;
+        assert_eq!(renewed[0].problem, RenewalProblem::default());
+        let losses = scene.store.expiry_losses().await.unwrap();
+        let losses = Vec::from_iter(losses.iter().map(|it| (it.vault.as_str(), it.files)));
+        assert_eq!(losses, [("photos", 1)], "a recovery does not acknowledge the loss");
+    }
+}
+
+async fn an_unrecorded_quilt_size_is_estimated_from_its_files(on: Backend) {
+    let scene = scene(on, true, true).await;
+    scene.upload("a", 1, 0).await;
+    let patch = QuiltPatchId::new(blob(9), 1, 5).unwrap();
+    scene.certify(9, &[(1, ContentId::Patch(patch))], 40, 0).await;
+    scene.store.run("UPDATE blobs SET walrus_length = 0").await;
+    let length = async || renewals(&scene, Cohort::Certified(40)).await[0].length;
+    assert_eq!(length().await, StoredLength::QuiltColumn(25));
+    scene.store.set_walrus_length(scene.fence, &blob(9), 5_000).await.unwrap();
+    assert_eq!(length().await, StoredLength::Exact(5_000));
+}
