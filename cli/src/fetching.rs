@@ -175,6 +175,9 @@ impl FileDownloader {
             DownloadAttemptError::Mismatch if is_pending && is_signed => {
                 FetchError::NotServed { file: name, problem }.into()
             }
+            DownloadAttemptError::Transfer(cause) if current.state() == VersionState::Expired => {
+                FetchError::Expired { file: name, cause }.into()
+            }
             DownloadAttemptError::Transfer(cause) if is_signed => {
                 signed::explain_failure(file, Some(cause)).into()
             }

@@ -14,6 +14,15 @@ pub(crate) enum FetchError {
         cause: io::Error,
     },
     #[error(
+        "cannot download {file}, because its storage on Walrus has expired and no edge returned a cached \
+         copy; upload the file again"
+    )]
+    Expired {
+        file: String,
+        #[source]
+        cause: io::Error,
+    },
+    #[error(
         "the download of {file} failed its integrity check and was discarded, because an edge, origin or \
          proxy returned corrupt data; purge the file and try again"
     )]

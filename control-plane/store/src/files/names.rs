@@ -14,7 +14,7 @@ use wcdn_proto::{Name, NameKey, NameTarget, normalize_nfc};
 
 use super::{
     model::{FileId, FileName},
-    served::{ServedRow, is_served_from_spool, served_columns},
+    served::{ServedRow, is_served_by_id, is_served_from_spool, served_columns},
 };
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
@@ -52,11 +52,11 @@ macro_rules! select {
 
 /// Returns the target of a name from its certified version and its pending version, either of which may be missing.
 fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
-    let certified = rows.iter().find(|row| row.is_certified());
-    let served = rows.iter().find(|row| !row.is_certified()).or(certified)?;
+    let certified = rows.iter().find(|row| !row.is_pending());
+    let served = rows.iter().find(|row| row.is_pending()).or(certified)?;
     // The details describe only the served version, so an edge could not tell whether the other one is encrypted.
     let certified =
-        certified.filter(|_| served.is_certified() || !rows.iter().any(ServedRow::has_content_key));
+        certified.filter(|_| !served.is_pending() || !rows.iter().any(ServedRow::has_content_key));
     let (file, details) = (certified.and_then(ServedRow::file), served.details());
     (file.is_some() || details.pending.is_some())
         .then(|| NameTarget::Detailed(file, details.into()))
@@ -212,7 +212,7 @@ async fn find_name_targets(
     Ok(found.into_iter().filter_map(|(key, rows)| Some((key, to_target(&rows)?))).collect())
 }
 
-/// Selects two rows for each file, up to its current version: the latest certified version, and the latest that edges can serve.
+/// Selects two rows for each file, up to its current version: the latest that is served by ID, and the latest that edges can serve.
 fn name_targets_statement(connection: &AnyConnection, keys: &[VaultAndName]) -> Statement {
     let mut select = Statement::new(connection, "WITH moved (vault, name, pending) AS (VALUES ");
     select.rows(
@@ -225,7 +225,9 @@ fn name_targets_statement(connection: &AnyConnection, keys: &[VaultAndName]) -> 
         "moved m JOIN files f ON f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0 \
          JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id AND r.number = \
          (SELECT s.number FROM versions s JOIN blobs b ON b.id = s.blob \
-         WHERE s.file = f.id AND s.number <= f.current AND (b.state = {blob.certified} OR m.pending = 1 AND ",
+         WHERE s.file = f.id AND s.number <= f.current AND (",
+        is_served_by_id!(),
+        " OR m.pending = 1 AND ",
         is_served_from_spool!(),
         ") ORDER BY s.number DESC LIMIT 1) JOIN blobs b ON b.id = r.blob"
     ));
@@ -301,7 +303,7 @@ impl Store {
         Ok(paths.iter().zip(keys).map(name).collect())
     }
 
-    /// Resolves one version of a file. It has a target only if the file is in this vault and the version is certified.
+    /// Resolves one version of a file. It has a target only if the file is in this vault and the version is served by ID.
     pub async fn resolve_file_version(
         &self,
         vault: &VaultId,
@@ -311,7 +313,8 @@ impl Store {
         let row: Option<ServedRow> = sqlx::query_as(select!(
             "files f JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id \
              JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND f.vault = $2 \
-             AND f.trashed_at_ms = 0 AND r.number = $3 AND b.state = {blob.certified}"
+             AND f.trashed_at_ms = 0 AND r.number = $3 AND ",
+            is_served_by_id!()
         ))
         .bind(file.as_str())
         .bind(vault.as_str())

@@ -2,28 +2,39 @@
 
 use wcdn_proto::{
     ContentId, NamedFile, RemovalTarget,
-    pb::{
-        admin::v1::VersionState,
-        event::v1::{Encryption, FileDetails, UploadedBytes},
-    },
+    pb::event::v1::{Encryption, FileDetails, UploadedBytes},
 };
 
 use super::{media_type, model::FileId};
 use crate::{
     Store, StoreError,
-    db::row::from_row,
+    db::{row::from_row, states::with_states},
     number,
     publishing::blob_key::{BlobKey, is_placeholder},
     s3::details::StoredDetails,
 };
 
+/// SQL that is true if edges serve the blob `b` under its content ID: it is on Walrus, or it expired although it was meant to renew, so
+/// that edges may still have it cached. Use it inside `with_states!`.
+macro_rules! is_served_by_id {
+    () => {
+        "(b.state = {blob.certified} OR (b.state = {blob.expired} AND b.recoverable = 1))"
+    };
+}
+pub(crate) use is_served_by_id;
+
 /// The columns of [`ServedRow`] except `name` and `encrypted`, from a file `f`, its version `r` and the blob `b`. Use it inside `with_states!`.
 macro_rules! served_columns {
     () => {
-        "f.vault, f.id AS file, f.revision, r.number, r.media_type, r.s3_details, r.key_id, r.plain_size, r.blob, b.content, \
-         b.state, b.length, b.digest, b.cid, CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS entry, \
-         CASE WHEN b.state = {blob.certified} THEN b.id ELSE COALESCE((SELECT x.content FROM blocks x \
-         WHERE x.matching_cid <> '' AND x.matching_cid = b.cid LIMIT 1), b.id) END AS blocked_as"
+        concat!(
+            "f.vault, f.id AS file, f.revision, r.number, r.media_type, r.s3_details, r.key_id, r.plain_size, r.blob, b.content, \
+             b.length, b.digest, b.cid, CASE WHEN b.spool = '' THEN b.retained ELSE b.spool END AS entry, CAST(CASE WHEN ",
+            $crate::files::served::is_served_by_id!(),
+            " THEN 0 ELSE 1 END AS BIGINT) AS pending, CASE WHEN ",
+            $crate::files::served::is_served_by_id!(),
+            " THEN b.id ELSE COALESCE((SELECT x.content FROM blocks x \
+             WHERE x.matching_cid <> '' AND x.matching_cid = b.cid LIMIT 1), b.id) END AS blocked_as"
+        )
     };
 }
 pub(crate) use served_columns;
@@ -62,7 +73,7 @@ from_row! {
         s3_details: String,
         blob: Vec<u8>,
         content: Vec<u8>,
-        state: i64,
+        pending: i64,
         length: i64,
         digest: Vec<u8>,
         cid: String,
@@ -97,15 +108,16 @@ impl ServedRow {
         (self.vault.clone(), self.name.clone())
     }
 
-    pub(crate) fn is_certified(&self) -> bool {
-        self.state == VersionState::Certified as i64
+    /// Returns whether edges read the version from the spool, and not under its content ID.
+    pub(crate) fn is_pending(&self) -> bool {
+        self.pending != 0
     }
 
     /// Returns the ID under which edges serve the version.
     pub(crate) fn content(&self) -> Option<RemovalTarget> {
-        match self.is_certified() {
-            true => ContentId::try_from(&self.content[..]).ok().map(Into::into),
-            false => pending_id(&self.blob, &self.digest, &self.cid),
+        match self.is_pending() {
+            true => pending_id(&self.blob, &self.digest, &self.cid),
+            false => ContentId::try_from(&self.content[..]).ok().map(Into::into),
         }
     }
 
@@ -130,7 +142,7 @@ impl ServedRow {
 
     pub(crate) fn details(&self) -> FileDetails {
         let id = pending_id(&self.blob, &self.digest, &self.cid).filter(|_| !self.cid.is_empty());
-        let is_pending = !self.is_certified();
+        let is_pending = self.is_pending();
         let alias = match &id {
             _ if !is_pending => None,
             Some(RemovalTarget::Walrus(_)) => {
@@ -164,6 +176,21 @@ impl ServedRow {
 }
 
 impl Store {
+    /// Returns whether edges serve a version under its content ID. For an expired version, that depends on their caches.
+    pub async fn is_version_served_by_id(
+        &self,
+        file: &FileId,
+        version: u32,
+    ) -> Result<bool, StoreError> {
+        let select = sqlx::query(with_states!(concat!(
+            "SELECT r.number FROM versions r JOIN blobs b ON b.id = r.blob \
+             WHERE r.file = $1 AND r.number = $2 AND ",
+            is_served_by_id!()
+        )));
+        let select = select.bind(file.as_str()).bind(i64::from(version));
+        Ok(select.fetch_optional(&self.readers).await?.is_some())
+    }
+
     /// Returns a version's chunk hashes, unless the version is gone or has none.
     pub async fn chunk_hashes(
         &self,

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{statement::Statement, states::with_states},
+    files::served::is_served_by_id,
     number,
 };
 
@@ -28,9 +29,11 @@ pub struct BlobWithCid {
 macro_rules! select {
     ($which:literal) => {
         with_states!(concat!(
-            "SELECT content, cid, length FROM blobs WHERE ",
+            "SELECT content, cid, length FROM blobs b WHERE ",
             $which,
-            " = $1 AND cid <> '' AND state = {blob.certified} AND LENGTH(content) = 32 LIMIT 1"
+            " = $1 AND cid <> '' AND LENGTH(content) = 32 AND ",
+            is_served_by_id!(),
+            " LIMIT 1"
         ))
     };
 }

@@ -131,7 +131,7 @@ impl Store {
                 .bind(EXPIRE_BATCH_SIZE)
                 .fetch_all(&mut *tx)
                 .await?;
-                // Their names may now resolve to a version that is still on Walrus, or to nothing.
+                // Their names may now resolve to a version that is still on Walrus, or to nothing. Those of recoverable rows keep their target.
                 names::enqueue_for_blobs(&mut tx, &expired).await?;
                 losses::record_expiry(&mut tx, &expired).await?;
                 Ok(Commit(tx, expired))

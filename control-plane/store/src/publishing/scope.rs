@@ -8,7 +8,10 @@ use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{
     StoreError, Tx,
     db::states::with_states,
-    files::model::{FileId, NewVersion},
+    files::{
+        model::{FileId, NewVersion},
+        served::is_served_by_id,
+    },
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultAccessPolicy, VaultId},
 };
@@ -164,18 +167,20 @@ async fn assign_blob_row_to_vault(
     let copy = BlobKey::random(key.blob());
     // Both rows may name the same spool entry, which stays until neither needs it. The copy leaves a quilt that is
     // not stored yet.
-    sqlx::query(with_states!(
+    sqlx::query(with_states!(concat!(
         "INSERT INTO blobs (id, vault, owner, length, digest, cid, media_type, state, spool, \
          retained, epochs, batches, received_at_ms, next_at_ms, attempts, asked, problem, content, \
          publisher, object, end_epoch, cost_frost, estimated_cost_frost, certified_at_ms, served, \
          chunk_hashes, walrus_length, recoverable) \
          SELECT $1, $2, $3, length, digest, cid, media_type, state, spool, retained, \
          CASE WHEN vault = '' THEN $6 ELSE epochs END, batches, received_at_ms, next_at_ms, 0, '', \
-         problem, CASE WHEN state <> {blob.certified} AND LENGTH(content) > 32 THEN $4 \
+         problem, CASE WHEN NOT ",
+        is_served_by_id!(),
+        " AND LENGTH(content) > 32 THEN $4 \
          ELSE content END, publisher, object, end_epoch, CASE WHEN owner = $3 THEN cost_frost \
          ELSE 0 END, CASE WHEN owner = $3 THEN estimated_cost_frost ELSE 0 END, certified_at_ms, \
-         served, chunk_hashes, walrus_length, recoverable FROM blobs WHERE id = $5"
-    ))
+         served, chunk_hashes, walrus_length, recoverable FROM blobs b WHERE id = $5"
+    )))
     .bind(copy.to_vec())
     .bind(vault.id.as_str())
     .bind(&vault.settings.owner)

@@ -11,7 +11,7 @@ use crate::{
     Commit, Rollback, Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft, detail::NAMED},
     db::{statement::Statement, states::with_states},
-    files::log_change::CertificationEntry,
+    files::{log_change::CertificationEntry, served::is_served_by_id},
     jobs::FencingToken,
     now_ms, number, sql,
     webhooks::model::AffectedFile,
@@ -176,11 +176,10 @@ impl Store {
         &self,
         blob: &BlobId,
     ) -> Result<Vec<CertificationEntry>, StoreError> {
-        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(with_states!(
-            "SELECT id, content FROM blobs \
-             WHERE (state = {blob.certified} OR state = {blob.expired} AND recoverable = 1) \
-             AND content >= $1 AND content < $2"
-        ))
+        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(with_states!(concat!(
+            "SELECT id, content FROM blobs b WHERE content >= $1 AND content < $2 AND ",
+            is_served_by_id!()
+        )))
         .bind(&blob.as_bytes()[..])
         .bind(content_id_upper_bound(blob))
         .fetch_all(&self.readers)

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     Store, StoreError, Tx,
     db::states::with_states,
-    files::served::{ServedRow, is_readable_from_spool, served_columns},
+    files::served::{ServedRow, is_readable_from_spool, is_served_by_id, served_columns},
 };
 
 /// Maximum number of other deploys whose assets a site serves.
@@ -42,7 +42,10 @@ macro_rules! select {
             "SELECT d.path AS name, CAST(0 AS BIGINT) AS encrypted, ",
             served_columns!(),
             from_deploy_content!(),
-            " AND (COALESCE(b.state, 0) = {blob.certified} OR ",
+            // With COALESCE, the planner keeps the outer joins, and therefore their order.
+            " AND (COALESCE(",
+            is_served_by_id!(),
+            ", FALSE) OR ",
             is_readable_from_spool!(),
             ")",
             $rest
@@ -55,7 +58,7 @@ impl Manifest {
         let to_file = |row: &ServedRow| {
             // Several paths can share a file, so only `_headers` sets their headers.
             let FileDetails { pending, upload, alias, encryption, .. } = row.details();
-            let details = if is_instant || !row.is_certified() {
+            let details = if is_instant || row.is_pending() {
                 Some(FileDetails { pending, upload, alias, encryption, ..FileDetails::default() })
             } else {
                 encryption.map(|it| FileDetails { encryption: Some(it), ..FileDetails::default() })
@@ -69,7 +72,7 @@ impl Manifest {
         };
         let pending = rows
             .iter()
-            .filter(|row| !row.is_certified())
+            .filter(|row| row.is_pending())
             .filter_map(ServedRow::content)
             .map(|it| (it.id(), it));
         Self {

@@ -39,6 +39,7 @@ on_both!(
     every_name_change_announces_the_current_target,
     name_resolves_to_the_newest_certified_version_up_to_the_current_one,
     losing_and_restoring_a_blob_updates_all_its_names,
+    an_expired_file_of_a_renewing_vault_keeps_its_target,
     concurrent_name_changes_announce_the_final_state,
     receipt_is_returned_whichever_writer_announced_the_names,
     receipt_request_does_not_wait_for_the_backlog,
@@ -265,6 +266,24 @@ async fn losing_and_restoring_a_blob_updates_all_its_names(on: Backend) {
     let mut all = both;
     all.extend([scene.to("3.txt", &three, 1, 1)]);
     assert_eq!(scene.told().await, all);
+}
+
+async fn an_expired_file_of_a_renewing_vault_keeps_its_target(on: Backend) {
+    let scene = scene(on).await;
+    let store = &scene.store;
+    store.run("UPDATE vaults SET renews = 1").await;
+    let file = scene.add("a.txt", 1).await;
+    scene.certify(1).await;
+    assert_eq!(store.expire_blobs(scene.fence().await, 9).await.unwrap(), 1);
+
+    let expected = scene.to("a.txt", &file, 1, 1);
+    let version = store.resolve_file_version(&file.vault, &file.id, 1).await.unwrap();
+    assert_eq!(version.leads_to.and_then(certified), expected.1);
+    assert_eq!(scene.told().await, Led::from([expected]));
+    let content = store.content_for_name(&file.vault, "a.txt", None).await.unwrap();
+    assert_eq!(content, Some((ContentId::Blob(blob(1)).into(), true)));
+    assert!(store.pending_for_name(&file.vault, "a.txt").await.unwrap().is_none());
+    assert!(store.is_version_served_by_id(&file.id, 1).await.unwrap());
 }
 
 async fn concurrent_name_changes_announce_the_final_state(on: Backend) {

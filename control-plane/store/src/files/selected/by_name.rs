@@ -1,9 +1,6 @@
 //! The content behind a file name, for requests that identify content by URL.
 
-use wcdn_proto::{
-    RemovalTarget,
-    pb::{admin::v1::VersionState, event::v1::FileDetails},
-};
+use wcdn_proto::{RemovalTarget, pb::event::v1::FileDetails};
 
 use crate::{
     Store, StoreError,
@@ -11,7 +8,7 @@ use crate::{
     files::{
         CORRUPT_FILE_ERROR,
         list::prefix_upper_bound,
-        served::{ServedRow, is_served_from_spool, served_columns},
+        served::{ServedRow, is_served_by_id, is_served_from_spool, served_columns},
     },
     sql,
     vaults::model::VaultId,
@@ -26,25 +23,26 @@ impl Store {
         name: &str,
         version: Option<u32>,
     ) -> Result<Option<(RemovalTarget, bool)>, StoreError> {
-        let row: Option<(Vec<u8>, String, i64)> = sqlx::query_as(with_states!(
-            "SELECT b.content, b.cid, b.state FROM files f JOIN versions r ON r.file = f.id \
+        let row: Option<(Vec<u8>, String, i64)> = sqlx::query_as(with_states!(concat!(
+            "SELECT b.content, b.cid, CAST(CASE WHEN ",
+            is_served_by_id!(),
+            " THEN 1 ELSE 0 END AS BIGINT) AS is_served FROM files f JOIN versions r ON r.file = f.id \
              JOIN blobs b ON b.id = r.blob \
              WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND LENGTH(b.content) + LENGTH(b.cid) > 0 \
              AND (r.number = $3 OR $3 < 0 AND r.number <= f.current) \
-             ORDER BY b.state = {blob.certified} DESC, r.number DESC LIMIT 1"
-        ))
+             ORDER BY is_served DESC, r.number DESC LIMIT 1"
+        )))
         .bind(vault.as_str())
         .bind(name.as_bytes())
         .bind(version.map_or(-1, i64::from))
         .fetch_optional(&self.readers)
         .await?;
-        let Some((content, cid, state)) = row else { return Ok(None) };
-        let is_certified = state == VersionState::Certified as i64;
+        let Some((content, cid, is_served)) = row else { return Ok(None) };
         let content = match content.is_empty() {
             true => cid.parse().ok().map(RemovalTarget::Ipfs),
             false => content[..].try_into().ok().map(RemovalTarget::Walrus),
         };
-        Ok(Some((content.ok_or(CORRUPT_FILE_ERROR)?, is_certified)))
+        Ok(Some((content.ok_or(CORRUPT_FILE_ERROR)?, is_served != 0)))
     }
 
     /// Returns the ID and the details of the version that a name serves, if that version is pending.
@@ -58,15 +56,15 @@ impl Store {
             served_columns!(),
             " FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
              WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND r.number <= f.current \
-             AND (b.state = {blob.certified} OR ",
+             AND (",
+            is_served_by_id!(),
+            " OR ",
             is_served_from_spool!(),
             ") ORDER BY r.number DESC LIMIT 1"
         )));
         let row: Option<ServedRow> =
             select.bind(vault.as_str()).bind(name.as_bytes()).fetch_optional(&self.readers).await?;
-        Ok(row
-            .filter(|row| !row.is_certified())
-            .and_then(|row| Some((row.content()?, row.details()))))
+        Ok(row.filter(ServedRow::is_pending).and_then(|row| Some((row.content()?, row.details()))))
     }
 
     /// Returns up to `limit` file names that start with `prefix`, excluding the trash.
