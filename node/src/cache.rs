@@ -26,7 +26,7 @@ use wcdn_types::{BlobId, Position};
 #[doc(hidden)]
 pub use self::old_names::*;
 use self::{
-    disk::DiskTier,
+    disk::{DiskTier, Object},
     indexes::Indexes,
     memory::Memory,
     negative::{Negative, Refusal},
@@ -138,7 +138,7 @@ impl Cache {
             }
             self.remove(key);
         }
-        match self.refused(&key.id) {
+        match self.refusal_for(key) {
             Some(refusal) => Lookup::Refused(refusal.absence),
             None => Lookup::Miss,
         }
@@ -148,6 +148,27 @@ impl Cache {
     pub fn refused(&self, id: &BlobId) -> Option<Refusal> {
         let refusal = self.negative.get(id)?;
         self.log.admits(id, refusal.token, Tier::Negative).then_some(refusal)
+    }
+
+    /// Like [`Self::refused`], but ignores a "not found" if this edge may have the bytes of `key`.
+    ///
+    /// A refusal covers all parts of a blob. Once the blob has expired, a miss for one part must not hide the cached ones.
+    pub(crate) fn refusal_for(&self, key: &Key) -> Option<Refusal> {
+        let refusal = self.refused(&key.id)?;
+        let is_overruled = refusal.absence == UnavailableReason::NotFound && self.may_hold(key);
+        (!is_overruled).then_some(refusal)
+    }
+
+    /// Returns whether the disk or the memory may have verified bytes for `key`. Does no I/O.
+    pub(crate) fn may_hold(&self, key: &Key) -> bool {
+        let is_on_disk = |object| self.disk().is_some_and(|disk| disk.contains_any(object));
+        let is_file_on_disk = match key.part {
+            Part::Patch { start, .. } => is_on_disk(Object::quilt_file(key.id, start)),
+            Part::Whole | Part::Probe | Part::Beginning | Part::Slice(_) => false,
+        };
+        is_file_on_disk
+            || is_on_disk(Object::blob(key.id))
+            || self.memory.get(key).is_some_and(|entry| entry.record().level.is_verified())
     }
 
     /// Keeps an entry that is not removed: in its place if it is pinned, and else until others need its room.

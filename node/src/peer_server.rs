@@ -183,7 +183,7 @@ impl Server {
 
     /// What is known without asking anybody.
     fn known(&self, ask: &Ask) -> Result<(), Refusal> {
-        if let Some(refused) = self.cache.refused(&ask.key.id).filter(|it| it.token >= ask.least) {
+        if let Some(refused) = self.cache.refusal_for(&ask.key).filter(|it| it.token >= ask.least) {
             return Err(absent(&refused));
         }
         match self.cache.lookup(&Key { part: Part::Probe, ..ask.key }) {

@@ -312,7 +312,7 @@ impl From<UnavailableReason> for ServeError {
         match absence {
             UnavailableReason::NotFound => Self::new(
                 Code::BlobNotFound,
-                "the blob was not found on Walrus; a newly stored blob can take a few seconds to appear",
+                "the blob was not found on Walrus; its storage may have expired, or it was stored only seconds ago",
             ),
             UnavailableReason::Blocked => {
                 Self::new(Code::Blocked, "this content is blocked for legal reasons")

@@ -35,8 +35,19 @@ impl OwnContent {
     }
 
     /// Returns the policy for one request. A control plane has resolved a name already, so it may read by ID.
-    pub(super) fn for_request(self, is_internal: impl FnOnce() -> bool) -> Self {
-        Self { only: self.only.filter(|only| !(matches!(only, Only::Names) && is_internal())) }
+    ///
+    /// It may also read an unpinned blob that is cached, which can be the last copy of expired content.
+    pub(super) fn for_request(
+        self,
+        is_internal: impl FnOnce() -> bool,
+        is_cached: impl FnOnce() -> bool,
+    ) -> Self {
+        let is_exempt = match self.only {
+            None => false,
+            Some(Only::Names) => is_internal(),
+            Some(Only::Pinned) => is_internal() && is_cached(),
+        };
+        if is_exempt { Self { only: None } } else { self }
     }
 
     /// Whether a target may be asked for, as far as it names a blob.
@@ -187,6 +198,16 @@ mod tests {
         );
         log.pins.hear(&[id(1)], word(2, true));
         assert_eq!(pinned().may_follow(&log, &id(1)), Ok(()));
+    }
+
+    #[test]
+    fn a_control_plane_reads_an_unpinned_blob_only_if_it_is_cached() {
+        let log = log(None);
+        log.positions.advance(Position { epoch: 1, seq: 1 });
+        for (is_internal, is_cached) in [(true, true), (true, false), (false, true)] {
+            let policy = pinned().for_request(|| is_internal, || is_cached);
+            assert_eq!(policy.may_ask(&log, &id(1)).is_ok(), is_internal && is_cached);
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use http::{
 };
 use tokio::time::Instant;
 use tracing::Instrument as _;
-use wcdn_types::{ContentId, KeyId};
+use wcdn_types::{BlobId, ContentId, KeyId};
 
 use super::{
     Edge, acme_challenge, admission, api_key,
@@ -179,8 +179,9 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
     }
 }
 
-fn own_content(edge: &Edge, asked: &Asked) -> OwnContent {
-    edge.own_content.for_request(|| api_key::is_internal_read(edge, &asked.headers))
+fn own_content(edge: &Edge, asked: &Asked, blob: Option<BlobId>) -> OwnContent {
+    let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&lookup::blob_key(id)));
+    edge.own_content.for_request(|| api_key::is_internal_read(edge, &asked.headers), is_cached)
 }
 
 /// What can be answered without waiting.
@@ -189,7 +190,7 @@ fn quickly(edge: &Edge, asked: &Asked, target: &Target) -> Option<Result<Reply, 
         return Some(Ok(status().into()));
     }
     let admitted = is_confirmed(&edge.log)
-        .and_then(|()| own_content(edge, asked).may_ask_for(&edge.log, target))
+        .and_then(|()| own_content(edge, asked, target.blob()).may_ask_for(&edge.log, target))
         .and_then(|()| may_be_asked_for(&edge.log, target));
     if let Err(error) = admitted {
         return Some(Err(error));
@@ -233,7 +234,8 @@ async fn slowly(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Ser
     is_confirmed(&edge.log)?;
     // What a name leads to was looked at when the response was made.
     if let Some(guard) = reply.guard.as_ref().filter(|_| !is_named) {
-        own_content(edge, asked).may_ask(&edge.log, &guard.content_id().blob())?;
+        let blob = guard.content_id().blob();
+        own_content(edge, asked, Some(blob)).may_ask(&edge.log, &blob)?;
     }
     Ok(reply)
 }

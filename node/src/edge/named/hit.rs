@@ -32,6 +32,13 @@ pub(super) fn respond_from_memory(
     let is_encrypted = resolved.file.encryption.is_some();
     let key = if is_encrypted { copy_key(&content) } else { lookup::key(&content) };
     let mut found = edge.cache.lookup(&key);
+    // The ciphertext may be cached although the decrypted copy is not.
+    if is_encrypted
+        && matches!(found, Lookup::Refused(_))
+        && edge.cache.refusal_for(&lookup::key(&content)).is_none()
+    {
+        found = Lookup::Miss;
+    }
     // Aggregators do not know a pending blob yet.
     if resolved.file.pending.is_some() && !lookup::is_checked(&found) {
         found = Lookup::Miss;

@@ -126,6 +126,22 @@ async fn files_of_small_and_large_quilts_survive_a_restart_until_they_are_purged
 }
 
 #[tokio::test]
+async fn a_miss_in_an_expired_quilt_does_not_hide_its_files_on_disk() {
+    let mut fleet = DiskFleet::start(small_memory).await;
+    let (quilt, index) = large_quilt(&fleet).await;
+    let path = |name| format!("/cdn/{}", index.find(name).unwrap().id(quilt));
+    let original = fleet.get(&path("app.css")).await;
+    // The index and the file.
+    fleet.wait_until_written(0, 2).await;
+    fleet.restart(0, |_| {}).await;
+    fleet.cluster.standin().unwrap().chain.change(|state| state.epoch += 60);
+
+    assert_eq!(fleet.get(&path("map.bin")).await.status, StatusCode::NOT_FOUND);
+    assert_same_from_disk(&fleet.get(&path("app.css")).await, &original);
+    fleet.stop().await;
+}
+
+#[tokio::test]
 async fn files_are_read_out_of_a_large_quilt_that_is_on_disk() {
     let mut fleet = DiskFleet::start(|topology| {
         small_memory(topology);
