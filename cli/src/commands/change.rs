@@ -1,5 +1,6 @@
 //! Purge, block, unblock, pin, unpin, barrier: what goes into the log, and its receipt.
 
+use wcdn_json::purge::spared_warning;
 use wcdn_proto::pb::admin::v1::{
     BarrierRequest, BlockRequest, Change, FileSelector, GetReceiptRequest, PinRequest,
     PurgeRequest, UnblockRequest, UnpinRequest,
@@ -13,7 +14,7 @@ use crate::{
     failure::Failure,
     ids::{self, InvalidIds},
     outcome::CommandOutcome,
-    output::{Output, complain},
+    output::{Output, complain, print_warning},
     progress::Progress,
     receipt,
 };
@@ -92,7 +93,9 @@ impl Asked {
         let progress = Progress::new(output.is_quiet());
         let change = progress.during("sending the change", Box::pin(self.surely(client))).await?;
         let is_expanded = is_block && change.ids > given as u64;
+        let warning = spared_warning(&change).unwrap_or_default();
         let outcome = receipt::committed(client, output, change, wait).await?;
+        print_warning(&warning);
         if is_expanded && !output.is_json() {
             output.remark(EXPANDED)?;
         }

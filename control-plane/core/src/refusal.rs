@@ -137,6 +137,8 @@ refusals! {
     KeysFull { most: usize } => ResourceExhausted, "TOO_MANY_KEYS",
     /// What should be purged is pinned.
     Pinned { spared: Spared } => FailedPrecondition, "PINNED",
+    /// A purge of everything could erase the last copy of expired content that is meant to renew.
+    LastCopyAtRisk { vault: String } => FailedPrecondition, "LAST_COPY_AT_RISK",
     /// The blob is not pinned.
     NotPinned { id: String } => NotFound, "NOT_PINNED",
     /// There is no such rule of alerts.

@@ -21,6 +21,7 @@ use wcdn_core::{
 use wcdn_json::purge::{
     Purged, Receipt,
     explain::{Blob, Explanation},
+    spared_warning,
 };
 use wcdn_proto::{Span, pb::admin::v1 as admin};
 
@@ -40,7 +41,8 @@ pub(crate) struct Invalidation {
     /// purging one of them purges them all.
     #[schema(example = json!(["AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc"]))]
     ids: Option<Vec<String>>,
-    /// Purge all cached content.
+    /// Purge all cached content. Fails with `LAST_COPY_AT_RISK` while edges may hold the last copy of expired files of a
+    /// renewing vault. Other purges skip such files.
     all: Option<bool>,
     /// Also purge pinned content. A forced purge does not remove pins, so edges fetch the pinned content again.
     force: bool,
@@ -145,6 +147,8 @@ pub(crate) fn purged_with_warning(done: admin::PurgeResponse, warning: Option<St
     let Some(purge) = done.change else { return Json(Matched { matched }).into_response() };
     let location = format!("{HOME}/purges/{}", purge.id);
     let running = purge.is_running();
+    let warnings = Vec::from_iter(warning.into_iter().chain(spared_warning(&purge)));
+    let warning = (!warnings.is_empty()).then(|| warnings.join("; "));
     let response = Purged {
         purge: purge.into(),
         matched: Some(matched).filter(|it| *it > 0),

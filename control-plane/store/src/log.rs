@@ -26,7 +26,7 @@ use crate::{
     Commit, End, ROWS, Store, StoreError, Tx, audit,
     audit::change_entries::ChangeEntries,
     db::{id_limits::Quota, listen, statement::Statement, transaction::Outcome},
-    purge::{receipts, receipts::Found},
+    purge::{at_risk::AtRiskContent, receipts, receipts::Found},
     sql,
 };
 
@@ -77,6 +77,7 @@ struct Batch {
     teller: Option<u64>,
     blocks: Quota,
     pins: Quota,
+    at_risk: AtRiskContent,
     max_keys: usize,
     /// Whether edges are told of all names that callers had moved before this transaction.
     has_told_names: bool,
@@ -132,6 +133,7 @@ impl Store {
             teller: self.is_shared().then_some(self.teller),
             blocks: Quota::of_blocks(most.blocks),
             pins: Quota::of_pins(most.pins),
+            at_risk: AtRiskContent::default(),
             max_keys: most.keys,
             has_told_names: false,
             told: ChangeEntries::default(),
@@ -201,6 +203,7 @@ impl Batch {
 
     fn record(&mut self, request: &Request, effect: ChangeEffect) -> CommittedChange {
         let ids = effect.id_count(&request.action) as u64;
+        let spared = effect.spared;
         let changes = effect.into_events(&request.action);
         let job = match &request.action {
             Action::Batch(batch) => batch.completes.as_ref().map(|lease| lease.job.clone()),
@@ -216,6 +219,7 @@ impl Batch {
             last: Position { seq: self.next.seq - 1, ..first },
             committed_at_ms: self.now_ms,
             ids,
+            spared,
             by: request.by.name.clone(),
         }
     }

@@ -31,6 +31,11 @@ pub struct Change {
     pub committed_at: Option<String>,
     /// Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content.
     pub ids: u64,
+    /// Number of blobs that a purge or deletion left cached. They hold files of a renewing vault that have expired on
+    /// Walrus, so edges may have the last copy. Omitted if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub spared: Option<u64>,
     /// Name of the API key that requested the change.
     pub by: String,
 }
@@ -70,7 +75,8 @@ pub struct Revoked {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Purged {
     pub purge: Change,
-    /// Present if a deleted file was part of a site's deploy. It names the site and the path.
+    /// Present if a deleted file was part of a site's deploy. It names the site and the path. Also present if blobs
+    /// stayed cached (`purge.spared`), and says why.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub warning: Option<String>,
@@ -141,6 +147,19 @@ struct Outcome {
     read_back: String,
 }
 
+/// Explains why a purge or deletion left blobs cached. Returns `None` if it left none.
+pub fn spared_warning(change: &admin::Change) -> Option<String> {
+    let blobs = match change.spared {
+        0 => return None,
+        1 => "1 blob was".to_owned(),
+        count => format!("{count} blobs were"),
+    };
+    Some(format!(
+        "{blobs} not purged, because edges may hold the last copy of files that expired on Walrus and are \
+         waiting for renewal; to stop serving such a file, delete or block it"
+    ))
+}
+
 impl From<admin::Change> for Change {
     fn from(change: admin::Change) -> Self {
         Self {
@@ -150,6 +169,7 @@ impl From<admin::Change> for Change {
             last: position(change.last),
             committed_at: time(change.committed_at_ms),
             ids: change.ids,
+            spared: Some(change.spared).filter(|spared| *spared > 0),
             by: change.by,
         }
     }

@@ -76,6 +76,7 @@ impl Service {
             last: at(1, 42),
             committed_at_ms: COMMITTED_AT_MS,
             ids: ids as u64,
+            spared: 0,
             by: "ci".into(),
         };
         self.receipt.send_modify(|receipt| receipt.change = Some(change.clone()));

@@ -156,7 +156,8 @@ impl Log {
         let has_events = !job.names.is_empty() || !job.blobs.is_empty();
         if !job.fits_one_batch() || has_events && matches!(job.task, RemainingWork::Delete { .. }) {
             let (action, by) = (Action::Batch(self.next_batch(job).into()), job.by.clone());
-            self.append(Request { action, by, token: None }).await?;
+            let change = self.append(Request { action, by, token: None }).await?;
+            job.summary.spared += change.spared;
             return Ok(true);
         }
         match &mut job.task {

@@ -82,6 +82,7 @@ mod tests {
             last: Position::ORIGIN,
             committed_at_ms: 0,
             ids: 1,
+            spared: 0,
             by: String::new(),
         };
         let pause = async || {

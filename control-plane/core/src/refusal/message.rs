@@ -4,7 +4,7 @@ use wcdn_proto::{ByteSize, Region};
 
 use super::{
     Refusal,
-    summaries::{pinned_blobs_message, summarize_violations},
+    summaries::{last_copy_message, pinned_blobs_message, summarize_violations},
 };
 use crate::limits::whole_seconds;
 
@@ -150,6 +150,7 @@ impl Refusal {
                  limits.max_keys"
             ),
             Self::Pinned { spared } => pinned_blobs_message(spared),
+            Self::LastCopyAtRisk { vault } => last_copy_message(vault),
             Self::NotPinned { id } => format!("{id} is not pinned"),
             Self::NoPreload { id } => format!(
                 "preload {id:?} not found; only the control plane that started a preload keeps its status, \

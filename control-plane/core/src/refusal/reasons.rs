@@ -24,6 +24,9 @@ impl From<LogError> for Refusal {
             LogError::Refused(LogRequestRefused::BlocksFull { most }) => Self::BlocksFull { most },
             LogError::Refused(LogRequestRefused::PinsFull { most }) => Self::PinsFull { most },
             LogError::Refused(LogRequestRefused::Pinned(spared)) => Self::Pinned { spared },
+            LogError::Refused(LogRequestRefused::LastCopyAtRisk { vault }) => {
+                Self::LastCopyAtRisk { vault }
+            }
             LogError::Refused(LogRequestRefused::TokenReused { change }) => {
                 Self::TokenReused { change }
             }

@@ -4,6 +4,15 @@ use wcdn_store::fleet::pins::Spared;
 
 use super::Violation;
 
+/// Explains a rejected purge of everything, with one of the vaults that it would have put at risk.
+pub(super) fn last_copy_message(vault: &str) -> String {
+    format!(
+        "nothing was purged, because files of the renewing vault {vault:?} have expired on Walrus and \
+         edges may hold their last copy; purge by ID, URL or vault, which skips such files, or try \
+         again after they have been renewed, uploaded again or deleted"
+    )
+}
+
 pub(super) fn pinned_blobs_message(Spared { some, count }: &Spared) -> String {
     let mut named: Vec<String> = some.iter().map(ToString::to_string).collect();
     let others = count.saturating_sub(named.len() as u64);

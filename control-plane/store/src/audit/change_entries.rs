@@ -148,6 +148,7 @@ mod tests {
                     last: at,
                     committed_at_ms: 0,
                     ids: 2,
+                    spared: 0,
                     by: (*name).to_owned(),
                 };
                 told.add(&request, &change, &Before::default(), Vec::new());
@@ -162,8 +163,16 @@ mod tests {
         let request = Request { action: Action::MoveNames, by, token: None };
         let at = Position { epoch: 1, seq: 1 };
         let (id, kind, by) = ("chg_1".to_owned(), "names".to_owned(), "ann".to_owned());
-        let change =
-            CommittedChange { id, kind, first: at, last: at, committed_at_ms: 0, ids: 1, by };
+        let change = CommittedChange {
+            id,
+            kind,
+            first: at,
+            last: at,
+            committed_at_ms: 0,
+            ids: 1,
+            spared: 0,
+            by,
+        };
         let mut told = ChangeEntries::default();
         told.add(&request, &change, &Before::default(), Vec::new());
         assert!(told.drafts().is_empty());

@@ -60,6 +60,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0044_protected_sites"
     "0045_renewal_planning"
     "0046_expired_blobs"
+    "0047_last_copies"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -41,8 +41,10 @@ pub(crate) struct ChangeEffect {
     pub(crate) key: Option<KeyState>,
     /// Content that is blocked because the same bytes are blocked under another ID.
     pub(crate) blocked: Vec<ContentId>,
-    /// Blobs that are no longer referenced.
+    /// Blobs to purge: those that the request names, or that are no longer referenced.
     pub(crate) removed: Vec<BlobId>,
+    /// Number of blobs that stay cached instead, because edges may hold their last copy.
+    pub(crate) spared: u64,
     /// Those of them whose pins were removed.
     pub(crate) unpinned: Vec<BlobId>,
     /// Number of blobs of the deleted files, including those that stay cached for other files.
@@ -71,7 +73,17 @@ impl ChangeEffect {
     pub(crate) fn into_events(self, action: &Action) -> Vec<Change> {
         let Self { key, blocked, removed, unpinned, names, .. } = self;
         let mut changes = frame::split(Change::Block(blocked));
-        if !matches!(action, Action::DeleteFiles(_) | Action::Batch(_) | Action::MoveNames) {
+        // The events of these actions depend on the state, so the effect has all of them.
+        let is_described_by_effect = matches!(
+            action,
+            Action::Purge(Purge::Ids(_))
+                | Action::ForcedPurge(Purge::Ids(_))
+                | Action::PurgeContent { .. }
+                | Action::DeleteFiles(_)
+                | Action::Batch(_)
+                | Action::MoveNames
+        );
+        if !is_described_by_effect {
             changes.extend(action.changes(key));
         }
         changes.extend(frame::split(Change::Names(names)));
@@ -233,6 +245,7 @@ impl Batch {
                 let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
                 effect.names = names::resolve_name_targets(tx, paths.collect()).await?;
                 effect.removed.clone_from(&batch.blobs);
+                effect.spared = batch.summary.as_ref().map_or(0, |summary| summary.spared);
                 if batch.is_deletion {
                     effect.unpinned = pins::delete_unused(tx, &batch.blobs).await?;
                 }
@@ -279,12 +292,22 @@ impl Batch {
                     effect.names = names::dequeue_names(tx, NameChangeCause::Caller).await?;
                 }
             }
-            Action::Purge(_)
-            | Action::ForcedPurge(_)
-            | Action::PurgeContent { .. }
-            | Action::Origins { .. }
-            | Action::Barrier => {}
+            Action::Purge(Purge::Ids(ids)) | Action::ForcedPurge(Purge::Ids(ids)) => {
+                effect.removed.clone_from(ids);
+            }
+            Action::PurgeContent { content, .. } => {
+                effect.removed = RemovalTarget::cache_ids(content);
+            }
+            Action::Purge(Purge::All) | Action::ForcedPurge(Purge::All) => {
+                // Edges invalidate everything older than this event, and cannot make exceptions.
+                if let Some(vault) = self.at_risk.find_vault(tx).await? {
+                    return Ok(Err(LogRequestRefused::LastCopyAtRisk { vault }));
+                }
+            }
+            Action::Origins { .. } | Action::Barrier => {}
         }
+        // Deleted files are gone by now, so a deletion spares only the quilts that other files need.
+        effect.spared += self.at_risk.spare(tx, &mut effect.removed).await?;
         self.pins.gone(effect.unpinned.len() as u64);
         if let Some(pool) = request.action.next_pool() {
             self.pool = Some(pool);

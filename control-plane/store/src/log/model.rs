@@ -99,6 +99,8 @@ pub struct CommittedChange {
     pub committed_at_ms: u64,
     /// Ids that it names; 0 for everything.
     pub ids: u64,
+    /// Number of blobs that stay cached, because edges may hold their last copy.
+    pub spared: u64,
     /// The name of the API key.
     pub by: String,
 }
@@ -314,6 +316,7 @@ impl CommittedChange {
             last: Some(self.last.into()),
             committed_at_ms: self.committed_at_ms,
             ids: self.ids,
+            spared: self.spared,
             by: self.by.clone(),
         }
     }

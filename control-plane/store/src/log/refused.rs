@@ -22,6 +22,11 @@ pub enum LogRequestRefused {
     },
     /// What should be purged is pinned.
     Pinned(Spared),
+    /// A purge of everything could erase the last copy of expired content that is meant to renew.
+    LastCopyAtRisk {
+        /// The name of one vault that has such content.
+        vault: String,
+    },
     /// The key is not as it was thought to be.
     Key(KeyRefused),
     /// A file cannot be deleted.

@@ -67,6 +67,25 @@ impl Store {
         .await
     }
 
+    /// Records whether a search has shown that no edge has any part of an expired blob. If so, it does not hold back a full purge.
+    pub async fn set_blob_missing(
+        &self,
+        fence: FencingToken,
+        blob: &BlobId,
+        is_missing: bool,
+    ) -> Result<(), StoreError> {
+        let update = || {
+            sqlx::query(
+                "UPDATE blobs SET missing = $1 WHERE content >= $2 AND content < $3 \
+                 AND recoverable = 1 AND missing <> $1",
+            )
+            .bind(i64::from(is_missing))
+            .bind(blob.as_bytes().to_vec())
+            .bind(content_id_upper_bound(blob))
+        };
+        self.execute(fence, update).await.map(drop)
+    }
+
     /// Records the size of a blob or quilt that was stored before sizes were recorded, or only linked.
     pub async fn set_walrus_length(
         &self,

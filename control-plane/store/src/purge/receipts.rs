@@ -32,6 +32,7 @@ from_row! {
         last_seq: i64,
         committed_at_ms: i64,
         ids: i64,
+        spared: i64,
         asked_by: String,
         digest: Vec<u8>,
     }
@@ -47,6 +48,7 @@ impl Row {
             last: at(self.last_seq),
             committed_at_ms: number(self.committed_at_ms),
             ids: number(self.ids),
+            spared: number(self.spared),
             by: self.asked_by.clone(),
         }
     }
@@ -59,7 +61,7 @@ impl Found {
         token: &str,
     ) -> Result<Option<Self>, StoreError> {
         let row: Option<Row> = sqlx::query_as(
-            "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, asked_by, digest \
+            "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, spared, asked_by, digest \
              FROM changes WHERE asked_by = $1 AND token = $2",
         )
         .bind(by)
@@ -104,7 +106,7 @@ pub(crate) async fn insert(
         let mut insert = Statement::new(
             tx,
             "INSERT INTO changes (id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, \
-             asked_by, token, digest) VALUES ",
+             spared, asked_by, token, digest) VALUES ",
         );
         insert.rows(new, |row, (change, token, digest)| {
             row.bind(&change.id)
@@ -114,6 +116,7 @@ pub(crate) async fn insert(
                 .bind(sql(change.last.seq))
                 .bind(sql(change.committed_at_ms))
                 .bind(sql(change.ids))
+                .bind(sql(change.spared))
                 .bind(&change.by)
                 .bind(token)
                 .bind(&digest[..]);
@@ -130,7 +133,7 @@ pub(crate) async fn between(
     upto: Position,
 ) -> Result<Vec<CommittedChange>, StoreError> {
     let rows: Vec<Row> = sqlx::query_as(
-        "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, asked_by, digest \
+        "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, spared, asked_by, digest \
          FROM changes WHERE epoch = $1 AND first_seq > $2 AND first_seq <= $3 ORDER BY first_seq",
     )
     .bind(sql(after.epoch))
@@ -148,7 +151,7 @@ impl Store {
         id: &str,
     ) -> Result<Option<(CommittedChange, Option<admin::Receipt>)>, StoreError> {
         let row: Option<Row> = sqlx::query_as(
-            "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, asked_by, digest \
+            "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, spared, asked_by, digest \
              FROM changes WHERE id = $1",
         )
         .bind(id)
@@ -172,7 +175,7 @@ impl Store {
         most: u32,
     ) -> Result<Vec<CommittedChange>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
-            "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, asked_by, digest \
+            "SELECT id, kind, epoch, first_seq, last_seq, committed_at_ms, ids, spared, asked_by, digest \
              FROM changes WHERE committed_at_ms >= $1 \
              AND NOT EXISTS (SELECT 1 FROM receipts WHERE change_id = changes.id) \
              ORDER BY committed_at_ms DESC, epoch DESC, last_seq DESC LIMIT $2",

@@ -41,6 +41,7 @@ fn change(id: &str, first: u64, last: u64) -> CommittedChange {
         last: at(last),
         committed_at_ms: 0,
         ids: 1,
+        spared: 0,
         by: String::new(),
     }
 }

@@ -81,6 +81,8 @@ pub(crate) async fn provisional_change(
     Ok(job.map(|job| {
         let (head, kind) = (records.log.head(), job.summary.audit_action().as_str().to_owned());
         let (id, ids, by) = (job.lease.job, job.summary.ids, job.by.name);
-        CommittedChange { id, kind, first: head, last: head, committed_at_ms: 0, ids, by }.to_wire()
+        let spared = job.summary.spared;
+        CommittedChange { id, kind, first: head, last: head, committed_at_ms: 0, ids, spared, by }
+            .to_wire()
     }))
 }

@@ -210,7 +210,7 @@ async fn purge_by_selector(
 ) -> Result<admin::Change, Refusal> {
     let (store, digest) = (&records.store, selector.purge_digest(force));
     let detail = json!({"files": selector.to_string(), "force": force});
-    let summary = BulkSummary { is_deletion: false, digest, detail, ids: 0 };
+    let summary = BulkSummary { is_deletion: false, digest, detail, ids: 0, spared: 0 };
     let mut job = BulkJob {
         token,
         force,

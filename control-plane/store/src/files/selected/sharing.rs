@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// Number of blobs per statement. Each may be a quilt with hundreds of rows.
-const BLOBS_PER_STATEMENT: usize = 120;
+pub(crate) const BLOBS_PER_STATEMENT: usize = 120;
 
 /// The first advisory lock key for deleted content: "cont" in ASCII, in the upper half.
 const FIRST_CONTENT_LOCK_KEY: i64 = 0x636f_6e74_0000_0000;
@@ -43,18 +43,18 @@ pub(crate) struct UnreferencedVaultContent {
 }
 
 /// Opens a subquery over the rows `b` of blob `a`: the blob itself, or the patches of a quilt.
-const BLOB_ROWS_OPEN_SQL: &str =
+pub(crate) const BLOB_ROWS_OPEN_SQL: &str =
     " FROM blobs b WHERE b.content >= a.place AND b.content < a.behind";
 
 /// Opens a condition: row `b` has a file `f`, in vault `v`, that satisfies what follows.
-const HAS_FILE_OPEN_SQL: &str = " AND (SELECT 1 FROM versions r WHERE r.blob = b.id AND \
+pub(crate) const HAS_FILE_OPEN_SQL: &str = " AND (SELECT 1 FROM versions r WHERE r.blob = b.id AND \
     (SELECT 1 FROM files f JOIN vaults v ON v.id = f.vault WHERE f.id = r.file";
 
 /// Closes [`HAS_FILE_OPEN_SQL`].
-const HAS_FILE_CLOSE_SQL: &str = ") = 1 LIMIT 1) = 1";
+pub(crate) const HAS_FILE_CLOSE_SQL: &str = ") = 1 LIMIT 1) = 1";
 
 /// Closes [`BLOB_ROWS_OPEN_SQL`]. The order rules out a table scan that hopes for an early match.
-const BLOB_ROWS_CLOSE_SQL: &str = " ORDER BY b.content LIMIT 1)";
+pub(crate) const BLOB_ROWS_CLOSE_SQL: &str = " ORDER BY b.content LIMIT 1)";
 
 /// Selects the blobs `a` that were not pinned before `a.since`, and opens the subquery for rows that protect them.
 const SELECT_UNPROTECTED_BLOBS: &str = ") SELECT a.place FROM a WHERE \
@@ -232,7 +232,7 @@ pub(crate) fn is_postgres(tx: &Tx) -> bool {
 }
 
 /// PostgreSQL overestimates the correlated ranges, and would spend far longer compiling the statement than running it.
-async fn disable_jit(tx: &mut Tx) -> Result<(), StoreError> {
+pub(crate) async fn disable_jit(tx: &mut Tx) -> Result<(), StoreError> {
     if is_postgres(tx) {
         sqlx::query("SET LOCAL jit = off").execute(&mut **tx).await?;
     }

@@ -5,6 +5,7 @@ use crate::{
     db::query_plan,
     files::{delete, log_change::FileDeletion},
     fixtures::seed,
+    purge::at_risk,
     testing::{Backend, StoreExt as _, on_both, wait_for_blocked},
 };
 
@@ -122,6 +123,7 @@ async fn pages_and_claims_use_indexes(on: Backend) {
         delete::page_statement(&tx, &deletion, Some(9), b"", 48),
         delete::page_statement(&tx, &FileDeletion::LongTrashed(9), None, b"", 48),
         sharing::unused_blobs_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
+        at_risk::at_risk_statement(&tx, &[id, seeded(2)], 9),
     ];
     for (case, statement) in writes.into_iter().enumerate() {
         assert_bounded(&query_plan::explain(&mut tx, statement).await, case);

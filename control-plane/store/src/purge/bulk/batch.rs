@@ -37,6 +37,9 @@ pub struct BulkSummary {
     pub detail: Value,
     /// Number of blobs so far. It includes those left in the cache for other tenants, so that it reveals nothing about them.
     pub ids: u64,
+    /// Number of blobs that earlier batches left cached, because edges may hold their last copy.
+    #[serde(default)]
+    pub spared: u64,
 }
 
 /// The right to run a job.

@@ -113,7 +113,7 @@ impl BulkSummary {
     pub fn from_action(action: &Action) -> Self {
         let is_deletion = matches!(action, Action::DeleteFiles(_));
         let detail = detail::of_action(action, &Before::default());
-        Self { is_deletion, digest: action.digest(), detail, ids: 0 }
+        Self { is_deletion, digest: action.digest(), detail, ids: 0, spared: 0 }
     }
 }
 
