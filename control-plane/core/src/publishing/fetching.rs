@@ -1,5 +1,7 @@
 //! Downloads blobs from edges or aggregators into the spool, using constant memory.
 
+pub(super) mod search;
+
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -54,22 +56,31 @@ const MAX_QUILT_PADDING: u64 = 32 << 20;
 
 impl PublishingLeader {
     /// Downloads a blob so that a publisher can renew it.
-    ///
-    /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
-    /// blobs. The exception is a quilt whose files would produce a different quilt, which would be paid for instead.
     pub(super) async fn fetch_for_renewal(
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Option<(CertifiedBlob, PublishContent)> {
-        let FetchedBlob { spool_name, info } = self.fetch_blob(blob, digest).await?;
+        let fetched = self.fetch_blob(blob, digest).await?;
+        Some(self.prepare_for_publisher(fetched, digest).await)
+    }
+
+    /// Converts a download to the form in which it is sent to a publisher.
+    ///
+    /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
+    /// blobs. The exception is a quilt whose files would produce a different quilt, which would be paid for instead.
+    async fn prepare_for_publisher(
+        &self,
+        FetchedBlob { spool_name, info }: FetchedBlob,
+        digest: Option<[u8; 32]>,
+    ) -> (CertifiedBlob, PublishContent) {
         let parts = match digest {
             Some(_) => None,
             None => self.unpack_quilt(&spool_name, info.length).await,
         };
-        let Some(parts) = parts else { return Some((info, PublishContent::Spooled(spool_name))) };
+        let Some(parts) = parts else { return (info, PublishContent::Spooled(spool_name)) };
         self.remove_from_spool(&spool_name).await;
-        Some((info, PublishContent::Files(parts)))
+        (info, PublishContent::Files(parts))
     }
 
     async fn unpack_quilt(&self, spool_name: &str, length: u64) -> Option<Vec<QuiltPart>> {
@@ -96,16 +107,29 @@ impl PublishingLeader {
         digest: Option<[u8; 32]>,
     ) -> Option<FetchedBlob> {
         for source in self.shared.publishers.download_sources(&self.shared.nodes) {
-            let spool_name = Spool::new_entry_name();
-            match self.fetch_into_spool(&spool_name, &source, blob, digest).await {
-                Ok(info) => return Some(FetchedBlob { spool_name, info }),
-                Err(error) => {
-                    tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
-                    self.remove_from_spool(&spool_name).await;
-                }
+            if let Ok(fetched) = self.fetch_from(&source, blob, digest).await {
+                return Some(fetched);
             }
         }
         None
+    }
+
+    /// Downloads a blob from one source. A failure leaves nothing in the spool.
+    async fn fetch_from(
+        &self,
+        source: &Aggregator,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Result<FetchedBlob, FetchError> {
+        let spool_name = Spool::new_entry_name();
+        match Box::pin(self.fetch_into_spool(&spool_name, source, blob, digest)).await {
+            Ok(info) => Ok(FetchedBlob { spool_name, info }),
+            Err(error) => {
+                tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
+                self.remove_from_spool(&spool_name).await;
+                Err(error)
+            }
+        }
     }
 
     async fn fetch_into_spool(

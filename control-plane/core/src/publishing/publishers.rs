@@ -23,7 +23,7 @@ use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, HttpOptions, Publisher, Token
 use super::{
     classify::{REASON_BUSY, REASON_INTERNAL, REASON_QUOTA},
     metrics::PublishingMetrics,
-    sources::{pick_aggregators, pick_edges},
+    sources::{AllEdges, all_edges, pick_aggregators, pick_edges},
 };
 use crate::{fleet::Nodes, origins::Monitor, records::Records};
 
@@ -182,6 +182,11 @@ impl Publishers {
     /// Returns the sources for downloading a stored blob: edges, whose caches are free to read, and then aggregators.
     pub(super) fn download_sources(&self, nodes: &Nodes) -> Vec<Aggregator> {
         [pick_edges(nodes, &self.trusted_client), pick_aggregators(&self.health)].concat()
+    }
+
+    /// Returns the sources for a blob whose storage has ended: every edge, and aggregators in case another user has extended it.
+    pub(super) fn recovery_sources(&self, nodes: &Nodes) -> (AllEdges, Vec<Aggregator>) {
+        (all_edges(nodes, &self.trusted_client), pick_aggregators(&self.health))
     }
 
     /// Reloads the health levels if the cached ones have expired.

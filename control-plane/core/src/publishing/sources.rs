@@ -1,7 +1,7 @@
 //! Selection of the edges and aggregators from which the control plane downloads stored content.
 //!
 //! Each download tries a random few, so that it does not wait for every source, and so that the load is spread over the
-//! per-client rate limits of all edges.
+//! per-client rate limits of all edges. Content that Walrus has lost may be on any one edge, so [`all_edges`] lists them all.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,10 @@ use wcdn_store::origins::model::target::{Kind, Target};
 use wcdn_walrus::{Aggregator, HttpClient};
 
 use crate::{
-    fleet::{Nodes, tracker::State},
+    fleet::{
+        Nodes,
+        tracker::{NodeStatus, State},
+    },
     origins::Monitor,
 };
 
@@ -23,22 +26,35 @@ const MAX_EDGE_SOURCES: usize = 2;
 /// Number of aggregators tried when downloading a stored blob.
 const MAX_AGGREGATOR_SOURCES: usize = 3;
 
+/// The edges that may hold a copy of expired content.
+pub(crate) struct AllEdges {
+    /// The live edges, in random order.
+    pub(crate) live: Vec<Aggregator>,
+    /// Whether an edge is known that cannot be queried now.
+    pub(crate) has_unreachable: bool,
+}
+
 /// Picks live edges of different regions. `http` must be allowed to reach private addresses. The edges bill these
 /// reads to no tenant.
 pub(crate) fn pick_edges(nodes: &Nodes, http: &HttpClient) -> Vec<Aggregator> {
-    let token = &nodes.internal_read_token;
-    let mut nodes = nodes.tracker.lock().nodes(Instant::now());
-    nodes.shuffle(&mut rand::rng());
+    let edges = shuffled_edges(nodes);
     let mut regions = BTreeSet::new();
-    let live = nodes.iter().filter(|node| matches!(node.state, State::Live));
-    live.filter_map(|node| Some((&node.who.region, node.who.edge_url.parse().ok()?)))
+    let clients = edges
+        .iter()
+        .filter_map(|edge| Some((&edge.who.region, client_if_live(edge, nodes, http)?)));
+    clients
         .filter(|(region, _)| regions.insert(*region))
         .take(MAX_EDGE_SOURCES)
-        .map(|(_, url)| {
-            Aggregator::new(http.clone(), url)
-                .with_secret_header(HeaderName::from_static(INTERNAL_READ_HEADER), token.clone())
-        })
+        .map(|(_, client)| client)
         .collect()
+}
+
+/// Like [`pick_edges`], but lists every edge.
+pub(crate) fn all_edges(nodes: &Nodes, http: &HttpClient) -> AllEdges {
+    let edges = shuffled_edges(nodes);
+    let live = Vec::from_iter(edges.iter().filter_map(|edge| client_if_live(edge, nodes, http)));
+    let has_unreachable = live.len() < edges.len();
+    AllEdges { live, has_unreachable }
 }
 
 /// Picks aggregators that are not ejected.
@@ -48,4 +64,19 @@ pub(crate) fn pick_aggregators(health: &Monitor) -> Vec<Aggregator> {
     targets.shuffle(&mut rand::rng());
     let targets = targets.iter().take(MAX_AGGREGATOR_SOURCES);
     targets.map(|target| health.prober.aggregator(target)).collect()
+}
+
+fn shuffled_edges(nodes: &Nodes) -> Vec<NodeStatus> {
+    let mut edges = nodes.tracker.lock().nodes(Instant::now());
+    edges.shuffle(&mut rand::rng());
+    edges
+}
+
+fn client_if_live(edge: &NodeStatus, nodes: &Nodes, http: &HttpClient) -> Option<Aggregator> {
+    if edge.state != State::Live {
+        return None;
+    }
+    let client = Aggregator::new(http.clone(), edge.who.edge_url.parse().ok()?);
+    let header = HeaderName::from_static(INTERNAL_READ_HEADER);
+    Some(client.with_secret_header(header, nodes.internal_read_token.clone()))
 }

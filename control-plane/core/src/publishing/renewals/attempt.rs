@@ -1,6 +1,6 @@
 //! The renewal of one blob: download it, send it to a publisher, and record the new end.
 
-use wcdn_proto::BlobId;
+use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_store::{
     now_ms,
     publishing::expiry::{Cohort, Holder, StoredBlob, StoredLength},
@@ -9,8 +9,9 @@ use wcdn_store::{
 use crate::{
     publishing::{
         PublishingLeader,
+        fetching::search::NotRecovered,
         publish::{PublishFailure, RetrySchedule},
-        request::PublishRequest,
+        request::{PublishContent, PublishRequest},
     },
     renewal::renewal_epochs,
 };
@@ -71,11 +72,7 @@ impl PublishingLeader {
     ) -> Result<(), RenewalError> {
         let store = self.store();
         let id = &blob.id;
-        let digest = store.retry_forever("digest of", || store.blob_blake3_digest(id)).await;
-        let Some((info, content)) = self.fetch_for_renewal(id, digest).await else {
-            let is_expired = cohort.is_expired();
-            return Err(if is_expired { RenewalError::NotCached } else { RenewalError::NoSource });
-        };
+        let (info, content) = Box::pin(self.download(id, cohort)).await?;
         if blob.length != StoredLength::Exact(info.length) {
             // If this attempt fails, the next one claims the right amount before it downloads.
             let record = || store.set_walrus_length(self.fence, id, info.length);
@@ -101,6 +98,30 @@ impl PublishingLeader {
         self.append_certification_to_log(info, files, &upload.payer, upload.epochs, certificate)
             .await;
         Ok(())
+    }
+
+    /// Downloads a blob. Once its storage may have ended, any one edge can have the last copy, so all of them are tried.
+    async fn download(
+        &self,
+        id: &BlobId,
+        cohort: Cohort,
+    ) -> Result<(CertifiedBlob, PublishContent), RenewalError> {
+        let store = self.store();
+        let digest = store.retry_forever("digest of", || store.blob_blake3_digest(id)).await;
+        if cohort.is_expired() {
+            let result = self.fetch_for_recovery(id, digest).await;
+            let is_missing = matches!(result, Err(NotRecovered::Missing));
+            let record = || store.set_blob_missing(self.fence, id, is_missing);
+            store.retry_forever("record search result", record).await;
+            return result.map_err(|_| RenewalError::NotCached);
+        }
+        let epoch = self.shared.committees.epoch().unwrap_or(0);
+        let fetched = if (1..=epoch).contains(&cohort.end_epoch()) {
+            self.fetch_for_recovery(id, digest).await.ok()
+        } else {
+            self.fetch_for_renewal(id, digest).await
+        };
+        fetched.ok_or(RenewalError::NoSource)
     }
 
     /// Decides whether to store a linked blob whose end is unknown, and records the end if storage nodes report one.

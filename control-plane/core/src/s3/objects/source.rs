@@ -12,7 +12,7 @@ use wcdn_store::{files::model::Version, s3::model::ObjectContent};
 use wcdn_walrus::{Aggregator, BlobResponse};
 
 use crate::{
-    publishing::sources::{pick_aggregators, pick_edges},
+    publishing::sources::{all_edges, pick_aggregators, pick_edges},
     s3::{
         api::S3Api,
         error::{S3Code, S3Error, S3Result},
@@ -29,6 +29,9 @@ const AGGREGATOR_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// How often a read reconnects to a source that had been sending data. Edges close the connections of slow readers.
 const MAX_RECONNECTS: u32 = 3;
+
+/// Maximum number of edges that one read searches for an expired object.
+const MAX_EDGES_FOR_EXPIRED: usize = 16;
 
 type SourceError = Box<dyn Error + Send + Sync>;
 
@@ -123,7 +126,7 @@ impl SourceReader {
                         self.remotes = Some(self.find_remotes().await.map_err(ReadError::Failed)?);
                     }
                     let remote = self.remotes.as_ref().and_then(VecDeque::front);
-                    let remote = remote.cloned().ok_or(ReadError::Exhausted)?;
+                    let remote = remote.cloned().ok_or_else(|| self.exhausted_error())?;
                     self.read_remote(&remote, max_len).await
                 }
             };
@@ -147,6 +150,16 @@ impl SourceReader {
                 return Err(ReadError::Aborted);
             }
         }
+    }
+
+    fn exhausted_error(&self) -> ReadError {
+        let version = &self.content.version;
+        // With a digest, the caller goes on to sources that it does not trust.
+        let has_fallback = self.needs_trusted_source && version.digest.is_some();
+        if version.stored.state == VersionState::Expired && !has_fallback {
+            return ReadError::Failed(expired_error(version));
+        }
+        ReadError::Exhausted
     }
 
     fn drop_source(&mut self) {
@@ -203,6 +216,7 @@ impl SourceReader {
         let ObjectContent { file, version, .. } = &self.content;
         let content = match version.stored.state {
             VersionState::Certified => certified_content(version)?,
+            VersionState::Expired => return self.find_cached_copies().await,
             _ => {
                 let store = &self.s3.records.store;
                 let query = store.list_file_versions(file, version.number.saturating_add(1), 1);
@@ -222,6 +236,18 @@ impl SourceReader {
             is_edge,
         };
         Ok(edges.chain(aggregators).map(remote).collect())
+    }
+
+    /// Lists the edges that may still have an expired version. There are none unless it was meant to renew.
+    async fn find_cached_copies(&self) -> S3Result<VecDeque<Remote>> {
+        let ObjectContent { file, version, .. } = &self.content;
+        let store = &self.s3.records.store;
+        let is_served = store.in_time(store.is_version_served_by_id(file, version.number)).await?;
+        let content = version.stored.content.filter(|_| is_served);
+        let content = content.ok_or_else(|| expired_error(version))?;
+        let edges = all_edges(&self.s3.nodes, &self.s3.downloads.http).live;
+        let remote = |client: Aggregator| Remote { client, content, is_edge: true };
+        Ok(edges.into_iter().take(MAX_EDGES_FOR_EXPIRED).map(remote).collect())
     }
 }
 
@@ -251,14 +277,18 @@ impl Remote {
     }
 }
 
+fn expired_error(version: &Version) -> S3Error {
+    S3Code::InvalidObjectState.error(format!(
+        "the object's storage on Walrus expired in epoch {}; upload it again",
+        version.stored.end_epoch
+    ))
+}
+
 /// Returns the ID under which Walrus has a version.
 fn certified_content(version: &Version) -> S3Result<ContentId> {
     match (version.stored.state, version.stored.content) {
         (VersionState::Certified, Some(content)) => Ok(content),
-        (VersionState::Expired, _) => Err(S3Code::InvalidObjectState.error(format!(
-            "the object's storage on Walrus expired in epoch {}; upload it again",
-            version.stored.end_epoch
-        ))),
+        (VersionState::Expired, _) => Err(expired_error(version)),
         (VersionState::Failed, _) => Err(S3Code::InvalidObjectState.error(format!(
             "the object was not stored on Walrus, and its data is no longer available ({}); upload it again",
             version.stored.problem

@@ -1,0 +1,88 @@
+//! The search for a blob whose storage has ended, in the caches of all edges.
+//!
+//! An edge that receives the request looks in its memory, on its disk, in its region's Redis and at its peers.
+
+use std::time::Duration;
+
+use http::StatusCode;
+use tokio::time::{Instant, timeout_at};
+use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
+use wcdn_walrus::{Aggregator, AggregatorError};
+
+use super::FetchError;
+use crate::publishing::{PublishingLeader, request::PublishContent};
+
+/// Time after which a search queries no further edge. The order is random, so the next search starts with others.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The result of a search that did not return the blob.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::publishing) enum NotRecovered {
+    /// Every edge has reported that it has neither the blob nor any file in it.
+    Missing,
+    /// An edge has only a part of the blob, or did not respond.
+    Inconclusive,
+}
+
+impl PublishingLeader {
+    /// Like [`Self::fetch_for_renewal`], but tries every live edge, one after the other.
+    pub(in crate::publishing) async fn fetch_for_recovery(
+        &self,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Result<(CertifiedBlob, PublishContent), NotRecovered> {
+        let (edges, aggregators) = self.shared.publishers.recovery_sources(&self.shared.nodes);
+        let deadline = Instant::now() + SEARCH_TIMEOUT;
+        let mut is_conclusive = !edges.has_unreachable;
+        for edge in &edges.live {
+            if Instant::now() >= deadline {
+                is_conclusive = false;
+                break;
+            }
+            match self.fetch_from(edge, blob, digest).await {
+                Ok(fetched) => return Ok(self.prepare_for_publisher(fetched, digest).await),
+                Err(FetchError::Request(error)) if is_absent(&error) => {}
+                Err(_) => is_conclusive = false,
+            }
+        }
+        for aggregator in &aggregators {
+            if let Ok(fetched) = self.fetch_from(aggregator, blob, digest).await {
+                return Ok(self.prepare_for_publisher(fetched, digest).await);
+            }
+        }
+        if !is_conclusive {
+            return Err(NotRecovered::Inconclusive);
+        }
+        let probe = Box::pin(self.are_quilt_files_absent(blob, &edges.live));
+        match timeout_at(deadline, probe).await {
+            Ok(true) => Err(NotRecovered::Missing),
+            Ok(false) | Err(_) => Err(NotRecovered::Inconclusive),
+        }
+    }
+
+    /// Checks that no edge has a file of this blob, if it is a quilt. Edges cache such files apart from their quilt, and keep
+    /// serving them.
+    async fn are_quilt_files_absent(&self, blob: &BlobId, edges: &[Aggregator]) -> bool {
+        let store = self.store();
+        let files = store.retry_forever("list quilt files", || store.uploads_in_blob(blob)).await;
+        for file in files {
+            let ContentId::Patch(patch) = file.content else { continue };
+            for edge in edges {
+                if !edge.file(&patch).await.is_err_and(|error| is_absent(&error)) {
+                    return false;
+                }
+            }
+        }
+        true
+    }
+}
+
+/// Returns whether an edge's error shows that it has no copy worth keeping. An edge that serves only pinned content returns 403
+/// for a blob that it has not cached.
+fn is_absent(error: &AggregatorError) -> bool {
+    match error {
+        AggregatorError::BlobNotFound | AggregatorError::Blocked => true,
+        AggregatorError::Unexpected { status } => *status == StatusCode::FORBIDDEN,
+        _ => false,
+    }
+}
