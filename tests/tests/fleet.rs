@@ -117,6 +117,8 @@ mod quilts;
 mod ranges;
 #[path = "fleet/read_through.rs"]
 mod read_through;
+#[path = "fleet/recovery.rs"]
+mod recovery;
 #[path = "fleet/region.rs"]
 mod region;
 #[path = "fleet/replicas.rs"]

@@ -20,7 +20,7 @@ macro_rules! on_both_databases {
 }
 
 #[path = "tenants/account.rs"]
-mod account;
+pub(crate) mod account;
 #[path = "tenants/batches.rs"]
 mod batches;
 #[path = "tenants/encryption.rs"]

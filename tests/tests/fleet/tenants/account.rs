@@ -16,15 +16,15 @@ use wcdn_tests::{
 
 use crate::cli_transfers::User;
 
-pub(super) struct Account {
-    pub(super) cli: User,
-    pub(super) rest: Uploader,
+pub(crate) struct Account {
+    pub(crate) cli: User,
+    pub(crate) rest: Uploader,
     pub(super) sites: Deployer,
     s3_host: String,
 }
 
 impl Account {
-    pub(super) fn new(fleet: &Fleet, key: &str) -> Self {
+    pub(crate) fn new(fleet: &Fleet, key: &str) -> Self {
         let control_plane = fleet.cluster.control_plane().unwrap();
         Self::at(control_plane.grpc, control_plane.http, control_plane.s3_addr().unwrap(), key)
     }
@@ -40,7 +40,7 @@ impl Account {
     }
 
     /// Runs a command that must succeed, and returns everything that it printed.
-    pub(super) async fn run(&self, line: &str) -> String {
+    pub(crate) async fn run(&self, line: &str) -> String {
         let (stdout, stderr) = self.cli.succeed(line).await;
         stdout + &stderr
     }
@@ -49,38 +49,38 @@ impl Account {
         serde_json::from_str(&self.cli.succeed(&format!("{line} --json")).await.0).unwrap()
     }
 
-    pub(super) async fn assert_fails(&self, line: &str, message: &str) {
+    pub(crate) async fn assert_fails(&self, line: &str, message: &str) {
         let output = self.cli.run(line).await;
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(!output.status.success() && stderr.contains(message), "{line}: {output:?}");
     }
 
-    pub(super) async fn send(&self, method: Method, path: &str, body: Value) -> Reply {
+    pub(crate) async fn send(&self, method: Method, path: &str, body: Value) -> Reply {
         let body = if body.is_null() { String::new() } else { body.to_string() };
         self.rest.ask(method, path, "application/json", body).await
     }
 
-    pub(super) async fn post(&self, path: &str, body: Value) -> Value {
+    pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
         success(self.send(Method::POST, path, body).await).json()
     }
 
-    pub(super) async fn get(&self, path: &str) -> Value {
+    pub(crate) async fn get(&self, path: &str) -> Value {
         success(self.send(Method::GET, path, Value::Null).await).json()
     }
 
     /// Uploads a file, and returns it once edges serve it.
-    pub(super) async fn store(&self, vault: &str, name: &str, content: &str) -> Value {
+    pub(crate) async fn store(&self, vault: &str, name: &str, content: &str) -> Value {
         let id = self.rest.upload_to(vault, name, &Bytes::from(content.to_owned())).await;
         self.rest.sees(&id, "certified", 1).await
     }
 
     /// Creates a site with these files, and returns the deploy's ID.
-    pub(super) async fn host(&self, site: &str, files: &[(&str, &str)]) -> String {
+    pub(crate) async fn host(&self, site: &str, files: &[(&str, &str)]) -> String {
         self.sites.create_site(site).await;
         self.sites.deploy(site, files).await.id
     }
 
-    pub(super) async fn s3(&self, method: Method, target: &str, body: impl Into<Bytes>) -> Reply {
+    pub(crate) async fn s3(&self, method: Method, target: &str, body: impl Into<Bytes>) -> Reply {
         self.s3_with(method, target, None, body).await
     }
 
@@ -139,13 +139,13 @@ impl Account {
 }
 
 #[track_caller]
-pub(super) fn success(reply: Reply) -> Reply {
+pub(crate) fn success(reply: Reply) -> Reply {
     assert!(reply.status.is_success(), "{reply:?}");
     reply
 }
 
 #[track_caller]
-pub(super) fn text(value: &Value) -> String {
+pub(crate) fn text(value: &Value) -> String {
     value.as_str().unwrap().to_owned()
 }
 
