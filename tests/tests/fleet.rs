@@ -121,6 +121,10 @@ mod read_through;
 mod recovery;
 #[path = "fleet/region.rs"]
 mod region;
+#[path = "fleet/renewal_model.rs"]
+mod renewal_model;
+#[path = "fleet/renewal_reports.rs"]
+mod renewal_reports;
 #[path = "fleet/replicas.rs"]
 mod replicas;
 #[path = "fleet/rotation.rs"]
