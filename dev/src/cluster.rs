@@ -2,7 +2,10 @@
 
 mod control_planes;
 
-use std::{net::Ipv4Addr, path::PathBuf};
+use std::{
+    net::Ipv4Addr,
+    path::{Path, PathBuf},
+};
 
 use anyhow::Context;
 use tempfile::TempDir;
@@ -228,6 +231,11 @@ impl Cluster {
                 Some(self.home.path.join("edges").join(config.node.id.as_str()));
         }
         Ok(config)
+    }
+
+    /// Returns the directory that holds the cluster's keys and data.
+    pub fn data_dir(&self) -> &Path {
+        &self.home.path
     }
 
     /// The stand-in Walrus, if there is one.

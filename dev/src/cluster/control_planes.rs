@@ -184,6 +184,14 @@ impl Cluster {
         ))
     }
 
+    /// Returns the configuration of the first control plane, without its listen addresses and file paths.
+    ///
+    /// # Errors
+    /// Fails if the data directory is not writable.
+    pub fn control_plane_config(&self) -> anyhow::Result<wcdn_control_plane::Config> {
+        Ok(self.control_plane_files(0)?.0)
+    }
+
     /// Changes the configuration with which control planes are started next.
     pub fn reconfigure_control_plane(
         &mut self,

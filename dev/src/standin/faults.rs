@@ -134,6 +134,8 @@ pub struct Faults {
     pub flip_bit_at: Option<usize>,
     /// Storage nodes: have hashes, and no slivers yet.
     pub without_slivers: bool,
+    /// Storage nodes: respond to `/v1/health` with 503. Other faults do not affect that route.
+    pub unhealthy: bool,
 }
 
 /// What a daemon was asked for: blobs only, not what begins with `/_`, nor its health.

@@ -178,6 +178,9 @@ async fn serve_sliver(
 }
 
 async fn serve_health(State(daemon): State<Arc<Daemon>>) -> Response {
+    if daemon.faults.lock().unhealthy {
+        return StatusCode::SERVICE_UNAVAILABLE.into_response();
+    }
     let all = 0..daemon.store.encoding().n_shards();
     let owned = all.filter(|shard| daemon.owns_shard(*shard)).count();
     success_response(&json!({
