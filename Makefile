@@ -101,7 +101,7 @@ bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches,
 
 # First what the coverage leads to, FUZZ_SECONDS for each target. Then the properties, which are tests like
 # any other; what they may reject grows with the cases.
-fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests and the API fuzzer with more cases
+fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests, the API fuzzer and the renewal model longer
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 WCDN_MODEL_SEEDS=$${WCDN_MODEL_SEEDS:-500} \
 	$(RELEASE_COMPILE) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-crypto -p wcdn-gossip -p wcdn-daemon -p wcdn-disk -p wcdn-node \
@@ -109,6 +109,7 @@ fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer
+	@WCDN_RENEWAL_SEEDS=$${WCDN_RENEWAL_SEEDS:-1..7} $(TEST) fleet renewal_model::five_years
 
 release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release

@@ -10,12 +10,14 @@ use std::{
 
 use http::{Method, StatusCode};
 use tokio::process::{Child, Command};
-use wcdn_dev::control_plane::ControlPlane;
+use wcdn_dev::{Cluster, control_plane::ControlPlane};
+use wcdn_proto::Span;
 
 use crate::{
     client::Client,
     eventually,
     program::{peak_memory, program},
+    signal::Signal,
 };
 
 /// Where one of a [`Fleet`](crate::Fleet) keeps and serves everything: the process takes the place of
@@ -49,6 +51,37 @@ impl Seat {
             (control_plane.grpc, control_plane.http, control_plane.admin, control_plane.gossip);
         let (key, data) = (control_plane.key.clone(), data.to_owned());
         Self { grpc, http, admin, gossip, key, data, clock: None, variables: Vec::new() }
+    }
+
+    /// Stops the control planes of a cluster. Returns the seat of the first, whose processes get its whole configuration.
+    ///
+    /// # Panics
+    /// If the cluster has no running control plane.
+    pub async fn take_over(cluster: &mut Cluster) -> Self {
+        let first = cluster.control_plane().expect("the cluster has a control plane");
+        let mut seat = Self::of(first, cluster.data_dir());
+        let count = cluster.control_planes().count();
+        for n in 0..count {
+            Box::pin(cluster.stop_control_plane_at(n)).await;
+        }
+        let mut config = cluster.control_plane_config().expect("the cluster started with it");
+        config.limits.drain_delay = Span::secs(0);
+        let file = seat.data.join("control-plane.toml");
+        let text = toml::to_string(&config).expect("a configuration is valid TOML");
+        std::fs::write(&file, text).expect("the data directory is writable");
+        seat.set("WCDN_CONFIG", &file.to_string_lossy());
+        seat
+    }
+
+    /// Returns the base URL of the REST API.
+    pub fn api_url(&self) -> String {
+        format!("http://{}/api/v1", self.http)
+    }
+
+    /// Sums the series of a metric whose labels contain `labels`. An absent metric is 0.
+    pub async fn metric(&self, name: &str, labels: &str) -> f64 {
+        let url = format!("http://{}/metrics", self.admin);
+        crate::fleet::metric(&Client::default().get(&url).await.body, name, labels)
     }
 
     /// Sets an environment variable for processes that are started from now on.
@@ -146,6 +179,24 @@ impl ControlPlaneProcess {
     pub async fn kill(mut self) {
         assert!(self.child.try_wait().expect("it can be asked").is_none(), "it still runs");
         self.child.kill().await.expect("it can be killed");
+    }
+
+    /// Shuts the process down gracefully, and waits until it has exited.
+    ///
+    /// # Panics
+    /// If it exits with an error.
+    pub async fn stop(mut self) {
+        self.signal(Signal::Terminate);
+        let status = self.child.wait().await.expect("the process is a child");
+        assert!(status.success(), "the control plane exited with {status}");
+    }
+
+    /// Sends a signal to the process.
+    ///
+    /// # Panics
+    /// If it has exited.
+    pub fn signal(&self, signal: Signal) {
+        signal.send(self.child.id().expect("the process is running"));
     }
 
     /// The most memory that it ever had. Bytes.

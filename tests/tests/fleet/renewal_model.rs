@@ -1,0 +1,51 @@
+//! Five simulated years of renewals, by the real control plane on a wall clock that jumps.
+//!
+//! The simulator decides whether a file is lost. `scenario.rs` describes what a seed generates, and `model.rs` what must hold.
+//! `WCDN_RENEWAL_SEEDS=3..5` runs seeds 3 and 4. A seed fixes the scenario, but not the order of concurrent purchases.
+
+#[path = "renewal_model/conditions.rs"]
+mod conditions;
+#[path = "renewal_model/deployment.rs"]
+mod deployment;
+#[path = "renewal_model/ledger.rs"]
+mod ledger;
+#[path = "renewal_model/model.rs"]
+mod model;
+#[path = "renewal_model/priorities.rs"]
+mod priorities;
+#[path = "renewal_model/scenario.rs"]
+mod scenario;
+
+use std::ops::Range;
+
+use self::{model::Model, scenario::Scenario};
+
+/// Limit on the total cost, relative to renewing every blob in its last epoch. Early starts add about 2%.
+const MAX_COST_RATIO: f64 = 1.1;
+
+/// Returns the seeds to run. The harness shows a test's output, with its seed and history, if the test fails.
+fn seeds() -> Range<u64> {
+    let Ok(seeds) = std::env::var("WCDN_RENEWAL_SEEDS") else { return 0..1 };
+    let (start, end) = seeds.split_once("..").expect("WCDN_RENEWAL_SEEDS is a range such as 3..5");
+    start.parse().unwrap()..end.parse().unwrap()
+}
+
+#[tokio::test]
+async fn five_years_with_enough_money_and_short_outages_lose_no_file() {
+    for seed in seeds() {
+        let outcome = Box::pin(Model::run(Scenario::sufficient(seed))).await;
+        assert!(outcome.renewals > 150, "seed {seed}: {outcome:?}");
+        assert!(outcome.early_renewals > 0, "seed {seed}: {outcome:?}");
+        assert!(outcome.steps_in_outage > 0, "seed {seed}: {outcome:?}");
+        assert!(outcome.cost_ratio <= MAX_COST_RATIO, "seed {seed}: {outcome:?}");
+    }
+}
+
+#[tokio::test]
+async fn five_years_with_shortages_alert_before_and_after_every_loss() {
+    for seed in seeds() {
+        let outcome = Box::pin(Model::run(Scenario::insufficient(seed))).await;
+        assert!(outcome.renewals > 0, "seed {seed}: {outcome:?}");
+        assert!(outcome.lost_blobs > 0, "seed {seed}: {outcome:?}");
+    }
+}
