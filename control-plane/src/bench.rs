@@ -1,6 +1,6 @@
 //! What benches time by itself, and nobody else uses.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{net::IpAddr, ops::RangeInclusive, sync::Arc};
 
 use http::HeaderMap;
 use serde_json::json;
@@ -87,6 +87,21 @@ impl Internals {
         let store = &self.0.records.store;
         store.clone().build_indexes().await;
         store.seed_files(count).await
+    }
+
+    /// Like [`Self::seed_files`], but spreads the blobs evenly over `end_epochs`. They renew for `term` epochs.
+    ///
+    /// # Errors
+    /// Fails if the store is not an empty PostgreSQL database.
+    pub async fn seed_expiring_files(
+        &self,
+        count: u32,
+        end_epochs: RangeInclusive<u32>,
+        term: u32,
+    ) -> Result<(), StoreError> {
+        let store = &self.0.records.store;
+        store.clone().build_indexes().await;
+        store.seed_expiring_files(count, end_epochs, term).await
     }
 
     /// Plans one page of renewals of seeded files. Returns their number, and the position of the next page.

@@ -60,7 +60,7 @@ struct Args {
     /// Servers to compare in the `hits` scenario.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Target::ALL)]
     targets: Vec<Target>,
-    /// Files in the larger store of `scale`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
+    /// Files in the larger store of `scale` and `forecast`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
     #[arg(long, value_name = "COUNT")]
     files: Option<u32>,
     /// Blob sizes of the `cold-reads` scenario [default: 10KiB,1MiB,15MiB,20MiB,60MiB,200MiB; the first four with --quick].
@@ -160,6 +160,8 @@ enum Scenario {
     S3,
     /// One tenant's latency while another saturates each shared resource, and the cost of listing large deploys.
     Fairness,
+    /// The renewal forecast for five million files on PostgreSQL, and the time and memory that planning needs.
+    Forecast,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
     Scale,
 }
@@ -170,13 +172,13 @@ impl Scenario {
     }
 
     fn measure(self, args: &Args) -> anyhow::Result<Vec<Figures>> {
+        let default_files = if args.quick { scale::QUICK_FILES } else { scale::FILES };
+        let files = args.files.unwrap_or(default_files);
         let measure: Claim = match self {
             // These have options of their own.
             Self::Hits => return hits(args),
-            Self::Scale => {
-                let default = if args.quick { scale::QUICK_FILES } else { scale::FILES };
-                return scale::measure(args.files.unwrap_or(default));
-            }
+            Self::Scale => return scale::measure(files),
+            Self::Forecast => return scale::forecast::measure(files),
             Self::ColdReads => {
                 let all = &mainnet::reads::SIZES[..];
                 let default = if args.quick { &all[..4] } else { all };

@@ -1,10 +1,12 @@
 //! Fills a PostgreSQL store with generated files, for benchmarks and query-plan tests.
 
+use std::ops::RangeInclusive;
+
 use sqlx::{AssertSqlSafe, Executor as _};
 
 use crate::{Store, StoreError};
 
-/// The end epoch of every seeded blob. It is far away, so no background job acts on them.
+/// The end epoch of the blobs of [`Store::seed_files`]. It is far away, so no background job acts on them.
 pub const SEEDED_END_EPOCH: u32 = 1_000_000;
 
 /// Drops the indexes of the file tables and remembers their definitions: building an index is faster than inserting into it.
@@ -31,6 +33,18 @@ impl Store {
     /// renews, and its owner has the same name. Names look like `0012/0012345.png`. One file in 10 is tagged `common`, and one in
     /// 50 is in the trash. Whatever the count, 200 files are tagged `rare` and have `needle` in their name.
     pub async fn seed_files(&self, count: u32) -> Result<(), StoreError> {
+        self.seed_expiring_files(count, SEEDED_END_EPOCH..=SEEDED_END_EPOCH, 53).await
+    }
+
+    /// Like [`Self::seed_files`], but spreads each vault's blobs evenly over `end_epochs`. They renew for `term` epochs.
+    pub async fn seed_expiring_files(
+        &self,
+        count: u32,
+        end_epochs: RangeInclusive<u32>,
+        term: u32,
+    ) -> Result<(), StoreError> {
+        let first_end = *end_epochs.start();
+        let cohorts = end_epochs.count();
         let (fifth, small, rare) = (count / 5, count / 250, count / 200);
         let statements = format!(
             "{DROP_INDEXES}; \
@@ -58,8 +72,8 @@ impl Store {
              INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
                received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
                cost_frost, certified_at_ms, served) \
-             SELECT hash, 1, hash, owner, 'image/png', 3, '', 53, 0, 1, 0, 0, '', '', hash, 'seed', '', \
-               {SEEDED_END_EPOCH}, 0, 1, '' FROM (SELECT hash, owner FROM seed OFFSET 0) s; \
+             SELECT hash, 1, hash, owner, 'image/png', 3, '', {term}, 0, 1, 0, 0, '', '', hash, 'seed', '', \
+               {first_end} + i % {cohorts}, 0, 1, '' FROM (SELECT i, hash, owner FROM seed OFFSET 0) s; \
              DROP VIEW seed; {CREATE_INDEXES}"
         );
         let mut tx = self.write().await?;

@@ -1,5 +1,7 @@
 //! The file store at scale, on PostgreSQL: pages in a store ten times larger, and purges beside another tenant's bulk operations.
 
+pub(crate) mod forecast;
+
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -47,10 +49,7 @@ struct Seeded {
 }
 
 pub(crate) fn measure(files: u32) -> anyhow::Result<Vec<Figures>> {
-    ensure!(
-        files > 0 && files.is_multiple_of(QUICK_FILES),
-        "--files is {files}; use a multiple of {QUICK_FILES}"
-    );
+    check_file_count(files)?;
     Builder::new_multi_thread().enable_all().build()?.block_on(Box::pin(async {
         let started = Instant::now();
         let (small, large) = tokio::try_join!(Seeded::start(files / 10), Seeded::start(files))?;
@@ -65,6 +64,14 @@ pub(crate) fn measure(files: u32) -> anyhow::Result<Vec<Figures>> {
         large.cluster.stop().await;
         Ok(vec![pages.condensed(), purges])
     }))
+}
+
+fn check_file_count(files: u32) -> anyhow::Result<()> {
+    ensure!(
+        files > 0 && files.is_multiple_of(QUICK_FILES),
+        "--files is {files}; use a multiple of {QUICK_FILES}"
+    );
+    Ok(())
 }
 
 async fn compare_pages(figures: &mut Figures, stores: [&Seeded; 2]) -> anyhow::Result<()> {
