@@ -13,8 +13,10 @@ pub mod ops;
 mod public_urls;
 mod publishers;
 mod quilts;
+mod renewals;
 mod self_tests;
 mod storage_nodes;
+mod wallets;
 
 use tokio::{sync::Semaphore, time::Instant};
 use wcdn_config::Config;
@@ -25,7 +27,8 @@ use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
     committee::CommitteeTracker, fleet::Nodes, master_key::MasterKey, origins::Monitor,
-    refusal::Refusal, secrets::ServerTls, walrus_sites::full_nodes::FullNodePool,
+    refusal::Refusal, renewal::RenewalPlanner, secrets::ServerTls,
+    walrus_sites::full_nodes::FullNodePool,
 };
 
 /// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
@@ -51,6 +54,7 @@ pub struct Deployment<'a> {
     pub nodes: &'a Nodes,
     pub health: &'a Monitor,
     pub committees: &'a CommitteeTracker,
+    pub planner: &'a RenewalPlanner,
 }
 
 impl Doctor {
@@ -74,13 +78,13 @@ impl Doctor {
         deployment: Deployment<'_>,
         blob: Option<BlobId>,
     ) -> Result<Vec<Check>, Refusal> {
-        let Deployment { store, master_key, nodes, health, committees } = deployment;
+        let Deployment { store, master_key, nodes, health, committees, planner } = deployment;
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
         let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
         let edges = self_tests::fetch_edge_clocks_and_settings(nodes, &statuses).await;
-        let (regions, urls, publishers, database, committee, quilts, full_nodes) = tokio::join!(
+        let (regions, urls, publishers, database, committee, quilts, full_nodes, renewals) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
             publishers::check(health, store),
@@ -88,6 +92,7 @@ impl Doctor {
             storage_nodes::read_committee(committees),
             Box::pin(quilts::check(store)),
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
+            Box::pin(renewals::check(planner, store, health)),
         );
         let mut checks = fleet::check_nodes(&statuses, &stopped);
         checks.extend(edges.skipped);
@@ -100,6 +105,7 @@ impl Doctor {
             regions.tested.iter().map(|edge| storage_nodes::check_blob_metadata(edge, blob)),
         );
         checks.extend(publishers);
+        checks.extend(renewals);
         checks.extend(full_nodes);
         checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(edges.tested.iter().filter_map(fleet::check_disk_cache));

@@ -4,10 +4,13 @@
 //! census and the current epoch, price and budgets. That takes time in proportion to the number of vaults, not of files.
 
 mod census;
+mod epoch_status;
 mod forecast;
 mod load;
+mod losses;
 mod outlook;
 mod plan;
+pub(crate) mod text;
 mod wallets;
 
 use std::sync::Arc;
@@ -22,14 +25,19 @@ use wcdn_store::{
 use wcdn_walrus::Encoding;
 
 use self::census::CensusBuilder;
+pub(crate) use self::epoch_status::EpochStatus;
 pub use self::{
     census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
     forecast::{Cost, Forecast},
+    losses::export_expiry_losses,
     outlook::{FundedUntil, Outlook, WalletShortfall},
     plan::{BudgetShortfall, Budgets, Plan, PlanInputs, Urgency},
     wallets::{Funds, Wallet, Wallets},
 };
-use crate::{committee::CommitteeTracker, price::PriceModel};
+use crate::{
+    committee::CommitteeTracker,
+    price::{PriceModel, storage_units},
+};
 
 /// Number of uploads up to which a census is quick enough to take during a request.
 const MAX_QUICK_CENSUS_ROWS: u32 = 5_000;
@@ -68,6 +76,18 @@ impl RenewalPlanner {
 
     pub fn wallets(&self) -> &Wallets {
         &self.0.wallets
+    }
+
+    pub(crate) fn epoch_status(&self) -> EpochStatus {
+        EpochStatus::new(self.0.committees.clock(), now_ms())
+    }
+
+    /// Returns the cost of the smallest blob for the default term. A wallet with less is empty.
+    pub(crate) async fn smallest_purchase(&self) -> Result<Cost, StoreError> {
+        let PlannerState { store, config, encoding, .. } = &*self.0;
+        let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+        let frost = storage_units(*encoding, 1).saturating_mul(price.unit_frost(config.epochs));
+        Ok(Cost { frost, blobs: 1 })
     }
 
     /// Checks whether the store is so small that a census takes only a moment.

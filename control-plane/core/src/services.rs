@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use wcdn_config::{Analytics, Limits, Storing};
 use wcdn_gossip::frame::IssuerKey;
-use wcdn_walrus::Encoding;
 
 use crate::{
     alerts::Alerting,
@@ -84,7 +83,6 @@ pub struct Services {
     pub live_traffic: LiveTrafficStats,
     /// Retention settings for analytics.
     pub retention: Analytics,
-    /// Settings and encoding of Walrus storage, for budgets and estimates.
+    /// Settings of Walrus storage, for budgets.
     pub storing: Storing,
-    pub encoding: Encoding,
 }

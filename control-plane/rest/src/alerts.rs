@@ -6,8 +6,8 @@ use wcdn_core::auth::Operation;
 use wcdn_json::{
     Page,
     alerts::{
-        Alert, AlertChannel, AlertRule, AlertRules, ChannelTestResponse, CordonReason, NewSilence,
-        Silence,
+        AcknowledgedExpiry, Alert, AlertChannel, AlertRule, AlertRules, ChannelTestResponse,
+        CordonReason, NewSilence, Silence,
     },
     fleet::Node,
 };
@@ -36,6 +36,18 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
     let request = admin::ListAlertsRequest { ended, page_size: limit.0, page_token };
     let list = call.services.run(&caller, request).await?;
     Ok(Json(Page::new(list.alerts, list.next_page_token)))
+}
+
+/// Acknowledge expired files
+///
+/// Acknowledges all files that have expired although their vault renews. The alert `renewing-files-expired` then
+/// resolves after about a minute. The files are not changed.
+#[utoipa::path(post, path = "/alerts/acknowledge", tag = "alerts", operation_id = "acknowledgeExpiry",
+    responses((status = 200, body = AcknowledgedExpiry)))]
+pub(crate) async fn acknowledge_expiry(call: ApiCall) -> Result<Json<AcknowledgedExpiry>, Problem> {
+    let caller = call.admit(Operation::AcknowledgeExpiry).await?;
+    let request = admin::AcknowledgeExpiryRequest {};
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// List alert rules

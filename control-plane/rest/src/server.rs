@@ -78,6 +78,7 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(origins, probe))
         .routes(route!(origins, refresh))
         .routes(route!(alerts, list))
+        .routes(route!(alerts, acknowledge_expiry))
         .routes(route!(alerts, list_rules))
         .routes(route!(alerts, set_rule))
         .routes(route!(alerts, delete_rule))

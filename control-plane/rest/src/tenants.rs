@@ -61,9 +61,10 @@ pub(crate) async fn set_limits(call: ApiCall, body: Body) -> Result<Response, Pr
     Ok(changed(response.limits, response.change))
 }
 
-/// Get a summary of spending, limits and expiries
+/// Get a summary of spending, limits and renewals
 ///
-/// Covers the vaults that the API key owns. For each vault's usage in any month, use `GET /analytics/usage`.
+/// Covers the vaults that the API key owns. An unrestricted key also gets the publishers' wallets. For each vault's
+/// usage in any month, use `GET /analytics/usage`.
 #[utoipa::path(get, path = "/usage", tag = "tenants", operation_id = "getUsageSummary",
     params(SummaryQuery), responses((status = 200, body = UsageSummary)))]
 pub(crate) async fn summary(call: ApiCall) -> Result<Json<UsageSummary>, Problem> {

@@ -66,6 +66,7 @@ pub(super) async fn start(
         max_frost: config.storing.max_frost_per_day,
         walrus_sites: deps.walrus_sites.clone(),
         planner: deps.planner.clone(),
+        has_chain: config.walrus.chain().is_some(),
     };
     let (records, sealer, outbound_client) =
         (records.clone(), deps.sealer, deps.outbound_client.clone());

@@ -40,7 +40,7 @@ use wcdn_core::{
         ops::urls::{S3Addresses, UrlContext},
     },
     records::Records,
-    renewal::{RenewalPlanner, Wallets},
+    renewal::{RenewalPlanner, Wallets, export_expiry_losses},
     s3::{api::S3Api, downloads::Downloads},
     secrets::Secrets,
     services::Services,
@@ -176,6 +176,7 @@ async fn start_components(
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let wallets = Wallets::start(&config, secrets.full_node, sub_registry, &jobs);
     let planner = RenewalPlanner::new(&config, store.clone(), committees.clone(), wallets);
+    export_expiry_losses(store.clone(), registry.sub_registry_with_prefix("wcdn"), &jobs);
 
     let limiter = Limiter::new(&config.limits, &secrets.limits);
     let limiter = Arc::new(limiter.map_err(|cause| StartError::Limits { cause })?);
@@ -341,7 +342,6 @@ async fn start_components(
         live_traffic: live,
         retention: config.analytics.clone(),
         storing: config.storing.clone(),
-        encoding: config.walrus.encoding(),
     };
     let plane = ControlPlane {
         addresses,

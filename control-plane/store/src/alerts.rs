@@ -10,7 +10,7 @@ use prost::Message as _;
 use serde_json::json;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub use self::channels::StoredAlertChannel;
+pub use self::{channels::StoredAlertChannel, metrics::BlockedUploads};
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
     audit::{

@@ -25,7 +25,9 @@ use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
 pub(crate) use self::list::prefix_upper_bound;
-use self::model::{BlobStorageStatus, Encryption, File, FileId, FileName, Version, WrappedKey};
+use self::model::{
+    BlobStorageStatus, Encryption, File, FileId, FileName, RenewalStatus, Version, WrappedKey,
+};
 pub use self::{
     change::FileChange,
     list::{FileQuery, FolderEntry, ListPosition},
@@ -61,6 +63,8 @@ from_row! {
         problem: String,
         next_try_at_ms: i64,
         needs_operator: i64,
+        renewal_problem: String,
+        is_recovering: i64,
         publisher: String,
         end_epoch: i64,
         cost_frost: i64,
@@ -78,6 +82,7 @@ plain_cid: Option<String>,
 /// Builds a query over files `f` and their versions `r`. The caller joins the blobs as `b`.
 ///
 /// The site is looked up only for names whose first folder is as long as a deploy's hash prefix, so other files skip that read.
+/// A renewal problem is written to every row with the same content, so it is read only for versions that renew.
 macro_rules! select {
     ($rest:literal) => {
         select!("f.tags, f.metadata", $rest)
@@ -96,7 +101,11 @@ macro_rules! select {
              CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
              THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
              AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator \
-             ELSE 0 END AS needs_operator, b.served FROM files f JOIN vaults v ON v.id = f.vault \
+             ELSE 0 END AS needs_operator, CASE WHEN v.renews = 1 AND r.number = f.current \
+             AND f.trashed_at_ms = 0 AND b.state IN ({blob.certified}, {blob.expired}) \
+             THEN b.renewal_problem ELSE '' END AS renewal_problem, CASE WHEN v.renews = 1 \
+             AND r.number = f.current AND f.trashed_at_ms = 0 AND b.state = {blob.expired} \
+             THEN b.recoverable ELSE 0 END AS is_recovering, b.served FROM files f JOIN vaults v ON v.id = f.vault \
              JOIN versions r ON r.file = f.id ",
             $rest
         ))
@@ -147,6 +156,10 @@ impl Row {
                 problem: self.problem.clone(),
                 next_try_at_ms: number(self.next_try_at_ms),
                 needs_operator: self.needs_operator != 0,
+                renewal: RenewalStatus {
+                    error: self.renewal_problem.clone(),
+                    is_recovering: self.is_recovering != 0,
+                },
                 publisher: self.publisher.clone(),
                 end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
                 cost_frost: number(self.cost_frost),

@@ -4,7 +4,7 @@
 //! - `rows`: reading and writing it
 //! - `change`: changes by callers, and enforcement of caps
 //! - `inherit`: limits that pass to a vault or site with the same name
-//! - `report`: listings, and upcoming expiries
+//! - `report`: listings of limits
 
 mod change;
 pub(crate) mod inherit;

@@ -85,6 +85,25 @@ pub struct Alert {
     silenced: bool,
 }
 
+/// The result of acknowledging expired files.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AcknowledgedExpiry {
+    /// The losses that were acknowledged, ordered by vault name. Empty if there were none.
+    losses: Vec<ExpiryLoss>,
+}
+
+/// The files of one vault that expired although the vault renews.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct ExpiryLoss {
+    /// Name of the vault when the files expired.
+    vault: String,
+    /// Number of files, including those that have been stored again since.
+    files: u64,
+    #[schema(format = DateTime)]
+    last_expired_at: Option<String>,
+}
+
 /// A rule that defines when an alert fires.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -303,6 +322,17 @@ impl AlertRule {
             note: self.note,
         };
         Ok(admin::SetRuleRequest { rule: Some(rule) })
+    }
+}
+
+impl From<admin::AcknowledgeExpiryResponse> for AcknowledgedExpiry {
+    fn from(response: admin::AcknowledgeExpiryResponse) -> Self {
+        let convert = |loss: admin::ExpiryLoss| ExpiryLoss {
+            vault: loss.vault,
+            files: loss.files,
+            last_expired_at: time(loss.last_expired_at_ms),
+        };
+        Self { losses: response.losses.into_iter().map(convert).collect() }
     }
 }
 

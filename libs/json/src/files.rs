@@ -80,6 +80,11 @@ pub struct Version {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub needs_operator: bool,
+    /// Reason why the version has not been renewed, or a note that it has expired and WCDN is trying to store it again.
+    /// Omitted if there is no such problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub renewal_problem: Option<String>,
     pub size: u64,
     /// True if the version has server-side encryption, and omitted otherwise. `size` then describes the plain text, which
     /// only named and signed URLs return. `blobId`, `cid` and `urls` refer to the ciphertext.
@@ -264,6 +269,7 @@ impl From<admin::Version> for Version {
             problem: some(version.problem),
             next_try_at: time(version.next_try_at_ms),
             needs_operator: version.needs_operator,
+            renewal_problem: some(version.renewal_problem),
             size: version.size,
             server_side_encryption: version.server_side_encryption,
             content_type: version.media_type,

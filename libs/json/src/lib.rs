@@ -23,6 +23,7 @@ pub mod keys;
 pub mod members;
 pub mod origins;
 pub mod purge;
+mod renewals;
 pub mod signed_urls;
 pub mod sites;
 pub mod tenants;

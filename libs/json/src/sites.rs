@@ -33,6 +33,11 @@ pub struct Site {
     pub live_deploy_message: Option<String>,
     /// Whether the site's storage is renewed automatically.
     pub renews: bool,
+    /// Reason why the files of the live deploy have not been renewed, or a note that some have expired. Omitted if there is
+    /// no such problem. A list of sites reports it only for sites that renew, and can lag by several minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub renewal_problem: Option<String>,
     #[schema(format = DateTime)]
     pub created_at: Option<String>,
     /// Time when the live deploy last changed. Null before the first deploy.
@@ -158,7 +163,7 @@ pub struct Deploy {
     pub missing_files: u32,
     /// Number of files that are being stored on Walrus or fetched into the regions.
     pub storing_files: u32,
-    /// Reason why storing a file is delayed or has failed.
+    /// Reason why storing or renewing a file is delayed or has failed.
     pub problem: Option<String>,
 }
 
@@ -270,6 +275,7 @@ impl From<admin::Site> for Site {
             live_deploy: some(site.live_deploy),
             live_deploy_message: some(site.live_deploy_message),
             renews: site.renews,
+            renewal_problem: some(site.renewal_problem),
             created_at: time(site.created_at_ms),
             deployed_at: time(site.deployed_at_ms),
             domains: site.domains,

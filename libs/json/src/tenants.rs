@@ -4,7 +4,11 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{purge::Change, some, time};
+use crate::{
+    purge::Change,
+    renewals::{Funding, RenewalForecast},
+    some, time,
+};
 
 /// The site, vault or owner to suspend. Set exactly one of the three.
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -96,7 +100,7 @@ pub struct ChangedLimits {
     pub change: Change,
 }
 
-/// The spending and traffic of the current month, the limits, and the next expiries.
+/// The spending and traffic of the current month, the limits, the next expiries, and the renewals.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct UsageSummary {
@@ -115,6 +119,9 @@ pub struct UsageSummary {
     limits: Vec<TenantLimits>,
     /// The 20 vaults whose files expire first, in that order.
     expiries: Vec<NextExpiry>,
+    renewals: RenewalForecast,
+    /// The wallets of the deployment. Null if the API key is restricted.
+    funding: Option<Funding>,
 }
 
 /// The files of one vault that expire first.
@@ -130,7 +137,7 @@ struct NextExpiry {
     files: u64,
     /// Whether the vault renews its files automatically.
     renews: bool,
-    /// The estimated cost of renewing the files at list prices, in FROST.
+    /// The estimated cost of renewing the files at the last price paid, in FROST.
     estimated_renewal_frost: u64,
 }
 
@@ -207,6 +214,8 @@ impl From<admin::GetUsageSummaryResponse> for UsageSummary {
             budget: it.budget.map(Into::into),
             limits: it.limits.into_iter().map(Into::into).collect(),
             expiries: it.expiries.into_iter().map(Into::into).collect(),
+            renewals: it.renewals.unwrap_or_default().into(),
+            funding: it.funding.map(Into::into),
         }
     }
 }

@@ -6,7 +6,9 @@ use tokio::process::Command;
 use wcdn_dev::{Topology, standin::full_node::FullNodeFaults};
 use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
-use wcdn_tests::{Fleet, bytes, control_plane::Seat, operator::Operator, program::program};
+use wcdn_tests::{
+    Fleet, bytes, control_plane::Seat, operator::Operator, program::program, uploader::Uploader,
+};
 use wcdn_walrus::blob_id;
 
 /// The output of one run.
@@ -90,13 +92,16 @@ async fn fault_publisher(fleet: &Fleet, faults: Value) {
 }
 
 #[tokio::test]
-async fn a_healthy_deployment_passes_with_one_warning_and_pays_nothing() {
+async fn a_healthy_deployment_passes_with_warnings_about_its_setup_and_pays_nothing() {
     let (fleet, _) = start(|_| {}).await;
     let stats = format!("{}/_stats", fleet.publisher());
     let stored = async || fleet.client.get(&stats).await.json()["paid_frost"].as_u64().unwrap();
     let before = stored().await;
     let report = doctor(&fleet, &[]).await;
-    assert_eq!((report.exit_code, report.problems()), (0, vec!["exposure"]), "{report:#?}");
+    assert_eq!(report.exit_code, 0, "{report:#?}");
+    assert_eq!(report.problems(), ["alert-channels", "exposure"], "{report:#?}");
+    report.assert("warn", "alert-channels", "", "nobody is notified");
+    report.assert("pass", "wallet", "", "SUI are spendable");
     report.assert("warn", "exposure", "", "anyone can fetch any blob on Walrus");
     report.assert("pass", "nodes", "", "3 edges in sync");
     for region in ["us-west", "eu-west", "asia-pacific"] {
@@ -118,6 +123,13 @@ async fn a_healthy_deployment_passes_with_one_warning_and_pays_nothing() {
 #[tokio::test]
 async fn edges_that_serve_only_their_own_content_pass_every_check() {
     let (fleet, _) = start(|topology| topology.edge.content.only = Some(Only::Names)).await;
+    let settings = json!({"url": "http://127.0.0.1:9/alerts"});
+    let channel = json!({"name": "ops", "kind": "webhook", "settings": settings});
+    let operator = Uploader::of(&fleet);
+    let created = operator
+        .ask(Method::POST, "/alert-channels", "application/json", channel.to_string())
+        .await;
+    assert!(created.status.is_success(), "{created:?}");
     let report = doctor(&fleet, &[]).await;
     assert_eq!(report.problems(), [""; 0], "{report:#?}");
 }
@@ -243,5 +255,6 @@ async fn the_paid_check_finds_an_empty_wallet_and_leaves_no_file() {
     fault_publisher(&fleet, json!({"wallet_frost": 0})).await;
     let report = doctor(&fleet, &["--upload", "ops"]).await;
     report.assert("fail", "upload", "ops", "wallet");
+    report.assert("fail", "wallet", "", "the wallet is empty");
     assert_eq!(run(&["files", "--vault", "ops"]).await["files"], json!([]));
 }

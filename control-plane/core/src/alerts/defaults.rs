@@ -15,6 +15,10 @@ const HOUR_SECS: u64 = 3_600;
 
 /// Returns all built-in rules.
 pub(crate) fn built_in_rules() -> Vec<Rule> {
+    [operation_rules(), data_loss_rules()].concat()
+}
+
+fn operation_rules() -> Vec<Rule> {
     vec![
         build_rule(
             "region-dark",
@@ -124,13 +128,6 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
              `wcdn vaults update VAULT --renew`.",
         ),
         build_rule(
-            "renewals-overdue",
-            Critical,
-            threshold_above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),
-            "These files expire at the end of the current Walrus epoch. Check the publishers (`wcdn \
-             origins list`), their wallets, storing.max_frost_per_day and storing.at_once.",
-        ),
-        build_rule(
             "walrus-site-expiring",
             Warning,
             threshold_above(AlertMetric::WalrusSitesExpiring, GroupBy::Site, 0.0, 0),
@@ -190,6 +187,75 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
             threshold_above(AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0, 0),
             "Run `wcdn alerts channels list` to see why notifications are failing, and `wcdn alerts channels test NAME` to \
              test the channel again.",
+        ),
+    ]
+}
+
+/// Returns the rules that warn before files are lost, and afterwards.
+fn data_loss_rules() -> Vec<Rule> {
+    vec![
+        build_rule(
+            "uploads-blocked",
+            Warning,
+            threshold_above(AlertMetric::UploadsBlocked, GroupBy::Ungrouped, 0.0, 0),
+            "These uploads are not on Walrus. Run `wcdn files list` to see each file's error. Fund the wallet, \
+             raise the budget or the publisher's size limit, or delete the files. WCDN retries automatically.",
+        ),
+        build_rule(
+            "epoch-stale",
+            Critical,
+            // After downtime, the saved epoch is stale until the full node first responds.
+            threshold_above(AlertMetric::EpochStale, GroupBy::Ungrouped, 0.0, 10),
+            "Renewal depends on the current Walrus epoch. Check that the control plane can reach the Sui full node \
+             in walrus.full_node, or set another one. `wcdn doctor` shows the error.",
+        ),
+        build_rule(
+            "renewals-failing",
+            Warning,
+            threshold_above(
+                AlertMetric::RenewalsFailing,
+                GroupBy::Ungrouped,
+                0.0,
+                15 * MINUTE_SECS,
+            ),
+            "Run `wcdn doctor` to check the publishers and their wallets, and `wcdn files list` to see each file's \
+             error. WCDN retries automatically.",
+        ),
+        build_rule(
+            "renewals-overdue",
+            Critical,
+            threshold_above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),
+            "These files will not be renewed a week before they expire. Run `wcdn usage` to check the wallets and \
+             budgets, and `wcdn doctor` to check the publishers. If both are in order, raise storing.at_once.",
+        ),
+        build_rule(
+            "renewal-budget-short",
+            Critical,
+            threshold_above(AlertMetric::BudgetShortfalls, GroupBy::Budget, 0.0, 0),
+            "Raise storing.max_frost_per_day for the deployment, or run `wcdn owners limit OWNER --budget WAL` for \
+             an owner. `wcdn usage` shows the current amount to add.",
+        ),
+        build_rule(
+            "renewal-wallet-short",
+            Critical,
+            threshold_above(AlertMetric::WalletShortfalls, GroupBy::Coin, 0.0, 0),
+            "Send the amount to the publisher's wallet as coins, because it cannot spend a Sui address balance. \
+             `wcdn usage` shows the addresses and the current amount to add.",
+        ),
+        build_rule(
+            "wallet-unknown",
+            Warning,
+            threshold_above(AlertMetric::WalletsUnknown, GroupBy::Ungrouped, 0.0, HOUR_SECS),
+            "WCDN cannot warn you before this wallet runs out. Check that the control plane can reach the Sui full \
+             node in walrus.full_node. `wcdn usage` shows the error.",
+        ),
+        build_rule(
+            "renewing-files-expired",
+            Critical,
+            threshold_above(AlertMetric::RenewingFilesExpired, GroupBy::Ungrouped, 0.0, 0),
+            "Run `wcdn doctor` and fix the cause now: WCDN stores the files again while an edge still caches them. \
+             Upload or deploy again those that `wcdn files list --vault VAULT` still shows as expired. This alert \
+             fires until you run `wcdn alerts acknowledge`.",
         ),
     ]
 }
@@ -267,7 +333,7 @@ mod tests {
     #[test]
     fn default_rules_are_valid_and_include_a_remedy() {
         let rules = built_in_rules();
-        assert!((10..=25).contains(&rules.len()));
+        assert!((10..=35).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());
         for rule in rules {

@@ -129,8 +129,8 @@ impl AlertEvaluator {
         let mut firing = 0;
         for (key, state) in tracked {
             firing += usize::from(state.alert.is_some());
-            // A subject without a current reading has no data.
-            observations.entry(key.subject.clone()).or_insert_with(RuleCheckResult::unknown);
+            let missing = || RuleCheckResult::without_reading(rule, input.readings);
+            observations.entry(key.subject.clone()).or_insert_with(missing);
         }
         for (subject, observation) in observations {
             let key = RuleAndSubject { rule: rule.name.clone(), subject };
@@ -244,8 +244,21 @@ impl Rule {
 }
 
 impl RuleCheckResult {
-    fn unknown() -> Self {
-        Self { status: ConditionStatus::Unknown, value: 0.0, summary: String::new() }
+    /// Returns the result for a subject that has no current reading.
+    fn without_reading(rule: &Rule, readings: &MetricReadings) -> Self {
+        let status = match &rule.condition {
+            RuleCondition::Metric(condition) if condition.metric.guards_data() => {
+                if readings.has_total(condition.metric) {
+                    // The metric lists only the subjects that have a problem.
+                    ConditionStatus::Healthy
+                } else {
+                    // Unlike `Unknown`, this never resolves the alert.
+                    ConditionStatus::WithinMargin
+                }
+            }
+            _ => ConditionStatus::Unknown,
+        };
+        Self { status, value: 0.0, summary: String::new() }
     }
 }
 
@@ -331,8 +344,11 @@ fn check_metric_condition(
             }
         }
     };
-    let summary = match status {
-        ConditionStatus::Breached => {
+    let is_upper_limit = condition.method == DetectionMethod::Threshold && !condition.below;
+    let own_summary = input.readings.summary(condition.metric, condition.group_by, subject);
+    let summary = match (status, own_summary) {
+        (ConditionStatus::Breached, Some(summary)) if is_upper_limit => summary.to_owned(),
+        (ConditionStatus::Breached, _) => {
             summary::metric_summary(condition, subject, value, baseline, time_to_breach)
         }
         _ => String::new(),

@@ -16,6 +16,10 @@ pub enum GroupBy {
     Site,
     /// The site, vault or owner that has a traffic cap.
     Cap,
+    /// The daily budget of the deployment or of an owner.
+    Budget,
+    /// WAL or SUI.
+    Coin,
 }
 
 /// The unit of a metric's values.
@@ -107,10 +111,23 @@ figures! {
     UploadsFailed = "uploads_failed", Count [] "failed uploads", "Uploads that failed permanently in the last 24 hours";
     UploadsRetained = "uploads_retained", Count [] "failed uploads in the spool",
         "Failed uploads that use spool space until they are retried or deleted";
+    UploadsBlocked = "uploads_blocked", Count [] "blocked uploads",
+        "Pending uploads that cannot be stored until an operator fixes their error";
     FilesExpiring = "files_expiring", Count [] "files expiring soon",
         "Files that expire within 14 days, in vaults without automatic renewal";
-    RenewalsOverdue = "renewals_overdue", Count [] "overdue renewals",
-        "Files that are still not renewed a quarter of the way through their last Walrus epoch";
+    RenewalsOverdue = "renewals_overdue", Count [] "files at risk of expiry",
+        "Files that are due for renewal, and will not be renewed a week before they expire";
+    RenewalsFailing = "renewals_failing", Count [] "failing renewals", "Files whose last renewal failed";
+    RenewingFilesExpired = "renewing_files_expired", Count [] "files that expired despite renewal",
+        "Files that expired although their vault renews, until an operator acknowledges them";
+    BudgetShortfalls = "budget_shortfalls", Count [Budget] "budgets that are too small for renewals",
+        "Daily budgets that are too small for the renewals that start within 60 days";
+    WalletShortfalls = "wallet_shortfalls", Count [Coin] "wallet shortfalls",
+        "Coins (WAL and SUI) of which storing.wallets hold too little for the renewals that start within 60 days";
+    WalletsUnknown = "wallets_unknown", Count [] "wallets with an unknown balance",
+        "Wallets in storing.wallets whose balance cannot be read from the Sui full node";
+    EpochStale = "epoch_stale", Count [] "stale Walrus epoch",
+        "Whether the Walrus epoch has not been confirmed for a day, or is unknown although there are files to renew";
     WalrusSitesExpiring = "walrus_sites_expiring", Count [Site] "expiring Walrus Sites",
         "Walrus Sites on the allow list or with a custom domain that expire within 14 days or have expired";
     VisitedWalrusSitesExpiring = "visited_walrus_sites_expiring", Count [] "expiring Walrus Sites that viewers requested",
@@ -151,6 +168,20 @@ impl AlertMetric {
         )
     }
 
+    /// Returns whether the metric guards against data loss, so that its alerts keep firing for as long as it has no data.
+    pub(crate) fn guards_data(self) -> bool {
+        matches!(
+            self,
+            Self::UploadsBlocked
+                | Self::RenewalsOverdue
+                | Self::RenewalsFailing
+                | Self::RenewingFilesExpired
+                | Self::BudgetShortfalls
+                | Self::WalletShortfalls
+                | Self::EpochStale
+        )
+    }
+
     /// Returns the hysteresis margin by which a value must clear the threshold to count as healthy.
     pub(crate) fn hysteresis_margin(self, threshold: f64) -> f64 {
         if self.unit() == MetricUnit::Count { 0.0 } else { threshold.abs() * 0.05 }
@@ -187,6 +218,8 @@ impl GroupBy {
             Self::Webhook => "webhook",
             Self::Site => "site",
             Self::Cap => "cap",
+            Self::Budget => "budget",
+            Self::Coin => "coin",
         }
     }
 }

@@ -11,6 +11,7 @@ use wcdn_store::{
         model::{AlertId, RuleAndSubject, SilenceId},
     },
     now_ms,
+    publishing::expiry::ExpiryLoss,
 };
 
 pub use self::channels::{
@@ -52,6 +53,21 @@ pub async fn list(
         alert.silenced = silences.iter().any(|silence| silence_applies(silence, &key, now));
     }
     Ok(admin::ListAlertsResponse { alerts, next_page_token })
+}
+
+/// Acknowledges the files that expired although their vault renews. The next evaluations resolve their alert.
+pub async fn acknowledge_expiry(
+    records: &Records,
+    caller: &Caller,
+    _: admin::AcknowledgeExpiryRequest,
+) -> Result<admin::AcknowledgeExpiryResponse, Refusal> {
+    let losses = records.store.acknowledge_expiry_losses(&caller.author()).await?;
+    let to_wire = |ExpiryLoss { vault, files, last_at_ms }: ExpiryLoss| admin::ExpiryLoss {
+        vault,
+        files,
+        last_expired_at_ms: last_at_ms,
+    };
+    Ok(admin::AcknowledgeExpiryResponse { losses: losses.into_iter().map(to_wire).collect() })
 }
 
 pub async fn list_rules(

@@ -11,7 +11,11 @@ use super::metrics::{AlertMetric, GroupBy};
 
 /// Metric values by grouping and subject. A metric without data has no entry.
 #[derive(Debug, Default)]
-pub struct MetricReadings(HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>);
+pub struct MetricReadings {
+    values: HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>,
+    /// Sentences that say more about a problem than its count does, such as the amount to add.
+    summaries: HashMap<(AlertMetric, GroupBy), BTreeMap<String, String>>,
+}
 
 /// Minimum number of requests for rates and latencies to be meaningful.
 const MIN_REQUESTS_FOR_RATES: u64 = 20;
@@ -19,13 +23,50 @@ const MIN_REQUESTS_FOR_RATES: u64 = 20;
 impl MetricReadings {
     pub fn set_value(&mut self, metric: AlertMetric, group_by: GroupBy, subject: &str, value: f64) {
         if value.is_finite() {
-            self.0.entry((metric, group_by)).or_default().insert(subject.to_owned(), value);
+            self.values.entry((metric, group_by)).or_default().insert(subject.to_owned(), value);
         }
     }
 
     /// Sets a metric's ungrouped value.
     pub(crate) fn set_ungrouped_value(&mut self, metric: AlertMetric, value: f64) {
         self.set_value(metric, GroupBy::Ungrouped, "", value);
+    }
+
+    /// Sets an ungrouped count, and the summary of an alert about it.
+    pub(crate) fn set_count(&mut self, metric: AlertMetric, count: u64, summary: Option<String>) {
+        self.set_ungrouped_value(metric, count as f64);
+        if let Some(summary) = summary.filter(|_| count > 0) {
+            let by_subject = self.summaries.entry((metric, GroupBy::Ungrouped)).or_default();
+            by_subject.insert(String::new(), summary);
+        }
+    }
+
+    /// Counts the subjects that have a problem, given with its summary. All other subjects have none.
+    pub(crate) fn set_problems(
+        &mut self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+        summaries: BTreeMap<String, String>,
+    ) {
+        self.set_count(metric, summaries.len() as u64, None);
+        for subject in summaries.keys() {
+            self.set_value(metric, group_by, subject, 1.0);
+        }
+        self.summaries.insert((metric, group_by), summaries);
+    }
+
+    pub(crate) fn summary(
+        &self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+        subject: &str,
+    ) -> Option<&str> {
+        self.summaries.get(&(metric, group_by))?.get(subject).map(String::as_str)
+    }
+
+    /// Returns whether a metric has an ungrouped value.
+    pub(crate) fn has_total(&self, metric: AlertMetric) -> bool {
+        self.values.contains_key(&(metric, GroupBy::Ungrouped))
     }
 
     /// Counts `(region, node, is_counted)` items in total, per region and per node.
@@ -35,7 +76,7 @@ impl MetricReadings {
         items: impl IntoIterator<Item = (&'a str, &'a str, bool)>,
     ) {
         let mut add = |group_by, subject: &str, value: f64| {
-            let by_subject = self.0.entry((metric, group_by)).or_default();
+            let by_subject = self.values.entry((metric, group_by)).or_default();
             *by_subject.entry(subject.to_owned()).or_default() += value;
         };
         add(GroupBy::Ungrouped, "", 0.0);
@@ -76,7 +117,7 @@ impl MetricReadings {
         metric: AlertMetric,
         group_by: GroupBy,
     ) -> impl Iterator<Item = (&str, f64)> {
-        let by_subject = self.0.get(&(metric, group_by)).into_iter().flatten();
+        let by_subject = self.values.get(&(metric, group_by)).into_iter().flatten();
         by_subject.map(|(subject, value)| (subject.as_str(), *value))
     }
 

@@ -25,6 +25,7 @@ use super::{
     job::log_store_error,
     metrics::{AlertMetric, GroupBy},
     readings::{MetricReadings, percent},
+    renewals,
 };
 use crate::{
     analytics::LiveTrafficStats,
@@ -54,6 +55,8 @@ pub struct MetricSources {
     pub max_frost: u64,
     pub walrus_sites: WalrusSites,
     pub planner: RenewalPlanner,
+    /// Whether a Sui full node is configured to report the epoch.
+    pub has_chain: bool,
 }
 
 /// Window of traffic metrics, in seconds. A shorter one is noisy, and a longer one reacts late.
@@ -84,6 +87,9 @@ impl MetricSources {
             self.read_store_metrics(&mut readings, now_ms).await,
             self.read_walrus_site_metrics(&mut readings, now_ms).await,
             self.read_audit_metrics(&mut readings).await,
+            renewals::read_losses(&self.store, &mut readings).await,
+            renewals::read_blocked_uploads(&self.store, &mut readings).await,
+            renewals::read_outlook(&self.planner, self.has_chain, &mut readings).await,
         ];
         for error in results.into_iter().filter_map(Result::err) {
             log_store_error("metrics", &error);
@@ -246,9 +252,6 @@ impl MetricSources {
         readings.set_ungrouped_value(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
         let expiring = self.store.in_time(self.store.files_expiring()).await?;
         readings.set_ungrouped_value(AlertMetric::FilesExpiring, expiring as f64);
-        let outlook = self.planner.outlook(self.planner.saved_census().await?).await?;
-        let at_risk = outlook.map_or(0, |outlook| outlook.files_at_risk());
-        readings.set_ungrouped_value(AlertMetric::RenewalsOverdue, at_risk as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
         spent
             .into_iter()

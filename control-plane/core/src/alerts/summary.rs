@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use wcdn_proto::Span;
+use wcdn_store::audit::model::AuditAction;
 
 use super::{
     baseline::Baseline,
@@ -53,6 +54,11 @@ pub(super) fn metric_summary(
 
 /// Returns the summary of an alert on the number of audit events.
 pub(super) fn audit_summary(action: &str, count: f64, window: Duration, latest: &str) -> String {
+    if action == AuditAction::PUBLISHER_FAILING.as_str() && !latest.is_empty() {
+        return format!(
+            "publisher {latest} repeatedly failed to store files; its wallet may be empty"
+        );
+    }
     let latest = if latest.is_empty() { String::new() } else { format!("; most recent: {latest}") };
     format!("{action} audit events in the last {}: {count:.0}{latest}", format_duration(window))
 }

@@ -12,14 +12,20 @@ use crate::{
     origins::Monitor,
     records::Records,
     refusal::Refusal,
+    renewal::RenewalPlanner,
 };
 
+#[allow(
+    clippy::too_many_arguments,
+    reason = "the operation table passes each component separately"
+)]
 pub async fn diagnose(
     doctor: &Doctor,
     records: &Records,
     nodes: &Nodes,
     health: &Monitor,
     committees: &CommitteeTracker,
+    planner: &RenewalPlanner,
     caller: &Caller,
     request: admin::DiagnoseRequest,
 ) -> Result<admin::DiagnoseResponse, Refusal> {
@@ -32,6 +38,6 @@ pub async fn diagnose(
     );
     records.audit.note_often(draft, Instant::now());
     let (store, master_key) = (&records.store, &records.master_key);
-    let deployment = Deployment { store, master_key, nodes, health, committees };
+    let deployment = Deployment { store, master_key, nodes, health, committees, planner };
     Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })
 }

@@ -10,6 +10,8 @@ use tokio::time::timeout;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 use wcdn_store::{
     Store,
+    audit::model::AuditAction,
+    now_ms,
     origins::model::{
         fault::with_causes,
         target::{Kind, Target},
@@ -21,11 +23,8 @@ use crate::origins::Monitor;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The default alert rule that fires when a publisher repeatedly fails to store blobs.
-const PUBLISHER_FAILING_RULE: &str = "publisher-failing";
-
-/// Firing alerts that are searched for that rule.
-const MAX_SCANNED_ALERTS: u32 = 1_000;
+/// Time for which a publisher's repeated failures are reported.
+const FAILURE_WINDOW: Duration = Duration::from_secs(3_600);
 
 /// Checks each publisher. An unavailable one is a failure only if no other is available.
 pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
@@ -37,19 +36,18 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
             "To accept uploads, run a funded publisher and add it as [[publisher]] on the control plane.",
         )];
     }
-    let (errors, alerts) = tokio::join!(
+    let action = AuditAction::PUBLISHER_FAILING.as_str();
+    let (errors, failures) = tokio::join!(
         join_all(targets.iter().map(|target| probe(health, target))),
-        timeout(TIMEOUT, store.query_alerts(false, "", MAX_SCANNED_ALERTS)),
+        timeout(TIMEOUT, Box::pin(store.count_audit_entries(action, FAILURE_WINDOW, now_ms()))),
     );
     // The clock check reports an unavailable database.
-    let alerts = alerts.ok().and_then(Result::ok).unwrap_or_default();
+    let (_, last_failing) = failures.ok().and_then(Result::ok).unwrap_or_default();
     let status =
         if errors.iter().all(Option::is_some) { CheckStatus::Fail } else { CheckStatus::Warn };
     let check = |(target, error): (&Target, Option<String>)| {
         let name = target.key.name.as_str();
         let subject = CheckBuilder::new("publisher", name);
-        let is_failing =
-            alerts.iter().any(|it| it.rule == PUBLISHER_FAILING_RULE && it.subject == name);
         match error {
             Some(error) => subject.result(
                 status,
@@ -57,7 +55,7 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
                 "Check that the publisher is running and its URL is correct, and check the control plane's \
                  DNS and egress rules.",
             ),
-            None if is_failing => subject.warn(
+            None if last_failing == name => subject.warn(
                 "reachable, but it failed repeatedly to store uploads within the last hour",
                 "Check that the publisher's wallet has both WAL and SUI, and read its log.",
             ),

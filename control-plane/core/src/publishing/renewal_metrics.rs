@@ -6,7 +6,7 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 
-use crate::renewal::{FundedUntil, Funds, Outlook};
+use crate::renewal::{BudgetShortfall, FundedUntil, Funds, Outlook};
 
 #[derive(Debug, Default)]
 pub(super) struct RenewalMetrics {
@@ -68,7 +68,7 @@ impl RenewalMetrics {
             set(&self.forecast_frost.get_or_create(&MonthLabels { months_ahead }), cost.frost);
         }
         let shortfalls = outlook.plan.budget_shortfalls();
-        let lacks = shortfalls.iter().map(|it| it.needed_frost_per_day - it.max_frost_per_day);
+        let lacks = shortfalls.iter().map(BudgetShortfall::missing_frost_per_day);
         set(&self.budget_shortfall_frost, lacks.fold(0, u64::saturating_add));
         let until_ms = match outlook.funded_until(funds) {
             FundedUntil::Unknown => 0,

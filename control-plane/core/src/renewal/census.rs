@@ -1,6 +1,6 @@
 //! The census: all stored blobs, summed into groups that renew alike.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wcdn_store::publishing::expiry::{Cohort, Holder, StoredBlob};
@@ -85,10 +85,38 @@ pub fn renewal_epochs(requested: u32) -> u32 {
     requested.max(MIN_RENEWAL_EPOCHS)
 }
 
+impl Census {
+    /// Checks whether this is a real census, and not the empty placeholder that precedes the first.
+    pub fn is_taken(&self) -> bool {
+        self.taken_at_ms > 0
+    }
+
+    /// Counts the files that expired although their vault renews, and that have not been stored again.
+    pub fn files_expired(&self) -> u64 {
+        self.groups.iter().filter(|group| group.is_recovering()).map(|group| group.files).sum()
+    }
+
+    /// Returns the IDs of the vaults that have files whose renewal failed, or that expired although the vault renews.
+    pub fn vaults_with_problems(&self) -> BTreeSet<&str> {
+        let groups = self.groups.iter().filter(|it| it.is_failing() || it.is_recovering());
+        groups.map(|group| group.key.vault.as_str()).collect()
+    }
+}
+
 impl Group {
     /// Checks whether the files are meant to renew.
     pub fn renews(&self) -> bool {
         self.key.role != Role::Expires
+    }
+
+    /// Checks whether the files are meant to renew and have not expired, but their last renewal failed.
+    pub fn is_failing(&self) -> bool {
+        self.renews() && !self.key.cohort.is_expired() && self.key.health >= Health::Failing
+    }
+
+    /// Checks whether the files have expired although they were meant to renew.
+    pub fn is_recovering(&self) -> bool {
+        self.renews() && self.key.cohort.is_expired()
     }
 
     /// Checks whether the files have expired and cannot be stored again, so that no cost is expected.

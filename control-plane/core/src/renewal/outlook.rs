@@ -38,6 +38,16 @@ pub struct WalletShortfall {
 }
 
 impl Outlook {
+    /// Plans again as if only these owners had budgets, so that the result reveals no other budget.
+    #[must_use]
+    pub fn with_only_budgets_of(self, owners: &[String]) -> Self {
+        let mut inputs = self.plan.inputs;
+        inputs.budgets.deployment = 0;
+        inputs.budgets.owners.retain(|owner, _| owners.contains(owner));
+        let plan = Plan::new(inputs, &self.census.groups);
+        Self { census: self.census, plan }
+    }
+
     /// Checks whether a group is due, has not expired, and is stuck or will not be renewed a week before its expiry.
     pub fn is_at_risk(&self, group: &Group) -> bool {
         if !group.renews() || group.key.cohort.is_expired() {
@@ -57,9 +67,7 @@ impl Outlook {
 
     /// Counts the files that have not expired and whose last renewal failed.
     pub fn files_failing(&self) -> u64 {
-        self.count_files(|group| {
-            group.renews() && !group.key.cohort.is_expired() && group.key.health >= Health::Failing
-        })
+        self.count_files(Group::is_failing)
     }
 
     /// Forecasts the purchases of the whole deployment.

@@ -108,6 +108,13 @@ impl Budgets {
     }
 }
 
+impl BudgetShortfall {
+    /// Returns the amount by which the budget must be raised.
+    pub fn missing_frost_per_day(&self) -> u64 {
+        self.needed_frost_per_day.saturating_sub(self.max_frost_per_day)
+    }
+}
+
 impl Batch {
     fn new(end_epoch: u32, term: u32) -> Self {
         Self { end_epoch, term: Reverse(term) }

@@ -52,6 +52,7 @@ handlers! {
 
     // AlertService
     ListAlerts              => alerts::ops::list(records).await;
+    AcknowledgeExpiry       => alerts::ops::acknowledge_expiry(records).await;
     ListRules               => alerts::ops::list_rules(alerting).await;
     SetRule                 => alerts::ops::set_rule(records).await;
     DeleteRule              => alerts::ops::delete_rule(records).await;
@@ -74,7 +75,7 @@ handlers! {
     ExportAudit             => audit::ops::export(records, streams).await as stream;
 
     // DoctorService
-    Diagnose                => doctor::ops::diagnose(doctor, records, nodes, health, committees).await;
+    Diagnose                => doctor::ops::diagnose(doctor, records, nodes, health, committees, planner).await;
 
     // DomainService
     AddDomain               => domains::ops::add(records, domains, walrus_sites, limits).await;
@@ -141,12 +142,12 @@ handlers! {
     // SiteService
     CreateSite              => sites::ops::create(records, sites, domains).await;
     GetSite                 => sites::ops::get(records, sites).await;
-    ListSites               => sites::ops::list(records, sites).await;
+    ListSites               => sites::ops::list(records, sites, planner).await;
     UpdateSite              => sites::ops::update(records, sites).await;
     DeleteSite              => sites::ops::delete(records, sites).await;
     CreateDeploy            => deploys::create(records, sites).await;
     GetDeploy               => deploys::get(records, sites).await;
-    ListDeploys             => deploys::list(records, sites).await;
+    ListDeploys             => deploys::list(records, sites, planner).await;
     ListDeployFiles         => deploys::list_files(records).await;
     PublishDeploy           => deploys::publish(records, sites).await;
     RollBackSite            => deploys::roll_back(records, sites).await;
@@ -156,7 +157,7 @@ handlers! {
     Suspend                 => tenants::ops::suspend(urls).await;
     Resume                  => tenants::ops::resume(urls).await;
     SetLimits               => tenants::ops::set_limits(urls, storing).await;
-    GetUsageSummary         => tenants::ops::usage::summary(records, committees, storing, encoding).await;
+    GetUsageSummary         => tenants::ops::usage::summary(records, committees, planner, storing).await;
     ReserveSiteName         => sites::ops::reserve_name(records).await;
 
     // VaultService

@@ -3,6 +3,7 @@
 pub mod deploys;
 mod manifest;
 mod passwords;
+mod renewal;
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
@@ -21,6 +22,7 @@ use crate::{
     ops::{page::PageBuilder, parse},
     records::Records,
     refusal::Refusal,
+    renewal::RenewalPlanner,
     vaults::{self, ops::try_notify_edges},
 };
 
@@ -79,7 +81,7 @@ pub async fn create(
         added = store.in_time(store.add_site(&name, &vault, &author)).await?;
     }
     Ok(admin::CreateSiteResponse {
-        site: Some(to_wire(records, sites, &added?, Vec::new()).await?),
+        site: Some(to_wire(records, sites, &added?, Vec::new(), String::new()).await?),
     })
 }
 
@@ -91,12 +93,15 @@ pub async fn get(
 ) -> Result<admin::GetSiteResponse, Refusal> {
     let site = find(records, caller, &request.site).await?;
     let domains = verified_domains(records, &site).await?;
-    Ok(admin::GetSiteResponse { site: Some(to_wire(records, sites, &site, domains).await?) })
+    let problem = renewal::live_problem(records, &site).await?;
+    let site = to_wire(records, sites, &site, domains, problem).await?;
+    Ok(admin::GetSiteResponse { site: Some(site) })
 }
 
 pub async fn list(
     records: &Records,
     sites: &SiteHosting,
+    planner: &RenewalPlanner,
     caller: &Caller,
     request: admin::ListSitesRequest,
 ) -> Result<admin::ListSitesResponse, Refusal> {
@@ -104,6 +109,9 @@ pub async fn list(
     parse::search_terms([("query", &request.query)])?;
     let text = fold_for_search(&request.query);
     let scope = caller.accessible_vaults(&records.store).await?;
+    // Counting the files of every site would be slow, so the census chooses the sites that need it.
+    let census = planner.saved_census().await?;
+    let with_problems = census.vaults_with_problems();
     while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
         let batch =
@@ -111,9 +119,14 @@ pub async fn list(
         let domains = records.store.in_time(records.store.site_domains(&batch)).await?;
         let mut items = Vec::with_capacity(batch.len());
         for (site, domains) in batch.iter().zip(domains) {
+            let problem = if with_problems.contains(site.vault.id.as_str()) {
+                renewal::live_problem(records, site).await?
+            } else {
+                String::new()
+            };
             items.push((
                 site.name.clone().into_bytes(),
-                to_wire(records, sites, site, domains).await?,
+                to_wire(records, sites, site, domains, problem).await?,
             ));
         }
         page.extend(items.into_iter());
@@ -145,10 +158,11 @@ pub async fn update(
             .await?;
     let settings =
         SiteChange { primary_domain: primary, force_https: request.force_https, ..protection };
+    let problem = renewal::live_problem(records, &site).await?;
     let site = store.update_site(&site, &settings, &caller.author()).await??;
     let change = try_notify_edges(records, caller).await;
     Ok(admin::UpdateSiteResponse {
-        site: Some(to_wire(records, sites, &site, domains).await?),
+        site: Some(to_wire(records, sites, &site, domains, problem).await?),
         change,
     })
 }
@@ -210,6 +224,7 @@ async fn to_wire(
     sites: &SiteHosting,
     site: &Site,
     domains: Vec<String>,
+    renewal_problem: String,
 ) -> Result<admin::Site, Refusal> {
     let plain_text_files = match site.vault.settings.server_side_encryption {
         true => count_plain_text_files(records, site).await?,
@@ -224,6 +239,7 @@ async fn to_wire(
         live_deploy: site.live.clone(),
         live_deploy_message: site.live_message.clone(),
         renews: site.vault.settings.renews,
+        renewal_problem,
         created_at_ms: site.created_at_ms,
         deployed_at_ms: site.deployed_at_ms,
         primary_domain: primary_domain.cloned().unwrap_or_default(),

@@ -128,7 +128,8 @@ impl ExpiryJob {
             tracing::warn!(site = %site.id, %error, "cannot list the blobs of a Walrus Site's owner");
         }
         let has_statuses = self.read_statuses(&mut blobs).await;
-        let Some(epoch) = self.committees.epoch() else { return Ok(false) };
+        // An estimated epoch must not make a blob count as expired.
+        let Some(epoch) = self.committees.confirmed_epoch() else { return Ok(false) };
         let has_lengths = self.read_lengths(&mut blobs, epoch).await;
         let is_complete = owned.is_ok() && has_statuses && has_lengths;
 

@@ -20,6 +20,13 @@ pub struct AlertMetricsSnapshot {
     pub webhooks: Vec<(String, bool)>,
 }
 
+/// Pending uploads that wait for an operator because of the same problem.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BlockedUploads {
+    pub problem: String,
+    pub uploads: u64,
+}
+
 const DAY_MS: u64 = 86_400_000;
 
 impl Store {
@@ -58,6 +65,18 @@ impl Store {
             channels: channels.into_iter().map(failure_status).collect(),
             webhooks: webhooks.into_iter().map(failure_status).collect(),
         })
+    }
+
+    /// Groups the pending uploads that need an operator by their problem, the most common first. At most 1,000 problems are listed.
+    pub async fn blocked_uploads(&self) -> Result<Vec<BlockedUploads>, StoreError> {
+        let rows: Vec<(String, i64)> = sqlx::query_as(
+            "SELECT problem, COUNT(*) AS uploads FROM blobs WHERE spool <> '' AND problem <> '' \
+             AND needs_operator = 1 GROUP BY problem ORDER BY uploads DESC, problem LIMIT 1000",
+        )
+        .fetch_all(&self.readers)
+        .await?;
+        let to_group = |(problem, uploads)| BlockedUploads { problem, uploads: number(uploads) };
+        Ok(rows.into_iter().map(to_group).collect())
     }
 
     /// Returns whether the audit head is malformed or behind the last entry. Either prevents new entries.

@@ -122,6 +122,7 @@ pub struct BlobStorageStatus {
     pub next_try_at_ms: u64,
     /// Whether retries will fail until an operator intervenes.
     pub needs_operator: bool,
+    pub renewal: RenewalStatus,
     /// The current or most recent publisher.
     pub publisher: String,
     /// The epoch at whose start the storage expires; 0 if unknown.
@@ -132,6 +133,15 @@ pub struct BlobStorageStatus {
     pub estimated_cost_frost: u64,
     /// Regions that have fetched the content.
     pub served_regions: Vec<String>,
+}
+
+/// The renewal problems of stored bytes. The default value means that there are none.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RenewalStatus {
+    /// Why the last renewal failed; empty if it did not.
+    pub error: String,
+    /// Whether the bytes have expired, and renewal tries to store them again.
+    pub is_recovering: bool,
 }
 
 /// A complete, validated upload to add as a file's first or next version.

@@ -12,7 +12,10 @@ use super::model::{Deploy, DeployProgress, NewDeployFile, Site};
 use crate::{
     Store, StoreError,
     db::{row::from_row, states::with_states},
-    files::{model::FileName, served::is_served_from_spool},
+    files::{
+        model::{FileName, RenewalStatus},
+        served::is_served_from_spool,
+    },
     now_ms, number, sql,
 };
 
@@ -44,6 +47,8 @@ from_row! {
         warming: i64,
         failed: i64,
         problem: String,
+        renewal_problem: String,
+        recovering: i64,
         unserved: i64,
         last_unbatched_ms: i64,
         end_epoch: i64,
@@ -130,6 +135,9 @@ impl Store {
              COUNT(CASE WHEN b.state = {blob.failed} THEN 1 END) AS failed, \
              COALESCE(MAX(CASE WHEN b.state IN ({blob.received}, {blob.storing}, {blob.failed}) \
              THEN b.problem END), '') AS problem, \
+             COALESCE(MAX(CASE WHEN b.state IN ({blob.certified}, {blob.expired}) \
+             THEN b.renewal_problem END), '') AS renewal_problem, \
+             COUNT(CASE WHEN b.state = {blob.expired} AND b.recoverable = 1 THEN 1 END) AS recovering, \
              COALESCE(MIN(CASE WHEN b.state = {blob.certified} AND b.end_epoch > 0 \
              THEN b.end_epoch END), 0) AS end_epoch, \
              COALESCE(MAX(CASE WHEN b.state = {blob.received} AND LENGTH(b.content) = 0 \
@@ -146,12 +154,19 @@ impl Store {
         .await?;
         tx.rollback().await?;
         let small = |value: i64| u32::try_from(value).unwrap_or(u32::MAX);
+        // A site that does not renew can have the problem of another vault with the same content.
+        let renewal = if site.vault.settings.renews {
+            RenewalStatus { error: row.renewal_problem, is_recovering: row.recovering > 0 }
+        } else {
+            RenewalStatus::default()
+        };
         Ok(DeployProgress {
             missing: small(row.missing),
             storing: small(row.storing),
             warming: small(row.warming),
             failed: small(row.failed),
             problem: row.problem,
+            renewal,
             unserved: small(row.unserved),
             last_unbatched_ms: number(row.last_unbatched_ms),
             end_epoch: small(row.end_epoch),

@@ -3,7 +3,10 @@
 use wcdn_proto::pb::admin::v1::SiteProtection;
 
 use crate::{
-    files::{FileRefused, model::FileName},
+    files::{
+        FileRefused,
+        model::{FileName, RenewalStatus},
+    },
     vaults::{VaultRefused, model::Vault},
 };
 
@@ -121,6 +124,8 @@ pub struct DeployProgress {
     pub last_unbatched_ms: u64,
     /// Why one of the files is delayed or has failed.
     pub problem: String,
+    /// The renewal problems of any of the files.
+    pub renewal: RenewalStatus,
     /// The earliest end epoch of the stored files; 0 if unknown.
     pub end_epoch: u32,
 }

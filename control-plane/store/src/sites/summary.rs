@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::model::{Deploy, DeployProgress, Site};
-use crate::{Store, StoreError};
+use crate::{Store, StoreError, files::model::RenewalStatus};
 
 /// How long a count is used while it can change without its stamp, as it does in a renewal.
 const RECOUNT_MS: u64 = 10 * 60_000;
@@ -20,6 +20,8 @@ struct Summary {
 
 impl Deploy {
     /// Returns the stored count, if no file of the deploy has changed since. `epoch` is the current Walrus epoch.
+    ///
+    /// A failed renewal does not change the stamp, so the caller must not use the count of a site whose renewals fail.
     pub fn stored_progress(
         &self,
         site: &Site,
@@ -66,7 +68,10 @@ impl Store {
         let DeployProgress { missing, storing, warming, failed, end_epoch, .. } = *progress;
         let stored =
             deploy.stored_progress(site, epoch, now_ms).map(|it| (it.missing, it.end_epoch));
-        let is_changing = storing > 0 || failed > 0 || (warming > 0 && !deploy.is_published);
+        let is_changing = storing > 0
+            || failed > 0
+            || (warming > 0 && !deploy.is_published)
+            || progress.renewal != RenewalStatus::default();
         let summary = match stored {
             None if is_changing => return Ok(()),
             Some(_) if is_changing => String::new(),

@@ -1,4 +1,4 @@
-//! Listings of limits with their use, and of the files that expire next.
+//! Listings of limits with their use.
 
 use sqlx::{AnyConnection, FromRow as _};
 use wcdn_proto::pb::admin::v1 as admin;
@@ -10,26 +10,14 @@ use super::{
 };
 use crate::{
     Store, StoreError,
-    db::{row::from_row, statement::Statement, states::with_states},
+    db::{row::from_row, statement::Statement},
     number,
-    publishing::{RequestedEpochs, budget},
+    publishing::budget,
     vaults::{model::VaultScope, restrict_to_scope},
 };
 
 /// Maximum number of subjects in a listing.
 const MAX_LISTED: i64 = 10_000;
-
-/// Blobs of one vault that have the same end epoch and storage term.
-#[derive(Debug, Clone)]
-pub struct ExpiringBlobs {
-    pub vault: String,
-    pub renews: bool,
-    pub end_epoch: u32,
-    pub term: RequestedEpochs,
-    pub blobs: u64,
-    pub files: u64,
-    pub bytes: u64,
-}
 
 from_row! {
     struct Labels {
@@ -87,47 +75,6 @@ impl Store {
     ) -> Result<Option<admin::Budget>, StoreError> {
         budget::remaining(&mut *self.readers.acquire().await?, None, max_frost_per_day, now_ms)
             .await
-    }
-
-    /// Groups the blobs of current files in `scope` by end epoch, earliest first. An empty `owner` matches all.
-    pub async fn expiring_blobs(
-        &self,
-        scope: &VaultScope,
-        owner: &str,
-    ) -> Result<Vec<ExpiringBlobs>, StoreError> {
-        let mut connection = self.readers.acquire().await?;
-        let mut select = Statement::new(
-            &connection,
-            with_states!(
-                "SELECT name, renews, end_epoch, epochs, COUNT(DISTINCT SUBSTR(content, 1, 32)), \
-                 CAST(SUM(files) AS BIGINT), CAST(SUM(length) AS BIGINT) FROM (SELECT v.name, v.renews, \
-                 b.end_epoch, b.epochs, b.content, b.length, COUNT(*) AS files FROM vaults v CROSS JOIN files f \
-                 CROSS JOIN versions r CROSS JOIN blobs b WHERE f.vault = v.id AND f.trashed_at_ms = 0 \
-                 AND r.file = f.id AND r.number = f.current AND b.id = r.blob AND b.state = {blob.certified} \
-                 AND b.end_epoch > 0 AND v.backend = ''"
-            ),
-        );
-        restrict_to_scope(&mut select, scope);
-        if !owner.is_empty() {
-            select.push(" AND v.owner = ").bind(owner.to_owned());
-        }
-        select.push(" GROUP BY v.id, b.id) AS stored GROUP BY name, renews, end_epoch, epochs");
-        select.push(" ORDER BY end_epoch, name LIMIT ").bind(MAX_LISTED);
-        let rows: Vec<(String, i64, i64, i64, i64, i64, i64)> =
-            select.build_as().fetch_all(&mut *connection).await?;
-        let groups =
-            rows.into_iter().map(|(vault, renews, end_epoch, term, blobs, files, bytes)| {
-                ExpiringBlobs {
-                    vault,
-                    renews: renews != 0,
-                    end_epoch: u32::try_from(end_epoch).unwrap_or(u32::MAX),
-                    term: RequestedEpochs(term),
-                    blobs: number(blobs),
-                    files: number(files),
-                    bytes: number(bytes),
-                }
-            });
-        Ok(groups.collect())
     }
 }
 

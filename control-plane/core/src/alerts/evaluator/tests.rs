@@ -243,3 +243,23 @@ fn flapping_origin_notifies_at_most_three_times_an_hour() {
         assert!((1..=3).contains(&begun), "{begun} alerts, by turns of {rhythm} looks");
     }
 }
+
+#[test]
+fn a_shortfall_outlasts_a_failing_source_and_resolves_once_it_is_gone() {
+    let metric = AlertMetric::BudgetShortfalls;
+    let mut scene =
+        Scene::new(vec![rule(DetectionMethod::Threshold, metric, GroupBy::Budget, 0.0)]);
+    let mut evaluate = |readings: &MetricReadings, times: usize| {
+        let changes = (0..times).map(|_| scene.look_at(readings, &HashMap::new(), &HashMap::new()));
+        Vec::from_iter(changes.flat_map(|changed| [changed.begun, changed.ended].concat()))
+    };
+    let with_problems = |problems: BTreeMap<String, String>| {
+        let mut readings = MetricReadings::default();
+        readings.set_problems(metric, GroupBy::Budget, problems);
+        readings
+    };
+    let short = with_problems([("owner ann".to_owned(), "add 1 WAL".to_owned())].into());
+    assert_eq!(evaluate(&short, 3), ["owner ann"]);
+    assert!(evaluate(&MetricReadings::default(), 500).is_empty());
+    assert_eq!(evaluate(&with_problems(BTreeMap::new()), 3), ["owner ann"]);
+}

@@ -69,6 +69,7 @@ operations! {
 
     // Alerts
     ListAlerts          [AnalyticsRead]              -           -                    [listAlerts];
+    AcknowledgeExpiry   [NodesAdmin]                 -           ALERT_ACKNOWLEDGE    [acknowledgeExpiry];
     ListRules           [AnalyticsRead]              -           -                    [listRules];
     SetRule             [NodesAdmin]                 -           ALERT_RULE_SET       [setRule(409)];
     DeleteRule          [NodesAdmin]                 -           ALERT_RULE_DELETE    [deleteRule(404)];

@@ -12,6 +12,7 @@ use crate::{
     committee::CommitteeTracker,
     fleet::{Nodes, tracker::State},
     price::PriceModel,
+    renewal::text,
     sites::site_url,
     uploads::UploadSpec,
 };
@@ -151,6 +152,7 @@ impl FileView {
             problem: stored.problem.clone(),
             next_try_at_ms: stored.next_try_at_ms,
             needs_operator: stored.needs_operator,
+            renewal_problem: text::status(&stored.renewal),
             created_at_ms: version.created_at_ms,
             created_by: version.created_by.clone(),
             end_epoch: stored.end_epoch,
@@ -223,7 +225,7 @@ mod tests {
     use proptest::prelude::*;
     use wcdn_proto::BlobId;
     use wcdn_store::{
-        files::model::{BlobStorageStatus, FileId, FileName},
+        files::model::{BlobStorageStatus, FileId, FileName, RenewalStatus},
         vaults::model::VaultId,
     };
 
@@ -236,6 +238,7 @@ mod tests {
             problem: String::new(),
             next_try_at_ms: 0,
             needs_operator: false,
+            renewal: RenewalStatus::default(),
             publisher: String::new(),
             end_epoch: 0,
             cost_frost: 0,

@@ -10,13 +10,14 @@ use wcdn_store::{
     sites::model::{Deploy, DeployProgress, Site},
 };
 
-use super::{find as find_site, manifest, passwords};
+use super::{find as find_site, manifest, passwords, renewal::deploy_problem};
 use crate::{
     auth::Caller,
     files::ops::names::notify_edges,
     ops::page::{PageBuilder, invalid_page_token_error},
     records::Records,
     refusal::Refusal,
+    renewal::RenewalPlanner,
     sites::SiteHosting,
     vaults::ops::try_notify_edges,
 };
@@ -80,10 +81,14 @@ pub async fn get(
 pub async fn list(
     records: &Records,
     sites: &SiteHosting,
+    planner: &RenewalPlanner,
     caller: &Caller,
     request: admin::ListDeploysRequest,
 ) -> Result<admin::ListDeploysResponse, Refusal> {
     let site = find_site(records, caller, &request.site).await?;
+    // A stored count knows nothing of a renewal that failed after it.
+    let census = planner.saved_census().await?;
+    let must_recount = census.vaults_with_problems().contains(site.vault.id.as_str());
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     while let Some(rows) = page.next_batch_size() {
         let before = match page.cursor() {
@@ -94,7 +99,8 @@ pub async fn list(
         for mut deploy in
             records.store.in_time(records.store.list_deploys(&site, before, rows)).await?
         {
-            let progress = match deploy.stored_progress(&site, sites.committees.epoch(), now_ms()) {
+            let stored = deploy.stored_progress(&site, sites.committees.epoch(), now_ms());
+            let progress = match stored.filter(|_| !must_recount) {
                 Some(stored) => stored,
                 None => progress(records, sites, &site, &mut deploy).await?,
             };
@@ -321,9 +327,8 @@ fn to_wire(
     deploy: Deploy,
     mut progress: DeployProgress,
 ) -> admin::Deploy {
-    if deploy.is_published && progress.missing > 0 && progress.problem.is_empty() {
-        progress.problem =
-            "some files have expired or were deleted; deploy this build again".to_owned();
+    if deploy.is_published && progress.problem.is_empty() {
+        progress.problem = deploy_problem(&progress);
     }
 
     let is_warming = !deploy.is_published && progress.warming > 0 && sites.has_live_edges();

@@ -1,43 +1,70 @@
-//! The usage summary: spending, limits and the next expiries.
+//! The usage summary: spending, limits, the next expiries, and the forecast and funding of renewals.
+
+mod funding;
+mod renewals;
+
+use std::sync::Arc;
 
 use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     analytics::{BucketCounters, BucketSize},
     now_ms,
-    tenants::report::ExpiringBlobs,
+    vaults::model::VaultScope,
 };
-use wcdn_walrus::Encoding;
 
 use crate::{
-    analytics::ops::format_month, auth::Caller, committee::CommitteeTracker, ops::parse,
-    price::PriceModel, records::Records, refusal::Refusal, renewal::renewal_epochs,
+    analytics::ops::format_month,
+    auth::Caller,
+    committee::CommitteeTracker,
+    ops::parse,
+    price::PriceModel,
+    records::Records,
+    refusal::Refusal,
+    renewal::{Outlook, RenewalPlanner},
 };
 
-/// Maximum number of vaults whose next expiry is listed.
-const MAX_EXPIRIES: usize = 20;
-
+/// Builds the summary. Like every tenant read, it runs in the caller's turn, which includes the census of a small store.
 pub async fn summary(
     records: &Records,
     committees: &CommitteeTracker,
+    planner: &RenewalPlanner,
     storing: &Storing,
-    encoding: &Encoding,
     caller: &Caller,
     admin::GetUsageSummaryRequest { owner }: admin::GetUsageSummaryRequest,
 ) -> Result<admin::GetUsageSummaryResponse, Refusal> {
     parse::search_terms([("owner", &owner)])?;
-    let (store, now_ms) = (&records.store, now_ms());
-    let (scope, month_ms) =
-        (caller.accessible_vaults(store).await?, BucketSize::Month.bucket_start(now_ms));
-    let (mut total, mut stored_bytes) = (BucketCounters::default(), 0_u64);
+    let store = &records.store;
+    let now_ms = now_ms();
+    let scope = caller.accessible_vaults(store).await?;
+    let month_ms = BucketSize::Month.bucket_start(now_ms);
+    let mut total = BucketCounters::default();
+    let mut stored_bytes = 0_u64;
     for ((_, vault_owner), usage) in store.in_time(store.usage(month_ms, now_ms, &scope)).await? {
         if owner.is_empty() || owner == vault_owner {
             total.add(&usage);
             stored_bytes = stored_bytes.saturating_add(usage.stored_bytes);
         }
     }
-    let groups = store.in_time(store.expiring_blobs(&scope, &owner)).await?;
-    let mut expiries = next_expiries(groups, storing.epochs, *encoding);
+
+    let whole = planner.current_census().await?;
+    let census = Arc::new(renewals::visible_census(&whole, &scope, &owner));
+    let (outlook, funding) = match &scope {
+        VaultScope::All => {
+            let outlook = planner.outlook(whole).await?;
+            let funding = funding::funding(planner.wallets(), outlook.as_ref());
+            (outlook.map(|it| Outlook { census: Arc::clone(&census), ..it }), Some(funding))
+        }
+        // The real start times would reveal how much other tenants store, so a tenant's renewals are planned on their own.
+        VaultScope::Only { owners, .. } => {
+            let outlook = planner.outlook(Arc::clone(&census)).await?;
+            (outlook.map(|it| it.with_only_budgets_of(owners)), None)
+        }
+    };
+    let forecast = renewals::forecast(&census, outlook.as_ref(), planner.epoch_status(), &owner);
+
+    let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+    let mut expiries = renewals::next_expiries(&census, price);
     for expiry in &mut expiries {
         expiry.expires_at_ms = committees.epoch_start_ms(expiry.end_epoch).unwrap_or(0);
     }
@@ -52,37 +79,7 @@ pub async fn summary(
         budget: store.in_time(store.deployment_budget(max_frost, now_ms)).await?,
         limits: store.in_time(store.list_limits(&scope, &owner, now_ms)).await?,
         expiries,
+        renewals: Some(forecast),
+        funding,
     })
-}
-
-/// Sums each vault's groups of its earliest end epoch. `groups` must be sorted by end epoch.
-fn next_expiries(
-    groups: Vec<ExpiringBlobs>,
-    default_epochs: u32,
-    encoding: Encoding,
-) -> Vec<admin::NextExpiry> {
-    let mut expiries = Vec::<admin::NextExpiry>::new();
-    for ExpiringBlobs { vault, renews, end_epoch, term, blobs, files, bytes } in groups {
-        // A blob's price is nearly linear in its size, so the average size is enough.
-        let encoded = encoding.encoded_len(bytes / blobs.max(1)).unwrap_or_default();
-        let epochs = renewal_epochs(term.longest_with_default(default_epochs));
-        let frost = PriceModel::default().estimate(encoded, epochs).saturating_mul(blobs);
-        let has_space = expiries.len() < MAX_EXPIRIES;
-        match expiries.iter_mut().find(|it| it.vault == vault) {
-            Some(first) if first.end_epoch == end_epoch => {
-                first.files += files;
-                first.estimated_renewal_frost = first.estimated_renewal_frost.saturating_add(frost);
-            }
-            None if has_space => expiries.push(admin::NextExpiry {
-                vault,
-                end_epoch,
-                expires_at_ms: 0,
-                files,
-                renews,
-                estimated_renewal_frost: frost,
-            }),
-            _ => {}
-        }
-    }
-    expiries
 }

@@ -28,6 +28,7 @@ macro_rules! audit_actions {
 }
 
 audit_actions! {
+    ALERT_ACKNOWLEDGE = "alert.acknowledge",
     ALERT_BEGIN = "alert.begin",
     ALERT_END = "alert.end",
     ALERT_CHANNEL_DELETE = "alert_channel.delete",

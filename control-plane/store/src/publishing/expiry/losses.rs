@@ -5,8 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use crate::{
-    ROWS, Store, StoreError, Tx, audit,
-    audit::model::{AuditAction, AuditDraft, detail::NAMED},
+    Commit, ROWS, Rollback, Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft, detail::NAMED},
+    },
     db::{row::from_row, statement::Statement},
     now_ms, number, sql,
     webhooks::model::AffectedFile,
@@ -32,21 +35,59 @@ from_row! {
     }
 }
 
+from_row! {
+    struct LossRow {
+        vault_name: String,
+        files: i64,
+        last_at_ms: i64,
+    }
+}
+
 impl Store {
     /// Lists the losses that no operator has acknowledged, by vault name.
     pub async fn expiry_losses(&self) -> Result<Vec<ExpiryLoss>, StoreError> {
-        let rows: Vec<(String, i64, i64)> = sqlx::query_as(
-            "SELECT vault_name, files, last_at_ms FROM expiry_losses ORDER BY vault_name",
-        )
-        .fetch_all(&self.readers)
-        .await?;
-        let to_loss = |(vault, files, last_at_ms): (String, i64, i64)| ExpiryLoss {
-            vault,
-            files: number(files),
-            last_at_ms: number(last_at_ms),
-        };
-        Ok(rows.into_iter().map(to_loss).collect())
+        let select = sqlx::query_as("SELECT vault_name, files, last_at_ms FROM expiry_losses");
+        Ok(sorted_losses(select.fetch_all(&self.readers).await?))
     }
+
+    /// Acknowledges all losses, and returns them by vault name. The audit log records who did, unless there were none.
+    pub async fn acknowledge_expiry_losses(
+        &self,
+        author: &Author,
+    ) -> Result<Vec<ExpiryLoss>, StoreError> {
+        self.transaction(None, |mut tx| async {
+            let rows: Vec<LossRow> =
+                sqlx::query_as("DELETE FROM expiry_losses RETURNING vault_name, files, last_at_ms")
+                    .fetch_all(&mut *tx)
+                    .await?;
+            let losses = sorted_losses(rows);
+            if losses.is_empty() {
+                return Ok(Rollback(losses));
+            }
+            audit::append(&mut tx, &[acknowledgement_draft(&losses, author)]).await?;
+            Ok(Commit(tx, losses))
+        })
+        .await
+    }
+}
+
+fn sorted_losses(rows: Vec<LossRow>) -> Vec<ExpiryLoss> {
+    let to_loss = |row: LossRow| ExpiryLoss {
+        vault: row.vault_name,
+        files: number(row.files),
+        last_at_ms: number(row.last_at_ms),
+    };
+    let mut losses = Vec::from_iter(rows.into_iter().map(to_loss));
+    losses.sort_by(|a, b| a.vault.cmp(&b.vault));
+    losses
+}
+
+fn acknowledgement_draft(losses: &[ExpiryLoss], author: &Author) -> AuditDraft {
+    let files: u64 = losses.iter().map(|loss| loss.files).sum();
+    let vaults = Vec::from_iter(losses.iter().take(NAMED).map(|loss| loss.vault.as_str()));
+    let action = AuditAction::ALERT_ACKNOWLEDGE;
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
+    AuditDraft { detail: json!({"files": files, "vaults": vaults}), ..draft }
 }
 
 /// Records the expiry of these rows of `blobs`, and marks those that were meant to renew as recoverable.

@@ -64,8 +64,12 @@ async fn needs_operator_flag_follows_the_last_attempt(on: Backend) {
     assert!(needs_operator().await);
     store.postpone_blobs(fence, &ids, "one is busy", false, 9).await.unwrap();
     assert!(!needs_operator().await);
+    assert!(store.blocked_uploads().await.unwrap().is_empty());
     store.postpone_blobs(fence, &ids, "its wallet may be empty", true, 11).await.unwrap();
     assert!(needs_operator().await);
     assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     assert!(!needs_operator().await, "somebody is at it");
+    let blocked = store.blocked_uploads().await.unwrap();
+    let blocked = Vec::from_iter(blocked.iter().map(|it| (it.problem.as_str(), it.uploads)));
+    assert_eq!(blocked, [("its wallet may be empty", 1)], "a retry does not resolve the alert");
 }

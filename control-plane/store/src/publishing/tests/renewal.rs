@@ -89,6 +89,8 @@ async fn only_current_files_of_renewing_vaults_are_lost_and_recoverable(on: Back
             RenewalProblem { message: "no funds".to_owned(), failed_at_ms: 7, retry_at_ms: 0 };
         scene.store.set_renewal_problems(scene.fence, &[(blob(2), problem.clone())]).await.unwrap();
         assert_eq!(scene.store.expire_blobs(scene.fence, 40).await.unwrap(), 2);
+        let shown = scene.version("a").await.stored.renewal;
+        assert_eq!((shown.error == "no funds", shown.is_recovering), (renews, renews));
         if !renews {
             assert!(scene.store.expiry_losses().await.unwrap().is_empty());
             assert!(scene.store.list_cohorts().await.unwrap().is_empty());
@@ -109,6 +111,11 @@ async fn only_current_files_of_renewing_vaults_are_lost_and_recoverable(on: Back
         let losses = scene.store.expiry_losses().await.unwrap();
         let losses = Vec::from_iter(losses.iter().map(|it| (it.vault.as_str(), it.files)));
         assert_eq!(losses, [("photos", 1)], "a recovery does not acknowledge the loss");
+
+        let operator = Author::internal("operator");
+        let acknowledged = scene.store.acknowledge_expiry_losses(&operator).await.unwrap();
+        assert_eq!(Vec::from_iter(acknowledged.iter().map(|it| it.files)), [1]);
+        assert!(scene.store.acknowledge_expiry_losses(&operator).await.unwrap().is_empty());
     }
 }
 

@@ -1,0 +1,98 @@
+//! The alert metrics that warn of data loss: renewals, their funding, and uploads that cannot be stored.
+//!
+//! A metric whose source fails or is not known yet gets no reading, which keeps its alerts firing.
+
+use std::collections::BTreeMap;
+
+use wcdn_store::{Store, StoreError};
+
+use super::{
+    metrics::{AlertMetric, GroupBy},
+    readings::MetricReadings,
+};
+use crate::renewal::{
+    BudgetShortfall, EpochStatus, Group, Outlook, RenewalPlanner, WalletShortfall, Wallets, text,
+};
+
+pub(super) async fn read_losses(
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let losses = store.in_time(store.expiry_losses()).await?;
+    let files = losses.iter().map(|loss| loss.files).sum();
+    readings.set_count(AlertMetric::RenewingFilesExpired, files, text::losses(&losses));
+    Ok(())
+}
+
+pub(super) async fn read_blocked_uploads(
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let blocked = store.in_time(store.blocked_uploads()).await?;
+    let uploads = blocked.iter().map(|it| it.uploads).sum();
+    readings.set_count(AlertMetric::UploadsBlocked, uploads, text::blocked_uploads(&blocked));
+    Ok(())
+}
+
+/// Reads the metrics of the epoch, the wallets and the saved census. `has_chain` is whether a full node is configured.
+pub(super) async fn read_outlook(
+    planner: &RenewalPlanner,
+    has_chain: bool,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    record_unknown_wallets(planner.wallets(), readings);
+    let census = planner.saved_census().await?;
+    let epoch = planner.epoch_status();
+    let is_stale = match epoch {
+        EpochStatus::Confirmed(_) | EpochStatus::Estimated(_) => false,
+        EpochStatus::Stale { .. } => true,
+        EpochStatus::Unknown => has_chain && census.groups.iter().any(Group::renews),
+    };
+    readings.set_count(AlertMetric::EpochStale, u64::from(is_stale), Some(epoch.describe()));
+    let outlook = planner.outlook(census).await?;
+    if let Some(outlook) = outlook.filter(|outlook| outlook.census.is_taken()) {
+        record_renewals(&outlook, readings);
+        record_wallet_shortfalls(&outlook, planner.wallets(), readings);
+    }
+    Ok(())
+}
+
+fn record_unknown_wallets(wallets: &Wallets, readings: &mut MetricReadings) {
+    let errors = Vec::from_iter(wallets.list().into_iter().filter_map(|wallet| {
+        let error = wallet.funds.err()?;
+        Some(format!("the balance of wallet {} is unknown: {error}", wallet.address))
+    }));
+    readings.set_count(AlertMetric::WalletsUnknown, errors.len() as u64, errors.first().cloned());
+}
+
+fn record_renewals(outlook: &Outlook, readings: &mut MetricReadings) {
+    let at_risk = outlook.files_at_risk();
+    readings.set_count(AlertMetric::RenewalsOverdue, at_risk, Some(text::at_risk(at_risk)));
+    let failing = outlook.files_failing();
+    let summary = text::failing(failing, &outlook.census);
+    readings.set_count(AlertMetric::RenewalsFailing, failing, Some(summary));
+    let describe = |shortfall: &BudgetShortfall| {
+        let subject = match &shortfall.owner {
+            Some(owner) => format!("owner {owner}"),
+            None => "deployment".to_owned(),
+        };
+        (subject, text::budget_shortfall(shortfall))
+    };
+    let shortfalls = outlook.plan.budget_shortfalls().iter().map(describe).collect();
+    readings.set_problems(AlertMetric::BudgetShortfalls, GroupBy::Budget, shortfalls);
+}
+
+fn record_wallet_shortfalls(outlook: &Outlook, wallets: &Wallets, readings: &mut MetricReadings) {
+    let shortfall = match wallets.last_known_total() {
+        Some(funds) => outlook.wallet_shortfall(funds),
+        None if wallets.list().is_empty() => WalletShortfall::default(),
+        None => return,
+    };
+    let mut summaries = BTreeMap::new();
+    for (coin, missing) in [("WAL", shortfall.frost), ("SUI", shortfall.mist)] {
+        if missing > 0 {
+            summaries.insert(coin.to_owned(), text::wallet_shortfall(missing, coin));
+        }
+    }
+    readings.set_problems(AlertMetric::WalletShortfalls, GroupBy::Coin, summaries);
+}

@@ -1,0 +1,152 @@
+//! The forecast and funding of renewals, which are part of the usage summary.
+
+use serde::Serialize;
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::{some, time};
+
+/// The renewals of the next 365 days, at the last price paid, and the files that need attention.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RenewalForecast {
+    /// Time when the stored files were counted. Null if they have not been counted yet.
+    #[schema(format = DateTime)]
+    counted_at: Option<String>,
+    /// Reason why the forecast is missing or its dates are uncertain.
+    warning: Option<String>,
+    /// The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast.
+    months: Vec<RenewalMonth>,
+    /// The sum of `months`, in FROST (10⁻⁹ WAL).
+    year_frost: u64,
+    /// Number of files that are due for renewal, and will not be renewed a week before they expire.
+    files_at_risk: u64,
+    /// Number of files that have not expired, and whose last renewal failed.
+    files_failing: u64,
+    /// Number of files that expired although their vault renews, and that have not been stored again.
+    files_expired: u64,
+    /// The daily budgets that are too small for the renewals that start within 60 days.
+    budget_shortfalls: Vec<BudgetShortfall>,
+}
+
+/// The renewals that start in one calendar month.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct RenewalMonth {
+    #[schema(example = "2026-12")]
+    month: String,
+    /// The estimated cost, in FROST.
+    cost_frost: u64,
+}
+
+/// A daily budget that is too small to renew files in time.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct BudgetShortfall {
+    /// The owner that has the budget. Null for the deployment's budget.
+    owner: Option<String>,
+    /// The current budget, in FROST.
+    max_frost_per_day: u64,
+    /// The amount by which to raise the budget, in FROST, rounded up to 0.0001 WAL.
+    add_frost_per_day: u64,
+    /// Estimated expiry of the first files that are affected.
+    #[schema(format = DateTime)]
+    expires_at: Option<String>,
+}
+
+/// The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Funding {
+    /// Time until which the wallets and the deployment's budget pay for renewals. Null if unknown.
+    #[schema(format = DateTime)]
+    funded_until: Option<String>,
+    /// Whether `fundedUntil` is only the end of the forecast, because the funds last even longer.
+    outlasts_forecast: bool,
+    /// Reason why `fundedUntil` and the amounts to add are unknown.
+    problem: Option<String>,
+    /// The WAL to add for the renewals that start within 60 days, in FROST, rounded up to 0.0001 WAL. Null if unknown.
+    add_frost: Option<u64>,
+    /// The SUI to add for their gas, in MIST (10⁻⁹ SUI), rounded up to 0.0001 SUI. Null if unknown.
+    add_mist: Option<u64>,
+    /// The wallets in `storing.wallets`.
+    wallets: Vec<Wallet>,
+}
+
+/// A publisher's wallet.
+#[derive(Debug, Serialize, ToSchema)]
+struct Wallet {
+    /// The Sui address.
+    address: String,
+    /// The WAL balance, in FROST. Null if unknown.
+    wal: Option<CoinBalance>,
+    /// The SUI balance, in MIST. Null if unknown.
+    sui: Option<CoinBalance>,
+    /// Reason why the balances are unknown.
+    problem: Option<String>,
+}
+
+/// A wallet's funds in one coin, in the coin's smallest unit.
+#[derive(Debug, Serialize, ToSchema)]
+struct CoinBalance {
+    /// The amount that the publisher can spend.
+    spendable: u64,
+    /// The amount that arrived as a Sui address balance. The publisher cannot spend it until it is converted to coins.
+    unspendable: u64,
+}
+
+impl From<admin::RenewalForecast> for RenewalForecast {
+    fn from(forecast: admin::RenewalForecast) -> Self {
+        let convert_month =
+            |it: admin::RenewalMonth| RenewalMonth { month: it.month, cost_frost: it.cost_frost };
+        Self {
+            counted_at: time(forecast.counted_at_ms),
+            warning: some(forecast.warning),
+            months: forecast.months.into_iter().map(convert_month).collect(),
+            year_frost: forecast.year_frost,
+            files_at_risk: forecast.files_at_risk,
+            files_failing: forecast.files_failing,
+            files_expired: forecast.files_expired,
+            budget_shortfalls: forecast.budget_shortfalls.into_iter().map(Into::into).collect(),
+        }
+    }
+}
+
+impl From<admin::BudgetShortfall> for BudgetShortfall {
+    fn from(shortfall: admin::BudgetShortfall) -> Self {
+        Self {
+            owner: some(shortfall.owner),
+            max_frost_per_day: shortfall.max_frost_per_day,
+            add_frost_per_day: shortfall.add_frost_per_day,
+            expires_at: time(shortfall.expires_at_ms),
+        }
+    }
+}
+
+impl From<admin::Funding> for Funding {
+    fn from(funding: admin::Funding) -> Self {
+        Self {
+            funded_until: time(funding.funded_until_ms),
+            outlasts_forecast: funding.outlasts_forecast,
+            problem: some(funding.problem),
+            add_frost: funding.add_frost,
+            add_mist: funding.add_mist,
+            wallets: funding.wallets.into_iter().map(Into::into).collect(),
+        }
+    }
+}
+
+impl From<admin::Wallet> for Wallet {
+    fn from(wallet: admin::Wallet) -> Self {
+        let convert = |it: admin::CoinBalance| CoinBalance {
+            spendable: it.spendable,
+            unspendable: it.unspendable,
+        };
+        Self {
+            address: wallet.address,
+            wal: wallet.wal.map(convert),
+            sui: wallet.sui.map(convert),
+            problem: some(wallet.problem),
+        }
+    }
+}
