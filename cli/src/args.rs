@@ -241,7 +241,7 @@ pub(crate) enum Command {
         "wcdn edges cordon us-west-1 --reason 'disk replacement'",
     ]) + help::NODES)]
     Edges(NodesArgs),
-    /// Monitoring: list (firing alerts), metrics, rules VERB, channels VERB, silences VERB
+    /// Monitoring: list, acknowledge, metrics, rules VERB, channels VERB, silences VERB
     #[command(after_long_help = examples(&[
         "wcdn alerts list",
         "wcdn alerts rules create errors --metric error_rate --by region --above 2 --for 5m",
@@ -279,7 +279,10 @@ pub(crate) enum Command {
         "wcdn stats --usage 2026-12 --csv > december.csv",
     ]) + help::STATS)]
     Stats(Box<StatsArgs>),
-    /// Show this month's spending, budgets, caps, and what expires next
+    /// Show spending, budgets, caps, upcoming renewals and their funding
+    ///
+    /// Shows this month's totals, the renewals of the next 12 months, and the files that expire next. An unrestricted API
+    /// key also sees the publishers' wallets, and the date until which renewals are funded.
     ///
     /// For each vault's usage in any month, use `wcdn stats --usage`.
     #[command(after_long_help = examples(&["wcdn usage", "wcdn usage --owner shop"]) + tenants::USAGE_HELP)]
@@ -305,6 +308,9 @@ pub(crate) enum Command {
     /// storage nodes. Checks that the control plane can read the current list of Walrus storage nodes. Checks that each
     /// Walrus aggregator supports HTTP range requests. Reads and verifies a blob in each region. Warns if anyone can
     /// use your edges to fetch any blob on Walrus.
+    ///
+    /// Fails if the publisher's wallet is empty, renewals are at risk, or files have expired although their vault renews.
+    /// Warns if the wallet or a budget is too small for the next 60 days, or no alert channel is enabled.
     ///
     /// The checks run on the control plane and the edges, and take up to 25 seconds. Your API key needs the nodes:admin
     /// scope. The checks cost nothing unless you pass --upload. The exit code is 1 if a check fails, and 0 if there are

@@ -193,7 +193,17 @@ pub(crate) fn quoted(argument: &str) -> String {
 
 /// Formats an amount of FROST (10⁻⁹ WAL) in WAL.
 pub(crate) fn wal(frost: u64) -> String {
-    format!("{}.{:04} WAL", frost / 1_000_000_000, frost % 1_000_000_000 / 100_000)
+    coins(frost, "WAL")
+}
+
+/// Formats an amount of MIST (10⁻⁹ SUI) in SUI.
+pub(crate) fn sui(mist: u64) -> String {
+    coins(mist, "SUI")
+}
+
+/// Formats billionths of a coin, rounded down to four decimals as in the dashboard.
+fn coins(units: u64, symbol: &str) -> String {
+    format!("{}.{:04} {symbol}", units / 1_000_000_000, units % 1_000_000_000 / 100_000)
 }
 
 /// Formats a cost in FROST, and the part of it that is an estimate.

@@ -30,6 +30,12 @@ pub(crate) enum AlertsCommand {
     /// List firing alerts
     #[command(after_long_help = examples(&["wcdn alerts list --all"]))]
     List(AlertsListArgs),
+    /// Acknowledge that files expired although their vault renews
+    ///
+    /// The alert renewing-files-expired keeps firing, and `wcdn doctor` fails, until you run this command. The alert then
+    /// resolves after about a minute. The files are not changed. All other alerts resolve by themselves.
+    #[command(after_long_help = examples(&["wcdn alerts acknowledge"]))]
+    Acknowledge,
     /// List and manage alert rules
     #[command(after_long_help = examples(&["wcdn alerts rules list"]))]
     Rules {

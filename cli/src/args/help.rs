@@ -225,6 +225,7 @@ JSON output:
 pub(super) const ALERTS: &str = "\
 JSON output:
   list: {alerts: [{id, rule, subject, severity, summary, value, beganAt, endedAt, told, silenced}]}
+  acknowledge: {losses: [{vault, files, lastExpiredAt}]}
   rules: {rules: [{name, kind, figure, by, below, bound, for, severity, channels, enabled, builtIn, note}]}
   metrics: {figures: [{name, unit, by, note}]}
   channels: {channels: [{name, kind, settings, least, enabled, problem}]}

@@ -23,7 +23,7 @@ use super::{
 const SITES_HELP: &str = "\
 JSON output:
   A site: {name, owner, vaultId, url, liveDeploy, createdAt, deployedAt, domains, primaryDomain, forceHttps, \
-  protection, plainTextFiles, liveDeployMessage, renews}
+  protection, plainTextFiles, liveDeployMessage, renews}, and `renewalProblem` if it has one
   show: SITE, with `limits` as in `wcdn usage`, or null if your API key cannot read them
   list: {sites: [SITE]}
   update, protect, unprotect: SITE; with --wait, the same as for `wcdn edges receipt`

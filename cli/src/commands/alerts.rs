@@ -7,8 +7,8 @@ mod save_mode;
 use serde::Serialize;
 use wcdn_json::{alerts as json, time};
 use wcdn_proto::pb::admin::v1::{
-    Alert, CreateSilenceRequest, DeleteSilenceRequest, ListAlertsRequest, ListSilencesRequest,
-    Severity, Silence,
+    AcknowledgeExpiryRequest, Alert, CreateSilenceRequest, DeleteSilenceRequest, ListAlertsRequest,
+    ListSilencesRequest, Severity, Silence,
 };
 
 use self::save_mode::SaveMode;
@@ -42,6 +42,7 @@ pub(super) async fn run(
     use {AlertsCommand as C, RulesCommand as R};
     match args.command.unwrap_or(C::List(args.list)) {
         C::List(args) => list(client, output, args.ended, args.limit).await,
+        C::Acknowledge => acknowledge(client, output).await,
         C::Figures => rules::list_metrics(client, output).await,
         C::Rules { command } => match command.unwrap_or(R::List) {
             R::List => rules::list(client, output).await,
@@ -129,6 +130,30 @@ async fn list(
     if alerts.is_empty() {
         output.remark(if include_resolved { "no alerts found" } else { "no alerts are firing" })?;
     }
+    Ok(CommandOutcome::Done)
+}
+
+async fn acknowledge(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.alerts.acknowledge_expiry(request).await;
+    let response = client.call("the acknowledgement", AcknowledgeExpiryRequest {}, rpc).await?;
+    if output.is_json() {
+        output.document(&json::AcknowledgedExpiry::from(response))?;
+        return Ok(CommandOutcome::Done);
+    }
+    if response.losses.is_empty() {
+        output.remark("no expired files to acknowledge")?;
+        return Ok(CommandOutcome::Done);
+    }
+    let mut table = Table::new(["VAULT", "EXPIRED FILES", "LAST EXPIRY"]);
+    for loss in &response.losses {
+        table.row([
+            (&loss.vault).into(),
+            loss.files.to_string().into(),
+            output.time(loss.last_expired_at_ms).into(),
+        ]);
+    }
+    output.table(&table)?;
+    output.remark("acknowledged; the alert renewing-files-expired resolves in about a minute")?;
     Ok(CommandOutcome::Done)
 }
 

@@ -270,8 +270,15 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
         domains,
         deployed_at_ms,
         renews,
+        renewal_problem,
         ..
     } = site;
+    let renewal = match (renews, renewal_problem.is_empty()) {
+        (true, true) => "automatic".to_owned(),
+        (true, false) => format!("on, but {renewal_problem}"),
+        (false, true) => "off".to_owned(),
+        (false, false) => format!("off; {renewal_problem}"),
+    };
     let http = if force_https {
         "redirects to HTTPS on port 443, except on custom domains without a certificate"
     } else {
@@ -290,7 +297,7 @@ fn print_site(output: &Output, site: Site) -> io::Result<()> {
             ("primary", primary_domain),
             ("HTTP", http.to_owned()),
             ("protection", scope.to_owned()),
-            ("renewal", if renews { "automatic" } else { "off" }.to_owned()),
+            ("renewal", renewal),
         ],
     )
 }

@@ -1,4 +1,6 @@
-//! `wcdn usage`: spending, limits and the next expiries.
+//! `wcdn usage`: spending, limits, renewals and their funding.
+
+mod renewals;
 
 use wcdn_json::tenants::UsageSummary;
 use wcdn_proto::pb::admin::v1::{
@@ -33,8 +35,17 @@ pub(super) async fn show(
     let budget = usage
         .budget
         .map(|it| ("budget", format!("{} left for the deployment, per 24 hours", remaining(it))));
-    for (label, value) in totals.into_iter().chain(budget) {
-        output.line(&format!("{label:<8} {value}"))?;
+    let outlook = renewals::summary_rows(usage.renewals.as_ref(), usage.funding.as_ref());
+    for (label, value) in totals.into_iter().chain(budget).chain(outlook) {
+        output.line(&text::plain(&format!("{label:<8} {value}")))?;
+    }
+    if let Some(funding) = usage.funding.as_ref().filter(|it| !it.wallets.is_empty()) {
+        output.line("")?;
+        output.uncut_table(&renewals::wallet_table(&funding.wallets))?;
+    }
+    if let Some(forecast) = usage.renewals.as_ref().filter(|it| it.year_frost > 0) {
+        output.line("")?;
+        output.table(&renewals::month_table(&forecast.months))?;
     }
     if !usage.limits.is_empty() {
         output.line("")?;

@@ -86,7 +86,7 @@ pub(super) fn print_file_list(
             expires.into(),
             (&file.id).into(),
             blob(&version).into(),
-            version.problem.into(),
+            error(&version).into(),
         ]);
     }
     output.table(&table)?;
@@ -122,7 +122,7 @@ pub(super) fn print_version_list(
             uploaded.as_deref().unwrap_or(NOTHING).into(),
             (&version.created_by).into(),
             blob(&version).into(),
-            version.problem.into(),
+            error(&version).into(),
         ]);
     }
     output.table(&table)?;
@@ -167,6 +167,7 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
         0 => String::new(),
         frost => text::cost(frost, version.estimated_cost_frost.unwrap_or(0)),
     };
+    let error = version.renewal_problem.as_ref().or(version.problem.as_ref());
     for (label, value) in [
         ("id", file.id.clone()),
         ("file", format!("{}/{}", file.vault, file.name)),
@@ -176,7 +177,7 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
         ("version", format!("{} of {}", version.version, file.versions)),
         ("blob ID", version.blob_id.clone().unwrap_or_default()),
         ("state", version.status.clone()),
-        ("error", version.problem.clone().unwrap_or_default()),
+        ("error", error.cloned().unwrap_or_default()),
         ("next retry", time(&version.next_try_at)),
         ("needs operator", if version.needs_operator { "yes" } else { "" }.to_owned()),
         ("size", output.size(version.size)),
@@ -204,6 +205,11 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
         output.line(&text::plain(&format!("{region:<15} {url}")))?;
     }
     Ok(())
+}
+
+/// Returns why a version has not been renewed or stored; empty if it has no error.
+fn error(version: &Version) -> &str {
+    if version.renewal_problem.is_empty() { &version.problem } else { &version.renewal_problem }
 }
 
 /// Returns a file's path as `VAULT/NAME`.

@@ -113,14 +113,14 @@ async fn show(
         return Ok(CommandOutcome::Done);
     }
     let url = served_url(&deploy).to_owned();
-    let storage =
-        if deploy.state() == DeployState::Live && fetch_site(client, &deploy.site).await?.renews {
-            "renews automatically".to_owned()
-        } else {
-            text::date(deploy.expires_at_ms)
-                .map(|date| format!("paid until about {date}"))
-                .unwrap_or_default()
-        };
+    let is_healthy_and_live = deploy.state() == DeployState::Live && deploy.problem.is_empty();
+    let storage = if is_healthy_and_live && fetch_site(client, &deploy.site).await?.renews {
+        "renews automatically".to_owned()
+    } else {
+        text::date(deploy.expires_at_ms)
+            .map(|date| format!("paid until about {date}"))
+            .unwrap_or_default()
+    };
     let fields = [
         ("deploy", format!("{} ({})", deploy.id, state_label(deploy.state()).0)),
         ("site", deploy.site),
