@@ -20,3 +20,8 @@ export function selectTranslation<English extends TranslationTable>(
 export function plural(count: number, singular: string, pluralForm: string): string {
   return (count === 1 ? singular : pluralForm).replace("#", () => groupDigits(count));
 }
+
+/** Turns a message of the API, which starts in lowercase and has no full stop, into a sentence. */
+export function formatSentence(message: string): string {
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+}

@@ -187,6 +187,7 @@ export const handlers: MockHandlers = {
   listAlerts: ({ ended }) => ({
     items: ALERTS.filter(({ endedAt }) => String(ended) === "true" || !endedAt),
   }),
+  acknowledgeExpiry: () => ({ losses: [] }),
   listRules: () => ({
     items: mockRuleStore.value,
     figures: [

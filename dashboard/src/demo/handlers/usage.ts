@@ -1,6 +1,6 @@
-/** Mock usage, limits and expiries. Some names contain injection attempts. */
+/** Mock usage, limits, renewals and expiries. Some names contain injection attempts. */
 
-import type { NextExpiry, TenantLimits, Usage } from "@wcdn/client";
+import type { Funding, NextExpiry, RenewalForecast, TenantLimits, Usage } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
 import { DAY } from "../fixtures";
 import { createMockState } from "../mock-state";
@@ -56,6 +56,40 @@ const mockExpiry = (vault: string, days: number, files: number, renews: boolean)
   estimatedRenewalFrost: files * 18_400_000,
 });
 
+/** The cost of renewals in FROST, starting with the current month. */
+const RENEWAL_COSTS = [0, 3.9376e9, 0, 8.2e9, 0, 0, 14.75e9, 0, 21.3e9, 0, 18.4e9, 6.1e9, 0];
+
+function mockForecast(): RenewalForecast {
+  const now = new Date(NOW);
+  const months = RENEWAL_COSTS.map((costFrost, ahead) => {
+    const start = new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() + ahead));
+    return { month: start.toISOString().slice(0, 7), costFrost };
+  });
+  return {
+    countedAt: now.toISOString(),
+    months,
+    yearFrost: RENEWAL_COSTS.reduce((sum, cost) => sum + cost, 0),
+    filesAtRisk: 0,
+    filesFailing: 0,
+    filesExpired: 0,
+    budgetShortfalls: [],
+  };
+}
+
+const mockFunding = (): Funding => ({
+  fundedUntil: isoTimeAgo(-300 * DAY),
+  outlastsForecast: false,
+  addFrost: 0,
+  addMist: 0,
+  wallets: [
+    {
+      address: `0x${"7c41e9".repeat(10)}b2d0`,
+      wal: { spendable: 61.5e9, unspendable: 0 },
+      sui: { spendable: 14.2e9, unspendable: 0 },
+    },
+  ],
+});
+
 export const handlers: MockHandlers = {
   getUsage: ({ month = new Date(NOW).toISOString().slice(0, 7), format }) => {
     if (format === "csv") return "month,owner,vault,requests,bytes\n";
@@ -83,6 +117,8 @@ export const handlers: MockHandlers = {
       budget: { maxFrostPerDay: 2e10, remainingFrost: 1.5e10 },
       limits: store.value.filter((limits) => !owner || limits.owner === owner),
       expiries: [mockExpiry("releases", 11, 3, false), mockExpiry("site-blog", 25, 214, true)],
+      renewals: mockForecast(),
+      funding: mockFunding(),
     };
   },
 };

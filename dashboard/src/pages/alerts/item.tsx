@@ -3,6 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import type { Alert } from "@wcdn/client";
 import { BellOff } from "lucide-react";
+import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { formatDuration } from "@/format/times";
 import { Badge } from "@/ui/badge";
@@ -72,10 +73,31 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
           </p>
         )}
       </div>
-      {!endedAt && !silenced && canSilence && (
-        <Button onClick={() => silence(alert)}>{words.silence}</Button>
+      {!endedAt && (
+        <div className="grid gap-2">
+          {rule === "renewing-files-expired" && <AcknowledgeButton />}
+          {!silenced && canSilence && (
+            <Button onClick={() => silence(alert)}>{words.silence}</Button>
+          )}
+        </div>
       )}
     </article>
+  );
+}
+
+/** Acknowledges expired files, which is the only way to resolve their alert. */
+function AcknowledgeButton() {
+  const canAcknowledge = useCanCall("acknowledgeExpiry");
+  const acknowledge = useApiMutation("acknowledgeExpiry", {
+    invalidates: ["listAlerts"],
+    successMessage: () => words.toasts.acknowledged,
+    errorMessage: words.toasts.acknowledgeFailed,
+  });
+  if (!canAcknowledge) return null;
+  return (
+    <Button disabled={acknowledge.isPending} onClick={() => acknowledge.mutate({})}>
+      {words.acknowledge}
+    </Button>
   );
 }
 

@@ -40,6 +40,21 @@ describe("the page of alerts", () => {
     ]);
   });
 
+  it("acknowledges expired files", async () => {
+    const alert = {
+      id: "alr_1",
+      rule: "renewing-files-expired",
+      severity: "critical",
+      summary: "1 file expired although renewal is on",
+      value: 1,
+      silenced: false,
+      told: [],
+    };
+    await visitPage("/alerts", { listAlerts: () => ({ items: [alert] }) });
+    await userEvent.click(await screen.findByRole("button", { name: "Acknowledge expiry" }));
+    await screen.findByText(/Expiry acknowledged/);
+  });
+
   it("shows what people wrote as the text that it is", async () => {
     const { container } = await visitPage("/alerts?id=alr_06h9rvqz6zf12zykve91z3yt");
     const panel = await screen.findByRole("region", { name: "Selected alert" });

@@ -21,6 +21,7 @@ export const words = selectTranslation({
     notNotified: "No notification sent",
     silenced: "Silenced",
     silence: "Silence alert",
+    acknowledge: "Acknowledge expiry",
     severities: { notice: "Notice", warning: "Warning", critical: "Critical" } as Record<
       string,
       string
@@ -210,6 +211,8 @@ export const words = selectTranslation({
       deleteAction: "Delete channel",
     },
     toasts: {
+      acknowledged: "Expiry acknowledged. The alert resolves in about a minute.",
+      acknowledgeFailed: "Could not acknowledge the expiry",
       ruleSaved: (name: string) => `Rule ${name} saved`,
       ruleDeleted: (name: string) => `Rule ${name} reset or deleted`,
       ruleDeleteFailed: "Could not reset or delete the rule",

@@ -40,6 +40,9 @@ export function recordedTargetName({ action, detail }: AuditEntry): string | und
     const [site, host] = [stringOrEmpty(fields.site), stringOrEmpty(fields.host)];
     return (host ? `${host} (${site})` : site) || undefined;
   }
+  if (["file.expire", "alert.acknowledge"].includes(action) && Array.isArray(detail.vaults)) {
+    return detail.vaults.map(stringOrEmpty).join(", ") || undefined;
+  }
   const onSite = stringOrEmpty(fields.site) + stringOrEmpty(fields.path);
   if (action.startsWith("file.") && onSite) return onSite;
   const [vault, name] = [stringOrEmpty(fields.vault), stringOrEmpty(fields.name)];

@@ -31,6 +31,16 @@ export function FileExpiry({ file, vault }: { file: File; vault: Vault | undefin
   const time = <FormattedTimestamp at={file.endsAt} relative />;
   if (!vault || !file.endsAt || file.trashedAt || file.status !== "certified") return time;
   const { renew, backend } = vault;
+  if (file.renewalProblem) {
+    return (
+      <>
+        {time}
+        <small className="block text-xs whitespace-nowrap text-warn">
+          {words.expiry.renewalFailed}
+        </small>
+      </>
+    );
+  }
   const renewal = renew ? words.expiry.renews : words.expiry.doesNotRenew;
   return (
     <>

@@ -10,6 +10,7 @@ import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate, formatRelative } from "@/format/times";
+import { formatSentence } from "@/format/words";
 import { describeStorageFailure } from "@/pages/uploads/describe-upload";
 import { blobUrl, urlForRegion, useIsFileInPublicVault } from "@/pages/uploads/links";
 import { regionCoverage } from "@/pages/uploads/upload";
@@ -70,6 +71,11 @@ function FileDetails({ file }: { file: File }) {
         {file.problem && (
           <Notice tone={file.status === "failed" ? "bad" : "warn"}>
             {escapeInvisible(describeStorageFailure(file))}
+          </Notice>
+        )}
+        {file.renewalProblem && (
+          <Notice tone={file.status === "expired" ? "bad" : "warn"}>
+            {escapeInvisible(formatSentence(file.renewalProblem))}
           </Notice>
         )}
         {!isPublic && !file.siteUrl && sign && (

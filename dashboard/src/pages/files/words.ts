@@ -159,6 +159,7 @@ export const words = selectTranslation({
       within: (days: number) => `Expires within ${formatDayCount(days)}`,
       renews: "Auto-renews",
       doesNotRenew: "Does not renew",
+      renewalFailed: "Renewal failed",
       summary: (count: number, hasMore: boolean, days: number) =>
         `Storage ends within ${formatDayCount(days)} for ${hasMore ? "at least " : ""}${formatFileCount(count)}`,
       atRisk: (count: number) => `Auto-renew is off for ${formatFileCount(count)} in this list.`,

@@ -39,10 +39,11 @@ export function describeEvent(entry: AuditEntry, context: EventContext = {}): Ev
   const reason = [detail.reason, detail.problem, detail.why, ejected?.reason]
     .map(asString)
     .find(Boolean);
+  const isLoss = action === "file.expire" && detail.renews === true;
   return {
     summary,
     note: reason,
-    isWarning: ejected !== undefined || WARNING_AUDIT_ACTIONS.includes(action),
+    isWarning: ejected !== undefined || isLoss || WARNING_AUDIT_ACTIONS.includes(action),
   };
 }
 
@@ -93,6 +94,7 @@ const FORMATTER_BY_ACTION: Readonly<Record<string, EventFormatter>> = {
     eventText.delay(file ? formatInlineName(file) : eventText.files(asNumber(blobs))),
   "file.fail": ({ blobs }, _, { file }) =>
     eventText.fail(file ? formatInlineName(file) : eventText.files(asNumber(blobs))),
+  "file.expire": ({ files, renews }) => eventText.expired(asNumber(files), renews === true),
   "file.update": ({ before, after }, entry, context) => {
     const [previous, current] = [stringField(before, "name"), stringField(after, "name")];
     return previous === current || !previous || !current

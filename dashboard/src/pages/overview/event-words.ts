@@ -75,6 +75,8 @@ export const eventText = selectTranslation({
     retry: (count: number) => `${plural(count, "1 upload", "# uploads")} queued for retry`,
     expiring: (count: number, vault: string, days: number) =>
       `${createVaultEventFormatter(`${formatFileCount(count)} in`)(vault)} ${count === 1 ? "expires" : "expire"} in ${plural(days, "# day", "# days")}`,
+    expired: (count: number, renews: boolean) =>
+      `${formatFileCount(count)} expired${renews ? " although renewal is on" : ""}`,
     scale: (region: string, wanted: number) =>
       `Autoscaling target for ${region} set to ${formatNodeCount(wanted)}`,
     ejected: createEventTitleFormatter("Origin", "ejected"),
@@ -84,6 +86,7 @@ export const eventText = selectTranslation({
     alertEnded: (rule: string, subject: string) => `Alert resolved: ${rule} ${subject}`.trim(),
     /** By audit action, for events that need only the name of their target. */
     simple: {
+      "alert.acknowledge": () => "Expired files acknowledged",
       "alert_channel.delete": createEventTitleFormatter("Alert channel", "deleted"),
       "alert_channel.fail": createEventTitleFormatter(
         "Alert channel",

@@ -28,7 +28,7 @@ describe("the Overview page", () => {
     await visitPage("/", { getCaller });
     await within(screen.getByRole("region", { name: "Sites" })).findByText("blog");
     await screen.findByRole("table", { name: "Vaults" });
-    await screen.findByText("33.1685 WAL");
+    await screen.findByText("33.1684 WAL");
     await screen.findByText(/talks is suspended/);
     expect(screen.getByRole("button", { name: "Deploy folder" })).toBeTruthy();
     expect(screen.queryByText(/^(Regions|Needs attention|Recent events)$/)).toBeNull();

@@ -9,7 +9,7 @@ import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
 import { useDomains, useLimits } from "./query";
-import { siteRestriction } from "./status";
+import { renewalStatus, siteRestriction } from "./status";
 import { primaryUrl, SiteUrl } from "./url";
 import { words } from "./words";
 
@@ -70,7 +70,7 @@ const siteColumns = (
     id: "status",
     header: words.status,
     cell: (site) => {
-      const restriction = siteRestriction(site, limits);
+      const restriction = siteRestriction(site, limits) ?? renewalStatus(site);
       return (
         <div className="grid justify-items-start gap-1">
           {restriction ? (

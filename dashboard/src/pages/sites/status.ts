@@ -3,6 +3,7 @@
 import type { Domain, Site, TenantLimits } from "@wcdn/client";
 import { escapeInvisible } from "@/format/escape";
 import { formatRelative } from "@/format/times";
+import { formatSentence } from "@/format/words";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
@@ -29,7 +30,7 @@ export function sitesStatus(
   ]);
 }
 
-/** Builds the status line of one site. `detail` is set only if viewers are refused. */
+/** Builds the status line of one site. `detail` is set only if viewers are refused or its storage has a problem. */
 export function siteStatus(
   site: Site,
   domains: readonly Domain[],
@@ -40,7 +41,14 @@ export function siteStatus(
     deployedAt ? statusText.deployed(formatRelative(new Date(deployedAt))) : words.notDeployed,
     protection !== "none" && words.protectionBadges[protection].toLowerCase(),
   ]);
-  return siteRestriction(site, limits) ?? { tone, summary };
+  return siteRestriction(site, limits) ?? renewalStatus(site) ?? { tone, summary };
+}
+
+/** Returns the problem of a live deploy whose files have not been renewed or have expired, if there is one. */
+export function renewalStatus({ renewalProblem }: Site): PageStatus | undefined {
+  if (!renewalProblem) return undefined;
+  const detail = escapeInvisible(formatSentence(renewalProblem));
+  return { tone: "bad", summary: statusText.storageProblem, detail };
 }
 
 /** Returns the suspension or exhausted traffic cap of a site or its owner, if there is one. */

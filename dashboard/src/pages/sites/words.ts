@@ -238,6 +238,7 @@ export const words = selectTranslation({
       suspended: "Suspended",
       suspendedDetail: (reason: string) =>
         `An operator suspended this site or its owner, so viewers get HTTP 451.${reason && ` Reason: ${reason}`}`,
+      storageProblem: "Storage problem",
       capped: "Cap reached",
       cappedDetail: (isOwnerCap: boolean) =>
         `${isOwnerCap ? "This site's owner" : "This site"} has reached its monthly traffic cap. Viewers get HTTP 429 until the cap is raised or the month ends.`,

@@ -1,5 +1,6 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
+import type { UsageSummary } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
 import { vault } from "@/demo/fixtures";
 import { handlers } from "@/demo/handlers/usage";
@@ -11,16 +12,22 @@ const listVaults = () => ({
 
 const findTable = async (name: string) => within(await screen.findByRole("table", { name }));
 
+/** Opens the page with some fields of the demo's summary replaced. */
+async function visitWith(change: (summary: UsageSummary) => Partial<UsageSummary>) {
+  const summary = (await handlers.getUsageSummary?.({})) as UsageSummary;
+  await visitPage("/usage", { getUsageSummary: () => ({ ...summary, ...change(summary) }) });
+}
+
 describe("the Usage page", () => {
   it("shows the spend and the grand total, for all tenants or for one", async () => {
     await visitPage("/usage");
     const table = await findTable("Monthly usage");
     const total = () => table.getByText("Total").closest("tr")?.textContent;
-    await screen.findByText("33.1685 WAL spent on storage this month");
-    expect(total()).toContain("33.1685 WAL");
+    await screen.findByText("33.1684 WAL spent on storage this month");
+    expect(total()).toContain("33.1684 WAL");
     await userEvent.selectOptions(screen.getByRole("combobox", { name: "Tenant" }), "acme");
-    await screen.findByText("21.7612 WAL spent on storage this month");
-    expect(total()).toContain("21.7612 WAL");
+    await screen.findByText("21.7611 WAL spent on storage this month");
+    expect(total()).toContain("21.7611 WAL");
   });
 
   it("hides the previous tenant's and month's costs while the next ones load", async () => {
@@ -53,6 +60,33 @@ describe("the Usage page", () => {
       name: "releases",
     });
     expect(link.getAttribute("href")).toBe("/files?vault=releases&expires=30d");
+  });
+
+  it("shows how long renewals are funded, and their cost by month", async () => {
+    await visitPage("/usage");
+    await screen.findByText(/^Funded until /);
+    (await findTable("Publisher wallets")).getByText("61.5 WAL");
+    (await findTable("Renewals in the next 12 months")).getByText("3.9376 WAL");
+  });
+
+  it("shows an unknown balance with its reason, and not as empty", async () => {
+    const wallets = [{ address: "0x50", problem: "the full node did not respond" }];
+    await visitWith(() => ({ funding: { outlastsForecast: false, wallets } }));
+    await screen.findByText("Funding is unknown");
+    const table = await findTable("Publisher wallets");
+    expect(table.getAllByText("Unknown")).toHaveLength(2);
+    table.getByText("the full node did not respond");
+    expect(screen.queryByText(/wallet is empty/)).toBeNull();
+  });
+
+  it("shows a tenant the amount that its budget lacks, and no wallets", async () => {
+    const budgetShortfalls = [{ owner: "acme", maxFrostPerDay: 1e9, addFrostPerDay: 2.5e8 }];
+    await visitWith(({ renewals }) => ({
+      funding: null,
+      renewals: { ...renewals, budgetShortfalls },
+    }));
+    await screen.findByText(/acme needs 0.25 WAL more daily budget/);
+    expect(screen.queryByRole("region", { name: "Funding" })).toBeNull();
   });
 
   it("shows a site instead of its vault", async () => {

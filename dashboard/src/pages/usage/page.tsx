@@ -1,4 +1,4 @@
-/** The Usage page: spend, budgets, traffic caps, upcoming expiry and monthly usage. */
+/** The Usage page: spend, budgets, traffic caps, renewals and their funding, upcoming expiry and monthly usage. */
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import type { UsageSummary } from "@wcdn/client";
@@ -12,8 +12,10 @@ import { PageHeader } from "@/ui/page-header";
 import { StatTile, StatTileRow } from "@/ui/stat";
 import { QueryStateView } from "@/ui/state-view";
 import { ExpiryPanel } from "./expiry";
+import { FundingPanel } from "./funding";
 import { LimitsPanel } from "./limits";
 import { MonthlyUsagePanel } from "./monthly";
+import { RenewalsPanel } from "./renewals";
 import { usageStatus } from "./status";
 import { words } from "./words";
 
@@ -65,6 +67,8 @@ export function UsagePage() {
           <>
             <UsageTiles summary={data} />
             <div className="grid grid-cols-[minmax(0,1fr)] items-start gap-4 xl:grid-cols-2">
+              {data.funding && <FundingPanel funding={data.funding} />}
+              <RenewalsPanel renewals={data.renewals} />
               <LimitsPanel summary={data} />
               <ExpiryPanel expiries={data.expiries} />
             </div>
@@ -77,10 +81,8 @@ export function UsagePage() {
 }
 
 function UsageTiles({ summary }: { summary: UsageSummary }) {
-  const { costFrost, estimatedCostFrost: estimated, trafficBytes, storedBytes, expiries } = summary;
-  const renewalFrost = expiries
-    .filter(({ renews }) => renews)
-    .reduce((sum, expiry) => sum + expiry.estimatedRenewalFrost, 0);
+  const { costFrost, estimatedCostFrost: estimated, trafficBytes, storedBytes, renewals } = summary;
+  const hasForecast = renewals.months.length > 0;
   return (
     <StatTileRow label={words.summary}>
       <StatTile
@@ -100,7 +102,7 @@ function UsageTiles({ summary }: { summary: UsageSummary }) {
       />
       <StatTile
         name={words.renewals}
-        value={walQuantity(renewalFrost)}
+        value={hasForecast ? walQuantity(renewals.yearFrost) : { value: words.unknown, unit: "" }}
         baseline={words.renewalsNote}
       />
     </StatTileRow>
@@ -109,7 +111,7 @@ function UsageTiles({ summary }: { summary: UsageSummary }) {
 
 /** Formats a cost to fit a tile on a phone: from 10 WAL, it has at most two decimals. */
 function walQuantity(frost: number): Quantity {
-  const rounded = frost < 1e10 ? frost : Math.round(frost / 1e7) * 1e7;
+  const rounded = frost < 1e10 ? frost : Math.floor(frost / 1e7) * 1e7;
   const [value = "", unit = ""] = formatWal(rounded).split(" ");
   return { value, unit };
 }

@@ -12,13 +12,31 @@ export const words = selectTranslation({
     dataTransfer: "Data transfer",
     stored: "Storage",
     allVersions: "all file versions",
-    renewals: "Next renewals",
-    renewalsNote: "estimated, as listed below",
+    renewals: "Renewals",
+    renewalsNote: "next 12 months, estimated",
+    unknown: "Unknown",
     name: "Name",
     owner: "Tenant",
     allOwners: "All tenants",
     noOwner: "No tenant",
     kinds: { site: "site", vault: "vault", owner: "tenant" } as Record<string, string>,
+    funding: {
+      title: "Funding",
+      until: (date: string) => `Funded until ${date}`,
+      untilAtLeast: (date: string) => `Funded until ${date} or later`,
+      unknown: "Funding is unknown",
+      wallets: "Publisher wallets",
+      wallet: "Wallet",
+      unspendable: (amount: string) => `and ${amount} unspendable`,
+      convert:
+        "Some funds arrived as a Sui address balance, which the publisher cannot spend. To convert them, see docs/production/mainnet.md#convert-an-address-balance.",
+      note: "Covers the renewals of all tenants, within the network budget. New uploads use the same wallets, and bring the date closer.",
+    },
+    forecast: {
+      title: "Renewals in the next 12 months",
+      none: "No renewals are due in the next 12 months.",
+      note: "Shows the month in which each renewal starts. Costs are estimated at the last price paid.",
+    },
     limits: {
       title: "Budgets and caps",
       none: "No site, vault or tenant has a budget or a traffic cap, and none is suspended.",
@@ -65,6 +83,15 @@ export const words = selectTranslation({
       capped: (name: string) => `Edges do not serve ${name}, because a traffic cap is reached.`,
       budgetSpent: (name: string) => `${name} has used up its daily storage budget.`,
       network: "The network",
+      expired: (files: number) =>
+        `${plural(files, "1 file has", "# files have")} expired although renewal is on.`,
+      atRisk: (files: number) => `${plural(files, "1 file", "# files")} may expire before renewal.`,
+      failing: (files: number) => `The renewal of ${plural(files, "1 file", "# files")} failed.`,
+      budgetShort: (name: string, amount: string) =>
+        `${name} needs ${amount} more daily budget to renew files in time.`,
+      walletShort: (amounts: string[]) =>
+        `Add ${amounts.join(" and ")} to the publisher's wallet for the renewals of the next 60 days.`,
+      walletEmpty: "The publisher's wallet is empty, so files cannot be stored or renewed.",
       expiring: (files: number, days: number) =>
         `At least ${plural(files, "1 file expires", "# files expire")} within ${days} days and will not be renewed.`,
     },
