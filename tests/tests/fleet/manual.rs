@@ -170,6 +170,7 @@ pages! {
     security: "docs/security.md",
     uploads: "docs/guides/uploads.md",
     files: "docs/guides/files.md",
+    renewal: "docs/guides/renewal.md",
     websites: "docs/guides/websites.md",
     custom_domains: "docs/guides/custom-domains.md",
     move_a_site: "docs/guides/move-a-site.md",
