@@ -1,4 +1,4 @@
-# Alerts for uploads and publishers. `runbook` is a path in the WCDN repository.
+# Alerts for uploads, renewals and publishers. `runbook` is a path in the WCDN repository.
 groups:
   - name: wcdn-uploads
     rules:
@@ -23,9 +23,48 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "Files have not been renewed, and expire when this epoch ends"
-          description: "{{ $value | printf \"%.0f\" }} files are overdue. Check the publishers (`wcdn origins list`), their wallets and storing.max_frost_per_day."
-          runbook: docs/guides/files.md#expiry-and-renewal
+          summary: "Files may expire before renewal"
+          description: "{{ $value | printf \"%.0f\" }} files will not be renewed a week before they expire. `wcdn doctor` checks the publishers, their wallets and the budgets."
+          runbook: docs/guides/renewal.md#alerts
+      - alert: WcdnRenewalsFailing
+        expr: max(wcdn_storing_renewals_failing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Renewals are failing"
+          description: "The last renewal of {{ $value | printf \"%.0f\" }} files failed. `wcdn doctor` shows the error."
+          runbook: docs/guides/renewal.md#alerts
+      - alert: WcdnRenewalBudgetShort
+        expr: max(wcdn_storing_budget_shortfall_frost) / 1e9 > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "A daily budget is too small for the renewals of the next 60 days"
+          description: "The budgets lack {{ $value | printf \"%.4f\" }} WAL per day. `wcdn usage` shows which to raise."
+          runbook: docs/guides/renewal.md#check-the-funding
+      - alert: WcdnRenewalFundsRunOut
+        expr: max(wcdn_storing_funded_until_timestamp_seconds > 0) - time() < 60 * 86400
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Renewals are funded for less than 60 days"
+          description: "`wcdn usage` shows the date, and the amount to add to the wallet or the budget."
+          runbook: docs/guides/renewal.md#check-the-funding
+      - alert: WcdnEpochStale
+        expr: time() - max(wcdn_control_epoch_confirmed_timestamp_seconds > 0) > 86400
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The Walrus epoch has not been confirmed for a day, so renewal follows an estimate"
+          description: "Check that the control planes can reach the Sui full node in walrus.full_node."
+          runbook: docs/guides/renewal.md#alerts
+      - alert: WcdnRenewingFilesExpired
+        expr: max(wcdn_storing_renewing_files_expired) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Files expired although their vault renews"
+          description: "{{ $value | printf \"%.0f\" }} files expired. Fix the cause that `wcdn doctor` shows, then run `wcdn alerts acknowledge`."
+          runbook: docs/guides/renewal.md#after-an-expiry
       - alert: WcdnFilesExpiring
         expr: max(wcdn_storing_files_expiring) > 0
         for: 15m

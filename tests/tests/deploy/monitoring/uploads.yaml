@@ -9,6 +9,12 @@ tests:
       - {series: 'wcdn_storing_failing{publisher="a"}', values: "0 1 1 0x200"}
       - {series: 'wcdn_storing_open', values: "5x200"}
       - {series: 'wcdn_storing_renewals_overdue', values: "0x200"}
+      - {series: 'wcdn_storing_renewals_failing', values: "0 1x10 0x200"}
+      - {series: 'wcdn_storing_budget_shortfall_frost', values: "0x200"}
+      - {series: 'wcdn_storing_funded_until_timestamp_seconds{instance="leader"}', values: "30000000x200"}
+      - {series: 'wcdn_storing_funded_until_timestamp_seconds{instance="other"}', values: "0x200"}
+      - {series: 'wcdn_control_epoch_confirmed_timestamp_seconds', values: "1+60x200"}
+      - {series: 'wcdn_storing_renewing_files_expired', values: "0x200"}
       - {series: 'wcdn_storing_files_expiring', values: "0x200"}
       - {series: 'wcdn_storing_seconds_count{publisher="a"}', values: "0+1x200"}
       - {series: 'up{job="wcdn-publisher",instance="publisher:31416"}', values: "1x200"}
@@ -47,3 +53,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="WcdnRenewalsOverdue"}', value: 1}
           - {labels: '{alertname="WcdnFilesExpiring"}', value: 1}
+
+  - name: the funds run out, the full node has been down for a day, and files have expired
+    interval: 1m
+    input_series:
+      - {series: 'wcdn_storing_renewals_failing', values: "3x1500"}
+      - {series: 'wcdn_storing_budget_shortfall_frost', values: "250000000x1500"}
+      - {series: 'wcdn_storing_funded_until_timestamp_seconds', values: "4000000x1500"}
+      - {series: 'wcdn_control_epoch_confirmed_timestamp_seconds', values: "1x1500"}
+      - {series: 'wcdn_storing_renewing_files_expired', values: "2x1500"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1500m
+        exp_samples:
+          - {labels: '{alertname="WcdnRenewalsFailing"}', value: 1}
+          - {labels: '{alertname="WcdnRenewalBudgetShort"}', value: 1}
+          - {labels: '{alertname="WcdnRenewalFundsRunOut"}', value: 1}
+          - {labels: '{alertname="WcdnEpochStale"}', value: 1}
+          - {labels: '{alertname="WcdnRenewingFilesExpired"}', value: 1}
