@@ -126,7 +126,7 @@ struct Daemon {
     symbol_workers: Arc<Semaphore>,
     latency: Arc<Mutex<Latency>>,
     faults: Mutex<Faults>,
-    faults_changed: Notify,
+    faults_changed: Arc<Notify>,
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
     stats: Mutex<Stats>,
@@ -193,7 +193,7 @@ impl Standin {
                 symbol_workers: Arc::clone(&symbol_workers),
                 latency: Arc::clone(&latency),
                 faults: Mutex::default(),
-                faults_changed: Notify::new(),
+                faults_changed: Arc::default(),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
                 line: SharedBandwidth::default(),

@@ -1,5 +1,6 @@
 //! How a daemon can be made to misbehave, and what it was asked.
 
+mod hold;
 mod meter;
 mod proxy;
 
@@ -55,6 +56,8 @@ pub struct Faults {
     pub reset_at: Option<usize>,
     /// Send nothing more after so many bytes of a body, and keep the connection.
     pub stall_at: Option<usize>,
+    /// Pause every body after this many bytes, until the faults change.
+    pub hold_at: Option<usize>,
     /// Make every body longer by so many bytes, and say so.
     pub extra_bytes: usize,
     /// Answer 200 with a page.
@@ -212,6 +215,7 @@ pub(super) async fn before(
             changed.await;
         }
     }
+    let changed = Arc::clone(&daemon.faults_changed).notified_owned();
     let (mut faults, latency) = (daemon.faults.lock().clone(), *daemon.latency.lock());
     let (mut delay, mut mib_s, mut overlapped) = (Duration::ZERO, 0.0, Duration::ZERO);
     if rand::random::<f64>() < faults.latency_share.unwrap_or(1.0) {
@@ -238,7 +242,10 @@ pub(super) async fn before(
         sleep(delay).await;
     }
     let respond_at = Instant::now() + overlapped;
-    let response = respond(&daemon, &faults, request, next).await;
+    let mut response = respond(&daemon, &faults, request, next).await;
+    if let Some(at) = faults.hold_at {
+        response = hold::hold_body(response, at, changed).await;
+    }
     if !overlapped.is_zero() {
         sleep_until(respond_at).await;
     }

@@ -1,6 +1,7 @@
 //! What is checked, when, and what is said of it.
 
 use http::StatusCode;
+use http_body_util::BodyExt as _;
 use serde_json::json;
 use wcdn_node::config::Mode;
 use wcdn_proto::{ByteSize, Span};
@@ -23,11 +24,15 @@ async fn without_checking_a_blob_is_served_as_its_origin_sends_it_and_says_so() 
 async fn a_lie_that_was_cut_is_never_completed_with_the_truth() {
     let fleet = Fleet::single(|_| {}).await;
     let id = fleet.store(bytes(3, 2_500_000)).await;
-    fleet.fault_all(json!({"corrupt": true})).await;
+    // An edge that has verified the whole blob before its response starts returns an error instead.
+    fleet.fault_all(json!({"corrupt": true, "hold_at": 2_000_000})).await;
     let url = fleet.edge(0, &format!("/cdn/{id}"));
-    let cut = fleet.client.get(&url).await;
-    assert!(cut.status == StatusCode::OK && !cut.complete);
-    let etag = cut.header("etag");
+    let request = fleet.client.request(http::Method::GET, &url);
+    let (status, headers, body) = request.open().await.unwrap();
+    fleet.fault_all(json!({"corrupt": true})).await;
+    assert_eq!(status, StatusCode::OK);
+    assert!(body.collect().await.is_err(), "the response is aborted");
+    let etag = headers.get("etag").map_or("", |etag| etag.to_str().unwrap());
     assert_ne!(etag, format!("\"{id}\""), "nobody had checked it");
     fleet.fault_all(json!({})).await;
     let asking = fleet.client.request(http::Method::GET, &url).header("range", "bytes=1000000-");
