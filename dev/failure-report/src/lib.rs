@@ -21,6 +21,9 @@ const LINE_END_BYTES: usize = 1_500;
 /// Lines shown of each log.
 const LOG_LINES: usize = 30;
 
+/// Lines shown of a panic in a log: its message, and the top of its backtrace.
+const PANIC_LINES: usize = 40;
+
 /// Bytes read from the end of each log.
 const LOG_BYTES: u64 = 64 << 10;
 
@@ -94,7 +97,10 @@ fn log_tail(path: &Path) -> io::Result<String> {
     file.take(LOG_BYTES).read_to_end(&mut bytes)?;
     let text = String::from_utf8_lossy(&bytes);
     let lines: Vec<&str> = text.lines().collect();
-    Ok(lines[lines.len().saturating_sub(LOG_LINES)..].join("\n"))
+    // The backtrace of a process that panicked is longer than the tail, and would hide the message.
+    let end = lines.iter().position(|line| line.contains(" panicked at ")).unwrap_or(lines.len());
+    let start = end.saturating_sub(LOG_LINES);
+    Ok(lines[start..lines.len().min(end + PANIC_LINES)].join("\n"))
 }
 
 /// Omits the middle of a long line, such as one that contains a response body.

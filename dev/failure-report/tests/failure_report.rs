@@ -16,6 +16,10 @@ fn a_failure_shows_conditions_and_log_tails_and_shortens_bodies() {
         add_log(&log);
         add_log(&log);
         add_log(&directory.path().join("missing.log"));
+        let crashed = directory.path().join("crashed.log");
+        fs::write(&crashed, format!("main panicked at a.rs:1:\nthe cause\n{}", "f\n".repeat(99)))
+            .unwrap();
+        add_log(&crashed);
         drop(waiting_for("a finished step"));
         let _other = thread::spawn(|| waiting_for("another test")).join().unwrap();
         let _waiting = waiting_for("the edge is ready");
@@ -36,6 +40,7 @@ fn a_failure_shows_conditions_and_log_tails_and_shortens_bodies() {
         "edge.log ---\nline 19971\n",
         "line 20000\n",
         "missing.log ---\ncannot read it",
+        "crashed.log ---\nmain panicked at a.rs:1:\nthe cause\n",
     ] {
         assert_eq!(report.matches(expected).count(), 1, "{expected} in {report}");
     }
