@@ -1,6 +1,6 @@
 //! An amount of renewal work, and the time that it takes.
 
-use super::census::{Group, Health};
+use super::census::Group;
 use crate::price::PriceModel;
 
 /// Blobs to renew. Amounts are in FROST.
@@ -8,10 +8,8 @@ use crate::price::PriceModel;
 pub(super) struct Load {
     blobs: u64,
     bytes: u64,
-    frost: u64,
-    largest_frost: u64,
-    /// The smallest daily budget into which every blob fits. Unlike the other fields, it includes stuck blobs.
-    pub(super) min_budget: u64,
+    pub(super) frost: u64,
+    pub(super) largest_frost: u64,
 }
 
 /// Time after which spent budget is used again: 24 hours, plus the wait for the next round.
@@ -24,16 +22,11 @@ const MIB_MS: u64 = 1_000;
 impl Load {
     pub(super) fn of_group(group: &Group, price: PriceModel) -> Self {
         let unit_frost = price.unit_frost(group.key.term);
-        let largest_frost = group.largest_units.saturating_mul(unit_frost);
-        if group.key.health == Health::Stuck {
-            return Self { min_budget: largest_frost, ..Self::default() };
-        }
         Self {
             blobs: group.blobs,
             bytes: group.bytes,
             frost: group.units.saturating_mul(unit_frost),
-            largest_frost,
-            min_budget: largest_frost,
+            largest_frost: group.largest_units.saturating_mul(unit_frost),
         }
     }
 
@@ -42,11 +35,6 @@ impl Load {
         self.bytes = self.bytes.saturating_add(other.bytes);
         self.frost = self.frost.saturating_add(other.frost);
         self.largest_frost = self.largest_frost.max(other.largest_frost);
-        self.min_budget = self.min_budget.max(other.min_budget);
-    }
-
-    pub(super) fn frost(self) -> u64 {
-        self.frost
     }
 
     /// Returns an upper bound on the time that a daily budget needs to pay for the work. A budget of 0 is no limit.

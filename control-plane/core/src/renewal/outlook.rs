@@ -97,9 +97,10 @@ impl Outlook {
     /// Returns the cost of the renewals that go before new uploads.
     pub fn reserves(&self) -> RenewalReserves {
         let mut owners = BTreeMap::<String, u64>::new();
-        for group in self.paying_groups().filter(|it| self.urgency(it) >= Urgency::Urgent) {
+        let payable = self.paying_groups().filter(|group| group.key.health != Health::Stuck);
+        for group in payable.filter(|group| self.urgency(group) >= Urgency::Urgent) {
             let frost = owners.entry(group.owner.clone()).or_default();
-            *frost = frost.saturating_add(Load::of_group(group, self.plan.inputs.price).frost());
+            *frost = frost.saturating_add(Load::of_group(group, self.plan.inputs.price).frost);
         }
         // An owner with a small budget must not hold back everybody's uploads for money that it cannot spend.
         for (owner, frost) in &mut owners {

@@ -125,7 +125,8 @@ impl Plan {
     pub fn new(inputs: PlanInputs, groups: &[Group]) -> Self {
         let mut deployment = Schedule::default();
         let mut owners = BTreeMap::<String, Schedule>::new();
-        for group in groups.iter().filter(|group| group.key.role == Role::Pays) {
+        for group in groups.iter().filter(|group| group.key.role == Role::Pays && !group.is_lost())
+        {
             let batch = Batch::new(group.key.cohort.end_epoch(), group.key.term);
             let load = Load::of_group(group, inputs.price);
             deployment.add(batch, load);
@@ -313,7 +314,7 @@ impl Schedule {
             let halfway_ms = now_ms.midpoint(inputs.expiry_ms(*batch));
             let target_ms = inputs.alarm_ms(*batch).max(halfway_ms).max(now_ms + DAY_MS);
             let is_near = slot.start_ms <= now_ms.saturating_add(WARNING_MS);
-            if is_near && (slot.load.min_budget > budget || time_ms > target_ms) {
+            if is_near && (slot.load.largest_frost > budget || time_ms > target_ms) {
                 return Some(*batch);
             }
         }
