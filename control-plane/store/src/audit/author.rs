@@ -3,7 +3,8 @@
 use wcdn_proto::{Scope, Scopes};
 
 /// Names of internal components that act as authors. API keys cannot use these names.
-pub(crate) const INTERNAL_AUTHORS: [&str; 7] = [
+pub(crate) const INTERNAL_AUTHORS: [&str; 8] = [
+    "block matching",
     "command line",
     "configuration",
     "control-plane",

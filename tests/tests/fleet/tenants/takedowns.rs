@@ -126,6 +126,13 @@ async fn a_block_covers_the_same_bytes_in_batches_and_names_their_owners(databas
     .await;
     operator.run(&format!("unblock {id} --wait")).await;
     success(ann.s3(Method::GET, "/ann/later", "").await);
+
+    // The upload comes first, so the block is extended to its CID.
+    let id = network.fleet.store(bytes(2, 5_000)).await;
+    success(ann.s3(Method::PUT, "/ann/earlier", bytes(2, 5_000)).await);
+    operator.run(&format!("block {id} --wait")).await;
+    assert_eq!(ann.s3(Method::GET, "/ann/earlier", "").await.status, 403);
+    assert_eq!(network.fleet.operator().blocks().await.len(), 2, "the blob ID and the CID");
 }
 
 async fn hosts_without_a_site_serve_nothing(database: Database) {
