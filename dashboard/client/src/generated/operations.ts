@@ -88,6 +88,15 @@ export interface Operations {
     ended?: boolean;
   }; gives: Api.Page<Api.Alert> };
   /**
+   * Acknowledge expired files
+   *
+   * Acknowledges all files that have expired although their vault renews. The alert `renewing-files-expired` then
+   * resolves after about a minute. The files are not changed.
+   *
+   * Requires an API key with the scope `nodes:admin`.
+   */
+  acknowledgeExpiry: { takes: Nothing; gives: Api.AcknowledgedExpiry };
+  /**
    * Stream live traffic (server-sent events)
    *
    * Sends the latest traffic metrics once per second, in an event named "second". Like `GET /live`, this stream closes
@@ -575,7 +584,7 @@ export interface Operations {
   /**
    * Set the current version of a file
    *
-   * Rolls the file back, or forward, to one of its existing versions.
+   * Rolls the file back, or forward, to one of its existing versions. An expired version is rejected with `FILE_EXPIRED`.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -604,6 +613,8 @@ export interface Operations {
   /**
    * Restore a file from the trash
    *
+   * A file whose current version has expired is rejected with `FILE_EXPIRED`.
+   *
    * Requires an API key with the scope `files:write`.
    */
   restoreFile: { takes: {
@@ -626,7 +637,7 @@ export interface Operations {
    * Move a file to the trash
    *
    * The file can be restored for 30 days, and is then deleted permanently. A file with server-side encryption keeps its
-   * key until then.
+   * key until then. Storage is not renewed in the trash, so the file can expire earlier.
    *
    * Requires an API key with the scope `files:write`.
    */
@@ -1462,9 +1473,10 @@ export interface Operations {
     id: string;
   }; gives: Api.Upload };
   /**
-   * Get a summary of spending, limits and expiries
+   * Get a summary of spending, limits and renewals
    *
-   * Covers the vaults that the API key owns. For each vault's usage in any month, use `GET /analytics/usage`.
+   * Covers the vaults that the API key owns. An unrestricted key also gets the publishers' wallets. For each vault's
+   * usage in any month, use `GET /analytics/usage`.
    *
    * Requires an API key with the scope `analytics:read`.
    */
@@ -1498,7 +1510,7 @@ export interface Operations {
    */
   createVault: { takes: {
     body: Api.NewVault;
-  }; gives: Api.Vault };
+  }; gives: Api.CreatedVault };
   /**
    * Delete a vault
    *
@@ -1867,6 +1879,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   setRule: ["POST", "/alert-rules", ["nodes:admin"]],
   deleteRule: ["DELETE", "/alert-rules/{id}", ["nodes:admin"]],
   listAlerts: ["GET", "/alerts", ["analytics:read"]],
+  acknowledgeExpiry: ["POST", "/alerts/acknowledge", ["nodes:admin"]],
   watchTraffic: ["GET", "/analytics/live", ["analytics:read"]],
   getDailyReport: ["GET", "/analytics/report", ["analytics:read"]],
   listTop: ["GET", "/analytics/top", ["analytics:read"]],

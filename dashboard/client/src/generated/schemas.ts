@@ -15,6 +15,12 @@ export type Acceptance = {
   recipient?: string | null;
 };
 
+/** The result of acknowledging expired files. */
+export type AcknowledgedExpiry = {
+  /** The losses that were acknowledged, ordered by vault name. Empty if there were none. */
+  losses: ExpiryLoss[];
+};
+
 /** A firing or resolved alert. */
 export type Alert = {
   beganAt?: string | null;
@@ -180,6 +186,18 @@ export type Budget = {
   remainingFrost: number;
 };
 
+/** A daily budget that is too small to renew files in time. */
+export type BudgetShortfall = {
+  /** The amount by which to raise the budget, in FROST, rounded up to 0.0001 WAL. */
+  addFrostPerDay: number;
+  /** Estimated expiry of the first files that are affected. */
+  expiresAt?: string | null;
+  /** The current budget, in FROST. */
+  maxFrostPerDay: number;
+  /** The owner that has the budget. Null for the deployment's budget. */
+  owner?: string | null;
+};
+
 /** An origin's health check results for one 15-minute interval. */
 export type Cell = {
   bad: number;
@@ -202,6 +220,11 @@ export type Change = {
   kind: string;
   /** Position in the event log where the record of this change ends. */
   last?: string | null;
+  /**
+   * Number of blobs that a purge or deletion left cached. They hold files of a renewing vault that have expired on
+   * Walrus, so edges may have the last copy. Omitted if there are none.
+   */
+  spared?: number;
 };
 
 /** The response to a request that sends a change, such as a block or a pin, to every edge. */
@@ -253,6 +276,14 @@ export type Check = {
 /** The outcome of a check. */
 export type CheckStatus = "pass" | "warn" | "fail";
 
+/** A wallet's funds in one coin, in the coin's smallest unit. */
+export type CoinBalance = {
+  /** The amount that the publisher can spend. */
+  spendable: number;
+  /** The amount that arrived as a Sui address balance. The publisher cannot spend it until it is converted to coins. */
+  unspendable: number;
+};
+
 /** Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content. */
 export type Committee = {
   /**
@@ -290,6 +321,18 @@ export type CostEstimate = {
   costFrost?: number | null;
   /** Number of files whose content is not stored yet. Identical files count once. */
   files: number;
+  /** Size of the largest file that the API key may upload, in bytes. Older servers omit this field. */
+  maxFileBytes?: number;
+  /**
+   * Positions in the request's `files`, from 0, of the files that would be rejected with `FILE_TOO_LARGE`. Omitted if there
+   * are none.
+   */
+  oversizedFiles?: number[];
+  /**
+   * Descriptions of the files that would be accepted, but exceed a whole daily storage budget or the publishers' size limit.
+   * Omitted if there are none.
+   */
+  warnings?: string[];
 };
 
 /** A new deploy, and the files to upload for it. */
@@ -298,6 +341,12 @@ export type CreatedDeploy = Deploy & {
   missing: MissingFile[];
   /** Descriptions of the rules that have no effect, and of files that a password cannot protect. */
   warnings: string[];
+};
+
+/** A new vault. */
+export type CreatedVault = Vault & {
+  /** Present if the vault does not renew its storage. It states when the vault's files will disappear. */
+  warning?: string;
 };
 
 /** A summary of one day's traffic. */
@@ -385,7 +434,7 @@ export type Deploy = {
    * expired.
    */
   missingFiles: number;
-  /** Reason why storing a file is delayed or has failed. */
+  /** Reason why storing or renewing a file is delayed or has failed. */
   problem?: string | null;
   /** Name of the site. */
   site: string;
@@ -551,6 +600,15 @@ export type ErrorBody = {
   requestId: string;
 };
 
+/** The files of one vault that expired although the vault renews. */
+export type ExpiryLoss = {
+  /** Number of files, including those that have been stored again since. */
+  files: number;
+  lastExpiredAt?: string | null;
+  /** Name of the vault when the files expired. */
+  vault: string;
+};
+
 /** The cache status of a blob on every live edge. */
 export type Explanation = {
   blocked: boolean;
@@ -637,7 +695,10 @@ export type File = Version & {
   vaultId: string;
   /** Number of versions of the file. */
   versions: number;
-  /** Present only in the response to a change that affects a site's deploy. It names the site and the path. */
+  /**
+   * Present only in the response to a change that affects a site's deploy, and for an upload that exceeds a whole daily
+   * storage budget or the publishers' size limit.
+   */
   warning?: string;
 };
 
@@ -714,6 +775,22 @@ export type FileResult = {
 export type FileResults = {
   change?: Change | null;
   results: FileResult[];
+};
+
+/** The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included. */
+export type Funding = {
+  /** The WAL to add for the renewals that start within 60 days, in FROST, rounded up to 0.0001 WAL. Null if unknown. */
+  addFrost?: number | null;
+  /** The SUI to add for their gas, in MIST (10⁻⁹ SUI), rounded up to 0.0001 SUI. Null if unknown. */
+  addMist?: number | null;
+  /** Time until which the wallets and the deployment's budget pay for renewals. Null if unknown. */
+  fundedUntil?: string | null;
+  /** Whether `fundedUntil` is only the end of the forecast, because the funds last even longer. */
+  outlastsForecast: boolean;
+  /** Reason why `fundedUntil` and the amounts to add are unknown. */
+  problem?: string | null;
+  /** The wallets in `storing.wallets`. */
+  wallets: Wallet[];
 };
 
 /** The health of the control plane. */
@@ -867,7 +944,10 @@ export type Imported = {
  * each matching file.
  */
 export type Invalidation = {
-  /** Purge all cached content. */
+  /**
+   * Purge all cached content. Fails with `LAST_COPY_AT_RISK` while edges may hold the last copy of expired files of a
+   * renewing vault. Other purges skip such files.
+   */
   all?: boolean | null;
   /** Count the matching blobs without purging them. */
   dryRun?: boolean;
@@ -1107,15 +1187,19 @@ export type Matched = {
   matched: number;
 };
 
-/** The API key that authenticated the request, and the server's default storage duration. */
+/** The API key that authenticated the request, and the server's storage defaults. */
 export type Me = {
   /** IP address of the client. */
   address?: string | null;
+  /** Whether a new vault batches small files if the request omits `batch`. Older servers omit this field. */
+  defaultBatch?: boolean;
   /**
    * Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
    * default duration. Older servers omit this field.
    */
   defaultEpochs?: number;
+  /** Whether a new vault renews its storage if the request omits `renew`. Older servers omit this field. */
+  defaultRenew?: boolean;
   /**
    * Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
    * network with a Sui full node, the control plane assumes one day.
@@ -1426,9 +1510,9 @@ export type NewVault = {
   backend?: string | null;
   /**
    * Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
-   * their Walrus IDs slightly later than other files.
+   * their Walrus IDs slightly later than other files. Default: `defaultBatch` in `GET /me`, or false with a `backend`.
    */
-  batch?: boolean;
+  batch?: boolean | null;
   /**
    * How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
    * the cost of slow uploads, but the files reach Walrus later. It applies only while `batch` is true. Null or 0 to
@@ -1461,8 +1545,11 @@ export type NewVault = {
    * that is restricted to specific owners can only create vaults for those owners.
    */
   owner?: string | null;
-  /** Whether to automatically renew the Walrus storage for each file's current version before it expires. */
-  renew?: boolean;
+  /**
+   * Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
+   * renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
+   */
+  renew?: boolean | null;
   /**
    * Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
    * combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
@@ -1492,7 +1579,7 @@ export type NewWebhook = {
 export type NextExpiry = {
   /** The Walrus epoch at whose start the files expire. */
   endEpoch: number;
-  /** The estimated cost of renewing the files at list prices, in FROST. */
+  /** The estimated cost of renewing the files at the last price paid, in FROST. */
   estimatedRenewalFrost: number;
   /** The estimated time of that. */
   expiresAt?: string | null;
@@ -1835,7 +1922,10 @@ export type Purged = {
    * receipt) shows "pending".
    */
   running?: boolean;
-  /** Present if a deleted file was part of a site's deploy. It names the site and the path. */
+  /**
+   * Present if a deleted file was part of a site's deploy. It names the site and the path. Also present if blobs
+   * stayed cached (`purge.spared`), and says why.
+   */
   warning?: string;
 };
 
@@ -1906,6 +1996,33 @@ export type RemainingContent = {
 /** The result of removing a site, a deploy or a custom domain. */
 export type Removal = {
   change?: Change | null;
+};
+
+/** The renewals of the next 365 days, at the last price paid, and the files that need attention. */
+export type RenewalForecast = {
+  /** The daily budgets that are too small for the renewals that start within 60 days. */
+  budgetShortfalls: BudgetShortfall[];
+  /** Time when the stored files were counted. Null if they have not been counted yet. */
+  countedAt?: string | null;
+  /** Number of files that are due for renewal, and will not be renewed a week before they expire. */
+  filesAtRisk: number;
+  /** Number of files that expired although their vault renews, and that have not been stored again. */
+  filesExpired: number;
+  /** Number of files that have not expired, and whose last renewal failed. */
+  filesFailing: number;
+  /** The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast. */
+  months: RenewalMonth[];
+  /** Reason why the forecast is missing or its dates are uncertain. */
+  warning?: string | null;
+  /** The sum of `months`, in FROST (10⁻⁹ WAL). */
+  yearFrost: number;
+};
+
+/** The renewals that start in one calendar month. */
+export type RenewalMonth = {
+  /** The estimated cost, in FROST. */
+  costFrost: number;
+  month: string;
 };
 
 /** The name of a renamed or deleted vault or site, or a name that an operator reserved. Only its owner can use it. */
@@ -2078,6 +2195,11 @@ export type Site = {
   /** Domain that the site's other host names redirect to, except those of single deploys. */
   primaryDomain?: string | null;
   protection: SiteProtection;
+  /**
+   * Reason why the files of the live deploy have not been renewed, or a note that some have expired. Omitted if there is
+   * no such problem. A list of sites reports it only for sites that renew, and can lag by several minutes.
+   */
+  renewalProblem?: string;
   /** Whether the site's storage is renewed automatically. */
   renews: boolean;
   /** URL of the site. If the operator has not set `sites.domain`, this is the URL of a verified custom domain, or null. */
@@ -2266,7 +2388,7 @@ export type Usage = {
   vault: string;
 };
 
-/** The spending and traffic of the current month, the limits, and the next expiries. */
+/** The spending and traffic of the current month, the limits, the next expiries, and the renewals. */
 export type UsageSummary = {
   budget?: Budget | null;
   /** The month's storage cost, in FROST (10⁻⁹ WAL). */
@@ -2275,10 +2397,12 @@ export type UsageSummary = {
   estimatedCostFrost: number;
   /** The 20 vaults whose files expire first, in that order. */
   expiries: NextExpiry[];
+  funding?: Funding | null;
   /** Up to 10,000 subjects that are suspended, or have a cap or a budget. */
   limits: TenantLimits[];
   /** The current month (UTC). */
   month: string;
+  renewals: RenewalForecast;
   storedBytes: number;
   trafficBytes: number;
 };
@@ -2440,6 +2564,11 @@ export type Version = {
   problem?: string | null;
   /** Name of the publisher (upload server) that wrote the version to Walrus. */
   publisher?: string | null;
+  /**
+   * Reason why the version has not been renewed, or a note that it has expired and WCDN is trying to store it again.
+   * Omitted if there is no such problem.
+   */
+  renewalProblem?: string;
   /** Regions that have fetched this version. */
   served: string[];
   /**
@@ -2469,6 +2598,16 @@ export type Version = {
 /** The version to set as a file's current version. */
 export type VersionChoice = {
   version: number;
+};
+
+/** A publisher's wallet. */
+export type Wallet = {
+  /** The Sui address. */
+  address: string;
+  /** Reason why the balances are unknown. */
+  problem?: string | null;
+  sui?: CoinBalance | null;
+  wal?: CoinBalance | null;
 };
 
 /** A website that its owner published on Sui with `site-builder`, at the version that edges serve. */

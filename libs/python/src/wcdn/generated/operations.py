@@ -108,6 +108,17 @@ class Operations(BaseClient):
             query={"cursor": cursor, "limit": limit, "ended": ended},
         )
 
+    def acknowledge_expiry(self) -> api.AcknowledgedExpiry:
+        """Acknowledge expired files
+
+        Acknowledges all files that have expired although their vault renews. The alert `renewing-files-expired` then
+        resolves after about a minute. The files are not changed.
+
+        Requires an API key with the scope `nodes:admin`.
+        """
+        result: api.AcknowledgedExpiry = self._call("POST", "/alerts/acknowledge")
+        return result
+
     def watch_traffic(self) -> Generator[Message, None, None]:
         """Stream live traffic (server-sent events)
 
@@ -831,7 +842,7 @@ class Operations(BaseClient):
     ) -> api.ChangedFile:
         """Set the current version of a file
 
-        Rolls the file back, or forward, to one of its existing versions.
+        Rolls the file back, or forward, to one of its existing versions. An expired version is rejected with `FILE_EXPIRED`.
 
         Requires an API key with the scope `files:write`.
 
@@ -868,6 +879,8 @@ class Operations(BaseClient):
     def restore_file(self, id: str) -> api.ChangedFile:
         """Restore a file from the trash
 
+        A file whose current version has expired is rejected with `FILE_EXPIRED`.
+
         Requires an API key with the scope `files:write`.
 
         - `id`: File ID.
@@ -892,7 +905,7 @@ class Operations(BaseClient):
         """Move a file to the trash
 
         The file can be restored for 30 days, and is then deleted permanently. A file with server-side encryption keeps its
-        key until then.
+        key until then. Storage is not renewed in the trash, so the file can expire earlier.
 
         Requires an API key with the scope `files:write`.
 
@@ -1910,9 +1923,10 @@ class Operations(BaseClient):
         return result
 
     def get_usage_summary(self, *, owner: str | None = None) -> api.UsageSummary:
-        """Get a summary of spending, limits and expiries
+        """Get a summary of spending, limits and renewals
 
-        Covers the vaults that the API key owns. For each vault's usage in any month, use `GET /analytics/usage`.
+        Covers the vaults that the API key owns. An unrestricted key also gets the publishers' wallets. For each vault's
+        usage in any month, use `GET /analytics/usage`.
 
         Requires an API key with the scope `analytics:read`.
 
@@ -1948,12 +1962,12 @@ class Operations(BaseClient):
             query={"cursor": cursor, "limit": limit, "q": q, "owner": owner, "tag": tag, "excludeSites": exclude_sites},
         )
 
-    def create_vault(self, body: api.NewVault) -> api.Vault:
+    def create_vault(self, body: api.NewVault) -> api.CreatedVault:
         """Create a vault
 
         Requires an API key with the scope `files:write`.
         """
-        result: api.Vault = self._call("POST", "/vaults", body=body)
+        result: api.CreatedVault = self._call("POST", "/vaults", body=body)
         return result
 
     def delete_vault(

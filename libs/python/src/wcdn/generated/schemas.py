@@ -27,6 +27,13 @@ class Acceptance(TypedDict):
     """The new member's public key in age (X25519) format, used to share the keys of an encrypted vault."""
 
 
+class AcknowledgedExpiry(TypedDict):
+    """The result of acknowledging expired files."""
+
+    losses: list[ExpiryLoss]
+    """The losses that were acknowledged, ordered by vault name. Empty if there were none."""
+
+
 class Alert(TypedDict):
     """A firing or resolved alert."""
 
@@ -193,6 +200,19 @@ class Budget(TypedDict):
     """Purchases in progress count at their highest possible price."""
 
 
+class BudgetShortfall(TypedDict):
+    """A daily budget that is too small to renew files in time."""
+
+    addFrostPerDay: int
+    """The amount by which to raise the budget, in FROST, rounded up to 0.0001 WAL."""
+    expiresAt: NotRequired[str | None]
+    """Estimated expiry of the first files that are affected."""
+    maxFrostPerDay: int
+    """The current budget, in FROST."""
+    owner: NotRequired[str | None]
+    """The owner that has the budget. Null for the deployment's budget."""
+
+
 Cell = TypedDict(
     "Cell",
     {
@@ -220,6 +240,10 @@ class Change(TypedDict):
     """Type of the change, such as "purge"."""
     last: NotRequired[str | None]
     """Position in the event log where the record of this change ends."""
+    spared: NotRequired[int]
+    """Number of blobs that a purge or deletion left cached. They hold files of a renewing vault that have expired on
+    Walrus, so edges may have the last copy. Omitted if there are none.
+    """
 
 
 class Changed(TypedDict):
@@ -250,7 +274,7 @@ class Deploy(TypedDict):
     expired.
     """
     problem: NotRequired[str | None]
-    """Reason why storing a file is delayed or has failed."""
+    """Reason why storing or renewing a file is delayed or has failed."""
     site: str
     """Name of the site."""
     state: str
@@ -317,6 +341,10 @@ class Version(TypedDict):
     """Reason why storing the version on Walrus is delayed or has failed."""
     publisher: NotRequired[str | None]
     """Name of the publisher (upload server) that wrote the version to Walrus."""
+    renewalProblem: NotRequired[str]
+    """Reason why the version has not been renewed, or a note that it has expired and WCDN is trying to store it again.
+    Omitted if there is no such problem.
+    """
     served: list[str]
     """Regions that have fetched this version."""
     serverSideEncryption: NotRequired[bool]
@@ -368,7 +396,9 @@ class File(Version):
     versions: int
     """Number of versions of the file."""
     warning: NotRequired[str]
-    """Present only in the response to a change that affects a site's deploy. It names the site and the path."""
+    """Present only in the response to a change that affects a site's deploy, and for an upload that exceeds a whole daily
+    storage budget or the publishers' size limit.
+    """
 
 
 class ChangedFile(File):
@@ -409,6 +439,10 @@ class Site(TypedDict):
     primaryDomain: NotRequired[str | None]
     """Domain that the site's other host names redirect to, except those of single deploys."""
     protection: SiteProtection
+    renewalProblem: NotRequired[str]
+    """Reason why the files of the live deploy have not been renewed, or a note that some have expired. Omitted if there is
+    no such problem. A list of sites reports it only for sites that renew, and can lag by several minutes.
+    """
     renews: bool
     """Whether the site's storage is renewed automatically."""
     url: NotRequired[str | None]
@@ -513,6 +547,15 @@ CheckStatus: TypeAlias = "Literal[\"pass\", \"warn\", \"fail\"]"
 """The outcome of a check."""
 
 
+class CoinBalance(TypedDict):
+    """A wallet's funds in one coin, in the coin's smallest unit."""
+
+    spendable: int
+    """The amount that the publisher can spend."""
+    unspendable: int
+    """The amount that arrived as a Sui address balance. The publisher cannot spend it until it is converted to coins."""
+
+
 class Committee(TypedDict):
     """Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content."""
 
@@ -553,6 +596,16 @@ class CostEstimate(TypedDict):
     """Cost in FROST (10⁻⁹ WAL). Null if the vault uses Tusky."""
     files: int
     """Number of files whose content is not stored yet. Identical files count once."""
+    maxFileBytes: NotRequired[int]
+    """Size of the largest file that the API key may upload, in bytes. Older servers omit this field."""
+    oversizedFiles: NotRequired[list[int]]
+    """Positions in the request's `files`, from 0, of the files that would be rejected with `FILE_TOO_LARGE`. Omitted if there
+    are none.
+    """
+    warnings: NotRequired[list[str]]
+    """Descriptions of the files that would be accepted, but exceed a whole daily storage budget or the publishers' size limit.
+    Omitted if there are none.
+    """
 
 
 class CreatedDeploy(Deploy):
@@ -562,6 +615,13 @@ class CreatedDeploy(Deploy):
     """The files whose content the site does not have yet. Content that several paths share is listed once."""
     warnings: list[str]
     """Descriptions of the rules that have no effect, and of files that a password cannot protect."""
+
+
+class CreatedVault(Vault):
+    """A new vault."""
+
+    warning: NotRequired[str]
+    """Present if the vault does not renew its storage. It states when the vault's files will disappear."""
 
 
 class DailyReport(TypedDict):
@@ -775,6 +835,16 @@ class ErrorBody(TypedDict):
     """Request ID, for finding the request in logs."""
 
 
+class ExpiryLoss(TypedDict):
+    """The files of one vault that expired although the vault renews."""
+
+    files: int
+    """Number of files, including those that have been stored again since."""
+    lastExpiredAt: NotRequired[str | None]
+    vault: str
+    """Name of the vault when the files expired."""
+
+
 class Explanation(TypedDict):
     """The cache status of a blob on every live edge."""
 
@@ -918,6 +988,23 @@ class FileResults(TypedDict):
 
     change: NotRequired[Change | None]
     results: list[FileResult]
+
+
+class Funding(TypedDict):
+    """The publishers' wallets, and how long they pay for the renewals of the whole deployment. New uploads are not included."""
+
+    addFrost: NotRequired[int | None]
+    """The WAL to add for the renewals that start within 60 days, in FROST, rounded up to 0.0001 WAL. Null if unknown."""
+    addMist: NotRequired[int | None]
+    """The SUI to add for their gas, in MIST (10⁻⁹ SUI), rounded up to 0.0001 SUI. Null if unknown."""
+    fundedUntil: NotRequired[str | None]
+    """Time until which the wallets and the deployment's budget pay for renewals. Null if unknown."""
+    outlastsForecast: bool
+    """Whether `fundedUntil` is only the end of the forecast, because the funds last even longer."""
+    problem: NotRequired[str | None]
+    """Reason why `fundedUntil` and the amounts to add are unknown."""
+    wallets: list[Wallet]
+    """The wallets in `storing.wallets`."""
 
 
 class Health(TypedDict):
@@ -1071,7 +1158,9 @@ class Invalidation(TypedDict):
     """
 
     all: NotRequired[bool | None]
-    """Purge all cached content."""
+    """Purge all cached content. Fails with `LAST_COPY_AT_RISK` while edges may hold the last copy of expired files of a
+    renewing vault. Other purges skip such files.
+    """
     dryRun: NotRequired[bool]
     """Count the matching blobs without purging them."""
     force: NotRequired[bool]
@@ -1319,14 +1408,18 @@ class Matched(TypedDict):
 
 
 class Me(TypedDict):
-    """The API key that authenticated the request, and the server's default storage duration."""
+    """The API key that authenticated the request, and the server's storage defaults."""
 
     address: NotRequired[str | None]
     """IP address of the client."""
+    defaultBatch: NotRequired[bool]
+    """Whether a new vault batches small files if the request omits `batch`. Older servers omit this field."""
     defaultEpochs: NotRequired[int]
     """Default storage duration for uploads, in Walrus epochs (storage periods). An upload or a vault can override the
     default duration. Older servers omit this field.
     """
+    defaultRenew: NotRequired[bool]
+    """Whether a new vault renews its storage if the request omits `renew`. Older servers omit this field."""
     epochSeconds: NotRequired[int]
     """Length of a Walrus epoch (storage period) in seconds. Omitted if the epoch length is unknown. For a local Walrus
     network with a Sui full node, the control plane assumes one day.
@@ -1647,9 +1740,9 @@ class NewVault(TypedDict):
     account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
     storage itself.
     """
-    batch: NotRequired[bool]
+    batch: NotRequired[bool | None]
     """Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
-    their Walrus IDs slightly later than other files.
+    their Walrus IDs slightly later than other files. Default: `defaultBatch` in `GET /me`, or false with a `backend`.
     """
     batchDelay: NotRequired[int | None]
     """How long a small file waits for other files to batch with, in seconds (up to one hour). A longer delay lowers
@@ -1678,8 +1771,10 @@ class NewVault(TypedDict):
     """Owner (tenant) of the vault. The owner defaults to the name of the API key that creates the vault. An API key
     that is restricted to specific owners can only create vaults for those owners.
     """
-    renew: NotRequired[bool]
-    """Whether to automatically renew the Walrus storage for each file's current version before it expires."""
+    renew: NotRequired[bool | None]
+    """Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
+    renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
+    """
     serverSideEncryption: NotRequired[bool]
     """Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
     combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
@@ -1710,7 +1805,7 @@ class NextExpiry(TypedDict):
     endEpoch: int
     """The Walrus epoch at whose start the files expire."""
     estimatedRenewalFrost: int
-    """The estimated cost of renewing the files at list prices, in FROST."""
+    """The estimated cost of renewing the files at the last price paid, in FROST."""
     expiresAt: NotRequired[str | None]
     """The estimated time of that."""
     files: int
@@ -2060,7 +2155,9 @@ class Purged(TypedDict):
     receipt) shows "pending".
     """
     warning: NotRequired[str]
-    """Present if a deleted file was part of a site's deploy. It names the site and the path."""
+    """Present if a deleted file was part of a site's deploy. It names the site and the path. Also present if blobs
+    stayed cached (`purge.spared`), and says why.
+    """
 
 
 class Receipt(TypedDict):
@@ -2137,6 +2234,35 @@ class Removal(TypedDict):
     """The result of removing a site, a deploy or a custom domain."""
 
     change: NotRequired[Change | None]
+
+
+class RenewalForecast(TypedDict):
+    """The renewals of the next 365 days, at the last price paid, and the files that need attention."""
+
+    budgetShortfalls: list[BudgetShortfall]
+    """The daily budgets that are too small for the renewals that start within 60 days."""
+    countedAt: NotRequired[str | None]
+    """Time when the stored files were counted. Null if they have not been counted yet."""
+    filesAtRisk: int
+    """Number of files that are due for renewal, and will not be renewed a week before they expire."""
+    filesExpired: int
+    """Number of files that expired although their vault renews, and that have not been stored again."""
+    filesFailing: int
+    """Number of files that have not expired, and whose last renewal failed."""
+    months: list[RenewalMonth]
+    """The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast."""
+    warning: NotRequired[str | None]
+    """Reason why the forecast is missing or its dates are uncertain."""
+    yearFrost: int
+    """The sum of `months`, in FROST (10⁻⁹ WAL)."""
+
+
+class RenewalMonth(TypedDict):
+    """The renewals that start in one calendar month."""
+
+    costFrost: int
+    """The estimated cost, in FROST."""
+    month: str
 
 
 class ReservedName(TypedDict):
@@ -2485,7 +2611,7 @@ class Usage(TypedDict):
 
 
 class UsageSummary(TypedDict):
-    """The spending and traffic of the current month, the limits, and the next expiries."""
+    """The spending and traffic of the current month, the limits, the next expiries, and the renewals."""
 
     budget: NotRequired[Budget | None]
     costFrost: int
@@ -2494,10 +2620,12 @@ class UsageSummary(TypedDict):
     """The part of `costFrost` that is an estimate, because a publisher did not report the cost."""
     expiries: list[NextExpiry]
     """The 20 vaults whose files expire first, in that order."""
+    funding: NotRequired[Funding | None]
     limits: list[TenantLimits]
     """Up to 10,000 subjects that are suspended, or have a cap or a budget."""
     month: str
     """The current month (UTC)."""
+    renewals: RenewalForecast
     storedBytes: int
     trafficBytes: int
 
@@ -2544,6 +2672,17 @@ class VersionChoice(TypedDict):
     """The version to set as a file's current version."""
 
     version: int
+
+
+class Wallet(TypedDict):
+    """A publisher's wallet."""
+
+    address: str
+    """The Sui address."""
+    problem: NotRequired[str | None]
+    """Reason why the balances are unknown."""
+    sui: NotRequired[CoinBalance | None]
+    wal: NotRequired[CoinBalance | None]
 
 
 class WalrusSite(TypedDict):
