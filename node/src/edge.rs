@@ -32,6 +32,7 @@ mod protocol;
 mod protocol_detection;
 pub mod range;
 mod read_ahead;
+mod repacked;
 mod request_id;
 mod respond;
 pub mod response;

@@ -7,6 +7,7 @@
 //! - `lookups`, `response`: control plane lookups for missing entries
 //! - `content_keys`: the keys of encrypted versions
 //! - `problems`: the reasons that host names serve no Walrus Site
+//! - `repacked`: the current patch IDs of repacked files
 //! - `routes`: the routes of all sites, which are never evicted
 //! - `peers`: lookups between edges while no control plane responds
 //! - `view`: the state that one request sees
@@ -32,6 +33,7 @@ pub mod metrics;
 mod peers;
 mod problems;
 mod recent;
+mod repacked;
 mod response;
 mod routes;
 #[cfg(test)]
@@ -52,7 +54,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::Notify;
 use wcdn_crypto::content::KeyTransport;
 use wcdn_types::{
-    KeyId, Liveness, Name, NameKey, NameTarget, Position,
+    KeyId, Liveness, Name, NameKey, NameTarget, Position, QuiltPatchId,
     site::{HOSTS_LOOKUP_NAME, is_replicated},
 };
 
@@ -63,6 +65,7 @@ use self::{
     metrics::NameMetrics,
     problems::{CachedProblem, MAX_PROBLEMS},
     recent::RecentlyUsedCache,
+    repacked::{CachedPatch, MAX_CACHED_PATCHES},
     routes::RouteTable,
 };
 pub(crate) use self::{
@@ -96,6 +99,8 @@ pub struct NameCache {
     pub(crate) key_transport: Option<KeyTransport>,
     /// Problems of Walrus Sites, by lookup name.
     problems: RecentlyUsedCache<Box<str>, CachedProblem>,
+    /// The current IDs of repacked files, by former patch ID.
+    patches: RecentlyUsedCache<QuiltPatchId, CachedPatch>,
     /// Entries that are valid only up to an earlier position are stale.
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,
@@ -176,6 +181,7 @@ impl NameCache {
             ),
             key_transport: None,
             problems: RecentlyUsedCache::new(MAX_PROBLEMS),
+            patches: RecentlyUsedCache::new(MAX_CACHED_PATCHES),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
             liveness: Liveness::default(),
@@ -384,6 +390,9 @@ impl NameCache {
     /// Caches a lookup result, except where newer entries exist.
     pub(crate) fn cache_response(&self, response: &LookupResponse) {
         let LookupResponse { request, at, vault, .. } = response;
+        if !request.former_patch.is_empty() {
+            return self.cache_current_patch(response);
+        }
         if let Some(problem) = response.problem {
             return self.cache_problem(&request.vault, problem, *at);
         }

@@ -125,6 +125,8 @@ mod region;
 mod renewal_model;
 #[path = "fleet/renewal_reports.rs"]
 mod renewal_reports;
+#[path = "fleet/repack.rs"]
+mod repack;
 #[path = "fleet/replicas.rs"]
 mod replicas;
 #[path = "fleet/rotation.rs"]

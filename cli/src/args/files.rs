@@ -166,7 +166,8 @@ pub(crate) enum FilesCommand {
         /// File IDs or VAULT/NAME paths
         #[arg(value_name = "FILE", required = true)]
         files: Vec<String>,
-        /// Also block the content, so that edges serve it under no URL and for no tenant; requires the blocks:write scope
+        /// Also block the content, so that edges serve it under no URL and for no tenant, and omit it when its batch is
+        /// renewed; requires the blocks:write scope
         #[arg(long)]
         block: bool,
         /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes

@@ -15,7 +15,7 @@ JSON output:
   {month, costFrost, estimatedCostFrost, trafficBytes, storedBytes, budget: {maxFrostPerDay, remainingFrost}, limits: [LIMITS], \
   expiries: [{vault, endEpoch, expiresAt, files, renews, estimatedRenewalFrost}], renewals: RENEWALS, funding: FUNDING}
   RENEWALS: {countedAt, warning, months: [{month, costFrost}], yearFrost, filesAtRisk, filesFailing, filesExpired, \
-  budgetShortfalls: [{owner, maxFrostPerDay, addFrostPerDay, expiresAt}]}
+  budgetShortfalls: [{owner, maxFrostPerDay, addFrostPerDay, expiresAt}], repackSavings: [{vault, savingFrost}]}
   FUNDING: {fundedUntil, outlastsForecast, problem, addFrost, addMist, wallets: [{address, wal: {spendable, unspendable}, sui, \
   problem}]}, or null if your API key is restricted
   LIMITS: {kind, name, owner, suspendedAt, reason, operatorCapBytes, tenantCapBytes, trafficBytes, budget, restriction, vaults}";

@@ -259,6 +259,11 @@ pub(crate) struct VaultSettingsArgs {
     /// storing.quilt_delay setting
     #[arg(long, value_name = "DURATION")]
     pub(crate) batch_delay: Option<Span>,
+    /// At renewal, rebuild batches without their deleted and replaced files, and merge small batches. This costs less, but
+    /// gives files new Walrus IDs. Edges keep serving the old IDs; other Walrus aggregators do not [default for a new vault:
+    /// true with server-side encryption, otherwise false]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) repack: Option<bool>,
     /// Quota for the total size of all file versions in the vault, such as 50GiB. The default, 0, means no quota
     #[arg(long, value_name = "SIZE")]
     pub(crate) max_bytes: Option<ByteSize>,

@@ -96,6 +96,7 @@ pub(super) async fn run(
                 max_age_s: change.max_age.map(ceil_seconds),
                 site: change.site,
                 compress: change.compress,
+                repack: change.repack,
                 server_side_encryption: change.server_side_encryption.then_some(true),
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
@@ -214,6 +215,7 @@ async fn create(
         max_age_s: args.max_age.map_or(0, ceil_seconds),
         site: args.site.unwrap_or(false),
         compress: args.compress.unwrap_or(false),
+        repack: args.repack,
     };
     let vault = match encryption {
         Some(recovery_file) => {
@@ -389,6 +391,7 @@ fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
         ),
         ("auto-renew", yes_no(vault.renew)),
         ("batching", format!("{}{delay}", yes_no(vault.batch))),
+        ("repacking", yes_no(vault.repack)),
         ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
         ("encrypted", encryption),
         ("access", vault.access.clone().unwrap_or_default()),

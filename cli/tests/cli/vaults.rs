@@ -23,12 +23,12 @@ async fn vault_is_created_with_the_given_settings() {
         "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: Some(true), \
          max_bytes: 53687091200, batch: None, backend: \"\", \
          encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
-         server_side_encryption: false }"
+         server_side_encryption: false, repack: None }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,
         "renew": false, "maxBytes": null, "batch": true, "backend": null, "encrypted": false,
-        "serverSideEncryption": false,
+        "serverSideEncryption": false, "repack": false,
         "access": "public", "maxAge": 0, "site": false, "compress": true, "files": 2, "bytes": 3 << 20,
         "createdAt": "2026-11-25T12:00:00.250Z", "createdBy": "ci",
     });
@@ -83,6 +83,9 @@ async fn vault_update_keeps_omitted_fields() {
     assert_eq!(
         shell.run("vaults update site --compress=false --json").await.json()["compress"],
         false
+    );
+    assert!(
+        shell.run("vaults update site --repack").await.done().contains("\nrepacking       yes\n")
     );
     shell.run("vaults update vlt_1 --no-tags").await.done();
     assert!(control_plane.state().vaults[0].tags.is_empty());

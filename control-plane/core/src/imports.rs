@@ -112,6 +112,7 @@ impl Importer {
             // Only the account holder could see its file names.
             access: VaultAccessPolicy::Private,
             server_side_encryption: config.uploads.encrypt_private,
+            repacks: config.uploads.encrypt_private,
             renews: config.storing.renew_by_default,
             batches: config.storing.batch_by_default,
             ..VaultSettings::default()

@@ -20,6 +20,7 @@
 //! - `uploads`: ingestion, hashing, scanning and the spool
 //! - `committee`: the Walrus committee and epoch
 //! - `price`: estimates of the cost of storage
+//! - `quilt_limits`: which files fit into one quilt, and its length
 //! - `renewal`: the renewal plan, its cost and the publishers' wallets
 //! - `origins`: probing and ejection of origins
 //! - `fleet`: edge sessions, receipts, pins, preloads and self-healing
@@ -71,6 +72,7 @@ pub mod pending;
 pub mod price;
 pub mod publishing;
 pub mod purge;
+mod quilt_limits;
 pub mod records;
 pub mod refusal;
 pub mod renewal;

@@ -69,6 +69,7 @@ use crate::{
     jobs::Jobs,
     origins::Monitor,
     price::PriceModel,
+    quilt_limits::QuiltLimits,
     records::Records,
     renewal::RenewalPlanner,
     uploads::{ContentHasher, spool::Spool},
@@ -76,12 +77,6 @@ use crate::{
 
 /// The author name that this job uses in changes and in the audit log.
 const AUDIT_AUTHOR: &str = "storing";
-
-/// Maximum number of files per quilt. The index has capacity for a few more.
-const MAX_QUILT_FILES: usize = 600;
-
-/// Maximum size in bytes of a symbol: one row of one quilt column.
-const MAX_SYMBOL_BYTES: u64 = 65_534;
 
 /// Delay between retries of a database operation that must succeed.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -238,23 +233,22 @@ fn job_slots(config: &config::Storing) -> Capacity {
     Capacity { shared: config.at_once, reserved: config.at_once }
 }
 
-/// Returns limits under which files always fit into a quilt on this network. Each file takes whole columns, and so does
-/// the index.
+/// Returns the limits and delays for batching uploads.
 fn batching_limits(
     config: &config::Storing,
     encoding: Encoding,
     serves_pending: bool,
 ) -> BatchingLimits {
     let is_auto = config.quilt_delay == config::Storing::AUTO_DELAY;
-    let column = u64::from(encoding.rows()) * MAX_SYMBOL_BYTES;
+    let QuiltLimits { max_bytes, max_files, .. } = QuiltLimits::new(config, encoding);
     let delay_ms = u64::try_from(config.quilt_delay.duration().as_millis());
     BatchingLimits {
         delay_ms: if is_auto { deadline::BASE_DELAY_MS } else { delay_ms.unwrap_or(u64::MAX) },
         grows_delay: is_auto && serves_pending,
         hints: Default::default(),
         skips_empty: serves_pending,
-        max_bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
-        max_files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
+        max_bytes,
+        max_files,
         default_epochs: config.epochs,
         encoding,
     }

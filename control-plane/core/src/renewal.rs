@@ -9,6 +9,7 @@ mod forecast;
 mod load;
 mod losses;
 mod outlook;
+pub(crate) mod packer;
 mod plan;
 pub(crate) mod text;
 mod wallets;
@@ -37,6 +38,7 @@ pub use self::{
 use crate::{
     committee::CommitteeTracker,
     price::{PriceModel, storage_units},
+    quilt_limits::QuiltLimits,
 };
 
 /// Number of uploads up to which a census is quick enough to take during a request.
@@ -100,7 +102,7 @@ impl RenewalPlanner {
     pub fn take_census(&self) -> BoxFuture<'_, Result<Census, StoreError>> {
         Box::pin(async move {
             let PlannerState { store, config, encoding, .. } = &*self.0;
-            let mut census = CensusBuilder::new(*encoding, now_ms());
+            let mut census = CensusBuilder::new(QuiltLimits::new(config, *encoding), now_ms());
             let mut cohorts = store.in_time(store.list_cohorts()).await?;
             // Links without a known end have no date to plan for. Each renewal round tries to find it.
             cohorts.retain(|cohort| *cohort != Cohort::Certified(0));
@@ -117,6 +119,7 @@ impl RenewalPlanner {
                         break;
                     }
                 }
+                census.finish_cohort();
             }
             Ok(census.finish())
         })

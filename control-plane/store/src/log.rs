@@ -26,6 +26,7 @@ use crate::{
     Commit, End, ROWS, Store, StoreError, Tx, audit,
     audit::change_entries::ChangeEntries,
     db::{id_limits::Quota, listen, statement::Statement, transaction::Outcome},
+    publishing::former_patches::FormerPatches,
     purge::{at_risk::AtRiskContent, receipts, receipts::Found},
     sql,
 };
@@ -78,6 +79,7 @@ struct Batch {
     blocks: Quota,
     pins: Quota,
     at_risk: AtRiskContent,
+    former_patches: FormerPatches,
     max_keys: usize,
     /// Whether edges are told of all names that callers had moved before this transaction.
     has_told_names: bool,
@@ -134,6 +136,7 @@ impl Store {
             blocks: Quota::of_blocks(most.blocks),
             pins: Quota::of_pins(most.pins),
             at_risk: AtRiskContent::default(),
+            former_patches: FormerPatches::default(),
             max_keys: most.keys,
             has_told_names: false,
             told: ChangeEntries::default(),

@@ -84,6 +84,7 @@ from_row! {
         max_age_s: i64,
         site: i64,
         compress: i64,
+        repacks: i64,
     }
 }
 
@@ -93,7 +94,7 @@ macro_rules! select {
             "SELECT v.id, v.name, v.owner, v.tags, v.epochs, v.renews, v.batches, v.max_bytes, \
              v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, v.backend, \
              v.encrypted, v.access, v.max_age_s, v.site, v.compress, v.batch_delay_s, \
-             v.server_side_encryption FROM vaults v ",
+             v.server_side_encryption, v.repacks FROM vaults v ",
             $rest
         )
     };
@@ -121,6 +122,7 @@ impl Row {
                 max_age_s: u32::try_from(self.max_age_s).unwrap_or(0),
                 is_site: self.site != 0,
                 compresses: self.compress != 0,
+                repacks: self.repacks != 0,
             },
             created_at_ms: number(self.created_at_ms),
             created_by: self.created_by,
@@ -248,12 +250,13 @@ pub(crate) async fn insert_vault(
         max_age_s,
         is_site,
         compresses,
+        repacks,
     } = &vault.settings;
     let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
          created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, max_age_s, \
-         site, compress, batch_delay_s, server_side_encryption) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17, $18, $19) \
+         site, compress, batch_delay_s, server_side_encryption, repacks) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17, $18, $19, $20) \
          ON CONFLICT DO NOTHING",
     )
     .bind(vault.id.as_str())
@@ -275,6 +278,7 @@ pub(crate) async fn insert_vault(
     .bind(i64::from(*compresses))
     .bind(i64::from(*batch_delay_s))
     .bind(i64::from(*server_side_encryption))
+    .bind(i64::from(*repacks))
     .execute(&mut **tx)
     .await?;
     if inserted.rows_affected() == 0 {
@@ -381,6 +385,7 @@ pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
         max_age_s,
         is_site,
         compresses,
+        repacks,
     } = settings;
     json!({
         "owner": owner,
@@ -397,6 +402,7 @@ pub(crate) fn audit_detail(settings: &VaultSettings) -> Value {
         "maxAge": max_age_s,
         "site": is_site,
         "compress": compresses,
+        "repack": repacks,
     })
 }
 

@@ -8,6 +8,23 @@ use crate::{
 };
 
 #[tokio::test]
+async fn repack_is_on_by_default_only_with_server_side_encryption() {
+    let stage = Stage::begin().await;
+    for (settings, expected) in [
+        (json!({"name": "plain"}), false),
+        (json!({"name": "chosen", "repack": true}), true),
+        (json!({"name": "secret", "serverSideEncryption": true}), true),
+        (json!({"name": "stable", "serverSideEncryption": true, "repack": false}), false),
+    ] {
+        let vault = stage.ask("POST", "/vaults").json(&settings).send().await.json();
+        assert_eq!(vault["repack"], expected, "{vault}");
+    }
+    let patch = stage.ask("PATCH", "/vaults/plain").header("if-match", "*");
+    assert_eq!(patch.json(&json!({"repack": true})).send().await.status, 200);
+    assert_eq!(stage.ask("GET", "/vaults/plain").send().await.json()["repack"], true);
+}
+
+#[tokio::test]
 async fn vault_can_be_created_read_and_updated_with_a_matching_etag() {
     let stage = Stage::begin().await;
     let asked =

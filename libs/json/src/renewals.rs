@@ -27,6 +27,19 @@ pub(crate) struct RenewalForecast {
     files_expired: u64,
     /// The daily budgets that are too small for the renewals that start within 60 days.
     budget_shortfalls: Vec<BudgetShortfall>,
+    /// Up to 20 vaults that would renew for less with `repack` on, the largest saving first.
+    #[schema(required = false)]
+    repack_savings: Vec<RepackSaving>,
+}
+
+/// The amount that a vault would save with `repack` on.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct RepackSaving {
+    /// Name of the vault.
+    vault: String,
+    /// The estimated saving each time that all of its files are renewed, in FROST.
+    saving_frost: u64,
 }
 
 /// The renewals that start in one calendar month.
@@ -108,7 +121,14 @@ impl From<admin::RenewalForecast> for RenewalForecast {
             files_failing: forecast.files_failing,
             files_expired: forecast.files_expired,
             budget_shortfalls: forecast.budget_shortfalls.into_iter().map(Into::into).collect(),
+            repack_savings: forecast.repack_savings.into_iter().map(Into::into).collect(),
         }
+    }
+}
+
+impl From<admin::RepackSaving> for RepackSaving {
+    fn from(saving: admin::RepackSaving) -> Self {
+        Self { vault: saving.vault, saving_frost: saving.saving_frost }
     }
 }
 

@@ -75,6 +75,10 @@ pub struct Vault {
     pub hosted_site: Option<String>,
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     pub compress: bool,
+    /// Whether renewal rebuilds sparse quilts and merges small ones, which costs less. Files then get new blob IDs. Edges
+    /// keep serving the old IDs, but other Walrus aggregators do not.
+    #[schema(required = false)]
+    pub repack: bool,
     /// Number of files, including those in the trash.
     pub files: u64,
     /// Total size of all file versions, in bytes.
@@ -152,6 +156,10 @@ pub struct NewVault {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: bool,
+    /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
+    /// a vault with server-side encryption.
+    #[serde(default)]
+    repack: Option<bool>,
 }
 
 /// Updates to a vault. Omitted fields are unchanged, and null clears a field.
@@ -199,6 +207,9 @@ pub struct VaultPatch {
     /// Whether edges compress responses to named and signed URLs with Brotli or gzip.
     #[serde(default)]
     compress: Option<bool>,
+    /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs.
+    #[serde(default)]
+    repack: Option<bool>,
     /// Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
     /// encryption cannot be turned off again.
     #[serde(default)]
@@ -263,6 +274,7 @@ impl From<admin::Vault> for Vault {
             site: vault.site,
             hosted_site: some(vault.hosted_site),
             compress: vault.compress,
+            repack: vault.repack,
             id: vault.id,
             name: vault.name,
             owner: vault.owner,
@@ -317,6 +329,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
             max_age_s: vault.max_age.unwrap_or(0),
             site: vault.site,
             compress: vault.compress,
+            repack: vault.repack,
         }
     }
 }
@@ -341,6 +354,7 @@ impl VaultPatch {
             max_age_s: self.max_age.map(Option::unwrap_or_default),
             site: self.site,
             compress: self.compress,
+            repack: self.repack,
             server_side_encryption: self.server_side_encryption,
         }
     }

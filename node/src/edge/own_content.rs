@@ -34,6 +34,11 @@ impl OwnContent {
         Self { only: content.only }
     }
 
+    /// Returns whether only pinned content is served.
+    pub(super) fn serves_only_pinned(self) -> bool {
+        matches!(self.only, Some(Only::Pinned))
+    }
+
     /// Returns the policy for one request. A control plane has resolved a name already, so it may read by ID.
     ///
     /// It may also read an unpinned blob that is cached, which can be the last copy of expired content.

@@ -26,7 +26,7 @@ use super::{
     outgoing::Outgoing,
     own_content::OwnContent,
     path::{Family, Target},
-    range,
+    range, repacked,
     request_id::RequestId,
     respond::{Found, Reply, respond},
     response::{self, CacheResult},
@@ -167,16 +167,18 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
         Ok(target) => target,
         Err(refusal) => return Answer::Ready(finish(edge, asked, *refusal)),
     };
-    match quickly(edge, &asked, &target) {
-        Some(result) => Answer::Ready(finish(edge, asked, result)),
-        None => {
-            let edge = Arc::clone(edge);
-            Answer::Waiting(Box::pin(async move {
-                let result = slowly(&edge, &asked, target).await;
-                finish(&edge, asked, result)
-            }))
+    let patch_error = match quickly(edge, &asked, &target) {
+        Some(Err(error)) if matches!(&target, Target::Patch(id) if repacked::may_have_moved(edge, &asked, id, &error)) => {
+            Some(error)
         }
-    }
+        Some(result) => return Answer::Ready(finish(edge, asked, result)),
+        None => None,
+    };
+    let edge = Arc::clone(edge);
+    Answer::Waiting(Box::pin(async move {
+        let result = slowly(&edge, &asked, target, patch_error).await;
+        finish(&edge, asked, result)
+    }))
 }
 
 fn own_content(edge: &Edge, asked: &Asked, blob: Option<BlobId>) -> OwnContent {
@@ -227,10 +229,15 @@ fn may_be_asked_for(log: &Log, target: &Target) -> Result<(), ServeError> {
 }
 
 /// What must be fetched first. It takes its time, in which the log may have become uncertain, or have ended a
-/// pin.
-async fn slowly(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, ServeError> {
+/// pin. `patch_error` is the response to a request by patch ID, unless its file has been repacked.
+async fn slowly(
+    edge: &Edge,
+    asked: &Asked,
+    target: Target,
+    patch_error: Option<ServeError>,
+) -> Result<Reply, ServeError> {
     let is_named = matches!(target, Target::Named);
-    let reply = fetched(edge, asked, target).await?;
+    let reply = fetched(edge, asked, target, patch_error).await?;
     is_confirmed(&edge.log)?;
     // What a name leads to was looked at when the response was made.
     if let Some(guard) = reply.guard.as_ref().filter(|_| !is_named) {
@@ -240,12 +247,19 @@ async fn slowly(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Ser
     Ok(reply)
 }
 
-async fn fetched(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, ServeError> {
+async fn fetched(
+    edge: &Edge,
+    asked: &Asked,
+    target: Target,
+    patch_error: Option<ServeError>,
+) -> Result<Reply, ServeError> {
     match target {
         Target::Blob(id) | Target::ByteRange(id) => {
             respond(edge, asked, lookup::blob(edge, asked, id).await?)
         }
-        Target::Patch(id) => respond(edge, asked, lookup::patch(edge, asked, id).await?),
+        Target::Patch(id) => {
+            respond(edge, asked, repacked::find(edge, asked, id, patch_error).await?)
+        }
         Target::QuiltFile { quilt, identifier } => {
             let id =
                 edge.quilts.resolve(quilt, &identifier, asked.account(), edge.patience).await?;

@@ -71,6 +71,9 @@ const MAX_PENDING_LOOKUPS: usize = 256;
 /// Maximum pending lookups of Walrus Sites. They are slow, and must not crowd out those of vaults.
 const MAX_PENDING_WALRUS_LOOKUPS: usize = MAX_PENDING_LOOKUPS / 2;
 
+/// Maximum pending lookups of former patch IDs. Any client can request IDs that do not exist.
+const MAX_PENDING_PATCH_LOOKUPS: usize = MAX_PENDING_LOOKUPS / 4;
+
 /// Returns the time that each of `count` control planes gets to respond to a lookup.
 pub(crate) fn attempt_timeout(request: &FindNamesRequest, count: u32) -> Duration {
     let share = lookup_timeout(request) / count;
@@ -83,6 +86,10 @@ fn lookup_timeout(request: &FindNamesRequest) -> Duration {
 
 fn is_walrus_lookup(request: &FindNamesRequest) -> bool {
     subdomain_of_lookup_name(&request.vault).is_some()
+}
+
+fn is_patch_lookup(request: &FindNamesRequest) -> bool {
+    !request.former_patch.is_empty()
 }
 
 impl PendingLookups {
@@ -108,8 +115,10 @@ impl PendingLookups {
             return Ok(answer.clone());
         }
         let walrus_count = || in_flight.keys().filter(|pending| is_walrus_lookup(pending)).count();
+        let patch_count = || in_flight.keys().filter(|pending| is_patch_lookup(pending)).count();
         if in_flight.len() >= MAX_PENDING_LOOKUPS
             || (is_walrus_lookup(&request) && walrus_count() >= MAX_PENDING_WALRUS_LOOKUPS)
+            || (is_patch_lookup(&request) && patch_count() >= MAX_PENDING_PATCH_LOOKUPS)
         {
             return Err(LookupUnavailable.into());
         }
@@ -201,8 +210,10 @@ impl NameCache {
                 charge.inspect(|charge| charge.spend());
                 LookupOutcome::NothingNew
             }
-            // Peers never share content keys.
-            None if !request.content_keys.is_empty() => LookupOutcome::NoResponse,
+            // Peers never share content keys or patch IDs.
+            None if !request.content_keys.is_empty() || is_patch_lookup(&request) => {
+                LookupOutcome::NoResponse
+            }
             None => {
                 let accept = |response| ready(self.accept_from_peer(&request, response));
                 let mut accepted = query_peers(&request).filter_map(accept);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use wcdn_types::{
-    Name, NameKey, Position,
+    Name, NameKey, Position, QuiltPatchId,
     pb::edge::v1::{
         FindNamesRequest, FindNamesResponse, KeyReads, SealedContentKey, WalrusSiteProblem,
     },
@@ -27,6 +27,8 @@ pub(crate) struct LookupResponse {
     permission: Option<KeyReads>,
     /// The reason that a host name serves no Walrus Site. There is then no vault and no negative entry.
     pub(crate) problem: Option<WalrusSiteProblem>,
+    /// The current ID of the requested former patch, if its file has been repacked.
+    pub(super) current_patch: Option<QuiltPatchId>,
 }
 
 impl LookupResponse {
@@ -46,6 +48,7 @@ impl LookupResponse {
                 content_keys,
                 permission: None,
                 problem,
+                current_patch: response.current_patch.parse().ok(),
             });
         };
         let name = |name: &_| {
@@ -63,6 +66,7 @@ impl LookupResponse {
             content_keys,
             permission: response.reads,
             problem: None,
+            current_patch: None,
         })
     }
 

@@ -89,6 +89,7 @@ fn answer(question: &FindNamesRequest, at: Position, version: u8) -> FindNamesRe
         names: question.paths.iter().map(name).collect(),
         reads: Some(KeyReads { reads: true, until_ms: 0 }),
         walrus_site_problem: 0,
+        current_patch: String::new(),
         content_keys: Vec::new(),
     }
 }

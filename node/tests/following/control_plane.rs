@@ -103,6 +103,7 @@ impl Said {
             names: keys.into_iter().map(name).collect(),
             reads: None,
             content_keys: Vec::new(),
+            current_patch: String::new(),
             walrus_site_problem: self.sites.problems.get(&asked.vault).map_or(0, |it| *it as i32),
         }
     }

@@ -6,7 +6,7 @@ use prost::Message as _;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
 use crate::{
-    ContentId, InvalidEvents,
+    BlobId, ContentId, InvalidEvents,
     pb::{
         edge::v1::{Access, NamedVault},
         event::v1::{self as event, name::LeadsTo as Wire},
@@ -123,7 +123,7 @@ impl NameKey {
         Self::hash_parts(b"file\n", [vault_id, path])
     }
 
-    /// Returns the key of a file version, whose target never changes.
+    /// Returns the key of a file version. Its target changes only when its quilt is repacked.
     pub fn of_version(file_id: &str, number: u32) -> Self {
         Self::hash_parts(b"version\n", [file_id, &number.to_string()])
     }
@@ -131,6 +131,11 @@ impl NameKey {
     /// Returns the key of the event that makes edges drop a content key.
     pub fn of_content_key(key_id: &str) -> Self {
         Self::of_file(Self::CONTENT_KEYS_VAULT, key_id)
+    }
+
+    /// Returns the key of the event that announces that files have moved out of a quilt.
+    pub fn of_quilt(id: &BlobId) -> Self {
+        Self::hash_parts(b"quilt\n", [&id.to_string(), ""])
     }
 
     fn hash_parts(kind: &[u8], parts: [&str; 2]) -> Self {

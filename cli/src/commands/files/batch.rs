@@ -4,9 +4,12 @@ use std::io;
 
 use serde::Serialize;
 use wcdn_json::files as json;
-use wcdn_proto::pb::admin::v1::{
-    Change, DeleteFilesRequest, FileResult, RemainingContent, RestoreFilesRequest,
-    TrashFilesRequest,
+use wcdn_proto::{
+    QuiltPatchId,
+    pb::admin::v1::{
+        Change, DeleteFilesRequest, FileResult, RemainingContent, RestoreFilesRequest,
+        TrashFilesRequest,
+    },
 };
 
 use crate::{
@@ -119,6 +122,13 @@ pub(super) async fn remove_files(
     };
     if !is_printed && !output.is_quiet() {
         print_remaining(&response.remaining, block);
+        let is_batched = |it: &RemainingContent| it.content_id.parse::<QuiltPatchId>().is_ok();
+        if response.blocked && response.remaining.iter().any(is_batched) {
+            complain(
+                "at its next renewal, the batch that holds the content is repacked without it; the other files in that batch \
+                 get new IDs, which `file.repacked` events report, and their WCDN URLs keep working",
+            );
+        }
         if response.destroys_keys {
             server_side_encryption::print_deletion_notice();
         }

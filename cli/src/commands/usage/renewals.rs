@@ -1,7 +1,7 @@
 //! The text of `wcdn usage` about renewals and the wallets that pay for them.
 
 use wcdn_proto::pb::admin::v1::{
-    BudgetShortfall, CoinBalance, Funding, RenewalForecast, RenewalMonth, Wallet,
+    BudgetShortfall, CoinBalance, Funding, RenewalForecast, RenewalMonth, RepackSaving, Wallet,
 };
 
 use crate::{table::Table, text};
@@ -9,13 +9,15 @@ use crate::{table::Table, text};
 /// A label and its value.
 type Row = (&'static str, String);
 
-/// Returns the totals, followed by the problems. An older control plane sends neither part, and a tenant gets no funding.
+/// Returns the totals, followed by the possible savings and the problems. An older control plane sends neither part, and a tenant gets no funding.
 pub(super) fn summary_rows(
     forecast: Option<&RenewalForecast>,
     funding: Option<&Funding>,
 ) -> Vec<Row> {
     let mut rows = Vec::from_iter(forecast.map(|it| ("renewals", yearly_cost(it))));
     rows.extend(funding.map(|it| ("funded", funded_until(it))));
+    let savings = forecast.map(|it| it.repack_savings.as_slice()).unwrap_or_default();
+    rows.extend(savings.iter().map(|saving| ("saving", repack_saving(saving))));
     let mut problems = forecast.map(forecast_problems).unwrap_or_default();
     problems.extend(funding.map(funding_problems).unwrap_or_default());
     rows.extend(problems.into_iter().map(|problem| ("warning", problem)));
@@ -48,6 +50,11 @@ fn yearly_cost(forecast: &RenewalForecast) -> String {
         return "unknown".to_owned();
     }
     format!("{} in the next 12 months, at the last price paid", text::wal(forecast.year_frost))
+}
+
+fn repack_saving(RepackSaving { vault, saving_frost }: &RepackSaving) -> String {
+    let amount = text::wal(*saving_frost);
+    format!("vault {vault:?} would save {amount} per renewal with `wcdn vaults update --repack`")
 }
 
 fn funded_until(funding: &Funding) -> String {

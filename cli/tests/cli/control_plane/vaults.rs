@@ -59,6 +59,7 @@ impl VaultService for Service {
             max_age_s: asked.max_age_s,
             site: asked.site,
             compress: asked.compress,
+            repack: asked.repack.unwrap_or(false),
             hosted_site: String::new(),
             // Like an older control plane, this one ignores the setting.
             server_side_encryption: false,
@@ -115,6 +116,7 @@ impl VaultService for Service {
         vault.batch_delay_s = asked.batch_delay_s.unwrap_or(vault.batch_delay_s);
         vault.max_age_s = asked.max_age_s.unwrap_or(vault.max_age_s);
         vault.site = asked.site.unwrap_or(vault.site);
+        vault.repack = asked.repack.unwrap_or(vault.repack);
         vault.compress = asked.compress.unwrap_or(vault.compress);
         Ok(Response::new(UpdateVaultResponse {
             vault: Some(vault.clone()),

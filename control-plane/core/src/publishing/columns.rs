@@ -4,7 +4,7 @@ use std::{fs::File, io, os::unix::fs::FileExt as _};
 
 use bytes::Bytes;
 use wcdn_walrus::{
-    Encoding, QuiltPart,
+    Encoding, QuiltPart, QuiltPatchId,
     quilt::{self, NewPatch, QuiltIndex, QuiltPatch, Shape},
 };
 
@@ -68,15 +68,21 @@ impl SpooledQuilt {
         Ok(digests)
     }
 
+    /// Extracts one file. Returns `None` if the quilt has none in these columns.
+    pub(super) fn extract_file(&mut self, id: &QuiltPatchId) -> io::Result<Option<QuiltPart>> {
+        let mut patches = self.index.patches().iter();
+        match patches.find(|patch| patch.start == id.start() && patch.end == id.end()) {
+            Some(patch) => self.columns.read_file(patch),
+            None => Ok(None),
+        }
+    }
+
     /// Extracts the files. Returns `None` unless a publisher would rebuild the identical quilt from them.
     pub(super) fn extract_files_if_reproducible(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
         let mut parts = Vec::new();
         for patch in self.index.patches() {
-            let columns = (patch.start..patch.end).map(|n| self.columns.read_column(n));
-            let columns = columns.collect::<io::Result<Vec<_>>>()?;
-            let file = quilt::read_columns(self.columns.shape, &columns, patch.end - patch.start);
-            let Ok(quilt::Patch { identifier, tags, data }) = file else { return Ok(None) };
-            parts.push(QuiltPart { identifier, content: data, tags });
+            let Some(part) = self.columns.read_file(patch)? else { return Ok(None) };
+            parts.push(part);
         }
         let patch = |part: &QuiltPart| NewPatch {
             identifier: part.identifier.clone(),
@@ -116,6 +122,15 @@ impl QuiltColumnReader {
         self.buffered = buffered.into_iter().map(Bytes::from).collect();
         self.first_buffered = number;
         self.buffered.first().cloned().ok_or_else(|| io::ErrorKind::InvalidInput.into())
+    }
+
+    /// Reads a file into memory. Returns `None` for a malformed patch.
+    fn read_file(&mut self, patch: &QuiltPatch) -> io::Result<Option<QuiltPart>> {
+        let columns = (patch.start..patch.end).map(|n| self.read_column(n));
+        let columns = columns.collect::<io::Result<Vec<_>>>()?;
+        let file = quilt::read_columns(self.shape, &columns, patch.end - patch.start);
+        let Ok(quilt::Patch { identifier, tags, data }) = file else { return Ok(None) };
+        Ok(Some(QuiltPart { identifier, content: data, tags }))
     }
 
     /// Computes the BLAKE3 digest of a file's content, which may be almost as large as the quilt. Returns `None` for a

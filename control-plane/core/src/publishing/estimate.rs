@@ -1,11 +1,7 @@
 //! The estimated cost of files that are not uploaded yet.
 
-use wcdn_walrus::Encoding;
-
 use super::{PriceModel, Publishing, plan::BatchingLimits};
-
-/// Approximate bytes that a file's identifier and tags take in a quilt, once beside the file and once in the index.
-const PATCH_OVERHEAD_BYTES: u64 = 100;
+use crate::quilt_limits::quilt_length;
 
 impl Publishing {
     /// Returns the term of an upload from its own setting and its vault's, either of which may be 0.
@@ -52,23 +48,4 @@ fn blob_lengths(limits: &BatchingLimits, sizes: &[u64], batches: bool) -> Vec<u6
     }
     blobs.extend((!quilt.is_empty()).then(|| quilt_length(limits.encoding, &quilt)));
     blobs
-}
-
-/// Returns the length of the smallest quilt in which the index and each file have whole columns.
-fn quilt_length(encoding: Encoding, sizes: &[u64]) -> u64 {
-    /// The index may take at most this many columns.
-    const INDEX_COLUMNS: u64 = 10;
-    let (columns, index) =
-        (u64::from(encoding.columns()), sizes.len() as u64 * PATCH_OVERHEAD_BYTES);
-    let parts = || sizes.iter().map(|size| size + PATCH_OVERHEAD_BYTES).chain([index]);
-    let (mut low, mut high) = (index.div_ceil(INDEX_COLUMNS), parts().max().unwrap_or(index));
-    while low < high {
-        let column = low.midpoint(high);
-        if parts().map(|size| size.div_ceil(column)).sum::<u64>() <= columns {
-            high = column;
-        } else {
-            low = column + 1;
-        }
-    }
-    low * columns
 }

@@ -52,7 +52,7 @@ const CHUNK_SIZE: usize = 1 << 20;
 const MAX_BYTES_WITHOUT_DIGEST: u64 = 512 << 20;
 
 /// Maximum padding in a quilt that WCDN built. With more, it would cost more than two quilts.
-const MAX_QUILT_PADDING: u64 = 32 << 20;
+pub(super) const MAX_QUILT_PADDING: u64 = 32 << 20;
 
 impl PublishingLeader {
     /// Downloads a blob so that a publisher can renew it.
@@ -69,7 +69,7 @@ impl PublishingLeader {
     ///
     /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
     /// blobs. The exception is a quilt whose files would produce a different quilt, which would be paid for instead.
-    async fn prepare_for_publisher(
+    pub(super) async fn prepare_for_publisher(
         &self,
         FetchedBlob { spool_name, info }: FetchedBlob,
         digest: Option<[u8; 32]>,

@@ -7,6 +7,7 @@ use wcdn_store::publishing::{batch_hints::BatchHints, blob_key::BlobKey, pending
 use wcdn_walrus::Encoding;
 
 use super::deadline::deadline_ms;
+use crate::quilt_limits::QuiltLimits;
 
 /// A unit of work for a publishing worker.
 #[derive(Debug, PartialEq, Eq)]
@@ -169,19 +170,8 @@ impl BatchingLimits {
 
     /// Returns whether this many files, with this total size and largest size, form one quilt.
     pub(super) fn fits_in_quilt(&self, files: usize, bytes: u64, max_file_size: u64) -> bool {
-        bytes <= self.max_bytes
-            && files <= self.max_files
-            && !self.is_cheaper_as_two_quilts(files as u64, bytes, max_file_size)
-    }
-
-    /// Estimates whether one quilt of these files costs more than two would. All columns have the same length, and each
-    /// file takes whole columns. A large file among many small ones gets few columns, which makes all of them long and
-    /// mostly empty.
-    fn is_cheaper_as_two_quilts(&self, files: u64, bytes: u64, max_file_size: u64) -> bool {
-        let columns = u64::from(self.encoding.columns());
-        let column = bytes.div_ceil(columns.saturating_sub(files).max(1)).min(max_file_size);
-        let cost = |bytes| self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
-        files > 1 && cost(columns * column) > cost(bytes).saturating_add(cost(0))
+        let Self { max_bytes, max_files, encoding, .. } = *self;
+        QuiltLimits { max_bytes, max_files, encoding }.fits(files, bytes, max_file_size)
     }
 
     /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.

@@ -15,7 +15,7 @@ use wcdn_store::{
 };
 use wcdn_walrus::{
     Encoding, QuiltPart, blob_id,
-    quilt::{self, NewPatch},
+    quilt::{self, NewPatch, QuiltIndex},
 };
 
 use super::{
@@ -29,6 +29,9 @@ struct BuiltQuilt {
     blob: CertifiedBlob,
     files: Vec<CertificationEntry>,
 }
+
+/// The tag that keeps quilts with the same files apart.
+pub(super) const SALT_TAG: &str = "wcdn-salt";
 
 impl PublishingLeader {
     /// Builds a quilt from files, and stores it.
@@ -137,7 +140,7 @@ impl PublishingLeader {
         let mut parts = Vec::with_capacity(files.len());
         for file in files {
             match self.shared.spool.read_range(&file.spool, 0..file.length).await {
-                Ok(content) => parts.push(to_quilt_part(file, content)),
+                Ok(content) => parts.push(to_quilt_part(file.id, &file.media_type, content)),
                 Err(error) => {
                     // A deleted file's spool entry is removed with it.
                     if file.quilt.is_none()
@@ -184,10 +187,10 @@ impl PublishingLeader {
 }
 
 /// Converts a file to a quilt part. Its ID is the identifier, because file names can collide and change.
-fn to_quilt_part(file: &PendingBlob, content: Bytes) -> QuiltPart {
-    let media = Some(&file.media_type).filter(|media| !media.is_empty());
-    let tags = media.map(|media| ("content-type".to_owned(), media.clone()));
-    QuiltPart { identifier: file.id.to_string(), content, tags: BTreeMap::from_iter(tags) }
+pub(super) fn to_quilt_part(key: BlobKey, media_type: &str, content: Bytes) -> QuiltPart {
+    let media = Some(media_type).filter(|media| !media.is_empty());
+    let tags = media.map(|media| ("content-type".to_owned(), media.to_owned()));
+    QuiltPart { identifier: key.to_string(), content, tags: BTreeMap::from_iter(tags) }
 }
 
 /// Tags one patch with a hash of the vault's ID, so that two vaults with the same files get different quilts.
@@ -196,16 +199,35 @@ fn to_quilt_part(file: &PendingBlob, content: Bytes) -> QuiltPart {
 fn add_salt(files: &[PendingBlob], parts: &mut [QuiltPart]) {
     let salted = files.iter().zip(parts).filter(|(file, _)| !file.is_legacy);
     let Some((file, part)) = salted.min_by_key(|(file, _)| file.id) else { return };
-    let salt = blake3::keyed_hash(file.id.blob().as_bytes(), file.vault.as_bytes());
-    part.tags.insert("wcdn-salt".to_owned(), base32::encode(&salt.as_bytes()[..10]));
+    part.tags.insert(SALT_TAG.to_owned(), salt(&file.id.blob(), &file.vault));
 }
 
-/// Lays the files out as a publisher does, and computes the IDs. An error explains why they cannot form a quilt.
+/// Derives the value of [`SALT_TAG`] from a blob ID and a vault's ID.
+pub(super) fn salt(seed: &BlobId, vault: &str) -> String {
+    base32::encode(&blake3::keyed_hash(seed.as_bytes(), vault.as_bytes()).as_bytes()[..10])
+}
+
+/// Builds the quilt, and computes the patch ID of each file.
 fn build_quilt(
     encoding: Encoding,
     ids: Vec<BlobKey>,
     parts: Vec<QuiltPart>,
 ) -> Result<BuiltQuilt, String> {
+    let (blob, index) = lay_out(encoding, parts)?;
+    let to_certified = |file: BlobKey| {
+        let patch = index.find(&file.to_string()).ok_or("a file is missing from its quilt")?;
+        let content = ContentId::Patch(patch.id(blob.id));
+        Ok::<_, String>(CertificationEntry { id: file, content })
+    };
+    let files = ids.into_iter().map(to_certified).collect::<Result<_, _>>()?;
+    Ok(BuiltQuilt { blob, files })
+}
+
+/// Lays the files out as a publisher does, and computes the quilt's ID. An error explains why they cannot form a quilt.
+pub(super) fn lay_out(
+    encoding: Encoding,
+    parts: Vec<QuiltPart>,
+) -> Result<(CertifiedBlob, QuiltIndex), String> {
     let patch = |part| {
         let QuiltPart { identifier, content, tags } = part;
         NewPatch { identifier, tags, data: content }
@@ -214,13 +236,7 @@ fn build_quilt(
     let built = built.map_err(|error| error.to_string())?;
     let (length, digest) = (built.blob.len() as u64, *blake3::hash(&built.blob).as_bytes());
     let id = blob_id(encoding, &[built.blob]).map_err(|error| error.to_string())?;
-    let to_certified = |file: BlobKey| {
-        let patch =
-            built.index.find(&file.to_string()).ok_or("a file is missing from its quilt")?;
-        Ok::<_, String>(CertificationEntry { id: file, content: ContentId::Patch(patch.id(id)) })
-    };
-    let files = ids.into_iter().map(to_certified).collect::<Result<_, _>>()?;
-    Ok(BuiltQuilt { blob: CertifiedBlob { id, length, digest }, files })
+    Ok((CertifiedBlob { id, length, digest }, built.index))
 }
 
 #[cfg(test)]

@@ -3,8 +3,12 @@
 //! One loop takes the census, and another runs a round over the blobs that are due.
 
 mod attempt;
+mod planning;
 mod progress;
+mod rebuild;
+mod repack;
 mod round;
+mod task;
 
 use std::{
     sync::{Arc, atomic::Ordering::Relaxed},

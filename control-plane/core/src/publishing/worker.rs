@@ -91,6 +91,9 @@ impl PublishingLeader {
                 return self.keep_other_members(&blob, current_epoch).await;
             }
         }
+        if Box::pin(self.store_in_repacked_quilt(&blob, epochs)).await {
+            return;
+        }
         let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
         let (info, content, fetched) = match &blob.quilt {
             None if self.fail_if_lost(&blob).await => return,
@@ -179,10 +182,24 @@ impl PublishingLeader {
         epochs: u32,
         certificate: PublishConfirmation,
     ) {
+        let certification = self.certification(announced, blobs, payer, epochs, certificate);
+        self.append_certification(certification).await;
+    }
+
+    /// Describes a purchase that moves no file out of another quilt.
+    pub(super) fn certification(
+        &self,
+        announced: CertifiedBlob,
+        blobs: Vec<CertificationEntry>,
+        payer: &str,
+        epochs: u32,
+        certificate: PublishConfirmation,
+    ) -> Certification {
         let PublishConfirmation { publisher, object, end_epoch, cost_frost, estimated_cost_frost } =
             certificate;
-        let certification = Certification {
+        Certification {
             blobs,
+            moves: Vec::new(),
             announced,
             publisher: publisher.to_string(),
             object,
@@ -193,7 +210,13 @@ impl PublishingLeader {
             cost_frost,
             estimated_cost_frost,
             fence: self.fence,
-        };
+        }
+    }
+
+    /// Like [`Self::append_certification_to_log`], for a complete certification.
+    pub(super) async fn append_certification(&self, certification: Certification) {
+        let Certification { announced, end_epoch, cost_frost, .. } = certification;
+        let publisher = certification.publisher.clone();
         let request = Request {
             action: Action::Certify(certification.into()),
             by: Author::internal(AUDIT_AUTHOR),

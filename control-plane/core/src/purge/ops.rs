@@ -2,6 +2,7 @@
 
 pub mod blocks;
 pub mod bulk;
+pub(crate) mod former_patches;
 pub mod hooks;
 pub mod purge;
 pub mod receipts;

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use wcdn_store::publishing::expiry::{Cohort, Holder, StoredBlob};
 use wcdn_walrus::Encoding;
 
-use crate::price::storage_units;
+use super::packer::{Candidate, Packer, repacked_length, saved_units};
+use crate::{price::storage_units, quilt_limits::QuiltLimits};
 
 /// A summary of the blobs that hold current files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +18,7 @@ pub struct Census {
     pub groups: Vec<Group>,
 }
 
-/// The blobs of one vault that renew alike.
+/// The blobs of one vault that renew alike. If the vault repacks, they are counted as they will be after their renewal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
     pub key: GroupKey,
@@ -29,6 +30,9 @@ pub struct Group {
     /// Billed storage units of all blobs, and of the largest.
     pub units: u64,
     pub largest_units: u64,
+    /// The units that a renewal would save if the vault had `repack` on.
+    #[serde(default)]
+    pub repack_saving_units: u64,
     /// The renewal problem of one of the blobs; empty if they have none.
     pub problem: String,
 }
@@ -72,6 +76,15 @@ pub(super) struct CensusBuilder {
     encoding: Encoding,
     taken_at_ms: u64,
     groups: BTreeMap<GroupKey, Group>,
+    /// The quilts that are not counted yet, because later ones may be merged with them.
+    packer: Packer<RepackKey, ()>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct RepackKey {
+    group: GroupKey,
+    /// Whether the vault has `repack` on.
+    repacks: bool,
 }
 
 /// Minimum number of epochs to buy. The blob already lasts until the next epoch, so fewer would not extend it.
@@ -123,16 +136,29 @@ impl Group {
     pub fn is_lost(&self) -> bool {
         self.key.cohort.is_expired() && self.key.health == Health::Stuck
     }
+
+    fn add_blob(&mut self, encoding: Encoding, bytes: u64) {
+        let units = storage_units(encoding, bytes);
+        self.blobs += 1;
+        self.bytes = self.bytes.saturating_add(bytes);
+        self.units = self.units.saturating_add(units);
+        self.largest_units = self.largest_units.max(units);
+    }
 }
 
 impl CensusBuilder {
-    pub(super) fn new(encoding: Encoding, taken_at_ms: u64) -> Self {
-        Self { encoding, taken_at_ms, groups: BTreeMap::new() }
+    pub(super) fn new(limits: QuiltLimits, taken_at_ms: u64) -> Self {
+        Self {
+            encoding: limits.encoding,
+            taken_at_ms,
+            groups: BTreeMap::new(),
+            packer: Packer::new(limits),
+        }
     }
 
     pub(super) fn add(&mut self, cohort: Cohort, blob: &StoredBlob) {
         let bytes = blob.length.bytes(self.encoding.columns());
-        let units = storage_units(self.encoding, bytes);
+        let can_repack = blob.is_exclusive && !blob.file_sizes.is_empty() && !cohort.is_expired();
         let health = self.health(blob);
         for (position, holder) in blob.holders.iter().enumerate() {
             let role = match (holder.renews, position) {
@@ -147,10 +173,37 @@ impl CensusBuilder {
             let group =
                 self.groups.entry(key).or_insert_with_key(|key| new_group(key, holder, blob));
             group.files += holder.files;
-            group.blobs += 1;
-            group.bytes = group.bytes.saturating_add(bytes);
-            group.units = group.units.saturating_add(units);
-            group.largest_units = group.largest_units.max(units);
+            if !can_repack || role != Role::Pays {
+                group.add_blob(self.encoding, bytes);
+                continue;
+            }
+            let key = RepackKey { group: group.key.clone(), repacks: holder.repacks };
+            let quilt = Candidate { quilt: (), length: bytes, file_sizes: blob.file_sizes.clone() };
+            if let Some(quilts) = self.packer.add(key.clone(), quilt) {
+                self.add_quilts(&key, &quilts);
+            }
+        }
+    }
+
+    /// Counts the remaining quilts of a cohort. They are never merged with those of another.
+    pub(super) fn finish_cohort(&mut self) {
+        for (key, quilts) in self.packer.drain() {
+            self.add_quilts(&key, &quilts);
+        }
+    }
+
+    /// Counts quilts whose files fit into one.
+    fn add_quilts(&mut self, key: &RepackKey, quilts: &[Candidate<()>]) {
+        let encoding = self.encoding;
+        let Some(group) = self.groups.get_mut(&key.group) else { return };
+        let saved = saved_units(encoding, quilts);
+        if key.repacks && saved > 0 {
+            group.add_blob(encoding, repacked_length(encoding, quilts));
+            return;
+        }
+        group.repack_saving_units = group.repack_saving_units.saturating_add(saved);
+        for quilt in quilts {
+            group.add_blob(encoding, quilt.length);
         }
     }
 
@@ -181,6 +234,7 @@ fn new_group(key: &GroupKey, holder: &Holder, blob: &StoredBlob) -> Group {
         bytes: 0,
         units: 0,
         largest_units: 0,
+        repack_saving_units: 0,
         problem: blob.problem.message.clone(),
     }
 }

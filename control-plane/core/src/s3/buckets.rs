@@ -88,6 +88,7 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
         access: access.into(),
         batch: Some(true),
         renew: Some(true),
+        repack: Some(true),
         ..admin::CreateVaultRequest::default()
     };
     let Err(refusal) = ops::create(&s3.records, caller, request).await else { return Ok(()) };

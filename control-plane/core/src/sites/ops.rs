@@ -62,6 +62,7 @@ pub async fn create(
             owner: vaults::ops::resolve_owner(caller, request.owner)?,
             renews: true,
             batches: true,
+            repacks: true,
             // Uploads of unpublished deploys must not be reachable by name.
             access: VaultAccessPolicy::Private,
             ..VaultSettings::default()

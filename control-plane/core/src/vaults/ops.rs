@@ -93,6 +93,7 @@ pub async fn create(
     let is_encrypted_by_default = records.master_key.encrypts_private_vaults()
         && access != VaultAccessPolicy::Public
         && !request.encrypted;
+    let server_side_encryption = request.server_side_encryption || is_encrypted_by_default;
     let now = now_ms();
     let settings = VaultSettings {
         owner: resolve_owner(caller, request.owner)?,
@@ -104,11 +105,13 @@ pub async fn create(
         max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
         backend: request.backend,
         is_encrypted: request.encrypted,
-        server_side_encryption: request.server_side_encryption || is_encrypted_by_default,
+        server_side_encryption,
         access,
         max_age_s: parse_max_age(request.max_age_s)?,
         is_site: request.site,
         compresses: request.compress,
+        // The patch ID of ciphertext is of no use outside WCDN, so it may change.
+        repacks: request.repack.unwrap_or(server_side_encryption),
     };
     if settings.conflicts_with_tusky() {
         return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
@@ -218,6 +221,7 @@ pub async fn update(
         max_age_s: request.max_age_s.map(parse_max_age).transpose()?,
         is_site: request.site,
         compresses: request.compress,
+        repacks: request.repack,
         server_side_encryption: request.server_side_encryption == Some(true),
         public_access: None,
     };

@@ -42,15 +42,31 @@ impl Row {
     }
 }
 
-/// Selects the rows of some contents, each with one of its files.
-const SELECT_CONTENT_OWNERS: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.name AS vault_name, \
-    v.owner, b.digest, \
-    (SELECT MIN(r.created_at_ms) FROM versions r WHERE r.blob = b.id) AS held_since_ms FROM blobs b \
-    JOIN files f ON f.id = COALESCE( \
-      (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
-       JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \
-      (SELECT r.file FROM versions r WHERE r.blob = b.id LIMIT 1)) \
-    JOIN vaults v ON v.id = f.vault WHERE b.content IN ";
+/// Selects the rows `b` of `$tables` by a list of values of the column `$id`, each with one of its files.
+macro_rules! select_owners {
+    ($id:literal, $tables:literal) => {
+        concat!(
+            "SELECT ",
+            $id,
+            " AS id, f.name AS file, v.id AS vault, v.name AS vault_name, v.owner, b.digest, \
+             (SELECT MIN(r.created_at_ms) FROM versions r WHERE r.blob = b.id) AS held_since_ms FROM ",
+            $tables,
+            " JOIN files f ON f.id = COALESCE( \
+               (SELECT r.file FROM versions r JOIN files g ON g.id = r.file \
+                JOIN vaults w ON w.id = g.vault WHERE r.blob = b.id AND w.owner = b.owner LIMIT 1), \
+               (SELECT r.file FROM versions r WHERE r.blob = b.id LIMIT 1)) \
+             JOIN vaults v ON v.id = f.vault WHERE ",
+            $id,
+            " IN "
+        )
+    };
+}
+
+const SELECT_CONTENT_OWNERS: &str = select_owners!("b.content", "blobs b");
+
+/// An edge serves a repacked file under its former patch ID for as long as it has the old quilt.
+const SELECT_FORMER_PATCH_OWNERS: &str =
+    select_owners!("m.patch", "former_patches m JOIN blobs b ON b.id = m.blob");
 
 impl Store {
     /// Returns the vault and file of each content. Content that no vault holds is omitted.
@@ -63,6 +79,12 @@ impl Store {
             let mut select = Statement::new(&connection, SELECT_CONTENT_OWNERS);
             select.list(ids.iter().cloned());
             let mut rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
+            let patches = Vec::from_iter(ids.iter().filter(|id| id.len() > size_of::<BlobId>()));
+            if !patches.is_empty() {
+                let mut select = Statement::new(&connection, SELECT_FORMER_PATCH_OWNERS);
+                select.list(patches.into_iter().cloned());
+                rows.extend(select.build_as::<Row>().fetch_all(&mut *connection).await?);
+            }
             rows.sort_by_key(|row| Reverse(row.precedence()));
             for Row { id, file, vault, vault_name, owner, .. } in rows {
                 let file = String::from_utf8_lossy(&file).into_owned();

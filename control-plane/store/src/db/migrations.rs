@@ -61,6 +61,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0045_renewal_planning"
     "0046_expired_blobs"
     "0047_last_copies"
+    "0048_repacking"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -12,6 +12,7 @@ use crate::{
     ROWS, Store, StoreError, Tx,
     db::{statement::Statement, transaction::lock_vaults_of_files},
     keys,
+    publishing::former_patches,
     purge::bulk::model::{FilePath, MAX_FILES_PER_BATCH, RemainingWork},
     sql, vaults,
     vaults::model::VaultId,
@@ -213,8 +214,7 @@ async fn delete_matching_files(
     };
     let files = deleted_rows.into_iter().map(file).collect();
     let owners = found.into_iter().map(|(_, _, blob, .., owner)| (blob, owner)).collect();
-    let released = release_unreferenced_blobs(tx, &owners).await?;
-    let count = released.iter().map(|it| it.content.blob()).collect::<BTreeSet<_>>().len();
+    let (released, count) = release_unreferenced_blobs(tx, &owners).await?;
     Ok(DeletedFiles {
         blobs: sharing::find_unused_blobs(tx, &released).await?,
         released: count,
@@ -223,23 +223,25 @@ async fn delete_matching_files(
     })
 }
 
-/// Deletes the rows of `blobs` that no version refers to any more, and returns those that edges may have cached.
-/// `owners` maps each row's key to the owner of the file that was deleted.
+/// Deletes the rows of `blobs` that no version refers to any more, and returns the IDs under which edges may have cached them,
+/// and the number of their current blobs. `owners` maps each row's key to the owner of the file that was deleted.
 async fn release_unreferenced_blobs(
     tx: &mut Tx,
     owners: &BTreeMap<Vec<u8>, String>,
-) -> Result<Vec<UnreferencedVaultContent>, StoreError> {
+) -> Result<(Vec<UnreferencedVaultContent>, usize), StoreError> {
     let mut released = Vec::new();
+    let mut current_blobs = BTreeSet::new();
     for row in delete_unreferenced_blob_rows(tx, &Vec::from_iter(owners.keys())).await? {
-        if !row.content.is_empty() {
+        current_blobs.extend(row.content.first_chunk::<32>().copied());
+        for id in row.former_patches.iter().chain([&row.content]).filter(|id| !id.is_empty()) {
             released.push(UnreferencedVaultContent {
-                content: row.content[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
+                content: id[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
                 owner: owners.get(&row.id).cloned().unwrap_or_default(),
                 uploaded_at_ms: (row.digest_length > 0).then_some(row.received_at_ms),
             });
         }
     }
-    Ok(released)
+    Ok((released, current_blobs.len()))
 }
 
 /// A deleted row of `blobs`.
@@ -247,6 +249,7 @@ async fn release_unreferenced_blobs(
 pub(crate) struct DeletedBlobRow {
     id: Vec<u8>,
     content: Vec<u8>,
+    former_patches: Vec<Vec<u8>>,
     digest_length: i64,
     received_at_ms: i64,
     pub(crate) state: i64,
@@ -278,12 +281,18 @@ pub(crate) async fn delete_unreferenced_blob_rows(
             deleted.push(DeletedBlobRow {
                 id,
                 content,
+                former_patches: Vec::new(),
                 digest_length,
                 received_at_ms,
                 state,
                 spool,
             });
         }
+    }
+    let deleted_keys = Vec::from_iter(deleted.iter().map(|row| row.id.clone()));
+    let mut patches = former_patches::delete_for_rows(tx, &deleted_keys).await?;
+    for row in &mut deleted {
+        row.former_patches = patches.remove(&row.id).unwrap_or_default();
     }
     Ok(deleted)
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use wcdn_proto::{CertifiedBlob, ContentId};
+use wcdn_proto::{CertifiedBlob, ContentId, QuiltPatchId};
 
 use super::model::FileId;
 use crate::{
@@ -51,6 +51,8 @@ impl Selector {
 pub struct Certification {
     /// One blob, or all blobs that share a quilt.
     pub blobs: Vec<CertificationEntry>,
+    /// For a repacked quilt, where each of `blobs` comes from. Otherwise empty.
+    pub moves: Vec<PatchMove>,
     /// The blob on Walrus, as announced to edges.
     pub announced: CertifiedBlob,
     pub publisher: String,
@@ -77,6 +79,23 @@ pub struct CertificationEntry {
     pub id: BlobKey,
     /// The ID that edges serve the bytes under.
     pub content: ContentId,
+}
+
+/// The move of one row of `blobs` into a repacked quilt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PatchMove {
+    pub key: BlobKey,
+    /// The row's vault when the quilt was built.
+    pub vault: String,
+    pub from: QuiltPatchId,
+    pub to: QuiltPatchId,
+}
+
+impl PatchMove {
+    /// Returns the row with its new ID.
+    pub fn to_entry(&self) -> CertificationEntry {
+        CertificationEntry { id: self.key, content: ContentId::Patch(self.to) }
+    }
 }
 
 impl fmt::Display for Selector {

@@ -1,5 +1,8 @@
 //! The effect of a change on the current state, applied in the transaction that appends it to the log.
 
+mod certification;
+mod other_ids;
+
 use std::{borrow::Cow, collections::BTreeSet};
 
 use wcdn_gossip::frame;
@@ -21,7 +24,7 @@ use crate::{
     },
     fleet::{pins, pins::Spared},
     keys,
-    publishing::{aliases, certify},
+    publishing::former_patches::FormerPatches,
     purge::{
         block_matching::{MATCHER_NAME, is_blocked},
         blocks, bulk,
@@ -30,9 +33,6 @@ use crate::{
     sql,
     webhooks::model::AffectedFile,
 };
-
-/// Maximum number of names published with a certification. The rest follow in the background.
-const MAX_NAMES_PER_CERTIFICATION: u32 = 2_000;
 
 /// The consequences of a change, beyond what its request names.
 #[derive(Debug, Default)]
@@ -45,7 +45,9 @@ pub(crate) struct ChangeEffect {
     pub(crate) removed: Vec<BlobId>,
     /// Number of blobs that stay cached instead, because edges may hold their last copy.
     pub(crate) spared: u64,
-    /// Those of them whose pins were removed.
+    /// Repacked quilts that took over a pin.
+    pub(crate) pinned: Vec<BlobId>,
+    /// Blobs whose pins were removed, because their files were deleted or repacked.
     pub(crate) unpinned: Vec<BlobId>,
     /// Number of blobs of the deleted files, including those that stay cached for other files.
     pub(crate) released: usize,
@@ -71,7 +73,7 @@ impl ChangeEffect {
     /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
     /// name points to the blob, and a name's new target before its old blob is purged.
     pub(crate) fn into_events(self, action: &Action) -> Vec<Change> {
-        let Self { key, blocked, removed, unpinned, names, .. } = self;
+        let Self { key, blocked, removed, pinned, unpinned, names, .. } = self;
         let mut changes = frame::split(Change::Block(blocked));
         // The events of these actions depend on the state, so the effect has all of them.
         let is_described_by_effect = matches!(
@@ -86,6 +88,7 @@ impl ChangeEffect {
         if !is_described_by_effect {
             changes.extend(action.changes(key));
         }
+        changes.extend(frame::split(Change::Pin(pinned)));
         changes.extend(frame::split(Change::Names(names)));
         changes.extend(frame::split(Change::Unpin(unpinned)));
         changes.extend(frame::split(Change::Purge(Purge::Ids(removed))));
@@ -99,7 +102,7 @@ impl ChangeEffect {
 
 impl Batch {
     /// Completes a request from the current state. A pool replacement gets the current revision, and a block or unblock
-    /// is extended to every known ID of the same bytes. Other requests are unchanged.
+    /// is extended to every known ID of the same bytes. Purges and pins follow repacked files. Other requests are unchanged.
     pub(crate) async fn complete_request_from_state<'a>(
         &mut self,
         request: &'a Request,
@@ -120,7 +123,7 @@ impl Batch {
                     return Ok(Cow::Owned(Request { action: Action::Barrier, ..request.clone() }));
                 }
                 let names: Vec<&RemovalTarget> = ids.iter().map(|(id, _)| id).collect();
-                let alias_groups = aliases::all_content_aliases(&mut self.tx, &names).await?;
+                let alias_groups = self.block_groups(&names).await?;
                 if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -129,7 +132,7 @@ impl Batch {
             }
             Action::Unblock(ids) => {
                 let names: Vec<&RemovalTarget> = ids.iter().collect();
-                let alias_groups = aliases::all_content_aliases(&mut self.tx, &names).await?;
+                let alias_groups = self.block_groups(&names).await?;
                 if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -137,7 +140,10 @@ impl Batch {
                     ids.iter().cloned().chain(alias_groups.into_iter().flatten()).collect();
                 Action::Unblock(all.into_iter().collect())
             }
-            _ => return Ok(Cow::Borrowed(request)),
+            action => match self.follow_repacks(action).await? {
+                Some(action) => action,
+                None => return Ok(Cow::Borrowed(request)),
+            },
         };
         Ok(Cow::Owned(Request { action, ..request.clone() }))
     }
@@ -250,35 +256,20 @@ impl Batch {
                     effect.unpinned = pins::delete_unused(tx, &batch.blobs).await?;
                 }
             }
-            Action::Certify(certified) => match certify::mark_certified(tx, certified, now).await {
-                // The other requests in this transaction need not fail.
-                Err(StoreError::Superseded { .. }) => {
-                    return Ok(Err(LogRequestRefused::Superseded));
-                }
-                // The newest pending names of a kind are taken first, so these are included.
-                result => {
-                    let (moved, blobs) = result?;
-                    effect.files = blobs.into_iter().map(AffectedFile::WithContent).collect();
-                    let certified_ids = certified.blobs.iter();
-                    let certified_ids: Vec<_> = certified_ids
-                        .map(|blob| RemovalTarget::from(ContentId::Blob(blob.id.blob())))
-                        .collect();
-                    let alias_groups =
-                        aliases::all_content_aliases(tx, &certified_ids.iter().collect::<Vec<_>>())
-                            .await?;
-                    effect.blocked = blocks::complete(tx, &alias_groups, now).await?;
-                    self.blocks.added(effect.blocked.len() as u64);
-                    if moved > 0 {
-                        let limit = u32::try_from(moved)
-                            .unwrap_or(u32::MAX)
-                            .saturating_add(NAME_BATCH_SIZE);
-                        let limit = limit.min(MAX_NAMES_PER_CERTIFICATION);
-                        effect.names =
-                            names::dequeue_names_up_to(tx, NameChangeCause::BlobState, limit)
-                                .await?;
+            Action::Certify(certified) => {
+                effect = match Box::pin(certification::apply(tx, certified, now)).await {
+                    // The other requests in this transaction need not fail.
+                    Err(StoreError::Superseded { .. }) => {
+                        return Ok(Err(LogRequestRefused::Superseded));
                     }
+                    result => result?,
+                };
+                self.blocks.added(effect.blocked.len() as u64);
+                self.pins.added(effect.pinned.len() as u64);
+                if !certified.moves.is_empty() {
+                    self.former_patches = FormerPatches::Unchecked;
                 }
-            },
+            }
             Action::MoveNames if !request.is_noted() => {
                 for moved in [NameChangeCause::Caller, NameChangeCause::BlobState] {
                     effect
@@ -305,6 +296,14 @@ impl Batch {
                 }
             }
             Action::Origins { .. } | Action::Barrier => {}
+        }
+        // A deletion has found the former quilts of its own files already.
+        let is_deletion = match &request.action {
+            Action::Batch(batch) => batch.is_deletion,
+            action => matches!(action, Action::DeleteFiles(_)),
+        };
+        if !is_deletion {
+            self.former_patches.add_predecessors(tx, &mut effect.removed).await?;
         }
         // Deleted files are gone by now, so a deletion spares only the quilts that other files need.
         effect.spared += self.at_risk.spare(tx, &mut effect.removed).await?;

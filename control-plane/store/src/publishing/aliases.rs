@@ -43,8 +43,8 @@ type Row = (Vec<u8>, String, i64);
 /// The key, content ID, CID and digest of a row.
 type AliasRow = (Vec<u8>, Vec<u8>, String, Vec<u8>);
 
-/// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their patch ID in each vault.
-/// Encrypted copies count as the same bytes.
+/// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their current and former patch IDs
+/// in each vault. Encrypted copies count as the same bytes.
 pub(crate) async fn all_content_aliases(
     tx: &mut Tx,
     names: &[&RemovalTarget],
@@ -66,6 +66,11 @@ pub(crate) async fn all_content_aliases(
             "SELECT id, content, cid, digest FROM blobs WHERE cid <> '' AND cid IN ",
         );
         select.list(cids.iter().cloned());
+        select.push(" UNION ALL SELECT b.id, m.patch, b.cid, b.digest");
+        select.push(" FROM blobs b CROSS JOIN former_patches m");
+        select
+            .push(" WHERE m.blob = b.id AND b.cid <> '' AND b.cid IN ")
+            .list(cids.iter().cloned());
         // A blocked blob that was never uploaded has no digest, so its ID fills that column.
         select.push(" UNION ALL SELECT content, content, matching_cid, content FROM blocks");
         select.push(" WHERE matching_cid <> '' AND matching_cid IN ").list(cids.iter().cloned());
@@ -130,6 +135,8 @@ async fn cids_for_content_ids(
            (SELECT b.cid FROM blobs b WHERE b.content = s.id AND LENGTH(b.cid) > 0 LIMIT 1), \
            (SELECT b.cid FROM blobs b WHERE LENGTH(s.id) = 32 AND b.id >= s.id AND b.id < s.upper_id \
             AND LENGTH(b.cid) > 0 ORDER BY b.id LIMIT 1), \
+           (SELECT b.cid FROM former_patches m CROSS JOIN blobs b WHERE m.patch = s.id AND b.id = m.blob \
+            AND LENGTH(b.cid) > 0 LIMIT 1), \
          (SELECT k.matching_cid FROM blocks k WHERE k.content = s.id), '') FROM sought s",
     );
     let mut cids: Vec<String> = select.build_scalar().fetch_all(&mut **tx).await?;

@@ -120,6 +120,23 @@ pub(super) async fn release_renewal_claim(tx: &mut Tx, blob: &BlobId) -> Result<
     Ok(())
 }
 
+/// Moves the claim of a renewal, if there is one, to the blob that is stored in its place.
+pub(super) async fn transfer_renewal_claim(
+    tx: &mut Tx,
+    from: &BlobId,
+    to: &BlobId,
+) -> Result<(), StoreError> {
+    if from != to {
+        release_renewal_claim(tx, to).await?;
+        sqlx::query("UPDATE spent SET id = $1 WHERE id = $2")
+            .bind(format!("{to}{CLAIM_SUFFIX}"))
+            .bind(format!("{from}{CLAIM_SUFFIX}"))
+            .execute(&mut **tx)
+            .await?;
+    }
+    Ok(())
+}
+
 async fn reserve_as(
     tx: &mut Tx,
     id: String,

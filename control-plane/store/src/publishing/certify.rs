@@ -51,7 +51,7 @@ pub(crate) async fn mark_certified(
              retained = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN retained \
              ELSE '' END, certified_at_ms = $7, next_at_ms = $7, attempts = 0, remote = '', \
              walrus_length = $13, recoverable = 0, renewal_problem = '', renewal_failed_ms = 0, \
-             renewal_retry_ms = 0, missing = 0, \
+             renewal_retry_ms = 0, missing = 0, planned_quilt = '', \
              spool = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN spool \
              ELSE '' END WHERE id = $8 AND ($12 = '' OR vault IN ('', $12) \
              OR (content = $2 AND (state >= {blob.certified} OR LENGTH(content) > 32)) \

@@ -191,6 +191,13 @@ async fn assign_blob_row_to_vault(
     .execute(&mut **tx)
     .await?;
     sqlx::query(
+        "INSERT INTO former_patches (patch, blob) SELECT patch, $1 FROM former_patches WHERE blob = $2",
+    )
+    .bind(copy.to_vec())
+    .bind(key.to_vec())
+    .execute(&mut **tx)
+    .await?;
+    sqlx::query(
         "UPDATE versions SET blob = $1 WHERE blob = $2 \
          AND EXISTS (SELECT 1 FROM files f WHERE f.id = versions.file AND f.vault = $3)",
     )

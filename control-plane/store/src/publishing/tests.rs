@@ -8,6 +8,7 @@ mod found;
 mod refused;
 mod remote;
 mod renewal;
+mod repack;
 mod scope;
 mod served;
 mod told;
@@ -164,6 +165,7 @@ impl Scene {
             files.iter().map(|(n, content)| CertificationEntry { id: key(*n), content: *content });
         Certification {
             blobs: blobs.collect(),
+            moves: Vec::new(),
             announced: CertifiedBlob { id: blob(told), length: 100, digest: [told; 32] },
             publisher: "one".to_owned(),
             object: "0x7".to_owned(),

@@ -87,6 +87,7 @@ async fn change(store: &Store, action: Action) -> Result<CommittedChange, LogReq
 async fn certify(store: &Store, n: u8) {
     let content = ContentId::Blob(blob(n));
     let certification = Certification {
+        moves: Vec::new(),
         blobs: vec![CertificationEntry { id: blob(n).into(), content }],
         announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
         publisher: "mine".to_owned(),

@@ -33,6 +33,7 @@ pub struct VaultChange {
     pub max_age_s: Option<u32>,
     pub is_site: Option<bool>,
     pub compresses: Option<bool>,
+    pub repacks: Option<bool>,
     /// Whether to enable server-side encryption. It cannot be disabled.
     pub server_side_encryption: bool,
     /// The S3 settings from which `access` follows.
@@ -57,6 +58,7 @@ impl VaultChange {
             max_age_s: self.max_age_s.unwrap_or(old.max_age_s),
             is_site: self.is_site.unwrap_or(old.is_site),
             compresses: self.compresses.unwrap_or(old.compresses),
+            repacks: self.repacks.unwrap_or(old.repacks),
         }
     }
 }
@@ -251,12 +253,13 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
         max_age_s,
         is_site,
         compresses,
+        repacks,
     } = &vault.settings;
     sqlx::query(
         "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, renews = $6, \
          batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, site = $12, \
-         compress = $13, batch_delay_s = $14, server_side_encryption = $15, revision = revision + 1 \
-         WHERE id = $16",
+         compress = $13, batch_delay_s = $14, server_side_encryption = $15, repacks = $16, \
+         revision = revision + 1 WHERE id = $17",
     )
     .bind(&vault.name)
     .bind(fold_for_search(&vault.name))
@@ -273,6 +276,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(i64::from(*compresses))
     .bind(i64::from(*batch_delay_s))
     .bind(i64::from(*server_side_encryption))
+    .bind(i64::from(*repacks))
     .bind(vault.id.as_str())
     .execute(&mut **tx)
     .await

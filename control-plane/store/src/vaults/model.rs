@@ -108,6 +108,8 @@ pub struct VaultSettings {
     pub is_site: bool,
     /// Whether edges compress responses to named URLs.
     pub compresses: bool,
+    /// Whether renewal rebuilds sparse quilts and merges small ones, which changes patch IDs.
+    pub repacks: bool,
 }
 
 /// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
@@ -229,6 +231,7 @@ impl Vault {
             max_age_s,
             is_site,
             compresses,
+            repacks,
         } = self.settings.clone();
         admin::Vault {
             id: self.id.to_string(),
@@ -251,6 +254,7 @@ impl Vault {
             max_age_s,
             site: is_site,
             compress: compresses,
+            repack: repacks,
             hosted_site: String::new(),
             server_side_encryption,
             plain_text_files: None,

@@ -86,6 +86,8 @@ pub enum AffectedFile {
     WithContent(Vec<u8>),
     /// One version of a file.
     Version { id: String, number: i64 },
+    /// Any file that uses this row of `blobs`, which had the patch ID `previous_id`.
+    Repacked { blob: Vec<u8>, previous_id: String },
 }
 
 /// The delivery of one event to one webhook.

@@ -123,12 +123,13 @@ async fn events_for_audit_entry(
         ) => {
             let blobs = draft.files.iter().filter_map(|file| match file {
                 AffectedFile::WithContent(blob) => Some(blob.clone()),
-                AffectedFile::Deleted { .. } | AffectedFile::Version { .. } => None,
+                _ => None,
             });
             let files = VersionSnapshot::of_blobs(tx, blobs.collect()).await?;
             files.iter().map(|file| file.to_event(kind, draft)).collect()
         }
         (_, AuditAction::FILE_DELETE) => files::deletion_events(tx, draft).await?,
+        (_, AuditAction::FILE_REPACK) => files::repack_events(tx, kind, draft).await?,
         (_, AuditAction::FILE_SERVE | AuditAction::FILE_EXPIRE) => {
             let files = VersionSnapshot::of_versions(tx, &draft.files).await?;
             files.iter().map(|file| file.to_event(kind, draft)).collect()

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wcdn_proto::{
-    KeyId, Name, NameKey,
+    KeyId, Name, NameKey, QuiltPatchId,
     pb::{admin::v1 as admin, edge::v1 as edge},
 };
 use wcdn_store::{
@@ -55,7 +55,8 @@ pub async fn lookup_names(
     walrus_sites: &WalrusSites,
     request: edge::FindNamesRequest,
 ) -> Result<edge::FindNamesResponse, Refusal> {
-    let edge::FindNamesRequest { vault, paths, file, version, key_id, content_keys } = request;
+    let edge::FindNamesRequest { vault, paths, file, version, key_id, content_keys, former_patch } =
+        request;
     check_lookup_limits(&vault, &content_keys)?;
     check_lookup_limits(&vault, &paths)?;
     let key = match key_id.as_str() {
@@ -69,6 +70,10 @@ pub async fn lookup_names(
     let store = &records.store;
     // Take the position before reading the database, so that no later event is older than the response.
     let position = Some(records.log.state().read().position().into());
+    if !former_patch.is_empty() {
+        let current_patch = lookup_current_patch(records, &former_patch).await?;
+        return Ok(edge::FindNamesResponse { position, current_patch, ..Default::default() });
+    }
     if let Some(host) = vault.strip_prefix('/').filter(|host| !host.contains('\0')) {
         let found = Box::pin(sites::edges::lookup_host(store, walrus_sites, &vault, host)).await?;
         return Ok(edge::FindNamesResponse { position, ..found });
@@ -105,6 +110,14 @@ pub async fn lookup_names(
         content_keys,
         ..Default::default()
     })
+}
+
+/// Returns the patch ID that a repacked file has now, or an empty string if no file has moved from `former`.
+async fn lookup_current_patch(records: &Records, former: &str) -> Result<String, Refusal> {
+    let Ok(former) = former.parse::<QuiltPatchId>() else { return Ok(String::new()) };
+    let store = &records.store;
+    let current = store.in_time(store.current_patches(&[former])).await?;
+    Ok(current.get(&former).map(ToString::to_string).unwrap_or_default())
 }
 
 /// Returns the requested keys and those of the resolved names, except the ones that the vault no longer has.

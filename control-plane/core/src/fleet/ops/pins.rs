@@ -20,7 +20,7 @@ use crate::{
         parse,
         streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
-    purge::ops::urls::UrlContext,
+    purge::ops::{former_patches::replace_former_patches, urls::UrlContext},
     records::Records,
     refusal::Refusal,
 };
@@ -84,7 +84,9 @@ pub async fn get(
     caller: &Caller,
     id: &str,
 ) -> Result<admin::PinnedId, Refusal> {
-    let id = parse::content("id", &urls.resolve_one(caller, id).await?.0)?.id().blob();
+    let mut ids = [urls.resolve_one(caller, id).await?.0];
+    replace_former_patches(records, &mut ids).await?;
+    let id = parse::content("id", &ids[0])?.id().blob();
     let row = records.store.in_time(records.store.pin(&id)).await?;
     let row = row.ok_or_else(|| Refusal::NotPinned { id: id.to_string() })?;
     Ok(to_wire(&nodes.pins.lock(), row))
@@ -104,6 +106,7 @@ pub async fn watch(
     mut request: admin::WatchPinsRequest,
 ) -> Result<ResponseReceiver<admin::WatchPinsResponse>, Refusal> {
     urls.replace_all(caller, &mut request.ids).await?;
+    replace_former_patches(records, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
     let room = streams.acquire_permit(caller)?;
     if !records.log.catch_up(request.after.into()).await {

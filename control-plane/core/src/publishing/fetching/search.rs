@@ -2,18 +2,23 @@
 //!
 //! An edge that receives the request looks in its memory, on its disk, in its region's Redis and at its peers.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
+use bytes::{Bytes, BytesMut};
 use http::StatusCode;
-use tokio::time::{Instant, timeout_at};
-use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
+use tokio::time::{Instant, timeout, timeout_at};
+use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
+use wcdn_store::publishing::repack::QuiltFile;
 use wcdn_walrus::{Aggregator, AggregatorError};
 
-use super::FetchError;
-use crate::publishing::{PublishingLeader, request::PublishContent};
+use super::{FetchError, FetchedBlob};
+use crate::publishing::PublishingLeader;
 
 /// Time after which a search queries no further edge. The order is random, so the next search starts with others.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Timeout for one file of a quilt. After it, the edge is not asked for the other files.
+const FILE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The result of a search that did not return the blob.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,12 +30,12 @@ pub(in crate::publishing) enum NotRecovered {
 }
 
 impl PublishingLeader {
-    /// Like [`Self::fetch_for_renewal`], but tries every live edge, one after the other.
+    /// Like [`Self::fetch_blob`], but tries every live edge, one after the other.
     pub(in crate::publishing) async fn fetch_for_recovery(
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
-    ) -> Result<(CertifiedBlob, PublishContent), NotRecovered> {
+    ) -> Result<FetchedBlob, NotRecovered> {
         let (edges, aggregators) = self.shared.publishers.recovery_sources(&self.shared.nodes);
         let deadline = Instant::now() + SEARCH_TIMEOUT;
         let mut is_conclusive = !edges.has_unreachable;
@@ -40,14 +45,14 @@ impl PublishingLeader {
                 break;
             }
             match self.fetch_from(edge, blob, digest).await {
-                Ok(fetched) => return Ok(self.prepare_for_publisher(fetched, digest).await),
+                Ok(fetched) => return Ok(fetched),
                 Err(FetchError::Request(error)) if is_absent(&error) => {}
                 Err(_) => is_conclusive = false,
             }
         }
         for aggregator in &aggregators {
             if let Ok(fetched) = self.fetch_from(aggregator, blob, digest).await {
-                return Ok(self.prepare_for_publisher(fetched, digest).await);
+                return Ok(fetched);
             }
         }
         if !is_conclusive {
@@ -58,6 +63,30 @@ impl PublishingLeader {
             Ok(true) => Err(NotRecovered::Missing),
             Ok(false) | Err(_) => Err(NotRecovered::Inconclusive),
         }
+    }
+
+    /// Downloads those files of an expired quilt that an edge still has, and verifies them against their digests.
+    pub(in crate::publishing) async fn fetch_cached_files(
+        &self,
+        files: &[QuiltFile],
+    ) -> BTreeMap<QuiltPatchId, Bytes> {
+        let (edges, _) = self.shared.publishers.recovery_sources(&self.shared.nodes);
+        let mut found = BTreeMap::new();
+        for edge in &edges.live {
+            for file in files {
+                if found.contains_key(&file.patch) {
+                    continue;
+                }
+                match timeout(FILE_TIMEOUT, Box::pin(fetch_file(edge, file))).await {
+                    Ok(Some(content)) => {
+                        found.insert(file.patch, content);
+                    }
+                    Ok(None) => {}
+                    Err(_) => break,
+                }
+            }
+        }
+        found
     }
 
     /// Checks that no edge has a file of this blob, if it is a quilt. Edges cache such files apart from their quilt, and keep
@@ -75,6 +104,20 @@ impl PublishingLeader {
         }
         true
     }
+}
+
+/// Downloads one file of a quilt. Returns `None` unless it arrives and matches its digest.
+async fn fetch_file(edge: &Aggregator, file: &QuiltFile) -> Option<Bytes> {
+    let digest = file.digest?;
+    let mut response = edge.file(&file.patch).await.ok()?;
+    if response.total() != file.length {
+        return None;
+    }
+    let mut content = BytesMut::new();
+    while let Some(chunk) = response.chunk().await.ok()? {
+        content.extend_from_slice(&chunk);
+    }
+    (*blake3::hash(&content).as_bytes() == digest).then(|| content.freeze())
 }
 
 /// Returns whether an edge's error shows that it has no copy worth keeping. An edge that serves only pinned content returns 403

@@ -1,6 +1,6 @@
 //! The renewal of one blob: download it, send it to a publisher, and record the new end.
 
-use wcdn_proto::{BlobId, CertifiedBlob};
+use wcdn_proto::BlobId;
 use wcdn_store::{
     now_ms,
     publishing::expiry::{Cohort, Holder, StoredBlob, StoredLength},
@@ -9,9 +9,9 @@ use wcdn_store::{
 use crate::{
     publishing::{
         PublishingLeader,
-        fetching::search::NotRecovered,
+        fetching::{FetchedBlob, search::NotRecovered},
         publish::{PublishFailure, RetrySchedule},
-        request::{PublishContent, PublishRequest},
+        request::PublishRequest,
     },
     renewal::renewal_epochs,
 };
@@ -20,9 +20,18 @@ use crate::{
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RenewalError {
     #[error("no edge or aggregator returned the data; `wcdn origins list` shows their health")]
-    NoSource,
+    NoSource(BlobId),
     #[error("the data has expired, and no edge has a copy; upload the file again")]
     NotCached,
+    /// No edge returned the whole blob, but one may have a part of it.
+    #[error("the data has expired, and no edge has a copy; upload the file again")]
+    PartlyCached,
+    /// The files cannot form a new quilt. Nothing was ordered.
+    #[error("the files cannot be repacked: {0}")]
+    Unrepackable(String),
+    /// The files were deleted or extended after the round had found them.
+    #[error("the files no longer need a renewal")]
+    Obsolete,
     /// The blob costs more than was claimed, and the budget does not cover the rest.
     #[error("the daily storage budget is used up")]
     Budget,
@@ -56,23 +65,11 @@ impl PublishingLeader {
         cohort: Cohort,
         payer: &Holder,
     ) -> Result<(), RenewalError> {
-        let result = self.store_again(blob, cohort, payer).await;
-        if result.is_err() {
-            let release = || self.store().release_renewal_budget(self.fence, &blob.id);
-            self.store().retry_forever("release renewal budget", release).await;
-        }
-        result
-    }
-
-    async fn store_again(
-        &self,
-        blob: &StoredBlob,
-        cohort: Cohort,
-        payer: &Holder,
-    ) -> Result<(), RenewalError> {
         let store = self.store();
         let id = &blob.id;
-        let (info, content) = Box::pin(self.download(id, cohort)).await?;
+        let digest = store.retry_forever("digest of", || store.blob_blake3_digest(id)).await;
+        let fetched = Box::pin(self.download(id, digest, cohort)).await?;
+        let (info, content) = self.prepare_for_publisher(fetched, digest).await;
         if blob.length != StoredLength::Exact(info.length) {
             // If this attempt fails, the next one claims the right amount before it downloads.
             let record = || store.set_walrus_length(self.fence, id, info.length);
@@ -101,27 +98,36 @@ impl PublishingLeader {
     }
 
     /// Downloads a blob. Once its storage may have ended, any one edge can have the last copy, so all of them are tried.
-    async fn download(
+    pub(super) async fn download(
         &self,
         id: &BlobId,
+        digest: Option<[u8; 32]>,
         cohort: Cohort,
-    ) -> Result<(CertifiedBlob, PublishContent), RenewalError> {
-        let store = self.store();
-        let digest = store.retry_forever("digest of", || store.blob_blake3_digest(id)).await;
+    ) -> Result<FetchedBlob, RenewalError> {
         if cohort.is_expired() {
+            let store = self.store();
             let result = self.fetch_for_recovery(id, digest).await;
             let is_missing = matches!(result, Err(NotRecovered::Missing));
             let record = || store.set_blob_missing(self.fence, id, is_missing);
             store.retry_forever("record search result", record).await;
-            return result.map_err(|_| RenewalError::NotCached);
+            return result.map_err(|reason| match reason {
+                NotRecovered::Missing => RenewalError::NotCached,
+                NotRecovered::Inconclusive => RenewalError::PartlyCached,
+            });
         }
         let epoch = self.shared.committees.epoch().unwrap_or(0);
         let fetched = if (1..=epoch).contains(&cohort.end_epoch()) {
             self.fetch_for_recovery(id, digest).await.ok()
         } else {
-            self.fetch_for_renewal(id, digest).await
+            self.fetch_blob(id, digest).await
         };
-        fetched.ok_or(RenewalError::NoSource)
+        fetched.ok_or(RenewalError::NoSource(*id))
+    }
+
+    /// Returns the budget that was claimed for a blob, unless a request to a publisher has taken it over.
+    pub(super) async fn release_budget(&self, blob: &BlobId) {
+        let release = || self.store().release_renewal_budget(self.fence, blob);
+        self.store().retry_forever("release renewal budget", release).await;
     }
 
     /// Decides whether to store a linked blob whose end is unknown, and records the end if storage nodes report one.

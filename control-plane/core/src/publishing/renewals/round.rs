@@ -12,7 +12,12 @@ use wcdn_store::{
     },
 };
 
-use super::{attempt::RenewalError, progress::Progress};
+use super::{
+    attempt::RenewalError,
+    planning::TaskPlanner,
+    progress::Progress,
+    task::{DueBlob, Task},
+};
 use crate::{
     publishing::PublishingLeader,
     renewal::{Outlook, Urgency, renewal_epochs},
@@ -27,16 +32,9 @@ pub(super) struct Round<'a> {
     improved_at_ms: u64,
     /// Admits blobs one at a time, in order of arrival.
     gate: AsyncMutex<()>,
-    progress: Mutex<Progress<DueBlob>>,
+    progress: Mutex<Progress<Task>>,
     /// Problems to save after the current page.
     problems: Mutex<Vec<(BlobId, RenewalProblem)>>,
-}
-
-#[derive(Debug, Clone)]
-struct DueBlob {
-    blob: StoredBlob,
-    cohort: Cohort,
-    urgency: Urgency,
 }
 
 /// The blobs of a cohort that one sweep visits.
@@ -98,8 +96,7 @@ impl<'a> Round<'a> {
             }
             let probe = self.progress.lock().take_probe();
             let Some(probe) = probe else { break };
-            self.renew(probe).await;
-            self.save_problems().await;
+            self.run_tasks(vec![probe]).await;
             if !self.progress.lock().is_proven() {
                 break;
             }
@@ -110,22 +107,37 @@ impl<'a> Round<'a> {
     async fn sweep(&self, cohort: Cohort, tier: Tier) {
         let store = self.leader.store();
         let config = &self.leader.shared.config;
+        let mut planner = TaskPlanner::new(self.leader);
         let mut last = None;
         while self.is_plan_current() {
             let read_page = || store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);
             let page = store.retry_forever("list renewals", read_page).await;
             let mut blobs = page.renewals(config.epochs);
             blobs.retain(|blob| blob.is_live_site == (tier == Tier::LiveSites));
-            let due = Vec::from_iter(blobs.into_iter().filter_map(|it| self.if_due(cohort, it)));
-            // Renew concurrently, so that one slow blob cannot delay the others until they expire.
-            stream::iter(due)
-                .for_each_concurrent(config.at_once, |due| Box::pin(self.renew(due)))
-                .await;
-            self.save_problems().await;
+            let mut tasks = Vec::new();
+            for blob in blobs {
+                let Some(due) = self.if_due(cohort, blob) else { continue };
+                tasks.extend(Box::pin(planner.add(due)).await);
+            }
+            self.run_tasks(tasks).await;
             last = page.last;
             if last.is_none() {
-                return;
+                return self.run_tasks(planner.finish()).await;
             }
+        }
+    }
+
+    /// Runs tasks, and then those that replace the failed ones.
+    async fn run_tasks(&self, mut tasks: Vec<Task>) {
+        while !tasks.is_empty() {
+            // Renew concurrently, so that one slow blob cannot delay the others until they expire.
+            let alternatives: Vec<Vec<Task>> = stream::iter(tasks)
+                .map(|task| Box::pin(self.attempt(task)))
+                .buffer_unordered(self.leader.shared.config.at_once.max(1))
+                .collect()
+                .await;
+            tasks = alternatives.into_iter().flatten().collect();
+            self.save_problems().await;
         }
     }
 
@@ -154,23 +166,32 @@ impl<'a> Round<'a> {
         (urgency >= Urgency::Due).then_some(DueBlob { blob, cohort, urgency })
     }
 
-    async fn renew(&self, due: DueBlob) {
+    /// Runs one task if it can be paid for. Returns the tasks to try in its place.
+    async fn attempt(&self, task: Task) -> Vec<Task> {
         let leader = self.leader;
-        let id = due.blob.id;
+        let encoding = leader.shared.encoding;
+        let first = task.first();
+        let ids: Vec<BlobId> = task.blobs().iter().map(|due| due.blob.id).collect();
         // A concurrent upload of the same content stores it for at least as long.
-        let Some(_claim) = leader.try_claim_blobs(vec![id]) else { return };
-        if due.cohort == Cohort::Certified(0)
-            && !leader.is_link_due(&id, self.outlook.plan.epoch()).await
+        let Some(_claim) = leader.try_claim_blobs(ids) else { return Vec::new() };
+        if first.cohort == Cohort::Certified(0)
+            && !leader.is_link_due(&first.blob.id, self.outlook.plan.epoch()).await
         {
-            return;
+            return Vec::new();
         }
         let gate = self.gate.lock().await;
         if !self.is_plan_current() {
-            return;
+            return Vec::new();
         }
-        let payer = match self.admit(&due.blob).await {
+        let payer = match self.admit(&task).await {
             Ok(payer) => payer,
-            Err(hold) => return self.record_hold(&due, hold),
+            Err(Hold::TooExpensive) if matches!(task, Task::Repack(_)) => {
+                return task.fallback(encoding);
+            }
+            Err(hold) => {
+                self.hold_back(&task, &hold);
+                return Vec::new();
+            }
         };
         // The gate stays closed until this attempt has shown that the publishers work.
         let is_proven = self.progress.lock().is_proven();
@@ -180,25 +201,31 @@ impl<'a> Round<'a> {
         } else {
             Some(gate)
         };
-        match Box::pin(leader.renew_blob(&due.blob, due.cohort, payer)).await {
-            Ok(()) => self.progress.lock().record_success(),
-            Err(error) => self.record_error(&due, error),
-        }
+        let result = match &task {
+            Task::Renew(due) => Box::pin(leader.renew_blob(&due.blob, due.cohort, payer)).await,
+            Task::Repack(_) | Task::Salvage(_) => Box::pin(leader.repack(&task, payer)).await,
+        };
+        let Err(error) = result else {
+            self.progress.lock().record_success();
+            return Vec::new();
+        };
+        leader.release_budget(&task.claim_id()).await;
+        self.record_failure(&task, &error)
     }
 
     /// Claims the cost from the budget of the first vault that can pay. One owner's budget must not let another owner's file
     /// with the same bytes expire.
-    async fn admit<'b>(&self, blob: &'b StoredBlob) -> Result<&'b Holder, Hold> {
+    async fn admit<'b>(&self, task: &'b Task) -> Result<&'b Holder, Hold> {
         let shared = &*self.leader.shared;
         let budgets = &self.outlook.plan.inputs.budgets;
-        let length = blob.length.bytes(shared.encoding.columns());
-        let encoded = shared.encoding.encoded_len(length).unwrap_or(u64::MAX);
+        let claim_id = task.claim_id();
+        let encoded = shared.encoding.encoded_len(task.length(shared.encoding)).unwrap_or(u64::MAX);
         let mut hold = Hold::TooExpensive;
-        for payer in &blob.holders {
+        for payer in &task.first().blob.holders {
             let epochs = renewal_epochs(payer.epochs);
             let price = *shared.price.lock();
             let purchase = Purchase {
-                blob: &blob.id,
+                blob: &claim_id,
                 payer: &payer.vault,
                 max_frost: price.max_cost(encoded, epochs),
                 estimated_frost: price.estimate(encoded, epochs),
@@ -240,7 +267,8 @@ impl<'a> Round<'a> {
         false
     }
 
-    fn record_hold(&self, due: &DueBlob, hold: Hold) {
+    fn hold_back(&self, task: &Task, hold: &Hold) {
+        let due = task.first();
         let before = &due.blob.problem;
         // An empty wallet is believed until the renewal is urgent, because the probe is a download that may be wasted.
         let needs_probe = match hold {
@@ -250,14 +278,21 @@ impl<'a> Round<'a> {
         };
         // A stuck blob would fail again, and show nothing about the publishers.
         if needs_probe && before.retry_at_ms == 0 {
-            self.progress.lock().offer_probe(before.failed_at_ms, || due.clone());
+            self.progress.lock().offer_probe(before.failed_at_ms, || task.clone());
         }
+        for due in task.blobs() {
+            self.record_hold(due, hold);
+        }
+    }
+
+    fn record_hold(&self, due: &DueBlob, hold: &Hold) {
+        let before = &due.blob.problem;
         let was_too_expensive = before.message == TOO_EXPENSIVE_PROBLEM;
         let (message, retry_at_ms) = match hold {
             // It is checked again in every round, which costs nothing.
             Hold::TooExpensive => (TOO_EXPENSIVE_PROBLEM.to_owned(), 1),
             _ if before.retry_at_ms > 0 && !was_too_expensive => return,
-            Hold::Publishers(problem) => (problem, 0),
+            Hold::Publishers(problem) => (problem.clone(), 0),
             Hold::Wallet => (WALLET_PROBLEM.to_owned(), 0),
             Hold::Budget if due.urgency == Urgency::Late => (BUDGET_PROBLEM.to_owned(), 0),
             // Waiting for its turn is part of the plan.
@@ -270,24 +305,38 @@ impl<'a> Round<'a> {
         }
     }
 
-    fn record_error(&self, due: &DueBlob, error: RenewalError) {
+    /// Records a failed task, and returns the tasks to try in its place.
+    fn record_failure(&self, task: &Task, error: &RenewalError) -> Vec<Task> {
+        if matches!(error, RenewalError::Publishers(_)) {
+            self.progress.lock().record_publisher_failure(&error.to_string());
+        }
+        let alternatives = task.alternatives(self.leader.shared.encoding, error);
+        let retried = Vec::from_iter(alternatives.iter().flat_map(Task::blobs));
+        for due in task.blobs() {
+            if retried.iter().any(|it| it.blob.id == due.blob.id) {
+                tracing::info!(blob = %due.blob.id, %error, "blob renewal failed; trying an alternative");
+            } else {
+                self.record_error(due, error);
+            }
+        }
+        alternatives
+    }
+
+    fn record_error(&self, due: &DueBlob, error: &RenewalError) {
         let now_ms = now_ms();
         let message = error.to_string();
         let retry_at_ms = match error {
-            RenewalError::Budget => return self.record_hold(due, Hold::Budget),
-            RenewalError::NoSource | RenewalError::Publishers(_) => 0,
-            RenewalError::Rejected(_) => now_ms + REJECTED_RETRY_MS,
+            RenewalError::Obsolete => return,
+            RenewalError::Budget => return self.record_hold(due, &Hold::Budget),
+            RenewalError::NoSource(_) | RenewalError::Publishers(_) => 0,
+            RenewalError::Rejected(_) | RenewalError::Unrepackable(_) => now_ms + REJECTED_RETRY_MS,
             // The longer it has been gone, the less likely it is that an edge turns up with it.
-            RenewalError::NotCached => {
+            RenewalError::NotCached | RenewalError::PartlyCached => {
                 let expired_ms = self.outlook.plan.inputs.clock.start_ms(due.cohort.end_epoch());
                 now_ms + (now_ms.saturating_sub(expired_ms) / 4).min(MAX_SEARCH_DELAY_MS)
             }
         };
-        if matches!(error, RenewalError::Publishers(_)) {
-            self.progress.lock().record_publisher_failure(&message);
-        } else {
-            self.progress.lock().record_blob_failure();
-        }
+        self.progress.lock().record_blob_failure();
         tracing::warn!(blob = %due.blob.id, problem = message, "blob renewal failed; will retry");
         let problem = RenewalProblem { message, failed_at_ms: now_ms, retry_at_ms };
         self.problems.lock().push((due.blob.id, problem));

@@ -15,7 +15,9 @@ use wcdn_store::{
     },
 };
 
-use super::{append, bulk, note_refused, urls, urls::UrlContext};
+use super::{
+    append, bulk, former_patches::replace_former_patches, note_refused, urls, urls::UrlContext,
+};
 use crate::{
     auth::{Caller, Operation},
     ops::parse,
@@ -67,6 +69,10 @@ async fn execute_purge(
     }
     let token = parse::token(std::mem::take(&mut request.idempotency_token))?;
     urls.replace_all(caller, &mut request.ids).await?;
+    if caller.key.settings.is_bound() {
+        // A tenant's files are found by their current IDs. The log adds the former quilts to the purge.
+        Box::pin(replace_former_patches(records, &mut request.ids)).await?;
+    }
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
             return Box::pin(purge_ids_for_tenant(records, caller, &request, sent, content, token))

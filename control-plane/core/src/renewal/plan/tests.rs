@@ -35,6 +35,7 @@ pub(in crate::renewal) fn group(owner: &str, end_epoch: u32, blobs: u64) -> Grou
     };
     Group {
         key,
+        repack_saving_units: 0,
         vault_name: owner.to_owned(),
         owner: owner.to_owned(),
         files: blobs,

@@ -58,6 +58,7 @@ audit_actions! {
     FILE_EXPORT_KEY = "file.export_key",
     FILE_FAIL = "file.fail",
     FILE_IMPORT = "file.import",
+    FILE_REPACK = "file.repack",
     FILE_RESTORE = "file.restore",
     FILE_RETRY = "file.retry",
     FILE_SERVE = "file.serve",

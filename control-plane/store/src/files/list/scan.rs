@@ -210,8 +210,11 @@ impl FileScan<'_> {
         }
         if let Some(content) = content {
             select.push(" AND (SELECT 1 FROM versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob");
-            push_content_condition(&mut select, content);
-            select.push(" LIMIT 1) IS NOT NULL");
+            select.push(" AND (");
+            push_content_condition(&mut select, "b.content", content);
+            select.push(" OR (SELECT 1 FROM former_patches m WHERE m.blob = b.id AND ");
+            push_content_condition(&mut select, "m.patch", content);
+            select.push(" LIMIT 1) = 1) LIMIT 1) IS NOT NULL");
         }
         if let Some(epoch) = self.query.ends_before_epoch {
             select.push(
@@ -233,9 +236,12 @@ impl FileScan<'_> {
             }
             (CandidateSource::Content, Some(content)) => {
                 select.push(
-                    "SELECT r.file AS id FROM blobs b CROSS JOIN versions r WHERE r.blob = b.id",
+                    "SELECT r.file AS id FROM blobs b CROSS JOIN versions r WHERE r.blob = b.id AND ",
                 );
-                push_content_condition(select, content);
+                push_content_condition(select, "b.content", content);
+                select.push(" UNION ALL SELECT r.file FROM former_patches m CROSS JOIN versions r");
+                select.push(" WHERE r.blob = m.blob AND ");
+                push_content_condition(select, "m.patch", content);
             }
             _ => {
                 select
@@ -364,13 +370,13 @@ impl FileScan<'_> {
     }
 }
 
-/// Adds the condition that the blob `b` is this content. The ID of a quilt matches all of its files.
-fn push_content_condition(select: &mut Statement, content: &ContentId) {
+/// Adds the condition that `column` is this content. The ID of a quilt matches all of its files.
+fn push_content_condition(select: &mut Statement, column: &'static str, content: &ContentId) {
     match content {
-        ContentId::Patch(_) => select.push(" AND b.content = ").bind(content.to_vec()),
+        ContentId::Patch(_) => select.push(column).push(" = ").bind(content.to_vec()),
         ContentId::Blob(blob) => {
-            select.push(" AND b.content >= ").bind(content.to_vec());
-            select.push(" AND b.content < ").bind(content_id_upper_bound(blob))
+            select.push(column).push(" >= ").bind(content.to_vec());
+            select.push(" AND ").push(column).push(" < ").bind(content_id_upper_bound(blob))
         }
     };
 }

@@ -132,6 +132,7 @@ impl Scene {
     /// Walrus has these bytes.
     async fn certify(&self, n: u8) -> Vec<Change> {
         let certification = Certification {
+            moves: Vec::new(),
             blobs: vec![CertificationEntry {
                 id: blob(n).into(),
                 content: ContentId::Blob(blob(n)),

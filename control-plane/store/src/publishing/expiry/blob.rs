@@ -9,7 +9,11 @@ pub struct StoredBlob {
     pub length: StoredLength,
     /// Vaults that renew come first, and among them the one with the longest term, which pays.
     pub holders: Vec<Holder>,
-    /// Whether a site's live deploy uses it.
+    /// The sizes of a quilt's current files, including those in the trash. Empty for a standalone blob.
+    pub file_sizes: Vec<u64>,
+    /// Whether one vault has all of those files, and uploaded them.
+    pub is_exclusive: bool,
+    /// Whether a site's live deploy uses it, or a repack may merge it with such a quilt.
     pub is_live_site: bool,
     pub certified_at_ms: u64,
     pub problem: RenewalProblem,
@@ -30,6 +34,7 @@ pub struct Holder {
     pub vault_name: String,
     pub owner: String,
     pub renews: bool,
+    pub repacks: bool,
     /// Whether a Tusky account stores the vault's files.
     pub is_remote: bool,
     /// The longest term that the vault asked for.

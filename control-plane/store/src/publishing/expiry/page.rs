@@ -48,6 +48,9 @@ from_row! {
         owner: String,
         backend: String,
         renews: i64,
+        repacks: i64,
+        is_uploaded: i64,
+        /// The number of files outside the trash.
         files: i64,
         is_live_site: i64,
     }
@@ -136,11 +139,13 @@ impl ExpiryPage {
             id,
             length: rows.iter().map(|row| row.length()).max().unwrap_or(StoredLength::Exact(0)),
             holders: holders(&rows, default_epochs),
+            file_sizes: file_sizes(&rows),
+            is_exclusive: rows.iter().all(|row| row.is_uploaded != 0 && row.vault == rows[0].vault),
             is_live_site: rows.iter().any(|row| row.is_live_site != 0),
             certified_at_ms: rows.iter().map(|row| number(row.certified_at_ms)).min().unwrap_or(0),
             problem: rows.iter().find_map(|row| row.problem()).unwrap_or_default(),
         };
-        rows_by_blob.into_iter().map(to_blob).collect()
+        rows_by_blob.into_iter().map(to_blob).filter(|blob| !blob.holders.is_empty()).collect()
     }
 
     /// Returns the blobs that have a file in a vault that renews.
@@ -175,12 +180,13 @@ impl Row {
 /// Sums the rows of one blob by vault, in the order of [`StoredBlob::holders`].
 fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
     let mut by_vault = BTreeMap::new();
-    for row in rows {
+    for row in rows.iter().filter(|row| row.files > 0) {
         let holder = by_vault.entry(Reverse(&row.vault)).or_insert_with(|| Holder {
             vault: row.vault.clone(),
             vault_name: row.vault_name.clone(),
             owner: row.owner.clone(),
             renews: row.renews != 0,
+            repacks: row.repacks != 0,
             is_remote: !row.backend.is_empty(),
             epochs: 0,
             files: 0,
@@ -192,6 +198,13 @@ fn holders(rows: &[&Row], default_epochs: u32) -> Vec<Holder> {
     let mut holders: Vec<Holder> = by_vault.into_values().collect();
     holders.sort_by_key(|holder| Reverse((holder.renews, holder.epochs)));
     holders
+}
+
+/// Returns the size of each patch among the rows of one blob.
+fn file_sizes(rows: &[&Row]) -> Vec<u64> {
+    let patches = rows.iter().filter(|row| row.content.len() > size_of::<BlobId>());
+    let sizes = patches.map(|row| (&row.content, number(row.length)));
+    BTreeMap::from_iter(sizes).into_values().collect()
 }
 
 fn content_blob_id(content: &[u8]) -> Option<BlobId> {
@@ -218,7 +231,7 @@ pub(super) fn contents_statement(
     select
 }
 
-/// Counts the files of each vault for each row of `blobs` up to `last`.
+/// Counts the files of each vault for each row of `blobs` up to `last`. A row that only the trash uses has none, but a repack keeps it.
 pub(super) fn file_counts_statement(
     conn: &AnyConnection,
     cohort: Cohort,
@@ -233,11 +246,17 @@ pub(super) fn file_counts_statement(
          FROM versions s CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \
          THEN v.epochs ELSE b.epochs END AS epochs, b.certified_at_ms, b.renewal_problem, \
          b.renewal_failed_ms, b.renewal_retry_ms, v.id AS vault, v.name AS vault_name, v.owner, \
-         v.backend, v.renews, COUNT(*) AS files, CAST(MAX(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
+         v.backend, v.renews, v.repacks, \
+         CAST(CASE WHEN LENGTH(b.digest) > 0 THEN 1 ELSE 0 END AS BIGINT) AS is_uploaded, \
+         COUNT(CASE WHEN f.trashed_at_ms = 0 THEN 1 END) AS files, \
+         CAST(MAX(CASE WHEN f.trashed_at_ms > 0 THEN 0 \
+         WHEN v.repacks <> 0 AND LENGTH(b.content) > 32 \
+         AND (SELECT t.live FROM sites t WHERE t.vault = f.vault LIMIT 1) <> '' THEN 1 \
+         WHEN SUBSTR(f.folded, 17, 1) = '/' \
          AND EXISTS (SELECT 1 FROM sites t CROSS JOIN deploy_files d WHERE t.vault = f.vault \
          AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site \
          FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-         WHERE r.blob = b.id AND f.id = r.file AND f.current = r.number AND f.trashed_at_ms = 0 \
+         WHERE r.blob = b.id AND f.id = r.file AND f.current = r.number \
          AND v.id = f.vault AND ",
     );
     select.push(cohort.condition()).push(" AND b.end_epoch = ").bind(i64::from(cohort.end_epoch()));

@@ -25,6 +25,7 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::FILE_FAIL, &["file.failed"]),
     // The same bytes may already be on Walrus.
     (AuditAction::FILE_IMPORT, &["file.uploaded", "file.certified"]),
+    (AuditAction::FILE_REPACK, &["file.repacked"]),
     (AuditAction::FILE_RESTORE, &["file.updated"]),
     (AuditAction::FILE_SERVE, &["file.served"]),
     (AuditAction::FILE_STORE, &[FILE_STORING_EVENT]),

@@ -81,7 +81,7 @@ impl VersionSnapshot {
     ) -> Result<Vec<Self>, StoreError> {
         let versions = affected.iter().filter_map(|file| match file {
             AffectedFile::Version { id, number } => Some((id.clone(), *number)),
-            AffectedFile::Deleted { .. } | AffectedFile::WithContent(_) => None,
+            _ => None,
         });
         let versions: BTreeSet<(String, i64)> = versions.collect();
         let (versions, mut files) = (Vec::from_iter(versions), Vec::new());
@@ -149,7 +149,7 @@ pub(super) async fn deletion_events(
 ) -> Result<Vec<EventDraft>, StoreError> {
     let deleted = draft.files.iter().filter_map(|file| match file {
         AffectedFile::Deleted { id, vault, name } => Some((id, vault, name)),
-        AffectedFile::WithContent(_) | AffectedFile::Version { .. } => None,
+        _ => None,
     });
     let deleted: Vec<_> = deleted.collect();
     let ids: BTreeSet<&String> = deleted.iter().map(|(_, vault, _)| *vault).collect();
@@ -168,6 +168,24 @@ pub(super) async fn deletion_events(
         file_event("file.deleted", id, vault, &owner, data)
     };
     Ok(deleted.into_iter().map(to_event).collect())
+}
+
+/// Builds an event for each version that has moved into a repacked quilt.
+pub(super) async fn repack_events(
+    tx: &mut Tx,
+    kind: &str,
+    draft: &AuditDraft,
+) -> Result<Vec<EventDraft>, StoreError> {
+    let mut events = Vec::new();
+    for file in &draft.files {
+        let AffectedFile::Repacked { blob, previous_id } = file else { continue };
+        for version in VersionSnapshot::of_blobs(tx, vec![blob.clone()]).await? {
+            let mut event = version.to_event(kind, draft);
+            event.data["previousBlobId"] = json!(previous_id);
+            events.push(event);
+        }
+    }
+    Ok(events)
 }
 
 /// Adds `site` and `path` to the events about files of a site.

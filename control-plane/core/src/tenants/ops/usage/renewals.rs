@@ -1,6 +1,6 @@
 //! The parts of the usage summary that follow from the census. Performs no I/O.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::vaults::model::VaultScope;
@@ -13,6 +13,9 @@ use crate::{
 
 /// Maximum number of vaults whose next expiry is listed.
 const MAX_EXPIRIES: usize = 20;
+
+/// Maximum number of vaults whose saving from repacking is listed.
+const MAX_REPACK_SAVINGS: usize = 20;
 
 const NOT_COUNTED: &str = "the stored files have not been counted yet; try again in a few minutes";
 
@@ -69,6 +72,7 @@ pub(super) fn forecast(
         files_at_risk: outlook.files_at_risk(),
         files_failing: outlook.files_failing(),
         budget_shortfalls: shortfalls.into_iter().map(shortfall_to_wire).collect(),
+        repack_savings: repack_savings(census, outlook.plan.inputs.price),
         ..without_plan
     }
 }
@@ -95,6 +99,23 @@ pub(super) fn next_expiries(census: &Census, price: PriceModel) -> Vec<admin::Ne
     expiries.sort_by(|a, b| a.end_epoch.cmp(&b.end_epoch).then_with(|| a.vault.cmp(&b.vault)));
     expiries.truncate(MAX_EXPIRIES);
     expiries
+}
+
+/// Lists the vaults that would save most with `repack` on.
+fn repack_savings(census: &Census, price: PriceModel) -> Vec<admin::RepackSaving> {
+    let mut by_vault = BTreeMap::<&str, u64>::new();
+    for group in census.groups.iter().filter(|group| group.repack_saving_units > 0) {
+        let frost = group.repack_saving_units.saturating_mul(price.unit_frost(group.key.term));
+        let total = by_vault.entry(group.vault_name.as_str()).or_default();
+        *total = total.saturating_add(frost);
+    }
+    let mut savings = Vec::new();
+    for (vault, saving_frost) in by_vault {
+        savings.push(admin::RepackSaving { vault: vault.to_owned(), saving_frost });
+    }
+    savings.sort_by_key(|saving| Reverse(saving.saving_frost));
+    savings.truncate(MAX_REPACK_SAVINGS);
+    savings
 }
 
 fn shortfall_to_wire(shortfall: BudgetShortfall) -> admin::BudgetShortfall {

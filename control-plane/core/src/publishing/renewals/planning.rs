@@ -1,0 +1,91 @@
+//! Turns the due blobs of one cohort into tasks: decides which quilts may be repacked, and which of them may be merged.
+
+use wcdn_proto::BlobId;
+use wcdn_store::publishing::expiry::Holder;
+
+use super::task::{DueBlob, DueQuilt, Task};
+use crate::{
+    publishing::PublishingLeader,
+    quilt_limits::QuiltLimits,
+    renewal::packer::{Candidate, Packer},
+};
+
+/// Plans the tasks of one sweep.
+pub(super) struct TaskPlanner<'a> {
+    leader: &'a PublishingLeader,
+    packer: Packer<MergeKey, DueQuilt>,
+}
+
+/// What the quilts of one merge have in common.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MergeKey {
+    /// A patch ID opens its whole quilt, so vaults are never mixed.
+    vault: String,
+    epochs: u32,
+    /// A pin must not spread to other files.
+    is_pinned: bool,
+    /// The quilts of an earlier order stay together, so that they result in the same quilt.
+    planned: Option<BlobId>,
+}
+
+impl<'a> TaskPlanner<'a> {
+    pub(super) fn new(leader: &'a PublishingLeader) -> Self {
+        let limits = QuiltLimits::new(&leader.shared.config, leader.shared.encoding);
+        Self { leader, packer: Packer::new(limits) }
+    }
+
+    /// Returns the tasks that can start. A quilt is held back while later ones may be merged with it.
+    pub(super) async fn add(&mut self, due: DueBlob) -> Vec<Task> {
+        let store = self.leader.store();
+        let encoding = self.leader.shared.encoding;
+        let id = due.blob.id;
+        let payer = match due.blob.holders.first() {
+            Some(payer) if !due.blob.file_sizes.is_empty() => payer.clone(),
+            _ => return vec![Task::Renew(due)],
+        };
+        let find_blocked = || store.has_blocked_deleted_file(&id);
+        let is_forced = store.retry_forever("find blocked files", find_blocked).await;
+        // An expired quilt keeps its ID if possible, because edges serve it from their caches.
+        let is_wanted = payer.repacks && !due.cohort.is_expired();
+        if !is_forced && (!is_wanted || self.may_be_paid_for(&id, &payer).await) {
+            return vec![Task::Renew(due)];
+        }
+        let end_epoch = due.cohort.end_epoch();
+        let contents =
+            store.retry_forever("read quilt", || store.quilt_contents(&id, end_epoch)).await;
+        if contents.files.is_empty() {
+            return Vec::new();
+        }
+        if !is_forced && !contents.is_repackable {
+            return vec![Task::Renew(due)];
+        }
+        let planned = contents.planned_quilt;
+        let candidate = Candidate {
+            length: due.blob.length.bytes(encoding.columns()),
+            file_sizes: contents.file_sizes(),
+            quilt: DueQuilt { due, is_forced, planned },
+        };
+        let can_merge = is_wanted && contents.is_repackable && contents.vaults.len() == 1;
+        if !can_merge {
+            return Task::for_quilts(encoding, vec![candidate]);
+        }
+        let is_pinned = contents.is_pinned;
+        let key = MergeKey { vault: payer.vault, epochs: payer.epochs, is_pinned, planned };
+        Task::for_quilts(encoding, self.packer.add(key, candidate).unwrap_or_default())
+    }
+
+    /// Returns the tasks for the quilts that were held back.
+    pub(super) fn finish(mut self) -> Vec<Task> {
+        let encoding = self.leader.shared.encoding;
+        let sets = self.packer.drain().into_iter();
+        sets.flat_map(|(_, quilts)| Task::for_quilts(encoding, quilts)).collect()
+    }
+
+    /// Checks whether an earlier attempt may have paid for a plain renewal, which a retry would complete at no cost.
+    async fn may_be_paid_for(&self, quilt: &BlobId, payer: &Holder) -> bool {
+        let store = self.leader.store();
+        let list = || store.unconfirmed_purchases(quilt, &payer.vault);
+        let purchases = store.retry_forever("list purchases", list).await;
+        purchases.iter().any(|purchase| purchase.frost > 0)
+    }
+}

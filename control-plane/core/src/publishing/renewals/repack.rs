@@ -1,0 +1,242 @@
+//! A repack: download quilts, store their needed files as a new one, and move the files there.
+//!
+//! The old quilts stay as they are until the new one is certified, so a failure at any step loses nothing.
+
+use tokio::task::spawn_blocking;
+use wcdn_proto::{BlobId, CertifiedBlob};
+use wcdn_store::{
+    files::log_change::{Certification, PatchMove},
+    publishing::{
+        expiry::{Cohort, Holder},
+        pending::PendingBlob,
+        repack::{QuiltContents, QuiltFile},
+    },
+};
+use wcdn_walrus::QuiltPart;
+
+use super::{
+    attempt::RenewalError,
+    rebuild::{KeptFiles, RebuiltQuilt, extract_files, rebuild},
+    task::Task,
+};
+use crate::{
+    publishing::{
+        PublishingLeader,
+        fetching::{FetchedBlob, MAX_QUILT_PADDING},
+        quilts::to_quilt_part,
+        request::{PublishConfirmation, PublishContent, PublishRequest},
+    },
+    renewal::renewal_epochs,
+};
+
+impl PublishingLeader {
+    /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`.
+    pub(super) async fn repack(&self, task: &Task, payer: &Holder) -> Result<(), RenewalError> {
+        let store = self.store();
+        let first = task.first();
+        let quilts: Vec<BlobId> = task.blobs().iter().map(|due| due.blob.id).collect();
+        let KeptFiles { files, ordered } = if matches!(task, Task::Salvage(_)) {
+            Box::pin(self.collect_from_edges(&first.blob.id, first.cohort)).await?
+        } else {
+            Box::pin(self.collect_from_quilts(&quilts, first.cohort, &payer.vault)).await?
+        };
+        let RebuiltQuilt { blob, parts, moves } = self.build_repacked(files, &payer.vault).await?;
+        let keys = Vec::from_iter(moves.iter().map(|it| it.key));
+        for abandoned in ordered {
+            if abandoned != blob.id {
+                let charge = || {
+                    store.charge_abandoned_quilt_purchases(
+                        self.fence,
+                        &abandoned,
+                        &payer.vault,
+                        &keys,
+                    )
+                };
+                store.retry_forever("discard quilt", charge).await;
+            }
+        }
+        let claim = task.claim_id();
+        let record = || store.plan_repack(self.fence, &claim, &blob.id, &keys);
+        store.retry_forever("record repack", record).await;
+
+        let request = PublishRequest {
+            blob: blob.id,
+            length: blob.length,
+            epochs: renewal_epochs(payer.epochs),
+            content: PublishContent::Files(parts),
+            uploads: Vec::new(),
+            payer: payer.vault.clone(),
+            attempts: 1,
+            last_publisher: String::new(),
+        };
+        let certificate = match Box::pin(self.publish(&request)).await {
+            Ok(certificate) => certificate,
+            Err(failure) => {
+                self.release_budget(&blob.id).await;
+                return Err(failure.into());
+            }
+        };
+        self.certify_repack(&request, blob, moves, certificate).await;
+        // No edge has the new quilt. Other files may never be requested, and would only displace cached content.
+        if first.blob.is_live_site {
+            self.preloads.submit(blob.id);
+        }
+        Ok(())
+    }
+
+    /// Stores an upload whose bytes are in a quilt with a deleted and blocked file, by repacking that quilt instead of extending it.
+    /// Returns false if the upload must be stored in the usual way.
+    pub(in crate::publishing) async fn store_in_repacked_quilt(
+        &self,
+        upload: &PendingBlob,
+        epochs: u32,
+    ) -> bool {
+        let store = self.store();
+        let Some((quilt, end_epoch)) = upload.quilt.zip(upload.end_epoch) else { return false };
+        // Without the epoch, the new quilt might not outlast the old one.
+        if self.shared.committees.epoch().is_none() {
+            return false;
+        }
+        let find_blocked = || store.has_blocked_deleted_file(&quilt);
+        if !store.retry_forever("find blocked files", find_blocked).await {
+            return false;
+        }
+        let quilts = [quilt];
+        let collect =
+            self.collect_from_quilts(&quilts, Cohort::Certified(end_epoch), &upload.vault);
+        let Ok(kept) = Box::pin(collect).await else { return false };
+        let Ok(rebuilt) = self.build_repacked(kept.files, &upload.vault).await else {
+            return false;
+        };
+        let RebuiltQuilt { blob, parts, moves } = rebuilt;
+        let request = PublishRequest {
+            blob: blob.id,
+            length: blob.length,
+            epochs,
+            content: PublishContent::Files(parts),
+            uploads: vec![upload.id],
+            payer: upload.vault.clone(),
+            attempts: upload.attempts,
+            last_publisher: upload.last_publisher.clone(),
+        };
+        match Box::pin(self.publish(&request)).await {
+            Ok(certificate) => {
+                self.certify_repack(&request, blob, moves, certificate).await;
+                self.preloads.submit(blob.id);
+            }
+            Err(failure) => self.retry_or_give_up(&blob.id, &[upload], &failure).await,
+        }
+        self.release_spooled_uploads(&[upload]).await;
+        true
+    }
+
+    /// Downloads the quilts one by one, and keeps their needed files in memory.
+    async fn collect_from_quilts(
+        &self,
+        quilts: &[BlobId],
+        cohort: Cohort,
+        payer: &str,
+    ) -> Result<KeptFiles, RenewalError> {
+        let mut kept = KeptFiles::default();
+        let mut is_obsolete = true;
+        let mut bytes = 0_u64;
+        for quilt in quilts {
+            let fetched = Box::pin(self.download(quilt, None, cohort)).await?;
+            // Read after the download, to omit the files that were deleted meanwhile.
+            let contents = self.read_contents(quilt, cohort).await;
+            let has_changed_vault =
+                quilts.len() > 1 && contents.vaults.iter().any(|it| it != payer);
+            if contents.files.is_empty() || has_changed_vault {
+                self.remove_from_spool(&fetched.spool_name).await;
+                continue;
+            }
+            is_obsolete = false;
+            bytes = contents.file_sizes().into_iter().fold(bytes, u64::saturating_add);
+            let files = match self.check_memory(bytes) {
+                Ok(()) => self.extract_kept(&fetched, contents.files).await,
+                Err(problem) => Err(problem),
+            };
+            self.remove_from_spool(&fetched.spool_name).await;
+            kept.files.extend(files.map_err(RenewalError::Unrepackable)?);
+            kept.ordered.extend(contents.planned_quilt);
+        }
+        if is_obsolete { Err(RenewalError::Obsolete) } else { Ok(kept) }
+    }
+
+    /// Downloads the files that edges still have of an expired quilt. The others stay expired, and are searched for again.
+    async fn collect_from_edges(
+        &self,
+        quilt: &BlobId,
+        cohort: Cohort,
+    ) -> Result<KeptFiles, RenewalError> {
+        let contents = self.read_contents(quilt, cohort).await;
+        let bytes = contents.file_sizes().into_iter().fold(0, u64::saturating_add);
+        self.check_memory(bytes).map_err(|_| RenewalError::NotCached)?;
+        let found = self.fetch_cached_files(&contents.files).await;
+        let mut kept = KeptFiles::default();
+        kept.ordered.extend(contents.planned_quilt);
+        for file in contents.files {
+            if let Some(content) = found.get(&file.patch) {
+                let part = to_quilt_part(file.key, &file.media_type, content.clone());
+                kept.files.push((file, part));
+            }
+        }
+        if kept.files.is_empty() { Err(RenewalError::NotCached) } else { Ok(kept) }
+    }
+
+    async fn read_contents(&self, quilt: &BlobId, cohort: Cohort) -> QuiltContents {
+        let read = || self.store().quilt_contents(quilt, cohort.end_epoch());
+        self.store().retry_forever("read quilt", read).await
+    }
+
+    /// Checks that files of this total size may be held in memory. Only a quilt that WCDN did not build can have more.
+    fn check_memory(&self, bytes: u64) -> Result<(), String> {
+        let limit = self.shared.batching.max_bytes.saturating_add(MAX_QUILT_PADDING);
+        if bytes > limit {
+            return Err(format!("they have {bytes} bytes, and the limit is {limit}"));
+        }
+        Ok(())
+    }
+
+    async fn extract_kept(
+        &self,
+        quilt: &FetchedBlob,
+        files: Vec<QuiltFile>,
+    ) -> Result<Vec<(QuiltFile, QuiltPart)>, String> {
+        let encoding = self.shared.encoding;
+        let length = quilt.info.length;
+        let file = self.shared.spool.open_entry(&quilt.spool_name).await;
+        let file = file.map_err(|error| error.to_string())?;
+        let task = spawn_blocking(move || extract_files(encoding, file, length, files));
+        task.await.map_err(|error| error.to_string())?
+    }
+
+    async fn build_repacked(
+        &self,
+        files: Vec<(QuiltFile, QuiltPart)>,
+        payer: &str,
+    ) -> Result<RebuiltQuilt, RenewalError> {
+        let encoding = self.shared.encoding;
+        let payer = payer.to_owned();
+        // Building needs several times the quilt's size in memory.
+        let _guard = self.unpack_lock.lock().await;
+        let built = spawn_blocking(move || rebuild(encoding, &files, &payer)).await;
+        let built = built.map_err(|error| RenewalError::Unrepackable(error.to_string()))?;
+        built.map_err(RenewalError::Unrepackable)
+    }
+
+    /// Records the certification of the new quilt, which moves the files into it.
+    async fn certify_repack(
+        &self,
+        request: &PublishRequest,
+        blob: CertifiedBlob,
+        moves: Vec<PatchMove>,
+        certificate: PublishConfirmation,
+    ) {
+        let files = Vec::from_iter(moves.iter().map(PatchMove::to_entry));
+        let count = files.len();
+        let plain = self.certification(blob, files, &request.payer, request.epochs, certificate);
+        Box::pin(self.append_certification(Certification { moves, ..plain })).await;
+        tracing::info!(quilt = %blob.id, files = count, "files were repacked into a new quilt");
+    }
+}

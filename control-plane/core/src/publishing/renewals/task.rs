@@ -1,0 +1,223 @@
+//! The purchases of a renewal round, and the alternatives when one fails. Performs no I/O.
+
+use wcdn_proto::BlobId;
+use wcdn_store::publishing::expiry::{Cohort, StoredBlob};
+use wcdn_walrus::Encoding;
+
+use super::attempt::RenewalError;
+use crate::{
+    quilt_limits::quilt_length,
+    renewal::{
+        Urgency,
+        packer::{Candidate, repacked_length, saved_units},
+    },
+};
+
+/// A blob or quilt whose renewal is due.
+#[derive(Debug, Clone)]
+pub(super) struct DueBlob {
+    pub(super) blob: StoredBlob,
+    pub(super) cohort: Cohort,
+    pub(super) urgency: Urgency,
+}
+
+/// A due quilt that may be repacked.
+#[derive(Debug, Clone)]
+pub(super) struct DueQuilt {
+    pub(super) due: DueBlob,
+    /// Whether it holds a file that was deleted and blocked.
+    pub(super) is_forced: bool,
+    /// The quilt that an earlier attempt ordered in its place.
+    pub(super) planned: Option<BlobId>,
+}
+
+/// One purchase.
+#[derive(Debug, Clone)]
+pub(super) enum Task {
+    /// Store a blob again as it is.
+    Renew(DueBlob),
+    /// Store the needed files of these quilts as a new one. There is at least one, and several have the same vault and term.
+    Repack(Vec<Candidate<DueQuilt>>),
+    /// Store the files that edges still have of an expired quilt as a new one.
+    Salvage(DueBlob),
+}
+
+impl Task {
+    /// Returns the cheapest way to renew quilts whose files fit into one.
+    pub(super) fn for_quilts(encoding: Encoding, quilts: Vec<Candidate<DueQuilt>>) -> Vec<Self> {
+        if saved_units(encoding, &quilts) > 0 {
+            return vec![Self::Repack(quilts)];
+        }
+        quilts.into_iter().map(|quilt| Self::for_quilt(encoding, quilt)).collect()
+    }
+
+    fn for_quilt(encoding: Encoding, candidate: Candidate<DueQuilt>) -> Self {
+        let saves = saved_units(encoding, std::slice::from_ref(&candidate)) > 0;
+        if saves || candidate.quilt.is_forced {
+            Self::Repack(vec![candidate])
+        } else {
+            Self::Renew(candidate.quilt.due)
+        }
+    }
+
+    /// Returns the blobs that the task renews.
+    pub(super) fn blobs(&self) -> Vec<&DueBlob> {
+        match self {
+            Self::Renew(due) | Self::Salvage(due) => vec![due],
+            Self::Repack(quilts) => quilts.iter().map(|it| &it.quilt.due).collect(),
+        }
+    }
+
+    /// Returns the first of them, which has the cohort and the payers of all.
+    pub(super) fn first(&self) -> &DueBlob {
+        match self {
+            Self::Renew(due) | Self::Salvage(due) => due,
+            Self::Repack(quilts) => &quilts[0].quilt.due,
+        }
+    }
+
+    /// Returns the ID under which budget is claimed. A retry uses that of its earlier order, so that it draws on the same hold.
+    pub(super) fn claim_id(&self) -> BlobId {
+        self.planned_quilt().unwrap_or(self.first().blob.id)
+    }
+
+    /// Estimates the length of the blob to buy.
+    pub(super) fn length(&self, encoding: Encoding) -> u64 {
+        match self {
+            Self::Renew(due) => due.blob.length.bytes(encoding.columns()),
+            Self::Repack(quilts) => repacked_length(encoding, quilts),
+            Self::Salvage(due) => quilt_length(encoding, &due.blob.file_sizes),
+        }
+    }
+
+    /// Returns the tasks that replace a repack that cannot be done: each quilt on its own, and finally a plain renewal.
+    pub(super) fn fallback(&self, encoding: Encoding) -> Vec<Self> {
+        let Self::Repack(quilts) = self else { return Vec::new() };
+        match &quilts[..] {
+            [only] => vec![Self::Renew(only.quilt.due.clone())],
+            _ => quilts.iter().map(|quilt| Self::for_quilt(encoding, quilt.clone())).collect(),
+        }
+    }
+
+    /// Returns the tasks to try after a failure. A blob that is in none of them waits for a later round.
+    ///
+    /// A repack that was ordered may have been paid for, so it is repeated unchanged until the files are at risk.
+    pub(super) fn alternatives(&self, encoding: Encoding, error: &RenewalError) -> Vec<Self> {
+        let first = self.first();
+        let is_late = first.urgency == Urgency::Late;
+        let was_ordered = self.planned_quilt().is_some();
+        match (error, self) {
+            (RenewalError::PartlyCached, Self::Renew(_) | Self::Repack(_))
+                if !first.blob.file_sizes.is_empty() =>
+            {
+                vec![Self::Salvage(first.clone())]
+            }
+            (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
+                self.fallback(encoding)
+            }
+            (RenewalError::Publishers(_) | RenewalError::Budget, _) if was_ordered && is_late => {
+                self.fallback(encoding)
+            }
+            (RenewalError::NoSource(id), Self::Repack(quilts)) if !was_ordered || is_late => {
+                let others = quilts.iter().filter(|it| it.quilt.due.blob.id != *id);
+                Self::for_quilts(encoding, others.cloned().collect())
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn planned_quilt(&self) -> Option<BlobId> {
+        let Self::Repack(quilts) = self else { return None };
+        quilts[0].quilt.planned
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_store::publishing::expiry::{RenewalProblem, StoredLength};
+
+    use super::*;
+
+    const ENCODING: Encoding = Encoding::PUBLIC;
+
+    fn id(number: u8) -> BlobId {
+        BlobId::from_bytes([number; 32])
+    }
+
+    /// Returns a quilt of the smallest size, which only a merge makes cheaper.
+    fn quilt(number: u8) -> Candidate<DueQuilt> {
+        let blob = StoredBlob {
+            id: id(number),
+            length: StoredLength::Exact(1_000),
+            holders: Vec::new(),
+            file_sizes: vec![10],
+            is_exclusive: true,
+            is_live_site: false,
+            certified_at_ms: 0,
+            problem: RenewalProblem::default(),
+        };
+        let due = DueBlob { blob, cohort: Cohort::Certified(60), urgency: Urgency::Due };
+        let quilt = DueQuilt { due, is_forced: false, planned: None };
+        Candidate { quilt, length: 1_000, file_sizes: vec![10] }
+    }
+
+    fn describe(tasks: &[Task]) -> Vec<String> {
+        let describe = |task: &Task| {
+            let kind = match task {
+                Task::Renew(_) => "renew",
+                Task::Repack(_) => "repack",
+                Task::Salvage(_) => "salvage",
+            };
+            let numbers = task.blobs().into_iter().map(|due| due.blob.id.as_bytes()[0]);
+            format!("{kind} {:?}", Vec::from_iter(numbers))
+        };
+        tasks.iter().map(describe).collect()
+    }
+
+    fn after(task: &Task, error: RenewalError) -> Vec<String> {
+        describe(&task.alternatives(ENCODING, &error))
+    }
+
+    #[test]
+    fn a_quilt_is_repacked_if_that_saves_or_is_forced() {
+        let mut forced = quilt(1);
+        forced.quilt.is_forced = true;
+        let plan = |quilts| describe(&Task::for_quilts(ENCODING, quilts));
+        assert_eq!(plan(vec![quilt(1)]), ["renew [1]"]);
+        assert_eq!(plan(vec![forced]), ["repack [1]"]);
+        assert_eq!(plan(vec![quilt(1), quilt(2)]), ["repack [1, 2]"]);
+    }
+
+    #[test]
+    fn a_repack_that_cannot_be_done_ends_in_plain_renewals() {
+        let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
+        quilts[2].quilt.is_forced = true;
+        let alone = Task::Repack(vec![quilts[2].clone()]);
+        let merge = Task::Repack(quilts);
+        let impossible = || RenewalError::Unrepackable(String::new());
+        assert_eq!(after(&merge, impossible()), ["renew [1]", "renew [2]", "repack [3]"]);
+        assert_eq!(after(&alone, impossible()), ["renew [3]"]);
+        assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
+        assert!(after(&alone, RenewalError::NoSource(id(3))).is_empty());
+        assert_eq!(after(&alone, RenewalError::PartlyCached), ["salvage [3]"]);
+        assert!(after(&Task::Salvage(alone.first().clone()), impossible()).is_empty());
+    }
+
+    #[test]
+    fn an_ordered_repack_is_changed_only_when_its_files_are_at_risk() {
+        let ordered = |urgency| {
+            let mut quilts = vec![quilt(1), quilt(2)];
+            for candidate in &mut quilts {
+                candidate.quilt.planned = Some(id(9));
+                candidate.quilt.due.urgency = urgency;
+            }
+            Task::Repack(quilts)
+        };
+        let timeout = || RenewalError::Publishers("timed out".to_owned());
+        let urgent = ordered(Urgency::Urgent);
+        assert_eq!(urgent.claim_id(), id(9));
+        assert!(after(&urgent, timeout()).is_empty());
+        assert!(after(&urgent, RenewalError::NoSource(id(1))).is_empty());
+        assert_eq!(after(&ordered(Urgency::Late), timeout()), ["renew [1]", "renew [2]"]);
+    }
+}

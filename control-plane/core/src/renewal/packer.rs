@@ -1,0 +1,144 @@
+//! Which quilts are merged at renewal, and whether a repack pays off. Performs no I/O.
+
+use std::collections::BTreeMap;
+
+use wcdn_walrus::Encoding;
+
+use crate::{
+    price::storage_units,
+    quilt_limits::{QuiltLimits, quilt_length},
+};
+
+/// A quilt that may be repacked.
+#[derive(Debug, Clone)]
+pub(crate) struct Candidate<T> {
+    pub(crate) quilt: T,
+    /// Its present length on Walrus.
+    pub(crate) length: u64,
+    /// The sizes of the files to keep.
+    pub(crate) file_sizes: Vec<u64>,
+}
+
+/// Groups a stream of quilts into sets whose files fit into one quilt. Only quilts with the same key are merged, and one set per key
+/// is held in memory.
+pub(crate) struct Packer<K, T> {
+    limits: QuiltLimits,
+    open: BTreeMap<K, Bin<T>>,
+}
+
+struct Bin<T> {
+    quilts: Vec<Candidate<T>>,
+    files: usize,
+    bytes: u64,
+    max_file_size: u64,
+}
+
+/// The smallest saving for which patch IDs are changed, in percent. It exceeds the error of the estimated length.
+const MIN_SAVING_PERCENT: u64 = 10;
+
+/// Estimates the length of the one quilt that replaces `quilts`.
+pub(crate) fn repacked_length<T>(encoding: Encoding, quilts: &[Candidate<T>]) -> u64 {
+    let sizes = quilts.iter().flat_map(|quilt| quilt.file_sizes.iter().copied());
+    quilt_length(encoding, &Vec::from_iter(sizes))
+}
+
+/// Returns the storage units that repacking `quilts` into one saves, or 0 if that is not worth it.
+pub(crate) fn saved_units<T>(encoding: Encoding, quilts: &[Candidate<T>]) -> u64 {
+    let before: u64 = quilts.iter().map(|quilt| storage_units(encoding, quilt.length)).sum();
+    let saved = before.saturating_sub(storage_units(encoding, repacked_length(encoding, quilts)));
+    if saved.saturating_mul(100) >= before.saturating_mul(MIN_SAVING_PERCENT) { saved } else { 0 }
+}
+
+impl<K: Ord, T> Packer<K, T> {
+    pub(crate) fn new(limits: QuiltLimits) -> Self {
+        Self { limits, open: BTreeMap::new() }
+    }
+
+    /// Adds a quilt, and returns a set that is complete, if there is one.
+    pub(crate) fn add(&mut self, key: K, quilt: Candidate<T>) -> Option<Vec<Candidate<T>>> {
+        let limits = self.limits;
+        let mut new = Bin::new(quilt);
+        let Some(open) = self.open.get_mut(&key) else {
+            self.open.insert(key, new);
+            return None;
+        };
+        let files = open.files + new.files;
+        let bytes = open.bytes.saturating_add(new.bytes);
+        let max_file_size = open.max_file_size.max(new.max_file_size);
+        if limits.fits(files, bytes, max_file_size) {
+            open.quilts.append(&mut new.quilts);
+            open.files = files;
+            open.bytes = bytes;
+            open.max_file_size = max_file_size;
+            return None;
+        }
+        // The emptier set stays open, so that a full quilt does not separate the small ones around it.
+        if new.fullness(limits) < open.fullness(limits) {
+            std::mem::swap(open, &mut new);
+        }
+        Some(new.quilts)
+    }
+
+    /// Removes the sets that are still open, and returns them with their keys.
+    pub(crate) fn drain(&mut self) -> Vec<(K, Vec<Candidate<T>>)> {
+        std::mem::take(&mut self.open).into_iter().map(|(key, bin)| (key, bin.quilts)).collect()
+    }
+}
+
+impl<T> Bin<T> {
+    fn new(quilt: Candidate<T>) -> Self {
+        Self {
+            files: quilt.file_sizes.len(),
+            bytes: quilt.file_sizes.iter().copied().fold(0, u64::saturating_add),
+            max_file_size: quilt.file_sizes.iter().copied().max().unwrap_or(0),
+            quilts: vec![quilt],
+        }
+    }
+
+    /// Returns the used share of the tighter limit, multiplied by both limits.
+    fn fullness(&self, limits: QuiltLimits) -> u64 {
+        let by_files = (self.files as u64).saturating_mul(limits.max_bytes);
+        by_files.max(self.bytes.saturating_mul(limits.max_files as u64))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ENCODING: Encoding = Encoding::PUBLIC;
+    const LIMITS: QuiltLimits =
+        QuiltLimits { max_bytes: 16 << 20, max_files: 600, encoding: ENCODING };
+
+    /// Returns a quilt that was built from `built` files of 100 kB, of which `kept` are left.
+    fn quilt(number: u8, built: usize, kept: usize) -> Candidate<u8> {
+        let length = quilt_length(ENCODING, &vec![100_000; built]);
+        Candidate { quilt: number, length, file_sizes: vec![100_000; kept] }
+    }
+
+    fn numbers(quilts: &[Candidate<u8>]) -> Vec<u8> {
+        quilts.iter().map(|it| it.quilt).collect()
+    }
+
+    #[test]
+    fn only_sparse_or_merged_quilts_are_worth_a_repack() {
+        assert_eq!(saved_units(ENCODING, &[quilt(1, 160, 160)]), 0);
+        assert_eq!(saved_units(ENCODING, &[quilt(1, 160, 150)]), 0);
+        assert_eq!(saved_units(ENCODING, &[quilt(1, 2, 1)]), 0, "the fixed cost remains");
+        assert!(saved_units(ENCODING, &[quilt(1, 160, 8)]) > 60);
+        assert_eq!(saved_units(ENCODING, &[quilt(1, 1, 1), quilt(2, 1, 1)]), 63);
+    }
+
+    #[test]
+    fn small_quilts_of_one_key_are_merged_around_a_full_one() {
+        let mut packer = Packer::new(LIMITS);
+        assert!(packer.add("ann", quilt(1, 160, 8)).is_none());
+        assert!(packer.add("bob", quilt(2, 1, 1)).is_none());
+        assert_eq!(numbers(&packer.add("ann", quilt(3, 160, 160)).unwrap()), [3]);
+        assert!(packer.add("ann", quilt(4, 100, 100)).is_none());
+        assert_eq!(numbers(&packer.add("ann", quilt(5, 80, 80)).unwrap()), [1, 4]);
+
+        let open = packer.drain().into_iter().map(|(key, quilts)| (key, numbers(&quilts)));
+        assert_eq!(Vec::from_iter(open), [("ann", vec![5]), ("bob", vec![2])]);
+    }
+}

@@ -1,0 +1,76 @@
+//! The effect of a certification.
+
+use std::borrow::Cow;
+
+use wcdn_proto::{ContentId, RemovalTarget};
+
+use super::ChangeEffect;
+use crate::{
+    StoreError, Tx,
+    files::{
+        log_change::{Certification, PatchMove},
+        names::{self, NAME_BATCH_SIZE, NameChangeCause},
+    },
+    fleet::pins,
+    publishing::{aliases, certify, repack::switch},
+    purge::blocks,
+    webhooks::model::AffectedFile,
+};
+
+/// Maximum number of names published with a certification. The rest follow in the background.
+const MAX_NAMES_PER_CERTIFICATION: u32 = 2_000;
+
+/// Records a certification. If it is that of a repacked quilt, the files move into it with their blocks and pins.
+pub(super) async fn apply(
+    tx: &mut Tx,
+    certification: &Certification,
+    now: i64,
+) -> Result<ChangeEffect, StoreError> {
+    let mut certified = Cow::Borrowed(certification);
+    let mut moved = Vec::new();
+    if !certification.moves.is_empty() {
+        // A superseded request fails without a rollback, so this comes before the first write.
+        certification.fence.hold(tx).await?;
+        moved = switch::move_rows(tx, certification).await?;
+        certified.to_mut().blobs = moved.iter().map(PatchMove::to_entry).collect();
+    }
+    let (mut queued_names, blobs) = certify::mark_certified(tx, &certified, now).await?;
+    let mut effect = ChangeEffect {
+        files: blobs.into_iter().map(AffectedFile::WithContent).collect(),
+        blocked: block_new_ids(tx, &certified, now).await?,
+        ..ChangeEffect::default()
+    };
+    effect.blocked.extend(switch::extend_blocks(tx, &certification.moves, now).await?);
+    if !moved.is_empty() {
+        let quilt = certification.announced.id;
+        let sources = switch::source_quilts(&moved);
+        if switch::copy_pin(tx, &sources, &quilt).await? {
+            effect.pinned.push(quilt);
+        }
+        effect.unpinned = pins::delete_unused(tx, &sources).await?;
+        effect.names = switch::invalidations(tx, &moved).await?;
+        let keys = Vec::from_iter(moved.iter().map(|it| it.key.to_vec()));
+        queued_names += names::enqueue_for_blobs(tx, &keys).await?;
+        switch::record(tx, &quilt, &moved).await?;
+    }
+    if queued_names > 0 {
+        // The newest pending names of a kind are taken first, so these are included.
+        let limit = u32::try_from(queued_names).unwrap_or(u32::MAX).saturating_add(NAME_BATCH_SIZE);
+        let limit = limit.min(MAX_NAMES_PER_CERTIFICATION);
+        let changed = names::dequeue_names_up_to(tx, NameChangeCause::BlobState, limit).await?;
+        effect.names.extend(changed);
+    }
+    Ok(effect)
+}
+
+/// Blocks the certified bytes under all of their IDs if they are blocked under one. Returns the IDs that were not blocked yet.
+async fn block_new_ids(
+    tx: &mut Tx,
+    certification: &Certification,
+    now: i64,
+) -> Result<Vec<ContentId>, StoreError> {
+    let ids = certification.blobs.iter().map(|blob| ContentId::Blob(blob.id.blob()));
+    let ids = Vec::from_iter(ids.map(RemovalTarget::from));
+    let alias_groups = aliases::all_content_aliases(tx, &Vec::from_iter(&ids)).await?;
+    blocks::complete(tx, &alias_groups, now).await
+}
