@@ -114,6 +114,7 @@ export const handlers: MockHandlers = {
       serverSideEncryption: body.serverSideEncryption ?? false,
       site: body.site ?? false,
       compress: body.compress ?? false,
+      repack: body.repack ?? body.serverSideEncryption ?? false,
       epochs: body.epochs ?? null,
     });
     mockVaultStore.value.push(created);

@@ -16,6 +16,8 @@ export interface VaultFormValues {
   epochs?: number | null;
   batch?: boolean;
   batchDelay?: number | null;
+  /** Omitted for a new vault until it is chosen, because the default depends on encryption. */
+  repack?: boolean;
 }
 
 /** Default settings of a new vault. */
@@ -75,6 +77,7 @@ function vaultCliOptions({
   epochs,
   batch,
   batchDelay,
+  repack,
 }: Partial<VaultFormValues>) {
   return {
     name,
@@ -86,6 +89,7 @@ function vaultCliOptions({
     epochs: epochs === null ? 0 : epochs,
     ...booleanCliOption("batch", batch),
     "batch-delay": batchDelay === undefined ? undefined : `${batchDelay ?? 0}s`,
+    ...booleanCliOption("repack", repack),
     "max-bytes": maxBytes === null ? 0 : maxBytes && `${maxBytes}B`,
   };
 }

@@ -58,6 +58,14 @@ it("starts from the deployment's defaults, and says when files disappear without
   expect(dialog.getByText(/disappears within 364 days \(26 epochs\)/)).toBeTruthy();
 });
 
+it("offers repacking for a vault that renews", async () => {
+  await visitPage("/files?vault=talks");
+  await userEvent.click(await screen.findByRole("button", { name: "Edit vault" }));
+  const dialog = within(await screen.findByRole("dialog", { name: "Edit vault talks" }));
+  await userEvent.click(dialog.getByLabelText(/^Repack batches/));
+  expect(dialog.getByText("wcdn vaults update talks --repack")).toBeTruthy();
+});
+
 it("edits the quota in GiB, and keeps the exact value until it is changed", async () => {
   await visitPage("/files?vault=releases");
   await userEvent.click(await screen.findByRole("button", { name: "Edit vault" }));

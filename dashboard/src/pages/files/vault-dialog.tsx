@@ -44,6 +44,8 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
   const [batchChoice, setBatchChoice] = useState(vault?.batch);
   const batch = batchChoice ?? defaults.batch;
   const [batchDelay, setBatchDelay] = useState(String(vault?.batchDelay ?? ""));
+  const [repackChoice, setRepackChoice] = useState(vault?.repack);
+  const repack = repackChoice ?? (!vault && encrypts);
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
   const [quotaInput, setQuotaInput] = useState(quota);
   const enteredBytes = quotaInput.trim() ? Math.round(Number(quotaInput) * GIB) : null;
@@ -61,6 +63,7 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
     // A Tusky backend manages these settings itself.
     ...(!vault?.backend && { renew, batch, epochs: epochs.trim() ? Number(epochs) : null }),
     ...(batch && { batchDelay: Number(batchDelay) || null }),
+    ...(repackChoice !== undefined && { repack: repackChoice }),
   };
   const accessHint = vault?.hostedSite
     ? words.siteIgnoresAccess(vault.hostedSite)
@@ -175,6 +178,12 @@ export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => 
                 />
               )}
             </Field>
+          )}
+          {renew && (
+            <LabeledCheckbox checked={repack} onCheckedChange={setRepackChoice}>
+              {words.repackLabel}{" "}
+              <small className="block text-xs text-muted-foreground">{words.repackHint}</small>
+            </LabeledCheckbox>
           )}
         </>
       )}

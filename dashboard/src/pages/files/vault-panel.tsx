@@ -32,6 +32,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
   const close = () => setDialog(undefined);
   const { access, site, compress, epochs, tags, owner } = vault;
   const website = site ? words.yes : words.no;
+  const repacking = vault.repack ? words.yes : words.no;
   const batching = vault.batchDelay ? words.batchDelay(vault.batchDelay) : words.yes;
   return (
     <>
@@ -51,6 +52,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
               ],
               [words.batching, vault.batch ? batching : undefined],
               [words.renewal, describeRenewal(vault)],
+              [words.repacking, vault.renew ? repacking : undefined],
               [words.owner, escapeInvisible(owner)],
               [words.tags, tags.length > 0 ? escapeInvisible(tags.join(", ")) : undefined],
             ]}

@@ -31,6 +31,7 @@ export const words = selectTranslation({
     deletesSite: (site: string) => `This also deletes the site ${site} and all its deploys.`,
     deployAffected: "A site's deploy is affected",
     compression: "Compression",
+    repacking: "Repacking",
     siteUrl: "Site URL",
     siteEmpty: "Available after the first upload",
     siteRestricted: "Not public. Create a signed URL to open the site.",
@@ -209,6 +210,9 @@ export const words = selectTranslation({
     disappearsWithin: (period: string) =>
       `Without renewal, each file disappears within ${period} of its upload.`,
     disappearsAfterRetention: "Without renewal, each file disappears when its retention ends.",
+    repackLabel: "Repack batches at renewal, to pay only for the files that are left",
+    repackHint:
+      "Files get new Walrus IDs. WCDN keeps serving the old IDs, but other aggregators do not.",
     batchLabel: "Store small files in batches, which costs less",
     batchDelayLabel: "Batch delay (seconds)",
     batchDelayHint:

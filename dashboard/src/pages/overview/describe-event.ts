@@ -95,6 +95,7 @@ const FORMATTER_BY_ACTION: Readonly<Record<string, EventFormatter>> = {
   "file.fail": ({ blobs }, _, { file }) =>
     eventText.fail(file ? formatInlineName(file) : eventText.files(asNumber(blobs))),
   "file.expire": ({ files, renews }) => eventText.expired(asNumber(files), renews === true),
+  "file.repack": ({ files }) => eventText.repacked(asNumber(files)),
   "file.update": ({ before, after }, entry, context) => {
     const [previous, current] = [stringField(before, "name"), stringField(after, "name")];
     return previous === current || !previous || !current

@@ -77,6 +77,7 @@ export const eventText = selectTranslation({
       `${createVaultEventFormatter(`${formatFileCount(count)} in`)(vault)} ${count === 1 ? "expires" : "expire"} in ${plural(days, "# day", "# days")}`,
     expired: (count: number, renews: boolean) =>
       `${formatFileCount(count)} expired${renews ? " although renewal is on" : ""}`,
+    repacked: (count: number) => `${formatFileCount(count)} repacked into a new batch`,
     scale: (region: string, wanted: number) =>
       `Autoscaling target for ${region} set to ${formatNodeCount(wanted)}`,
     ejected: createEventTitleFormatter("Origin", "ejected"),

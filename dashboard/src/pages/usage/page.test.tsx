@@ -89,6 +89,14 @@ describe("the Usage page", () => {
     expect(screen.queryByRole("region", { name: "Funding" })).toBeNull();
   });
 
+  it("shows what a vault would save with repacking", async () => {
+    const repackSavings = [{ vault: "archive", savingFrost: 2.5e8 }];
+    await visitWith(({ renewals }) => ({ renewals: { ...renewals, repackSavings } }));
+    const table = await findTable("Savings from repacking");
+    table.getByText("archive");
+    table.getByText("0.25 WAL");
+  });
+
   it("shows a site instead of its vault", async () => {
     await visitPage("/usage", { listVaults });
     await (await findTable("Monthly usage")).findByRole("link", { name: "blog" });

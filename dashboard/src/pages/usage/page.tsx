@@ -16,6 +16,7 @@ import { FundingPanel } from "./funding";
 import { LimitsPanel } from "./limits";
 import { MonthlyUsagePanel } from "./monthly";
 import { RenewalsPanel } from "./renewals";
+import { SavingsPanel } from "./savings";
 import { usageStatus } from "./status";
 import { words } from "./words";
 
@@ -69,6 +70,7 @@ export function UsagePage() {
             <div className="grid grid-cols-[minmax(0,1fr)] items-start gap-4 xl:grid-cols-2">
               {data.funding && <FundingPanel funding={data.funding} />}
               <RenewalsPanel renewals={data.renewals} />
+              <SavingsPanel savings={data.renewals.repackSavings ?? []} />
               <LimitsPanel summary={data} />
               <ExpiryPanel expiries={data.expiries} />
             </div>

@@ -37,6 +37,11 @@ export const words = selectTranslation({
       none: "No renewals are due in the next 12 months.",
       note: "Shows the month in which each renewal starts. Costs are estimated at the last price paid.",
     },
+    savings: {
+      title: "Savings from repacking",
+      perRenewal: "Saving per renewal",
+      note: "These vaults pay to renew deleted files or many small batches. To save the estimated amount, edit the vault and turn on repacking.",
+    },
     limits: {
       title: "Budgets and caps",
       none: "No site, vault or tenant has a budget or a traffic cap, and none is suspended.",
