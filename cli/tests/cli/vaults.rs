@@ -20,10 +20,10 @@ async fn vault_is_created_with_the_given_settings() {
     let (control_plane, shell) = control_plane().await;
     assert_eq!(
         control_plane.state().asked[0],
-        "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: Some(true), \
-         max_bytes: 53687091200, batch: None, backend: \"\", \
+        "CreateVaultRequest { name: \"photos\", owner: \"shop\", tags: [], epochs: 10, renew: true, \
+         max_bytes: 53687091200, batch: false, backend: \"\", \
          encrypted: false, access: Unspecified, max_age_s: 0, site: false, compress: false, batch_delay_s: 0, \
-         server_side_encryption: false, repack: None }"
+         server_side_encryption: false, repack: None, no_renew: false, no_batch: false }"
     );
     let expected = json!({
         "id": "vlt_2", "name": "site", "owner": "ci", "tags": ["web"], "epochs": null,

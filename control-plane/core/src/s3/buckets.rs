@@ -86,8 +86,8 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
     let request = admin::CreateVaultRequest {
         name: name.to_owned(),
         access: access.into(),
-        batch: Some(true),
-        renew: Some(true),
+        batch: true,
+        renew: true,
         repack: Some(true),
         ..admin::CreateVaultRequest::default()
     };

@@ -67,8 +67,8 @@ pub async fn create_with_defaults(
     // Tusky decides retention and batching itself.
     let uses_publishers = request.backend.is_empty();
     if uses_publishers {
-        request.renew = request.renew.or(Some(storing.renew_by_default));
-        request.batch = request.batch.or(Some(storing.batch_by_default));
+        request.renew |= storing.renew_by_default && !request.no_renew;
+        request.batch |= storing.batch_by_default && !request.no_batch;
     }
     let vault = create(records, caller, request).await?;
     let warning = match uses_publishers && !vault.renew {
@@ -99,8 +99,8 @@ pub async fn create(
         owner: resolve_owner(caller, request.owner)?,
         tags: parse::tags(request.tags)?,
         epochs: parse::epochs(request.epochs)?,
-        renews: request.renew.unwrap_or(false),
-        batches: request.batch.unwrap_or(false),
+        renews: request.renew,
+        batches: request.batch,
         batch_delay_s: parse_batch_delay(request.batch_delay_s)?,
         max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
         backend: request.backend,
