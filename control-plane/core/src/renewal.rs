@@ -19,10 +19,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use wcdn_config::{Config, Storing};
-use wcdn_store::{
-    Store, StoreError, now_ms,
-    publishing::expiry::{Cohort, PAGE_ROWS},
-};
+use wcdn_store::{Store, StoreError, now_ms, publishing::expiry::PAGE_ROWS};
 use wcdn_walrus::Encoding;
 
 use self::census::CensusBuilder;
@@ -103,10 +100,7 @@ impl RenewalPlanner {
         Box::pin(async move {
             let PlannerState { store, config, encoding, .. } = &*self.0;
             let mut census = CensusBuilder::new(QuiltLimits::new(config, *encoding), now_ms());
-            let mut cohorts = store.in_time(store.list_cohorts()).await?;
-            // Links without a known end have no date to plan for. Each renewal round tries to find it.
-            cohorts.retain(|cohort| *cohort != Cohort::Certified(0));
-            for cohort in cohorts {
+            for cohort in store.in_time(store.list_cohorts()).await? {
                 let mut last = None;
                 loop {
                     let read = store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);

@@ -43,7 +43,7 @@ impl RenewalMetrics {
         for (name, help, gauge) in [
             (
                 "storing_funded_until_timestamp",
-                "Unix time until which the wallets and the daily budget pay for renewals; 0 if unknown",
+                "Unix time until which the wallets and the daily budget pay for renewals; 0 until a balance has been read",
                 &self.funded_until,
             ),
             (

@@ -128,7 +128,10 @@ impl PublishingLeader {
         self.store().save_census(self.fence, taken_at_ms, &json).await?;
         if let Some(outlook) = planner.outlook(census).await? {
             *self.reserves.lock() = Arc::new(outlook.reserves());
-            self.shared.metrics.renewal.record_outlook(&outlook, planner.wallets().total());
+            self.shared
+                .metrics
+                .renewal
+                .record_outlook(&outlook, planner.wallets().last_known_total());
         }
         self.shared.metrics.renewal.record_census(taken_at_ms);
         planner.is_census_quick().await

@@ -67,7 +67,7 @@ pub enum Health {
     Normal,
     /// The last attempt failed, and the next round retries.
     Failing,
-    /// Failed for a reason that is specific to the blob, so no budget is kept for it.
+    /// Failed for a reason that is specific to the blob.
     Stuck,
 }
 
@@ -158,6 +158,10 @@ impl CensusBuilder {
 
     pub(super) fn add(&mut self, cohort: Cohort, blob: &StoredBlob) {
         let bytes = blob.length.bytes(self.encoding.columns());
+        // An empty file is certified without a purchase, and so has no end.
+        if cohort == Cohort::Certified(0) && bytes == 0 {
+            return;
+        }
         let can_repack = blob.is_exclusive && !blob.file_sizes.is_empty() && !cohort.is_expired();
         let health = self.health(blob);
         for (position, holder) in blob.holders.iter().enumerate() {

@@ -48,7 +48,7 @@ impl Cost {
 }
 
 impl Forecast {
-    /// Forecasts the renewals of `groups`, whether or not their vaults renew.
+    /// Forecasts the renewals of `groups`.
     pub fn new<'a>(plan: &Plan, groups: impl IntoIterator<Item = &'a Group>) -> Self {
         let clock = plan.inputs.clock;
         let now_ms = plan.inputs.now_ms;
@@ -57,7 +57,7 @@ impl Forecast {
         let mut series = BTreeMap::<(u32, u32), Cost>::new();
         for group in groups.into_iter().filter(|group| !group.is_lost()) {
             let term = group.key.term;
-            let end_epoch = group.key.cohort.end_epoch();
+            let end_epoch = plan.inputs.end_epoch(group.key.cohort);
             let start_epoch = plan.start_epoch(&group.owner, end_epoch, term);
             let period = term.saturating_sub(end_epoch.saturating_sub(start_epoch)).max(1);
             let frost = group.units.saturating_mul(plan.inputs.price.unit_frost(term));

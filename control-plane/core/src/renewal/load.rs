@@ -37,6 +37,23 @@ impl Load {
         self.largest_frost = self.largest_frost.max(other.largest_frost);
     }
 
+    /// Returns the share of the work that `max_frost` pays for.
+    pub(super) fn limited_to(self, max_frost: u64) -> Self {
+        if self.frost <= max_frost {
+            return self;
+        }
+        let share = |amount: u64| {
+            let part = u128::from(amount) * u128::from(max_frost) / u128::from(self.frost);
+            u64::try_from(part).unwrap_or(amount)
+        };
+        Self {
+            blobs: share(self.blobs),
+            bytes: share(self.bytes),
+            frost: max_frost,
+            largest_frost: self.largest_frost.min(max_frost),
+        }
+    }
+
     /// Returns an upper bound on the time that a daily budget needs to pay for the work. A budget of 0 is no limit.
     ///
     /// A day ends with the first blob that does not fit. That leaves less than the largest blob unspent, and two days in a row

@@ -80,8 +80,7 @@ impl Outlook {
         let Some(Funds { wal, sui }) = funds else { return FundedUntil::Unknown };
         let forecast = self.forecast();
         let wallet_ms = forecast.first_unpaid_ms(wal.spendable, sui.spendable);
-        let shortfall = self.plan.budget_shortfalls().into_iter().find(|it| it.owner.is_none());
-        let budget_ms = shortfall.map(|shortfall| shortfall.expires_at_ms);
+        let budget_ms = self.plan.first_unaffordable_ms();
         let first_ms = wallet_ms.into_iter().chain(budget_ms).min();
         first_ms.map_or(FundedUntil::AtLeast(forecast.horizon_ms), FundedUntil::Date)
     }
@@ -97,14 +96,20 @@ impl Outlook {
     /// Returns the cost of the renewals that go before new uploads.
     pub fn reserves(&self) -> RenewalReserves {
         let mut owners = BTreeMap::<String, u64>::new();
-        let payable = self.paying_groups().filter(|group| group.key.health != Health::Stuck);
-        for group in payable.filter(|group| self.urgency(group) >= Urgency::Urgent) {
+        let inputs = &self.plan.inputs;
+        for group in self.paying_groups().filter(|group| self.urgency(group) >= Urgency::Urgent) {
+            let load = Load::of_group(group, inputs.price);
+            let is_too_expensive = group.key.health == Health::Stuck
+                && !inputs.budgets.can_ever_pay(&group.owner, load.largest_frost);
+            if group.is_lost() || is_too_expensive {
+                continue;
+            }
             let frost = owners.entry(group.owner.clone()).or_default();
-            *frost = frost.saturating_add(Load::of_group(group, self.plan.inputs.price).frost);
+            *frost = frost.saturating_add(load.frost);
         }
         // An owner with a small budget must not hold back everybody's uploads for money that it cannot spend.
         for (owner, frost) in &mut owners {
-            if let Some(budget) = self.plan.inputs.budgets.owners.get(owner) {
+            if let Some(budget) = inputs.budgets.owners.get(owner) {
                 *frost = (*frost).min(*budget);
             }
         }
@@ -113,7 +118,8 @@ impl Outlook {
     }
 
     fn urgency(&self, group: &Group) -> Urgency {
-        self.plan.urgency(&group.owner, group.key.cohort.end_epoch(), group.key.term)
+        let end_epoch = self.plan.inputs.end_epoch(group.key.cohort);
+        self.plan.urgency(&group.owner, end_epoch, group.key.term)
     }
 
     fn paying_groups(&self) -> impl Iterator<Item = &Group> {
@@ -147,6 +153,7 @@ mod tests {
         let groups = vec![group("ann", 60, 50), group("bob", 60, 2), group("bob", 70, 9), stuck];
         let mut inputs = at(59, 6, 0);
         inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
+        inputs.budgets.owners.insert("cy".to_owned(), BLOB_FROST - 1);
         let outlook = outlook(inputs, groups);
         assert_eq!(outlook.reserves().deployment, 3 * BLOB_FROST);
         assert_eq!(outlook.files_at_risk(), 50 + 9);

@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use wcdn_store::publishing::epoch::EpochClock;
+use wcdn_store::publishing::{epoch::EpochClock, expiry::Cohort};
 
 use super::{
     census::{Group, Role},
@@ -127,11 +127,20 @@ impl Plan {
         let mut owners = BTreeMap::<String, Schedule>::new();
         for group in groups.iter().filter(|group| group.key.role == Role::Pays && !group.is_lost())
         {
-            let batch = Batch::new(group.key.cohort.end_epoch(), group.key.term);
+            let batch = Batch::new(inputs.end_epoch(group.key.cohort), group.key.term);
             let load = Load::of_group(group, inputs.price);
-            deployment.add(batch, load);
             if inputs.budgets.owners.contains_key(&group.owner) {
                 owners.entry(group.owner.clone()).or_default().add(batch, load);
+            } else {
+                deployment.add(batch, load);
+            }
+        }
+        // Work that an owner's budget cannot pay for must not make the other owners renew early.
+        for (owner, schedule) in &owners {
+            for (batch, slot) in &schedule.0 {
+                let days = inputs.window_ms(*batch).div_ceil(DAY_MS);
+                let max_frost = inputs.budgets.owners[owner].saturating_mul(days);
+                deployment.add(*batch, slot.load.limited_to(max_frost));
             }
         }
         deployment.add_repeats(&inputs);
@@ -201,6 +210,13 @@ impl Plan {
         of_deployment.into_iter().chain(of_owners).collect()
     }
 
+    /// Returns the expiry of the first files that the deployment's budget cannot renew in time, however far away that is.
+    pub fn first_unaffordable_ms(&self) -> Option<u64> {
+        let budget = Some(self.inputs.budgets.deployment).filter(|budget| *budget > 0)?;
+        let missed = self.deployment.first_missed(&self.inputs, budget, u64::MAX)?;
+        Some(self.inputs.expiry_ms(missed))
+    }
+
     fn start_ms(&self, owner: &str, batch: Batch) -> u64 {
         let own = self.owners.get(owner).and_then(|schedule| schedule.0.get(&batch));
         own.map_or_else(|| self.deployment.start_ms(&self.inputs, batch), |slot| slot.start_ms)
@@ -208,6 +224,14 @@ impl Plan {
 }
 
 impl PlanInputs {
+    /// Returns the epoch at which a cohort ends. A link whose end is unknown may end with the current epoch.
+    pub fn end_epoch(&self, cohort: Cohort) -> u32 {
+        match cohort.end_epoch() {
+            0 => self.clock.estimate(self.now_ms).saturating_add(1),
+            epoch => epoch,
+        }
+    }
+
     fn expiry_ms(&self, batch: Batch) -> u64 {
         self.clock.start_ms(batch.end_epoch)
     }
@@ -225,9 +249,12 @@ impl PlanInputs {
 
     /// Returns the time after which unfinished work is at risk. A short term has less than a week to spare.
     fn alarm_ms(&self, batch: Batch) -> u64 {
-        let expiry_ms = self.expiry_ms(batch);
-        let window_ms = expiry_ms.saturating_sub(self.release_ms(batch));
-        expiry_ms.saturating_sub(OUTAGE_MS.min(window_ms / 2))
+        self.expiry_ms(batch).saturating_sub(OUTAGE_MS.min(self.window_ms(batch) / 2))
+    }
+
+    /// Returns the time between the earliest start and the expiry.
+    fn window_ms(&self, batch: Batch) -> u64 {
+        self.expiry_ms(batch).saturating_sub(self.release_ms(batch))
     }
 }
 
@@ -285,12 +312,12 @@ impl Schedule {
         if budget == 0 {
             return None;
         }
-        let missed = self.first_missed(inputs, budget)?;
+        let missed = self.first_missed(inputs, budget, WARNING_MS)?;
         let mut too_small = budget;
         let mut enough = u64::MAX;
         while enough - too_small > 1 {
             let middle = too_small.midpoint(enough);
-            match self.first_missed(inputs, middle) {
+            match self.first_missed(inputs, middle, WARNING_MS) {
                 Some(_) => too_small = middle,
                 None => enough = middle,
             }
@@ -303,8 +330,8 @@ impl Schedule {
         })
     }
 
-    /// Returns the first batch that starts within [`WARNING_MS`] and that `budget` cannot pay for in time.
-    fn first_missed(&self, inputs: &PlanInputs, budget: u64) -> Option<Batch> {
+    /// Returns the first batch that starts within `horizon_ms` and that `budget` cannot pay for in time.
+    fn first_missed(&self, inputs: &PlanInputs, budget: u64, horizon_ms: u64) -> Option<Batch> {
         let now_ms = inputs.now_ms;
         let mut time_ms = now_ms;
         for (batch, slot) in &self.0 {
@@ -313,7 +340,7 @@ impl Schedule {
             // After an outage, no budget can restore the margin. Half of the remaining time must do.
             let halfway_ms = now_ms.midpoint(inputs.expiry_ms(*batch));
             let target_ms = inputs.alarm_ms(*batch).max(halfway_ms).max(now_ms + DAY_MS);
-            let is_near = slot.start_ms <= now_ms.saturating_add(WARNING_MS);
+            let is_near = slot.start_ms <= now_ms.saturating_add(horizon_ms);
             if is_near && (slot.load.largest_frost > budget || time_ms > target_ms) {
                 return Some(*batch);
             }

@@ -1,7 +1,5 @@
 //! Start times, urgency and budget shortfalls.
 
-use wcdn_store::publishing::expiry::Cohort;
-
 use super::*;
 use crate::renewal::census::{GroupKey, Health};
 
@@ -112,4 +110,25 @@ fn a_blob_above_the_whole_budget_is_a_shortfall() {
     let large = Group { units: 3, largest_units: 3, ..group("ann", 60, 1) };
     let found = Plan::new(at(56, 0, 2 * BLOB_FROST), &[large]).budget_shortfalls();
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.needed_frost_per_day)), [3 * BLOB_FROST]);
+}
+
+#[test]
+fn work_that_an_owner_cannot_pay_for_moves_nobody_else() {
+    let mut inputs = at(34, 0, 100 * BLOB_FROST);
+    inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
+    let plan = Plan::new(inputs, &[group("ann", 60, 10_000), group("bob", 60, 1)]);
+    assert_eq!(plan.start_epoch("bob", 60, 26), 59);
+}
+
+#[test]
+fn a_small_budget_limits_the_funding_long_before_it_is_a_shortfall() {
+    let plan = Plan::new(at(34, 0, BLOB_FROST), &[group("ann", 60, 1_000)]);
+    assert_eq!(plan.budget_shortfalls(), []);
+    assert_eq!(plan.first_unaffordable_ms(), Some(60 * EPOCH_MS));
+}
+
+#[test]
+fn a_link_with_an_unknown_end_is_planned_for_the_current_epoch() {
+    let found = Plan::new(at(34, 0, BLOB_FROST), &[group("ann", 0, 100)]).budget_shortfalls();
+    assert_eq!(Vec::from_iter(found.iter().map(|it| it.expires_at_ms)), [35 * EPOCH_MS]);
 }

@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::vaults::model::VaultScope;
+use wcdn_store::{publishing::expiry::Cohort, vaults::model::VaultScope};
 
 use crate::{
     analytics::ops::format_month,
@@ -81,7 +81,7 @@ pub(super) fn forecast(
 pub(super) fn next_expiries(census: &Census, price: PriceModel) -> Vec<admin::NextExpiry> {
     let mut by_vault = BTreeMap::<&str, admin::NextExpiry>::new();
     // The census is sorted by cohort, so a vault's first group has its earliest end.
-    for group in census.groups.iter().filter(|group| !group.key.cohort.is_expired()) {
+    for group in census.groups.iter().filter(|group| group.key.cohort > Cohort::Certified(0)) {
         let end_epoch = group.key.cohort.end_epoch();
         let first = by_vault.entry(group.key.vault.as_str()).or_insert_with(|| admin::NextExpiry {
             vault: group.vault_name.clone(),
