@@ -3,6 +3,7 @@
 //! One loop takes the census, and another runs a round over the blobs that are due.
 
 mod attempt;
+mod order;
 mod planning;
 mod progress;
 mod rebuild;
@@ -19,7 +20,7 @@ use tokio::time::{Instant, sleep};
 use wcdn_proto::Backoff;
 use wcdn_store::{StoreError, now_ms};
 
-use self::round::Round;
+use self::round::{MAX_ROUND_MS, Round};
 use super::{PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 use crate::{fleet::tracker::State, renewal::Outlook};
 
@@ -69,7 +70,9 @@ impl PublishingLeader {
             };
             self.shared.metrics.renewal.record_round(started_ms);
             self.finished_rounds.fetch_add(1, Relaxed);
-            let delay = if has_failed {
+            let delay = if now_ms().abs_diff(started_ms) >= MAX_ROUND_MS {
+                Duration::ZERO
+            } else if has_failed {
                 Backoff::new(FIRST_RETRY_DELAY, INTERVAL).delay(failed_rounds)
             } else {
                 INTERVAL

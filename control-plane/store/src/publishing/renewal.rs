@@ -5,7 +5,7 @@ use wcdn_proto::BlobId;
 use super::{
     budget::{self, ExceededBudget, Purchase},
     content_id_upper_bound,
-    expiry::RenewalProblem,
+    expiry::{Cohort, RenewalProblem},
 };
 use crate::{
     Commit, Rollback, Store, StoreError, db::states::with_states, jobs::FencingToken, now_ms, sql,
@@ -41,24 +41,25 @@ impl Store {
         .await
     }
 
-    /// Records why blobs have not been renewed. Their files show the message.
+    /// Records why blobs have not been renewed. The files of the cohort show the message; another tenant's copy may end later.
     pub async fn set_renewal_problems(
         &self,
         fence: FencingToken,
-        problems: &[(BlobId, RenewalProblem)],
+        problems: &[(BlobId, Cohort, RenewalProblem)],
     ) -> Result<(), StoreError> {
         self.transaction(fence, |mut tx| async {
-            for (blob, problem) in problems {
+            for (blob, cohort, problem) in problems {
                 sqlx::query(with_states!(
                     "UPDATE blobs SET renewal_problem = $1, renewal_failed_ms = $2, \
                      renewal_retry_ms = $3 WHERE content >= $4 AND content < $5 \
-                     AND state IN ({blob.certified}, {blob.expired})"
+                     AND end_epoch = $6 AND state IN ({blob.certified}, {blob.expired})"
                 ))
                 .bind(problem.message.clone())
                 .bind(sql(problem.failed_at_ms))
                 .bind(sql(problem.retry_at_ms))
                 .bind(blob.as_bytes().to_vec())
                 .bind(content_id_upper_bound(blob))
+                .bind(i64::from(cohort.end_epoch()))
                 .execute(&mut *tx)
                 .await?;
             }

@@ -24,7 +24,7 @@ pub(super) enum RenewalError {
     #[error("the data has expired, and no edge has a copy; upload the file again")]
     NotCached,
     /// No edge returned the whole blob, but one may have a part of it.
-    #[error("the data has expired, and no edge has a copy; upload the file again")]
+    #[error("the data has expired, and no edge returned all of it; upload the file again")]
     PartlyCached,
     /// The files cannot form a new quilt. Nothing was ordered.
     #[error("the files cannot be repacked: {0}")]
@@ -40,6 +40,9 @@ pub(super) enum RenewalError {
     Rejected(String),
     #[error("{0}")]
     Publishers(String),
+    /// A publisher failed after it may have paid.
+    #[error("{0}")]
+    MaybePaid(String),
 }
 
 /// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
@@ -50,9 +53,8 @@ impl From<PublishFailure> for RenewalError {
         match failure.retry {
             RetrySchedule::WithinBudget => Self::Budget,
             RetrySchedule::Refused | RetrySchedule::Never => Self::Rejected(failure.problem),
-            RetrySchedule::ShortBackoff | RetrySchedule::LongBackoff => {
-                Self::Publishers(failure.problem)
-            }
+            RetrySchedule::ShortBackoff => Self::Publishers(failure.problem),
+            RetrySchedule::LongBackoff => Self::MaybePaid(failure.problem),
         }
     }
 }

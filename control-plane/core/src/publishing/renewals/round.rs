@@ -14,6 +14,7 @@ use wcdn_store::{
 
 use super::{
     attempt::RenewalError,
+    order::{Tier, sweep_order},
     planning::TaskPlanner,
     progress::Progress,
     task::{DueBlob, Task},
@@ -34,14 +35,7 @@ pub(super) struct Round<'a> {
     gate: AsyncMutex<()>,
     progress: Mutex<Progress<Task>>,
     /// Problems to save after the current page.
-    problems: Mutex<Vec<(BlobId, RenewalProblem)>>,
-}
-
-/// The blobs of a cohort that one sweep visits.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Tier {
-    LiveSites,
-    Others,
+    problems: Mutex<Vec<(BlobId, Cohort, RenewalProblem)>>,
 }
 
 /// The reason why a blob is not downloaded in this round.
@@ -65,8 +59,13 @@ const TOO_EXPENSIVE_PROBLEM: &str =
 /// Delay before a blob that every publisher rejected is downloaded again.
 const REJECTED_RETRY_MS: u64 = 6 * 3_600_000;
 
+const DAY_MS: u64 = 86_400_000;
+
 /// Maximum delay between two searches for an expired blob.
-const MAX_SEARCH_DELAY_MS: u64 = 86_400_000;
+const MAX_SEARCH_DELAY_MS: u64 = 7 * DAY_MS;
+
+/// Time after which a round ends and the next one starts, so that days of work cannot keep a more urgent blob waiting.
+pub(super) const MAX_ROUND_MS: u64 = 3_600_000;
 
 impl<'a> Round<'a> {
     pub(super) fn new(
@@ -91,7 +90,11 @@ impl<'a> Round<'a> {
         loop {
             let cohorts = store.retry_forever("list cohorts", || store.list_cohorts()).await;
             let plan = &self.outlook.plan;
-            for (cohort, tier) in sweep_order(cohorts, plan.epoch(), plan.last_due_end_epoch()) {
+            // A cohort that is no longer due is visited once more, to clear its problems.
+            let failing = self.outlook.census.groups.iter().filter(|group| group.is_failing());
+            let ends = failing.map(|group| group.key.cohort.end_epoch());
+            let last_end = ends.fold(plan.last_due_end_epoch(), u32::max);
+            for (cohort, tier) in sweep_order(cohorts, plan.epoch(), last_end) {
                 self.sweep(cohort, tier).await;
             }
             let probe = self.progress.lock().take_probe();
@@ -113,7 +116,7 @@ impl<'a> Round<'a> {
             let read_page = || store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);
             let page = store.retry_forever("list renewals", read_page).await;
             let mut blobs = page.renewals(config.epochs);
-            blobs.retain(|blob| blob.is_live_site == (tier == Tier::LiveSites));
+            blobs.retain(|blob| self.tier(cohort, blob) == tier);
             let mut tasks = Vec::new();
             for blob in blobs {
                 let Some(due) = self.if_due(cohort, blob) else { continue };
@@ -137,13 +140,43 @@ impl<'a> Round<'a> {
                 .collect()
                 .await;
             tasks = alternatives.into_iter().flatten().collect();
-            self.save_problems().await;
+        }
+        self.save_problems().await;
+    }
+
+    /// Checks that the round has time left, and that the epoch has neither ended nor been corrected.
+    fn is_plan_current(&self) -> bool {
+        now_ms().abs_diff(self.started_ms) < MAX_ROUND_MS
+            && self.leader.shared.committees.epoch() == Some(self.outlook.plan.epoch())
+    }
+
+    fn tier(&self, cohort: Cohort, blob: &StoredBlob) -> Tier {
+        let is_stuck =
+            blob.problem.retry_at_ms > 0 && blob.problem.message != TOO_EXPENSIVE_PROBLEM;
+        if is_stuck && cohort.is_expired() && self.started_ms > self.expiry_ms(cohort) + DAY_MS {
+            Tier::Lost
+        } else if blob.is_live_site {
+            Tier::LiveSites
+        } else {
+            Tier::Others
         }
     }
 
-    /// Checks that the epoch has neither ended nor been corrected. Either starts another round.
-    fn is_plan_current(&self) -> bool {
-        self.leader.shared.committees.epoch() == Some(self.outlook.plan.epoch())
+    fn expiry_ms(&self, cohort: Cohort) -> u64 {
+        let inputs = &self.outlook.plan.inputs;
+        inputs.clock.start_ms(inputs.end_epoch(cohort))
+    }
+
+    /// Returns how pressing a renewal is if `payer` pays for it.
+    fn urgency(&self, cohort: Cohort, payer: &Holder) -> Urgency {
+        let plan = &self.outlook.plan;
+        match cohort {
+            Cohort::Recoverable(_) => Urgency::Late,
+            Cohort::Certified(_) => {
+                let end_epoch = plan.inputs.end_epoch(cohort);
+                plan.urgency(&payer.owner, end_epoch, renewal_epochs(payer.epochs))
+            }
+        }
     }
 
     fn if_due(&self, cohort: Cohort, blob: StoredBlob) -> Option<DueBlob> {
@@ -155,14 +188,10 @@ impl<'a> Round<'a> {
         if is_backing_off || was_tried || is_empty {
             return None;
         }
-        let urgency = match cohort {
-            Cohort::Recoverable(_) => Urgency::Late,
-            Cohort::Certified(0) => Urgency::Due,
-            Cohort::Certified(end_epoch) => {
-                let payer = blob.payers().next()?;
-                self.outlook.plan.urgency(&payer.owner, end_epoch, renewal_epochs(payer.epochs))
-            }
-        };
+        let urgency = self.urgency(cohort, blob.payers().next()?);
+        if urgency == Urgency::NotDue && !blob.problem.message.is_empty() {
+            self.problems.lock().push((blob.id, cohort, RenewalProblem::default()));
+        }
         (urgency >= Urgency::Due).then_some(DueBlob { blob, cohort, urgency })
     }
 
@@ -221,7 +250,12 @@ impl<'a> Round<'a> {
         let claim_id = task.claim_id();
         let encoded = shared.encoding.encoded_len(task.length(shared.encoding)).unwrap_or(u64::MAX);
         let mut hold = Hold::TooExpensive;
-        for payer in &task.first().blob.holders {
+        let DueBlob { blob, cohort, .. } = task.first();
+        for payer in &blob.holders {
+            // A vault pays no earlier than it would for its own files. With a shorter term, it might not even extend the blob.
+            if self.urgency(*cohort, payer) == Urgency::NotDue {
+                continue;
+            }
             let epochs = renewal_epochs(payer.epochs);
             let price = *shared.price.lock();
             let purchase = Purchase {
@@ -301,13 +335,13 @@ impl<'a> Round<'a> {
         if message != before.message {
             let problem =
                 RenewalProblem { message, failed_at_ms: before.failed_at_ms, retry_at_ms };
-            self.problems.lock().push((due.blob.id, problem));
+            self.problems.lock().push((due.blob.id, due.cohort, problem));
         }
     }
 
     /// Records a failed task, and returns the tasks to try in its place.
     fn record_failure(&self, task: &Task, error: &RenewalError) -> Vec<Task> {
-        if matches!(error, RenewalError::Publishers(_)) {
+        if matches!(error, RenewalError::Publishers(_) | RenewalError::MaybePaid(_)) {
             self.progress.lock().record_publisher_failure(&error.to_string());
         }
         let alternatives = task.alternatives(self.leader.shared.encoding, error);
@@ -325,21 +359,30 @@ impl<'a> Round<'a> {
     fn record_error(&self, due: &DueBlob, error: &RenewalError) {
         let now_ms = now_ms();
         let message = error.to_string();
+        let failed_at_ms = due.blob.problem.failed_at_ms;
         let retry_at_ms = match error {
             RenewalError::Obsolete => return,
             RenewalError::Budget => return self.record_hold(due, &Hold::Budget),
-            RenewalError::NoSource(_) | RenewalError::Publishers(_) => 0,
+            // Each of these attempts counts against the budget, so one blob that always times out could use all of it.
+            RenewalError::MaybePaid(_) if failed_at_ms > 0 && !due.cohort.is_expired() => {
+                let left_ms = self.expiry_ms(due.cohort).saturating_sub(now_ms);
+                let doubled_ms = 2 * now_ms.saturating_sub(failed_at_ms);
+                now_ms + doubled_ms.min(REJECTED_RETRY_MS).min(left_ms / 4)
+            }
+            RenewalError::NoSource(_)
+            | RenewalError::Publishers(_)
+            | RenewalError::MaybePaid(_) => 0,
             RenewalError::Rejected(_) | RenewalError::Unrepackable(_) => now_ms + REJECTED_RETRY_MS,
             // The longer it has been gone, the less likely it is that an edge turns up with it.
             RenewalError::NotCached | RenewalError::PartlyCached => {
-                let expired_ms = self.outlook.plan.inputs.clock.start_ms(due.cohort.end_epoch());
-                now_ms + (now_ms.saturating_sub(expired_ms) / 4).min(MAX_SEARCH_DELAY_MS)
+                let gone_ms = now_ms.saturating_sub(self.expiry_ms(due.cohort));
+                now_ms + (gone_ms / 4).min(MAX_SEARCH_DELAY_MS)
             }
         };
         self.progress.lock().record_blob_failure();
         tracing::warn!(blob = %due.blob.id, problem = message, "blob renewal failed; will retry");
         let problem = RenewalProblem { message, failed_at_ms: now_ms, retry_at_ms };
-        self.problems.lock().push((due.blob.id, problem));
+        self.problems.lock().push((due.blob.id, due.cohort, problem));
     }
 
     async fn save_problems(&self) {
@@ -349,37 +392,5 @@ impl<'a> Round<'a> {
             let save = || store.set_renewal_problems(self.leader.fence, &problems);
             store.retry_forever("record renewal problems", save).await;
         }
-    }
-}
-
-/// Orders the sweeps of a round. Live sites that have expired or are in their last epoch go before everything else. After
-/// that the earliest expiry goes first, as the plan assumes, and within it the live sites.
-fn sweep_order(mut cohorts: Vec<Cohort>, epoch: u32, last_due_end: u32) -> Vec<(Cohort, Tier)> {
-    cohorts.retain(|cohort| cohort.is_expired() || cohort.end_epoch() <= last_due_end);
-    let sweeps = cohorts.into_iter().flat_map(|it| [(it, Tier::LiveSites), (it, Tier::Others)]);
-    let (mut first, rest): (Vec<_>, Vec<_>) = sweeps.partition(|(cohort, tier)| {
-        *tier == Tier::LiveSites && cohort.end_epoch() <= epoch.saturating_add(1)
-    });
-    first.extend(rest);
-    first
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn live_sites_in_their_last_epoch_go_before_expired_files() {
-        let expired = Cohort::Recoverable(58);
-        let [last, next, far] = [60, 61, 70].map(Cohort::Certified);
-        let expected = [
-            (expired, Tier::LiveSites),
-            (last, Tier::LiveSites),
-            (expired, Tier::Others),
-            (last, Tier::Others),
-            (next, Tier::LiveSites),
-            (next, Tier::Others),
-        ];
-        assert_eq!(sweep_order(vec![expired, last, next, far], 59, 61), expected);
     }
 }

@@ -115,9 +115,10 @@ impl Task {
             (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
                 self.fallback(encoding)
             }
-            (RenewalError::Publishers(_) | RenewalError::Budget, _) if was_ordered && is_late => {
-                self.fallback(encoding)
-            }
+            (
+                RenewalError::Publishers(_) | RenewalError::MaybePaid(_) | RenewalError::Budget,
+                _,
+            ) if was_ordered && is_late => self.fallback(encoding),
             (RenewalError::NoSource(id), Self::Repack(quilts)) if !was_ordered || is_late => {
                 let others = quilts.iter().filter(|it| it.quilt.due.blob.id != *id);
                 Self::for_quilts(encoding, others.cloned().collect())

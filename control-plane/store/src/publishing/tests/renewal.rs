@@ -87,7 +87,12 @@ async fn only_current_files_of_renewing_vaults_are_lost_and_recoverable(on: Back
         }
         let problem =
             RenewalProblem { message: "no funds".to_owned(), failed_at_ms: 7, retry_at_ms: 0 };
-        scene.store.set_renewal_problems(scene.fence, &[(blob(2), problem.clone())]).await.unwrap();
+        let other = RenewalProblem { message: "another cohort".to_owned(), ..problem.clone() };
+        let problems = [
+            (blob(2), Cohort::Certified(40), problem.clone()),
+            (blob(2), Cohort::Certified(41), other),
+        ];
+        scene.store.set_renewal_problems(scene.fence, &problems).await.unwrap();
         assert_eq!(scene.store.expire_blobs(scene.fence, 40).await.unwrap(), 2);
         let shown = scene.version("a").await.stored.renewal;
         assert_eq!((shown.error == "no funds", shown.is_recovering), (renews, renews));
