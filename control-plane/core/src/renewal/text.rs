@@ -100,7 +100,7 @@ pub(crate) fn blocked_uploads(blocked: &[BlockedUploads]) -> Option<String> {
     Some(format!("{uploads} cannot be stored: {problem}"))
 }
 
-fn count(number: u64, noun: &str) -> String {
+pub(crate) fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 

@@ -1,10 +1,12 @@
 //! The warning for a new vault that does not renew its storage.
 
-use jiff::Timestamp;
 use wcdn_config::Storing;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::committee::CommitteeTracker;
+use crate::{
+    committee::CommitteeTracker,
+    renewal::text::{count, date},
+};
 
 const DAY_SECONDS: u64 = 86_400;
 
@@ -36,19 +38,10 @@ fn describe_lifetime(
         term = format!("{} ({term})", count(days, "day"));
     }
     let lifetime = format!("each file disappears within {term} of its upload");
-    let expires_at = expires_at_ms
-        .and_then(|ms| i64::try_from(ms).ok())
-        .and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    match expires_at {
-        Some(time) => {
-            format!("{lifetime}, which is about {} for today's files", time.strftime("%Y-%m-%d"))
-        }
+    match expires_at_ms {
+        Some(time_ms) => format!("{lifetime}, which is about {} for today's files", date(time_ms)),
         None => lifetime,
     }
-}
-
-fn count(number: u64, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]
