@@ -98,6 +98,9 @@ pub async fn create(s3: &S3Api, caller: &Caller, name: &str, is_public: bool) ->
     Err(refusal.into())
 }
 
+const RECOVERING_MESSAGE: &str = "the bucket has expired objects that WCDN is trying to store again; \
+    `wcdn files list` shows them, and `wcdn files delete` removes them";
+
 /// Deletes a bucket that has no objects, together with its trash and its expired files. Its multipart uploads are removed in the
 /// background.
 pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> {
@@ -105,6 +108,9 @@ pub async fn delete(s3: &S3Api, caller: &Caller, vault: &Vault) -> S3Result<()> 
     loop {
         if store.in_time(store.has_objects(&vault.id)).await? {
             return Err(not_empty());
+        }
+        if store.in_time(store.has_recoverable_objects(&vault.id)).await? {
+            return Err(S3Code::BucketNotEmpty.error(RECOVERING_MESSAGE));
         }
         delete_absent_objects(s3, caller, vault).await?;
         let trashed = store.in_time(store.trashed_files(&vault.id, BATCH_SIZE)).await?;

@@ -7,7 +7,7 @@ use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::model::{Object, ObjectFilter};
-use crate::{StoreError, db::states::with_states, vaults::model::VaultId};
+use crate::{Store, StoreError, db::states::with_states, vaults::model::VaultId};
 
 /// Returns whether an object whose current version is in this state is absent.
 pub(super) fn is_absent(state: VersionState) -> bool {
@@ -52,4 +52,16 @@ pub(super) async fn may_have_absent_objects(
         "SELECT vault FROM blobs WHERE state = {blob.expired} AND vault IN ('', $1) ORDER BY vault LIMIT 1"
     ));
     Ok(select.bind(vault.as_str()).fetch_optional(connection).await?.is_some())
+}
+
+impl Store {
+    /// Checks whether the bucket has an expired object that may still be stored again from an edge's cache.
+    pub async fn has_recoverable_objects(&self, vault: &VaultId) -> Result<bool, StoreError> {
+        let select = sqlx::query(with_states!(
+            "SELECT f.id FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.vault = $1 \
+             AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
+             AND b.state = {blob.expired} AND b.recoverable = 1 AND b.missing = 0 LIMIT 1"
+        ));
+        Ok(select.bind(vault.as_str()).fetch_optional(&self.readers).await?.is_some())
+    }
 }
