@@ -104,14 +104,7 @@ impl PublishingLeader {
                     let fetched = content.spool_name();
                     (info, content, fetched)
                 }
-                None => {
-                    // Count this as if the attempts had been made, so that the upload is eventually given up.
-                    let problem = "no source returned the quilt that contains the file".to_owned();
-                    let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_PUBLISH_ATTEMPTS);
-                    let failure =
-                        PublishFailure { problem, retry, needs_operator: true, attempts_made };
-                    return self.retry_or_give_up(quilt, &[&blob], &failure).await;
-                }
+                None => return self.postpone_without_quilt(quilt, &blob).await,
             },
         };
         let upload = PublishRequest {
@@ -146,6 +139,18 @@ impl PublishingLeader {
         }
         // Also after a failure: the file may have been deleted during the attempt.
         self.release_spooled_uploads(&[&blob]).await;
+    }
+
+    /// Postpones an upload whose quilt could not be downloaded.
+    pub(super) async fn postpone_without_quilt(&self, quilt: &BlobId, upload: &PendingBlob) {
+        let failure = PublishFailure {
+            problem: "no source returned the quilt that contains the file".to_owned(),
+            retry: RetrySchedule::LongBackoff,
+            needs_operator: true,
+            // Count this as if the attempts had been made, so that the upload is eventually given up.
+            attempts_made: MIN_PUBLISH_ATTEMPTS,
+        };
+        self.retry_or_give_up(quilt, &[upload], &failure).await;
     }
 
     /// Marks an upload as failed if its spool entry is lost, because no retry can succeed. Returns whether the entry is lost.

@@ -104,7 +104,14 @@ impl PublishingLeader {
         let quilts = [quilt];
         let collect =
             self.collect_from_quilts(&quilts, Cohort::Certified(end_epoch), &upload.vault);
-        let Ok(kept) = Box::pin(collect).await else { return false };
+        let kept = match Box::pin(collect).await {
+            Ok(kept) => kept,
+            Err(RenewalError::NoSource(_)) => {
+                self.postpone_without_quilt(&quilt, upload).await;
+                return true;
+            }
+            Err(_) => return false,
+        };
         let Ok(rebuilt) = self.build_repacked(kept.files, &upload.vault).await else {
             return false;
         };

@@ -101,7 +101,8 @@ impl Task {
 
     /// Returns the tasks to try after a failure. A blob that is in none of them waits for a later round.
     ///
-    /// A repack that was ordered may have been paid for, so it is repeated unchanged until the files are at risk.
+    /// A repack that was ordered may have been paid for, so it is repeated unchanged. It omits a quilt that cannot be downloaded
+    /// only when the other files are at risk.
     pub(super) fn alternatives(&self, encoding: Encoding, error: &RenewalError) -> Vec<Self> {
         let first = self.first();
         let is_late = first.urgency == Urgency::Late;
@@ -115,10 +116,6 @@ impl Task {
             (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
                 self.fallback(encoding)
             }
-            (
-                RenewalError::Publishers(_) | RenewalError::MaybePaid(_) | RenewalError::Budget,
-                _,
-            ) if was_ordered && is_late => self.fallback(encoding),
             (RenewalError::NoSource(id), Self::Repack(quilts)) if !was_ordered || is_late => {
                 let others = quilts.iter().filter(|it| it.quilt.due.blob.id != *id);
                 Self::for_quilts(encoding, others.cloned().collect())
@@ -219,6 +216,9 @@ mod tests {
         assert_eq!(urgent.claim_id(), id(9));
         assert!(after(&urgent, timeout()).is_empty());
         assert!(after(&urgent, RenewalError::NoSource(id(1))).is_empty());
-        assert_eq!(after(&ordered(Urgency::Late), timeout()), ["renew [1]", "renew [2]"]);
+        let late = ordered(Urgency::Late);
+        assert!(after(&late, timeout()).is_empty());
+        assert!(after(&late, RenewalError::Budget).is_empty());
+        assert_eq!(after(&late, RenewalError::NoSource(id(1))), ["renew [2]"]);
     }
 }
