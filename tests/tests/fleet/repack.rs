@@ -230,6 +230,14 @@ async fn the_cached_files_of_a_large_expired_quilt_are_stored_in_a_new_one() {
     network.skip_epochs(60);
     network.operator.rest.sees(&cached.id, "expired", 0).await;
     simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(FUNDS));
+    eventually("the first search has ended", async || {
+        let file = network.operator.rest.file(&cached.id).await;
+        let problem = file["renewalProblem"].as_str().unwrap_or_default();
+        problem.contains("no edge returned all") || file["status"] == "certified"
+    })
+    .await;
+    // The vault has `repack` off, so a second search is needed. New funds start it at once.
+    simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(2 * FUNDS));
     let current = network.wait_for_repack(cached, cached.patch).await;
     assert!(network.is_on_walrus(current));
     assert_eq!(network.operator.rest.file(&cached.id).await["status"], "certified");

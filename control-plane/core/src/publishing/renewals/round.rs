@@ -376,7 +376,11 @@ impl<'a> Round<'a> {
             // The longer it has been gone, the less likely it is that an edge turns up with it.
             RenewalError::NotCached | RenewalError::PartlyCached => {
                 let gone_ms = now_ms.saturating_sub(self.expiry_ms(due.cohort));
-                now_ms + (gone_ms / 4).min(MAX_SEARCH_DELAY_MS)
+                // A salvage waits for the second search, while edges may evict the files.
+                let awaits_salvage = matches!(error, RenewalError::PartlyCached)
+                    && message != due.blob.problem.message;
+                let max_delay_ms = if awaits_salvage { MAX_ROUND_MS } else { MAX_SEARCH_DELAY_MS };
+                now_ms + (gone_ms / 4).min(max_delay_ms)
             }
         };
         self.progress.lock().record_blob_failure();

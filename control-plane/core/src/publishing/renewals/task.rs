@@ -108,10 +108,9 @@ impl Task {
         let is_late = first.urgency == Urgency::Late;
         let was_ordered = self.planned_quilt().is_some();
         match (error, self) {
-            (RenewalError::PartlyCached, Self::Renew(_) | Self::Repack(_))
-                if !first.blob.file_sizes.is_empty() =>
-            {
-                vec![Self::Salvage(first.clone())]
+            (RenewalError::PartlyCached, Self::Repack(_)) => vec![Self::Salvage(first.clone())],
+            (RenewalError::PartlyCached, Self::Renew(due)) if may_salvage(&due.blob) => {
+                vec![Self::Salvage(due.clone())]
             }
             (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
                 self.fallback(encoding)
@@ -130,9 +129,17 @@ impl Task {
     }
 }
 
+/// Returns whether to salvage the files of a blob that no edge returned whole. That changes their patch IDs, and the edge with
+/// the whole quilt may only be restarting, so a vault with `repack` off waits for a second search.
+fn may_salvage(blob: &StoredBlob) -> bool {
+    let is_repeated = blob.problem.message == RenewalError::PartlyCached.to_string();
+    let all_repack = blob.holders.iter().all(|holder| holder.repacks);
+    !blob.file_sizes.is_empty() && (is_repeated || all_repack)
+}
+
 #[cfg(test)]
 mod tests {
-    use wcdn_store::publishing::expiry::{RenewalProblem, StoredLength};
+    use wcdn_store::publishing::expiry::{Holder, RenewalProblem, StoredLength};
 
     use super::*;
 
@@ -199,6 +206,28 @@ mod tests {
         assert!(after(&alone, RenewalError::NoSource(id(3))).is_empty());
         assert_eq!(after(&alone, RenewalError::PartlyCached), ["salvage [3]"]);
         assert!(after(&Task::Salvage(alone.first().clone()), impossible()).is_empty());
+    }
+
+    #[test]
+    fn a_vault_with_repack_off_is_salvaged_only_after_a_second_search() {
+        let after_search = |repacks, previous: String| {
+            let mut due = quilt(1).quilt.due;
+            due.blob.problem.message = previous;
+            due.blob.holders.push(Holder {
+                vault: "id".to_owned(),
+                vault_name: "photos".to_owned(),
+                owner: "ann".to_owned(),
+                renews: true,
+                repacks,
+                is_remote: false,
+                epochs: 5,
+                files: 1,
+            });
+            after(&Task::Renew(due), RenewalError::PartlyCached)
+        };
+        assert_eq!(after_search(true, String::new()), ["salvage [1]"]);
+        assert!(after_search(false, "no funds".to_owned()).is_empty());
+        assert_eq!(after_search(false, RenewalError::PartlyCached.to_string()), ["salvage [1]"]);
     }
 
     #[test]
