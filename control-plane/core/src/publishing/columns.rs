@@ -77,6 +77,14 @@ impl SpooledQuilt {
         }
     }
 
+    /// Extracts the file with this identifier, if the quilt has one.
+    pub(super) fn extract_named(&mut self, identifier: &str) -> io::Result<Option<QuiltPart>> {
+        match self.index.find(identifier) {
+            Some(patch) => self.columns.read_file(patch),
+            None => Ok(None),
+        }
+    }
+
     /// Extracts the files. Returns `None` unless a publisher would rebuild the identical quilt from them.
     pub(super) fn extract_files_if_reproducible(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
         let mut parts = Vec::new();

@@ -26,6 +26,9 @@ pub(super) enum RenewalError {
     /// No edge returned the whole blob, but one may have a part of it.
     #[error("the data has expired, and no edge returned all of it; upload the file again")]
     PartlyCached,
+    /// The old quilt is gone, but a repack whose response was lost has stored its files.
+    #[error("the data has expired, and is being restored from a repacked copy")]
+    AlreadyRepacked,
     /// The files cannot form a new quilt. Nothing was ordered.
     #[error("the files cannot be repacked: {0}")]
     Unrepackable(String),
@@ -109,10 +112,12 @@ impl PublishingLeader {
         if cohort.is_expired() {
             let store = self.store();
             let result = self.fetch_for_recovery(id, digest).await;
-            let is_missing = matches!(result, Err(NotRecovered::Missing));
+            let is_repacked = result.is_err() && Box::pin(self.has_repacked_copy(id, cohort)).await;
+            let is_missing = !is_repacked && matches!(result, Err(NotRecovered::Missing));
             let record = || store.set_blob_missing(self.fence, id, is_missing);
             store.retry_forever("record search result", record).await;
             return result.map_err(|reason| match reason {
+                _ if is_repacked => RenewalError::AlreadyRepacked,
                 NotRecovered::Missing => RenewalError::NotCached,
                 NotRecovered::Inconclusive => RenewalError::PartlyCached,
             });

@@ -21,6 +21,8 @@ pub(super) struct KeptFiles {
     pub(super) files: Vec<(QuiltFile, QuiltPart)>,
     /// The quilts that earlier attempts ordered for these files.
     pub(super) ordered: BTreeSet<BlobId>,
+    /// Whether files were read from such a quilt, which may be their only copy.
+    pub(super) is_from_ordered: bool,
 }
 
 /// A new quilt that is ready to be stored.
@@ -50,6 +52,26 @@ pub(super) fn extract_files(
         if file.digest.is_some() && actual != file.digest {
             return Err(format!("patch {} does not match its digest", file.patch));
         }
+        extracted.extend(part.map(|part| (file, part)));
+    }
+    Ok(extracted)
+}
+
+/// Reads `files` from the quilt that a repack built of them, and skips those that it does not have with the right digest.
+pub(super) fn extract_repacked_files(
+    encoding: Encoding,
+    quilt: File,
+    length: u64,
+    mut files: Vec<QuiltFile>,
+) -> Result<Vec<(QuiltFile, QuiltPart)>, String> {
+    let quilt = SpooledQuilt::open(encoding, quilt, length).map_err(|error| error.to_string())?;
+    let mut quilt = quilt.ok_or("the blob is not a quilt")?;
+    // A quilt stores its files in the order of their identifiers.
+    files.sort_by_cached_key(|file| file.key.to_string());
+    let mut extracted = Vec::new();
+    for file in files {
+        let part = quilt.extract_named(&file.key.to_string()).map_err(|error| error.to_string())?;
+        let part = part.filter(|part| file.digest == Some(*blake3::hash(&part.content).as_bytes()));
         extracted.extend(part.map(|part| (file, part)));
     }
     Ok(extracted)
@@ -140,6 +162,25 @@ mod tests {
         files.reverse();
         assert_eq!(rebuild(encoding(), &files, "vault").unwrap().blob, rebuilt.blob);
         assert_ne!(rebuild(encoding(), &files, "other").unwrap().blob, rebuilt.blob);
+    }
+
+    #[test]
+    fn files_are_recovered_from_a_repacked_quilt_only_with_their_digest() {
+        let extracted = extract(1, &["deleted", "a", "b", "c"], |_| {}).unwrap();
+        let patches = extracted[..2].iter().map(|(file, part)| NewPatch {
+            identifier: file.key.to_string(),
+            tags: BTreeMap::new(),
+            data: part.content.clone(),
+        });
+        let built = quilt::build(encoding(), patches.collect()).unwrap();
+        let mut spooled = tempfile::tempfile().unwrap();
+        spooled.write_all(&built.blob).unwrap();
+
+        let mut files = Vec::from_iter(extracted.into_iter().map(|(file, _)| file));
+        files[1].digest = Some([0; 32]);
+        let length = built.blob.len() as u64;
+        let found = extract_repacked_files(encoding(), spooled, length, files).unwrap();
+        assert_eq!(Vec::from_iter(found.into_iter().map(|(_, part)| part.content)), ["a"]);
     }
 
     #[test]

@@ -2,6 +2,8 @@
 //!
 //! The old quilts stay as they are until the new one is certified, so a failure at any step loses nothing.
 
+use std::fs::File;
+
 use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_store::{
@@ -12,11 +14,11 @@ use wcdn_store::{
         repack::{QuiltContents, QuiltFile},
     },
 };
-use wcdn_walrus::QuiltPart;
+use wcdn_walrus::{Encoding, QuiltPart};
 
 use super::{
     attempt::RenewalError,
-    rebuild::{KeptFiles, RebuiltQuilt, extract_files, rebuild},
+    rebuild::{KeptFiles, RebuiltQuilt, extract_files, extract_repacked_files, rebuild},
     task::Task,
 };
 use crate::{
@@ -29,14 +31,18 @@ use crate::{
     renewal::renewal_epochs,
 };
 
+/// A function that reads files from a downloaded quilt of the given length.
+type Extractor =
+    fn(Encoding, File, u64, Vec<QuiltFile>) -> Result<Vec<(QuiltFile, QuiltPart)>, String>;
+
 impl PublishingLeader {
     /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`.
     pub(super) async fn repack(&self, task: &Task, payer: &Holder) -> Result<(), RenewalError> {
         let store = self.store();
         let first = task.first();
         let quilts: Vec<BlobId> = task.blobs().iter().map(|due| due.blob.id).collect();
-        let KeptFiles { files, ordered } = if matches!(task, Task::Salvage(_)) {
-            Box::pin(self.collect_from_edges(&first.blob.id, first.cohort)).await?
+        let KeptFiles { files, ordered, is_from_ordered } = if matches!(task, Task::Salvage(_)) {
+            Box::pin(self.collect_remains(&first.blob.id, first.cohort)).await?
         } else {
             Box::pin(self.collect_from_quilts(&quilts, first.cohort, &payer.vault)).await?
         };
@@ -56,7 +62,9 @@ impl PublishingLeader {
             }
         }
         let claim = task.claim_id();
-        let record = || store.plan_repack(self.fence, &claim, &blob.id, &keys);
+        // The rows must keep pointing to their only copy, in case this order fails.
+        let planned_keys = if is_from_ordered { &keys[..0] } else { &keys[..] };
+        let record = || store.plan_repack(self.fence, &claim, &blob.id, planned_keys);
         store.retry_forever("record repack", record).await;
 
         let request = PublishRequest {
@@ -160,7 +168,7 @@ impl PublishingLeader {
             is_obsolete = false;
             bytes = contents.file_sizes().into_iter().fold(bytes, u64::saturating_add);
             let files = match self.check_memory(bytes) {
-                Ok(()) => self.extract_kept(&fetched, contents.files).await,
+                Ok(()) => self.extract_kept(&fetched, contents.files, extract_files).await,
                 Err(problem) => Err(problem),
             };
             self.remove_from_spool(&fetched.spool_name).await;
@@ -170,8 +178,18 @@ impl PublishingLeader {
         if is_obsolete { Err(RenewalError::Obsolete) } else { Ok(kept) }
     }
 
-    /// Downloads the files that edges still have of an expired quilt. The others stay expired, and are searched for again.
-    async fn collect_from_edges(
+    /// Checks whether the quilt that a repack ordered in place of `quilt` is on Walrus.
+    pub(super) async fn has_repacked_copy(&self, quilt: &BlobId, cohort: Cohort) -> bool {
+        let planned = self.read_contents(quilt, cohort).await.planned_quilt;
+        let Some(planned) = planned else { return false };
+        let Some(fetched) = self.fetch_blob(&planned, None).await else { return false };
+        self.remove_from_spool(&fetched.spool_name).await;
+        true
+    }
+
+    /// Downloads the files of an expired quilt from the quilt that was ordered in its place, or else from edges. The others stay
+    /// expired, and are searched for again.
+    async fn collect_remains(
         &self,
         quilt: &BlobId,
         cohort: Cohort,
@@ -179,10 +197,20 @@ impl PublishingLeader {
         let contents = self.read_contents(quilt, cohort).await;
         let bytes = contents.file_sizes().into_iter().fold(0, u64::saturating_add);
         self.check_memory(bytes).map_err(|_| RenewalError::NotCached)?;
-        let found = self.fetch_cached_files(&contents.files).await;
         let mut kept = KeptFiles::default();
         kept.ordered.extend(contents.planned_quilt);
-        for file in contents.files {
+        let mut missing = contents.files;
+        if let Some(planned) = contents.planned_quilt
+            && let Some(fetched) = Box::pin(self.fetch_blob(&planned, None)).await
+        {
+            let files = self.extract_kept(&fetched, missing.clone(), extract_repacked_files).await;
+            self.remove_from_spool(&fetched.spool_name).await;
+            kept.files = files.map_err(RenewalError::Unrepackable)?;
+            kept.is_from_ordered = !kept.files.is_empty();
+            missing.retain(|file| kept.files.iter().all(|(found, _)| found.key != file.key));
+        }
+        let found = self.fetch_cached_files(&missing).await;
+        for file in missing {
             if let Some(content) = found.get(&file.patch) {
                 let part = to_quilt_part(file.key, &file.media_type, content.clone());
                 kept.files.push((file, part));
@@ -209,12 +237,13 @@ impl PublishingLeader {
         &self,
         quilt: &FetchedBlob,
         files: Vec<QuiltFile>,
+        extract: Extractor,
     ) -> Result<Vec<(QuiltFile, QuiltPart)>, String> {
         let encoding = self.shared.encoding;
         let length = quilt.info.length;
         let file = self.shared.spool.open_entry(&quilt.spool_name).await;
         let file = file.map_err(|error| error.to_string())?;
-        let task = spawn_blocking(move || extract_files(encoding, file, length, files));
+        let task = spawn_blocking(move || extract(encoding, file, length, files));
         task.await.map_err(|error| error.to_string())?
     }
 

@@ -370,6 +370,7 @@ impl<'a> Round<'a> {
                 now_ms + doubled_ms.min(REJECTED_RETRY_MS).min(left_ms / 4)
             }
             RenewalError::NoSource(_)
+            | RenewalError::AlreadyRepacked
             | RenewalError::Publishers(_)
             | RenewalError::MaybePaid(_) => 0,
             RenewalError::Rejected(_) | RenewalError::Unrepackable(_) => now_ms + REJECTED_RETRY_MS,

@@ -38,7 +38,7 @@ pub(super) enum Task {
     Renew(DueBlob),
     /// Store the needed files of these quilts as a new one. There is at least one, and several have the same vault and term.
     Repack(Vec<Candidate<DueQuilt>>),
-    /// Store the files that edges still have of an expired quilt as a new one.
+    /// Store the files of an expired quilt that edges or an unconfirmed repack still have as a new one.
     Salvage(DueBlob),
 }
 
@@ -108,7 +108,8 @@ impl Task {
         let is_late = first.urgency == Urgency::Late;
         let was_ordered = self.planned_quilt().is_some();
         match (error, self) {
-            (RenewalError::PartlyCached, Self::Repack(_)) => vec![Self::Salvage(first.clone())],
+            (RenewalError::AlreadyRepacked, Self::Renew(_) | Self::Repack(_))
+            | (RenewalError::PartlyCached, Self::Repack(_)) => vec![Self::Salvage(first.clone())],
             (RenewalError::PartlyCached, Self::Renew(due)) if may_salvage(&due.blob) => {
                 vec![Self::Salvage(due.clone())]
             }
@@ -205,6 +206,8 @@ mod tests {
         assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
         assert!(after(&alone, RenewalError::NoSource(id(3))).is_empty());
         assert_eq!(after(&alone, RenewalError::PartlyCached), ["salvage [3]"]);
+        let renewal = Task::Renew(alone.first().clone());
+        assert_eq!(after(&renewal, RenewalError::AlreadyRepacked), ["salvage [3]"]);
         assert!(after(&Task::Salvage(alone.first().clone()), impossible()).is_empty());
     }
 
