@@ -99,7 +99,11 @@ impl RenewalPlanner {
     pub fn take_census(&self) -> BoxFuture<'_, Result<Census, StoreError>> {
         Box::pin(async move {
             let PlannerState { store, config, encoding, .. } = &*self.0;
-            let mut census = CensusBuilder::new(QuiltLimits::new(config, *encoding), now_ms());
+            let limits = QuiltLimits::new(config, *encoding);
+            let price = PriceModel::new(store.in_time(store.observed_price()).await?);
+            let owners = store.in_time(store.owner_budgets()).await?;
+            let budgets = Budgets { deployment: config.max_frost_per_day, owners };
+            let mut census = CensusBuilder::new(limits, price, budgets, now_ms());
             for cohort in store.in_time(store.list_cohorts()).await? {
                 let mut last = None;
                 loop {

@@ -6,8 +6,14 @@ use serde::{Deserialize, Serialize};
 use wcdn_store::publishing::expiry::{Cohort, Holder, StoredBlob};
 use wcdn_walrus::Encoding;
 
-use super::packer::{Candidate, Packer, repacked_length, saved_units};
-use crate::{price::storage_units, quilt_limits::QuiltLimits};
+use super::{
+    packer::{Candidate, Packer, repacked_length, saved_units},
+    plan::Budgets,
+};
+use crate::{
+    price::{PriceModel, storage_units},
+    quilt_limits::QuiltLimits,
+};
 
 /// A summary of the blobs that hold current files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,6 +80,8 @@ pub enum Health {
 /// Builds a census blob by blob.
 pub(super) struct CensusBuilder {
     encoding: Encoding,
+    price: PriceModel,
+    budgets: Budgets,
     taken_at_ms: u64,
     groups: BTreeMap<GroupKey, Group>,
     /// The quilts that are not counted yet, because later ones may be merged with them.
@@ -147,9 +155,16 @@ impl Group {
 }
 
 impl CensusBuilder {
-    pub(super) fn new(limits: QuiltLimits, taken_at_ms: u64) -> Self {
+    pub(super) fn new(
+        limits: QuiltLimits,
+        price: PriceModel,
+        budgets: Budgets,
+        taken_at_ms: u64,
+    ) -> Self {
         Self {
             encoding: limits.encoding,
+            price,
+            budgets,
             taken_at_ms,
             groups: BTreeMap::new(),
             packer: Packer::new(limits),
@@ -162,7 +177,11 @@ impl CensusBuilder {
         if cohort == Cohort::Certified(0) && bytes == 0 {
             return;
         }
-        let can_repack = blob.is_exclusive && !blob.file_sizes.is_empty() && !cohort.is_expired();
+        // A repack keeps every version in a pinned quilt, and `file_sizes` has only the current ones.
+        let can_repack = blob.is_exclusive
+            && !blob.is_pinned
+            && !blob.file_sizes.is_empty()
+            && !cohort.is_expired();
         let health = self.health(blob);
         for (position, holder) in blob.holders.iter().enumerate() {
             let role = match (holder.renews, position) {
@@ -183,7 +202,8 @@ impl CensusBuilder {
             }
             let key = RepackKey { group: group.key.clone(), repacks: holder.repacks };
             let quilt = Candidate { quilt: (), length: bytes, file_sizes: blob.file_sizes.clone() };
-            if let Some(quilts) = self.packer.add(key.clone(), quilt) {
+            let max_units = self.budgets.max_units(&holder.owner, self.price.unit_frost(term));
+            if let Some(quilts) = self.packer.add(key.clone(), quilt, max_units) {
                 self.add_quilts(&key, &quilts);
             }
         }

@@ -54,8 +54,13 @@ impl<K: Ord, T> Packer<K, T> {
         Self { limits, open: BTreeMap::new() }
     }
 
-    /// Adds a quilt, and returns a set that is complete, if there is one.
-    pub(crate) fn add(&mut self, key: K, quilt: Candidate<T>) -> Option<Vec<Candidate<T>>> {
+    /// Adds a quilt, and returns a set that is complete, if there is one. No merged quilt costs more than `max_units`.
+    pub(crate) fn add(
+        &mut self,
+        key: K,
+        quilt: Candidate<T>,
+        max_units: Option<u64>,
+    ) -> Option<Vec<Candidate<T>>> {
         let limits = self.limits;
         let mut new = Bin::new(quilt);
         let Some(open) = self.open.get_mut(&key) else {
@@ -65,7 +70,9 @@ impl<K: Ord, T> Packer<K, T> {
         let files = open.files + new.files;
         let bytes = open.bytes.saturating_add(new.bytes);
         let max_file_size = open.max_file_size.max(new.max_file_size);
-        if limits.fits(files, bytes, max_file_size) {
+        if limits.fits(files, bytes, max_file_size)
+            && max_units.is_none_or(|max| open.max_merged_units(&new, limits.encoding) <= max)
+        {
             open.quilts.append(&mut new.quilts);
             open.files = files;
             open.bytes = bytes;
@@ -93,6 +100,14 @@ impl<T> Bin<T> {
             max_file_size: quilt.file_sizes.iter().copied().max().unwrap_or(0),
             quilts: vec![quilt],
         }
+    }
+
+    /// Returns the storage units of one quilt with the files of both sets, with a margin for the error of the estimate.
+    fn max_merged_units(&self, other: &Self, encoding: Encoding) -> u64 {
+        let quilts = self.quilts.iter().chain(&other.quilts);
+        let sizes = Vec::from_iter(quilts.flat_map(|quilt| quilt.file_sizes.iter().copied()));
+        let length = quilt_length(encoding, &sizes);
+        storage_units(encoding, length.saturating_add(length / 10))
     }
 
     /// Returns the used share of the tighter limit, multiplied by both limits.
@@ -130,13 +145,27 @@ mod tests {
     }
 
     #[test]
+    fn no_merged_quilt_exceeds_the_budget() {
+        let max_units = 76;
+        let mut packer = Packer::new(LIMITS);
+        let add = |number| packer.add("ann", quilt(number, 4, 4), Some(max_units));
+        let mut sets = Vec::from_iter((0..40).filter_map(add));
+        sets.extend(packer.drain().into_iter().map(|(_, quilts)| quilts));
+        assert!((2..20).contains(&sets.len()), "{} sets", sets.len());
+        assert_eq!(sets.iter().map(Vec::len).sum::<usize>(), 40);
+        for quilts in &sets {
+            assert!(storage_units(ENCODING, repacked_length(ENCODING, quilts)) <= max_units);
+        }
+    }
+
+    #[test]
     fn small_quilts_of_one_key_are_merged_around_a_full_one() {
         let mut packer = Packer::new(LIMITS);
-        assert!(packer.add("ann", quilt(1, 160, 8)).is_none());
-        assert!(packer.add("bob", quilt(2, 1, 1)).is_none());
-        assert_eq!(numbers(&packer.add("ann", quilt(3, 160, 160)).unwrap()), [3]);
-        assert!(packer.add("ann", quilt(4, 100, 100)).is_none());
-        assert_eq!(numbers(&packer.add("ann", quilt(5, 80, 80)).unwrap()), [1, 4]);
+        assert!(packer.add("ann", quilt(1, 160, 8), None).is_none());
+        assert!(packer.add("bob", quilt(2, 1, 1), None).is_none());
+        assert_eq!(numbers(&packer.add("ann", quilt(3, 160, 160), None).unwrap()), [3]);
+        assert!(packer.add("ann", quilt(4, 100, 100), None).is_none());
+        assert_eq!(numbers(&packer.add("ann", quilt(5, 80, 80), None).unwrap()), [1, 4]);
 
         let open = packer.drain().into_iter().map(|(key, quilts)| (key, numbers(&quilts)));
         assert_eq!(Vec::from_iter(open), [("ann", vec![5]), ("bob", vec![2])]);

@@ -7,12 +7,17 @@ use super::task::{DueBlob, DueQuilt, Task};
 use crate::{
     publishing::PublishingLeader,
     quilt_limits::QuiltLimits,
-    renewal::packer::{Candidate, Packer},
+    renewal::{
+        Budgets,
+        packer::{Candidate, Packer},
+        renewal_epochs,
+    },
 };
 
 /// Plans the tasks of one sweep.
 pub(super) struct TaskPlanner<'a> {
     leader: &'a PublishingLeader,
+    budgets: &'a Budgets,
     packer: Packer<MergeKey, DueQuilt>,
 }
 
@@ -29,9 +34,9 @@ struct MergeKey {
 }
 
 impl<'a> TaskPlanner<'a> {
-    pub(super) fn new(leader: &'a PublishingLeader) -> Self {
+    pub(super) fn new(leader: &'a PublishingLeader, budgets: &'a Budgets) -> Self {
         let limits = QuiltLimits::new(&leader.shared.config, leader.shared.encoding);
-        Self { leader, packer: Packer::new(limits) }
+        Self { leader, budgets, packer: Packer::new(limits) }
     }
 
     /// Returns the tasks that can start. A quilt is held back while later ones may be merged with it.
@@ -69,9 +74,11 @@ impl<'a> TaskPlanner<'a> {
         if !can_merge {
             return Task::for_quilts(encoding, vec![candidate]);
         }
+        let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(payer.epochs));
+        let max_units = self.budgets.max_units(&payer.owner, unit_frost);
         let is_pinned = contents.is_pinned;
         let key = MergeKey { vault: payer.vault, epochs: payer.epochs, is_pinned, planned };
-        Task::for_quilts(encoding, self.packer.add(key, candidate).unwrap_or_default())
+        Task::for_quilts(encoding, self.packer.add(key, candidate, max_units).unwrap_or_default())
     }
 
     /// Returns the tasks for the quilts that were held back.

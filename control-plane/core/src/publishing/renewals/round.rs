@@ -110,7 +110,7 @@ impl<'a> Round<'a> {
     async fn sweep(&self, cohort: Cohort, tier: Tier) {
         let store = self.leader.store();
         let config = &self.leader.shared.config;
-        let mut planner = TaskPlanner::new(self.leader);
+        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan.inputs.budgets);
         let mut last = None;
         while self.is_plan_current() {
             let read_page = || store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);

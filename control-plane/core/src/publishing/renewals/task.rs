@@ -159,6 +159,7 @@ mod tests {
             file_sizes: vec![10],
             is_exclusive: true,
             is_live_site: false,
+            is_pinned: false,
             certified_at_ms: 0,
             problem: RenewalProblem::default(),
         };

@@ -15,6 +15,8 @@ pub struct StoredBlob {
     pub is_exclusive: bool,
     /// Whether a site's live deploy uses it, or a repack may merge it with such a quilt.
     pub is_live_site: bool,
+    /// Whether it is a quilt that is pinned.
+    pub is_pinned: bool,
     pub certified_at_ms: u64,
     pub problem: RenewalProblem,
 }

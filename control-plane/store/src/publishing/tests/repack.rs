@@ -16,7 +16,7 @@ use crate::{
         Most,
         model::{Action, Request},
     },
-    publishing::expiry::Cohort,
+    publishing::expiry::{Cohort, StoredBlob},
     testing::{StoreExt as _, add_vault},
     vaults::model::VaultScope,
 };
@@ -97,6 +97,12 @@ async fn kept(scene: &Scene, quilt: u8) -> Vec<u16> {
     contents.files.iter().map(|file| file.patch.start()).collect()
 }
 
+/// Returns the quilt [`OLD`] as renewal sees it.
+async fn old_quilt(scene: &Scene) -> StoredBlob {
+    let page = scene.store.expiry_page(Cohort::Certified(40), None, 10).await.unwrap();
+    page.renewals(26).pop().unwrap()
+}
+
 async fn current(scene: &Scene, former: QuiltPatchId) -> Option<QuiltPatchId> {
     scene.store.current_patches(&[former]).await.unwrap().remove(&former)
 }
@@ -138,13 +144,14 @@ async fn a_repack_keeps_the_files_that_are_still_needed(on: Backend) {
     scene.certify(5, &[(5, ContentId::Blob(blob(5)))], 40, 0).await;
     assert_eq!(kept(&scene, OLD).await, [1, 2]);
 
-    let page = scene.store.expiry_page(Cohort::Certified(40), None, 10).await.unwrap();
-    let quilt = page.renewals(26).pop().unwrap();
+    let quilt = old_quilt(&scene).await;
+    assert!(!quilt.is_pinned);
     assert_eq!((quilt.id, quilt.holders[0].files), (blob(OLD), 1));
     assert_eq!(quilt.file_sizes, [100, 100]);
     assert!(scene.store.quilt_contents(&blob(OLD), 40).await.unwrap().is_repackable);
 
     commit(&scene, Action::Pin { ids: vec![blob(OLD)], note: String::new() }).await;
+    assert!(old_quilt(&scene).await.is_pinned);
     assert_eq!(kept(&scene, OLD).await, [1, 2, 4]);
     commit(&scene, Action::Unpin(vec![blob(OLD)])).await;
 
@@ -227,10 +234,10 @@ async fn blocks_follow_repacked_files(on: Backend) {
         assert_eq!(blocked_patches(&scene).await, ids_of(&[1]));
     }
 
-    let old_quilt = ContentId::Blob(blob(OLD));
-    block(&scene, old_quilt).await;
+    let whole = ContentId::Blob(blob(OLD));
+    block(&scene, whole).await;
     assert!(blocked_patches(&scene).await.contains(&content(NEW, 2)));
-    commit(&scene, unblock(old_quilt)).await;
+    commit(&scene, unblock(whole)).await;
     assert_eq!(blocked_patches(&scene).await, ids_of(&[1]), "a file's own block stays");
 }
 
