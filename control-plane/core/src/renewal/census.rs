@@ -180,6 +180,7 @@ impl CensusBuilder {
         // A repack keeps every version in a pinned quilt, and `file_sizes` has only the current ones.
         let can_repack = blob.is_exclusive
             && !blob.is_pinned
+            && !blob.is_blocked
             && !blob.file_sizes.is_empty()
             && !cohort.is_expired();
         let health = self.health(blob);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, ContentId, QuiltPatchId, RemovalTarget};
 
-use super::CORRUPT_BLOB_ERROR;
+use super::{CORRUPT_BLOB_ERROR, content_id_upper_bound};
 use crate::{
     ROWS, Store, StoreError, Tx, db::statement::Statement, files::selected::sharing::disable_jit,
 };
@@ -83,7 +83,8 @@ impl FormerPatches {
         Ok(())
     }
 
-    /// Returns each of `targets` that covers a repacked file, together with the other patch IDs of such files.
+    /// Returns each of `targets` that covers a repacked file, together with the other patch IDs of such files. A quilt also covers
+    /// the earlier and later quilts that have no other files.
     ///
     /// A quilt does not cover a file that has a block of its own. Unblocking the quilt would otherwise lift that block.
     pub(crate) async fn block_groups(
@@ -112,6 +113,11 @@ impl FormerPatches {
                         group.insert(id.into());
                     }
                 }
+            }
+        }
+        for (target, group) in &mut groups {
+            if let ContentId::Blob(quilt) = target {
+                add_covered_quilts(tx, quilt, group).await?;
             }
         }
         Ok(groups.into_values().collect())
@@ -169,6 +175,62 @@ pub(crate) async fn delete_for_rows(
         }
     }
     Ok(patches)
+}
+
+/// Removes the former and current patch IDs of repacked files from groups of aliases.
+///
+/// The block of such an ID may derive from that of a whole quilt, and must not spread to other copies of the bytes. A block of the
+/// file itself covers its CID too, and spreads from there.
+pub(crate) async fn remove_repacked(
+    tx: &mut Tx,
+    groups: &mut [BTreeSet<RemovalTarget>],
+) -> Result<(), StoreError> {
+    let ids = groups.iter().flatten().map(RemovalTarget::id);
+    let patches = Vec::from_iter(ids.filter(|id| matches!(id, ContentId::Patch(_))));
+    let mut repacked = BTreeSet::new();
+    for patches in patches.chunks(ROWS) {
+        let mut select = Statement::new(tx, "SELECT patch FROM former_patches WHERE patch IN ");
+        select.list(patches.iter().map(ContentId::to_vec));
+        select.push(" UNION ALL SELECT b.content FROM blobs b CROSS JOIN former_patches m");
+        select.push(" WHERE m.blob = b.id AND b.content IN ");
+        select.list(patches.iter().map(ContentId::to_vec));
+        let rows: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut **tx).await?;
+        for id in rows {
+            repacked.insert(parse_content(&id)?);
+        }
+    }
+    for group in groups {
+        group.retain(|target| !repacked.contains(&target.id()));
+    }
+    Ok(())
+}
+
+/// Adds the quilt of each patch in `group`, if all of its files are or were in `quilt`.
+async fn add_covered_quilts(
+    tx: &mut Tx,
+    quilt: &BlobId,
+    group: &mut BTreeSet<RemovalTarget>,
+) -> Result<(), StoreError> {
+    let mut others = BTreeSet::from_iter(group.iter().map(|target| target.id().blob()));
+    others.remove(quilt);
+    let covered = rows_ever_in(tx, quilt).await?;
+    for other in others {
+        if rows_ever_in(tx, &other).await?.is_subset(&covered) {
+            group.insert(ContentId::Blob(other).into());
+        }
+    }
+    Ok(())
+}
+
+/// Returns the keys of the rows of `blobs` that are or were in a quilt.
+async fn rows_ever_in(tx: &mut Tx, quilt: &BlobId) -> Result<BTreeSet<Vec<u8>>, StoreError> {
+    let select = sqlx::query_scalar(
+        "SELECT id FROM blobs WHERE content >= $1 AND content < $2 \
+         UNION ALL SELECT blob FROM former_patches WHERE patch >= $1 AND patch < $2",
+    );
+    let select = select.bind(quilt.as_bytes().to_vec()).bind(content_id_upper_bound(quilt));
+    let keys: Vec<Vec<u8>> = select.fetch_all(&mut **tx).await?;
+    Ok(BTreeSet::from_iter(keys))
 }
 
 /// Starts a statement with the table `a`: for each ID, the range of the content IDs that it covers.

@@ -51,7 +51,8 @@ impl<'a> TaskPlanner<'a> {
         let find_blocked = || store.has_blocked_deleted_file(&id);
         let is_forced = store.retry_forever("find blocked files", find_blocked).await;
         // An expired quilt keeps its ID if possible, because edges serve it from their caches.
-        let is_wanted = payer.repacks && !due.cohort.is_expired();
+        // The block of a whole quilt would cover the files that are merged with it.
+        let is_wanted = payer.repacks && !due.cohort.is_expired() && !due.blob.is_blocked;
         if !is_forced && (!is_wanted || self.may_be_paid_for(&id, &payer).await) {
             return vec![Task::Renew(due)];
         }

@@ -160,6 +160,7 @@ mod tests {
             is_exclusive: true,
             is_live_site: false,
             is_pinned: false,
+            is_blocked: false,
             certified_at_ms: 0,
             problem: RenewalProblem::default(),
         };

@@ -12,7 +12,7 @@ use crate::{
         names::{self, NAME_BATCH_SIZE, NameChangeCause},
     },
     fleet::pins,
-    publishing::{aliases, certify, repack::switch},
+    publishing::{aliases, certify, former_patches, repack::switch},
     purge::blocks,
     webhooks::model::AffectedFile,
 };
@@ -71,6 +71,7 @@ async fn block_new_ids(
 ) -> Result<Vec<ContentId>, StoreError> {
     let ids = certification.blobs.iter().map(|blob| ContentId::Blob(blob.id.blob()));
     let ids = Vec::from_iter(ids.map(RemovalTarget::from));
-    let alias_groups = aliases::all_content_aliases(tx, &Vec::from_iter(&ids)).await?;
+    let mut alias_groups = aliases::all_content_aliases(tx, &Vec::from_iter(&ids)).await?;
+    former_patches::remove_repacked(tx, &mut alias_groups).await?;
     blocks::complete(tx, &alias_groups, now).await
 }

@@ -17,6 +17,8 @@ pub struct StoredBlob {
     pub is_live_site: bool,
     /// Whether it is a quilt that is pinned.
     pub is_pinned: bool,
+    /// Whether it is a quilt that is blocked as a whole.
+    pub is_blocked: bool,
     pub certified_at_ms: u64,
     pub problem: RenewalProblem,
 }

@@ -53,6 +53,7 @@ from_row! {
         /// The number of files outside the trash.
         files: i64,
         is_live_site: i64,
+        is_blocked: i64,
         is_pinned: i64,
     }
 }
@@ -144,6 +145,7 @@ impl ExpiryPage {
             is_exclusive: rows.iter().all(|row| row.is_uploaded != 0 && row.vault == rows[0].vault),
             is_live_site: rows.iter().any(|row| row.is_live_site != 0),
             is_pinned: rows.iter().any(|row| row.is_pinned != 0),
+            is_blocked: rows.iter().any(|row| row.is_blocked != 0),
             certified_at_ms: rows.iter().map(|row| number(row.certified_at_ms)).min().unwrap_or(0),
             problem: rows.iter().find_map(|row| row.problem()).unwrap_or_default(),
         };
@@ -252,6 +254,8 @@ pub(super) fn file_counts_statement(
          CAST(CASE WHEN LENGTH(b.digest) > 0 THEN 1 ELSE 0 END AS BIGINT) AS is_uploaded, \
          CAST(MAX(CASE WHEN LENGTH(b.content) = 32 THEN 0 ELSE (SELECT COUNT(*) FROM pins k \
          WHERE k.content = SUBSTR(b.content, 1, 32)) END) AS BIGINT) AS is_pinned, \
+         CAST(MAX(CASE WHEN LENGTH(b.content) = 32 THEN 0 ELSE (SELECT COUNT(*) FROM blocks k \
+         WHERE k.content = SUBSTR(b.content, 1, 32)) END) AS BIGINT) AS is_blocked, \
          COUNT(CASE WHEN f.trashed_at_ms = 0 THEN 1 END) AS files, \
          CAST(MAX(CASE WHEN f.trashed_at_ms > 0 THEN 0 \
          WHEN v.repacks <> 0 AND LENGTH(b.content) > 32 \

@@ -58,7 +58,7 @@ pub(crate) fn source_quilts(moves: &[PatchMove]) -> Vec<BlobId> {
     Vec::from_iter(BTreeSet::from_iter(moves.iter().map(|it| it.from.quilt())))
 }
 
-/// Blocks the new ID of each file whose old ID or old quilt is blocked, and returns those IDs.
+/// Blocks the new ID of each blocked file, and the new quilt if it replaces a blocked one. Returns those IDs.
 ///
 /// `moves` must include the files that were deleted meanwhile: the new quilt holds them too.
 pub(crate) async fn extend_blocks(
@@ -66,19 +66,25 @@ pub(crate) async fn extend_blocks(
     moves: &[PatchMove],
     now: i64,
 ) -> Result<Vec<ContentId>, StoreError> {
+    let sources = source_quilts(moves);
     let mut blocked_quilts = BTreeSet::new();
-    for quilt in source_quilts(moves) {
-        if is_blocked(tx, ContentId::Blob(quilt)).await? {
-            blocked_quilts.insert(quilt);
+    for quilt in &sources {
+        if is_blocked(tx, ContentId::Blob(*quilt)).await? {
+            blocked_quilts.insert(*quilt);
         }
     }
     let mut groups = BTreeSet::new();
     for PatchMove { from, to, .. } in moves {
-        let old_id = if blocked_quilts.contains(&from.quilt()) {
-            ContentId::Blob(from.quilt())
-        } else {
-            ContentId::Patch(*from)
-        };
+        let mut old_id = ContentId::Patch(*from);
+        if blocked_quilts.contains(&from.quilt()) {
+            if sources.len() == 1 {
+                let quilts = [from.quilt(), to.quilt()].map(ContentId::Blob);
+                groups.insert(BTreeSet::from(quilts.map(RemovalTarget::from)));
+            } else {
+                // The quilt was blocked during a merge, whose other files must stay available.
+                old_id = ContentId::Blob(from.quilt());
+            }
+        }
         groups.insert(BTreeSet::from([old_id, ContentId::Patch(*to)].map(RemovalTarget::from)));
     }
     blocks::complete(tx, &Vec::from_iter(groups), now).await

@@ -26,6 +26,7 @@ on_both!(
     former_ids_follow_a_file_through_repacks_until_it_is_deleted,
     files_that_changed_during_a_repack_stay_behind,
     blocks_follow_repacked_files,
+    the_block_of_a_quilt_covers_its_successors_and_does_not_spread,
     pins_and_purges_follow_repacked_files,
 );
 
@@ -239,6 +240,26 @@ async fn blocks_follow_repacked_files(on: Backend) {
     assert!(blocked_patches(&scene).await.contains(&content(NEW, 2)));
     commit(&scene, unblock(whole)).await;
     assert_eq!(blocked_patches(&scene).await, ids_of(&[1]), "a file's own block stays");
+}
+
+async fn the_block_of_a_quilt_covers_its_successors_and_does_not_spread(on: Backend) {
+    let scene = with_quilt(on).await;
+    let whole = |quilt| ContentId::Blob(blob(quilt));
+    let unblock = || Action::Unblock(vec![RemovalTarget::from(whole(OLD))]);
+    let files = [1, 2, 3, 4];
+    block(&scene, whole(OLD)).await;
+    assert!(old_quilt(&scene).await.is_blocked);
+    assert_eq!(repack(&scene, OLD, NEW, &files).await[0], Change::Block(vec![whole(NEW)]));
+    commit(&scene, unblock()).await;
+    assert!(scene.store.list_blocks(&[], 99).await.unwrap().is_empty());
+
+    block(&scene, whole(OLD)).await;
+    repack(&scene, NEW, NEWEST, &files).await;
+    let blocks = scene.store.list_blocks(&[], 99).await.unwrap();
+    assert!(blocks.iter().any(|blocked| blocked.content.id() == whole(NEWEST)));
+    assert!(blocks.iter().all(|blocked| blocked.content.cid().is_none()), "{blocks:?}");
+    commit(&scene, unblock()).await;
+    assert!(scene.store.list_blocks(&[], 99).await.unwrap().is_empty());
 }
 
 async fn pins_and_purges_follow_repacked_files(on: Backend) {
