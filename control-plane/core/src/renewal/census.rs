@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wcdn_store::publishing::expiry::{Cohort, Holder, StoredBlob};
+use wcdn_store::publishing::expiry::{Audience, Cohort, Holder, StoredBlob};
 use wcdn_walrus::Encoding;
 
 use super::{
@@ -93,6 +93,7 @@ struct RepackKey {
     group: GroupKey,
     /// Whether the vault has `repack` on.
     repacks: bool,
+    audience: Audience,
 }
 
 /// Minimum number of epochs to buy. The blob already lasts until the next epoch, so fewer would not extend it.
@@ -201,7 +202,11 @@ impl CensusBuilder {
                 group.add_blob(self.encoding, bytes);
                 continue;
             }
-            let key = RepackKey { group: group.key.clone(), repacks: holder.repacks };
+            let key = RepackKey {
+                group: group.key.clone(),
+                repacks: holder.repacks,
+                audience: blob.audience,
+            };
             let quilt = Candidate { quilt: (), length: bytes, file_sizes: blob.file_sizes.clone() };
             let max_units = self.budgets.max_units(&holder.owner, self.price.unit_frost(term));
             if let Some(quilts) = self.packer.add(key.clone(), quilt, max_units) {

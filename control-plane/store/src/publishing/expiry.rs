@@ -9,7 +9,7 @@ use serde_json::json;
 use wcdn_proto::BlobId;
 
 pub use self::{
-    blob::{Holder, RenewalProblem, StoredBlob, StoredLength},
+    blob::{Audience, Holder, RenewalProblem, StoredBlob, StoredLength},
     losses::ExpiryLoss,
     page::{Cohort, ExpiryPage, PAGE_ROWS},
     totals::ExpiryTotals,

@@ -1,7 +1,7 @@
 //! Turns the due blobs of one cohort into tasks: decides which quilts may be repacked, and which of them may be merged.
 
 use wcdn_proto::BlobId;
-use wcdn_store::publishing::expiry::Holder;
+use wcdn_store::publishing::expiry::{Audience, Holder};
 
 use super::task::{DueBlob, DueQuilt, Task};
 use crate::{
@@ -27,6 +27,8 @@ struct MergeKey {
     /// A patch ID opens its whole quilt, so vaults are never mixed.
     vault: String,
     epochs: u32,
+    /// Previews must not share a quilt whose ID the viewers of the live site see.
+    audience: Audience,
     /// A pin must not spread to other files.
     is_pinned: bool,
     /// The quilts of an earlier order stay together, so that they result in the same quilt.
@@ -66,6 +68,7 @@ impl<'a> TaskPlanner<'a> {
             return vec![Task::Renew(due)];
         }
         let planned = contents.planned_quilt;
+        let audience = due.blob.audience;
         let candidate = Candidate {
             length: due.blob.length.bytes(encoding.columns()),
             file_sizes: contents.file_sizes(),
@@ -78,7 +81,8 @@ impl<'a> TaskPlanner<'a> {
         let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(payer.epochs));
         let max_units = self.budgets.max_units(&payer.owner, unit_frost);
         let is_pinned = contents.is_pinned;
-        let key = MergeKey { vault: payer.vault, epochs: payer.epochs, is_pinned, planned };
+        let key =
+            MergeKey { vault: payer.vault, epochs: payer.epochs, audience, is_pinned, planned };
         Task::for_quilts(encoding, self.packer.add(key, candidate, max_units).unwrap_or_default())
     }
 

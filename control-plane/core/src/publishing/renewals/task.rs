@@ -140,7 +140,7 @@ fn may_salvage(blob: &StoredBlob) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_store::publishing::expiry::{Holder, RenewalProblem, StoredLength};
+    use wcdn_store::publishing::expiry::{Audience, Holder, RenewalProblem, StoredLength};
 
     use super::*;
 
@@ -161,6 +161,7 @@ mod tests {
             is_live_site: false,
             is_pinned: false,
             is_blocked: false,
+            audience: Audience::Unpublished,
             certified_at_ms: 0,
             problem: RenewalProblem::default(),
         };

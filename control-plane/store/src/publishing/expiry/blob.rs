@@ -19,8 +19,19 @@ pub struct StoredBlob {
     pub is_pinned: bool,
     /// Whether it is a quilt that is blocked as a whole.
     pub is_blocked: bool,
+    pub audience: Audience,
     pub certified_at_ms: u64,
     pub problem: RenewalProblem,
+}
+
+/// The viewers of a live site who can have learned a quilt's ID, which opens all of its files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Audience {
+    /// No deploy that is or was live uses the quilt.
+    Unpublished,
+    /// Only deploys with a password do.
+    Protected,
+    Public,
 }
 
 /// The size of a blob on Walrus.

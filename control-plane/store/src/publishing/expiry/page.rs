@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, ContentId};
 
-use super::blob::{Holder, RenewalProblem, StoredBlob, StoredLength};
+use super::blob::{Audience, Holder, RenewalProblem, StoredBlob, StoredLength};
 use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement, states::with_states},
@@ -53,6 +53,7 @@ from_row! {
         /// The number of files outside the trash.
         files: i64,
         is_live_site: i64,
+        audience: i64,
         is_blocked: i64,
         is_pinned: i64,
     }
@@ -146,6 +147,7 @@ impl ExpiryPage {
             is_live_site: rows.iter().any(|row| row.is_live_site != 0),
             is_pinned: rows.iter().any(|row| row.is_pinned != 0),
             is_blocked: rows.iter().any(|row| row.is_blocked != 0),
+            audience: rows.iter().map(|row| row.audience()).max().unwrap_or(Audience::Unpublished),
             certified_at_ms: rows.iter().map(|row| number(row.certified_at_ms)).min().unwrap_or(0),
             problem: rows.iter().find_map(|row| row.problem()).unwrap_or_default(),
         };
@@ -169,6 +171,14 @@ impl Row {
                 StoredLength::QuiltColumn(number(self.length).div_ceil(columns.into()))
             }
             Ok(ContentId::Blob(_)) | Err(_) => StoredLength::Exact(number(self.length)),
+        }
+    }
+
+    fn audience(&self) -> Audience {
+        match self.audience {
+            0 => Audience::Unpublished,
+            1 => Audience::Protected,
+            _ => Audience::Public,
         }
     }
 
@@ -256,6 +266,11 @@ pub(super) fn file_counts_statement(
          WHERE k.content = SUBSTR(b.content, 1, 32)) END) AS BIGINT) AS is_pinned, \
          CAST(MAX(CASE WHEN LENGTH(b.content) = 32 THEN 0 ELSE (SELECT COUNT(*) FROM blocks k \
          WHERE k.content = SUBSTR(b.content, 1, 32)) END) AS BIGINT) AS is_blocked, \
+         CAST(MAX(CASE WHEN LENGTH(b.content) > 32 AND SUBSTR(f.folded, 17, 1) = '/' \
+         THEN COALESCE((SELECT MAX(CASE WHEN p.protected = 0 AND p.has_passwords = 0 THEN 2 ELSE 1 END) \
+         FROM deploy_files d CROSS JOIN deploys p WHERE d.name = f.name AND p.id = d.deploy \
+         AND p.vault = f.vault AND p.preview = 0 AND p.published_at_ms > 0), 0) \
+         ELSE 0 END) AS BIGINT) AS audience, \
          COUNT(CASE WHEN f.trashed_at_ms = 0 THEN 1 END) AS files, \
          CAST(MAX(CASE WHEN f.trashed_at_ms > 0 THEN 0 \
          WHEN v.repacks <> 0 AND LENGTH(b.content) > 32 \
