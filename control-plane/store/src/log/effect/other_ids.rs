@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use wcdn_proto::{BlobId, ContentId, Purge, RemovalTarget};
 
 use crate::{
-    StoreError,
+    StoreError, Tx,
+    db::states::with_states,
+    files::served::is_served_by_id,
     log::{Batch, model::Action},
-    publishing::aliases,
+    publishing::{aliases, content_id_upper_bound},
 };
 
 impl Batch {
@@ -46,8 +48,12 @@ impl Batch {
             Action::ForcedPurge(_) => Action::ForcedPurge(Purge::Ids(Vec::from_iter(all))),
             Action::Unpin(_) => Action::Unpin(Vec::from_iter(all)),
             Action::Pin { note, .. } => {
-                // The old quilt is about to expire, after which no edge could load it.
-                all.retain(|id| added.contains(id) || !successors.contains_key(id));
+                for old in successors.keys().filter(|id| !added.contains(id)) {
+                    // An empty quilt is about to expire, after which no edge could load it.
+                    if !has_served_row(&mut self.tx, old).await? {
+                        all.remove(old);
+                    }
+                }
                 Action::Pin { ids: Vec::from_iter(all), note: note.clone() }
             }
             Action::PurgeContent { content, force } => {
@@ -58,4 +64,15 @@ impl Batch {
             _ => return Ok(None),
         }))
     }
+}
+
+/// Checks whether edges still serve a file from this quilt.
+async fn has_served_row(tx: &mut Tx, quilt: &BlobId) -> Result<bool, StoreError> {
+    let select = sqlx::query(with_states!(concat!(
+        "SELECT b.id FROM blobs b WHERE b.content >= $1 AND b.content < $2 AND CASE WHEN ",
+        is_served_by_id!(),
+        " THEN 1 ELSE 0 END = 1 ORDER BY b.content LIMIT 1"
+    )));
+    let select = select.bind(quilt.as_bytes().to_vec()).bind(content_id_upper_bound(quilt));
+    Ok(select.fetch_optional(&mut **tx).await?.is_some())
 }

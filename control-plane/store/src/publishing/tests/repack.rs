@@ -28,6 +28,7 @@ on_both!(
     blocks_follow_repacked_files,
     the_block_of_a_quilt_covers_its_successors_and_does_not_spread,
     pins_and_purges_follow_repacked_files,
+    a_pin_covers_the_files_that_stayed_behind,
 );
 
 /// The quilts of these tests, in the order in which they are built.
@@ -57,8 +58,12 @@ async fn with_quilt(on: Backend) -> Scene {
 
 /// Commits a change, and returns its events.
 async fn commit(scene: &Scene, action: Action) -> Vec<Change> {
+    commit_with_pin_limit(scene, action, 1).await
+}
+
+async fn commit_with_pin_limit(scene: &Scene, action: Action, limit: u8) -> Vec<Change> {
     let key = Arc::new(SigningKey::from_seed(&[7; 32]));
-    let most = Most { blocks: 99, pins: 1, keys: 1 };
+    let most = Most { blocks: 99, pins: limit.into(), keys: 1 };
     let request = Request { action, by: Author::internal("test"), token: None };
     let committed = scene.store.append(&key, most, &[request]).await.unwrap();
     committed.outcomes[0].as_ref().unwrap();
@@ -278,4 +283,12 @@ async fn pins_and_purges_follow_repacked_files(on: Backend) {
         assert_eq!(events, [purge_of(&[OLD, NEW])]);
     }
     assert_eq!(commit(&scene, pin_old()).await, [Change::Pin(vec![blob(NEW)])]);
+}
+
+async fn a_pin_covers_the_files_that_stayed_behind(on: Backend) {
+    let scene = with_quilt(on).await;
+    repack(&scene, OLD, NEW, &[1]).await;
+    let pin = Action::Pin { ids: vec![blob(OLD)], note: String::new() };
+    let events = commit_with_pin_limit(&scene, pin, 2).await;
+    assert_eq!(events, [Change::Pin(vec![blob(OLD), blob(NEW)])]);
 }
