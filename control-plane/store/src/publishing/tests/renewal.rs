@@ -14,6 +14,7 @@ on_both!(
     a_purchase_whose_estimate_fits_can_use_a_whole_day,
     only_current_files_of_renewing_vaults_are_lost_and_recoverable,
     an_unrecorded_quilt_size_is_estimated_from_its_files,
+    an_expired_object_is_recoverable_while_an_edge_may_have_it,
 );
 
 async fn claim(scene: &Scene, n: u8, frost: u64) -> Option<ExceededBudget> {
@@ -134,4 +135,27 @@ async fn an_unrecorded_quilt_size_is_estimated_from_its_files(on: Backend) {
     assert_eq!(length().await, StoredLength::QuiltColumn(25));
     scene.store.set_walrus_length(scene.fence, &blob(9), 5_000).await.unwrap();
     assert_eq!(length().await, StoredLength::Exact(5_000));
+}
+
+async fn an_expired_object_is_recoverable_while_an_edge_may_have_it(on: Backend) {
+    for renews in [false, true] {
+        let scene = scene(on, renews, false).await;
+        let store = &scene.store;
+        let vault = &scene.vault.id;
+        scene.upload("a", 1, 0).await;
+        scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 0).await;
+        assert!(!store.has_recoverable_objects(vault).await.unwrap());
+
+        store.expire_blobs(scene.fence, 40).await.unwrap();
+        assert_eq!(store.has_recoverable_objects(vault).await.unwrap(), renews);
+        assert!(!store.has_recoverable_objects(&VaultId::new(1)).await.unwrap());
+
+        store.set_blob_missing(scene.fence, &blob(1), true).await.unwrap();
+        assert!(!store.has_recoverable_objects(vault).await.unwrap());
+        store.set_blob_missing(scene.fence, &blob(1), false).await.unwrap();
+        assert_eq!(store.has_recoverable_objects(vault).await.unwrap(), renews);
+
+        store.run("UPDATE files SET trashed_at_ms = 1").await;
+        assert!(!store.has_recoverable_objects(vault).await.unwrap());
+    }
 }
