@@ -48,9 +48,9 @@ impl Batch {
             Action::ForcedPurge(_) => Action::ForcedPurge(Purge::Ids(Vec::from_iter(all))),
             Action::Unpin(_) => Action::Unpin(Vec::from_iter(all)),
             Action::Pin { note, .. } => {
-                for old in successors.keys().filter(|id| !added.contains(id)) {
+                for old in successors.keys() {
                     // An empty quilt is about to expire, after which no edge could load it.
-                    if !has_served_row(&mut self.tx, old).await? {
+                    if !added.contains(old) && !has_served_row(&mut self.tx, old).await? {
                         all.remove(old);
                     }
                 }
