@@ -57,8 +57,8 @@ pub(super) async fn find(
             result => return result,
         },
     };
-    let pay = || edge.fills.charge(request.account()).ok();
-    let current = Box::pin(edge.names.lookup_current_patch(id, pay)).await.ok_or(error)?;
+    let pay = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
+    let current = Box::pin(edge.names.lookup_current_patch(id, pay)).await?.ok_or(error)?;
     Box::pin(find_moved(edge, request, id, current)).await
 }
 

@@ -1,6 +1,14 @@
 //! Name lookups at a control plane, or at peers if none responds. Identical concurrent lookups are coalesced.
 
-use std::{collections::HashMap, future::ready, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    future::ready,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use futures_util::{
     StreamExt as _,
@@ -31,6 +39,8 @@ pub(super) struct PendingLookups {
     sender: mpsc::Sender<PendingLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
     receiver: Mutex<Option<mpsc::Receiver<PendingLookup>>>,
+    /// Whether no control plane responded to the last completed lookup.
+    is_unreachable: AtomicBool,
 }
 
 type LookupReceiver = watch::Receiver<Option<Arc<LookupResponse>>>;
@@ -96,7 +106,17 @@ impl PendingLookups {
     pub(super) fn new() -> Self {
         let (sender, receiver) = mpsc::channel(MAX_PENDING_LOOKUPS);
         let in_flight = Mutex::default();
-        Self { in_flight, sender, receiver: Mutex::new(Some(receiver)) }
+        Self {
+            in_flight,
+            sender,
+            receiver: Mutex::new(Some(receiver)),
+            is_unreachable: AtomicBool::new(false),
+        }
+    }
+
+    /// Returns whether no control plane responded to the last completed lookup.
+    pub(super) fn is_unreachable(&self) -> bool {
+        self.is_unreachable.load(Relaxed)
     }
 
     /// Queues a lookup that no request waits for, unless the queue is full.
@@ -141,12 +161,20 @@ impl NameCache {
         request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<LookupResponse>, E> {
+        self.try_lookup(request, pay).await?.ok_or_else(|| LookupUnavailable.into())
+    }
+
+    /// Like [`Self::lookup`], but returns `None` if there is no response. An error means that the lookup was not sent.
+    pub(super) async fn try_lookup<E: From<LookupUnavailable>>(
+        &self,
+        request: FindNamesRequest,
+        pay: impl FnOnce() -> Result<Charge, E>,
+    ) -> Result<Option<Arc<LookupResponse>>, E> {
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
         let max_wait = self.liveness.scale(lookup_timeout(&request) + PEER_TIMEOUT) + RETRY_DELAY;
         let mut response = self.lookups.join_or_enqueue(request, || pay().map(Some))?;
         let result = timeout(max_wait, response.wait_for(Option::is_some)).await;
-        let response = result.ok().and_then(Result::ok).and_then(|response| response.clone());
-        response.ok_or_else(|| LookupUnavailable.into())
+        Ok(result.ok().and_then(Result::ok).and_then(|response| response.clone()))
     }
 
     /// Like [`Self::lookup`], but repeats the lookup for a limited time while a Walrus Site is loading.
@@ -199,6 +227,7 @@ impl NameCache {
         let max_wait = self.liveness.scale(lookup_timeout(&request));
         let mut found =
             timeout(max_wait, self.lookup_until_current(&request, find)).await.ok().flatten();
+        self.lookups.is_unreachable.store(found.is_none(), Relaxed);
         let result = match &found {
             // No charge: fetching the file is charged instead. Existing files are finite, but missing names are not.
             Some(answer)

@@ -44,16 +44,22 @@ impl NameCache {
     /// Queries a control plane for the current ID of the file that had the patch ID `former`. `pay` charges for the lookup.
     ///
     /// Without a response, an outdated result is used. It can point to an expired quilt, but never to other bytes.
-    pub(crate) async fn lookup_current_patch(
+    ///
+    /// # Errors
+    /// The error from `pay`, or [`LookupUnavailable`] if the queue is full. While no control plane responds, the lookup would not have
+    /// found the file either, so there is no error.
+    pub(crate) async fn lookup_current_patch<E: From<LookupUnavailable>>(
         &self,
         former: QuiltPatchId,
-        pay: impl FnOnce() -> Option<Charge>,
-    ) -> Option<QuiltPatchId> {
+        pay: impl FnOnce() -> Result<Charge, E>,
+    ) -> Result<Option<QuiltPatchId>, E> {
         let request =
             FindNamesRequest { former_patch: former.to_string(), ..FindNamesRequest::default() };
-        match self.lookup(request, || pay().ok_or(LookupUnavailable)).await {
-            Ok(response) => response.current_patch,
-            Err(LookupUnavailable) => self.patches.find(&former)?.current,
+        let outdated = || self.patches.find(&former)?.current;
+        match self.try_lookup(request, pay).await {
+            Ok(Some(response)) => Ok(response.current_patch),
+            Err(error) if !self.lookups.is_unreachable() => outdated().ok_or(error).map(Some),
+            Ok(None) | Err(_) => Ok(outdated()),
         }
     }
 

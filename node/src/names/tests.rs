@@ -196,6 +196,21 @@ async fn lookup_result_is_valid_until_the_next_event() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_rejected_patch_lookup_is_an_error_only_while_a_control_plane_responds() {
+    let names = names(at(4));
+    let former = wcdn_types::QuiltPatchId::new(BlobId::from_bytes([1; 32]), 1, 2).unwrap();
+    let reject = || Err::<Charge, _>(LookupUnavailable);
+    assert_eq!(names.lookup_current_patch(former, reject).await, Err(LookupUnavailable));
+
+    let find = |_| std::future::ready(None::<FindNamesResponse>);
+    tokio::select! {
+        () = names.serve_lookups(find, |_| Box::pin(futures_util::stream::empty())) => panic!("the task has ended"),
+        result = names.lookup_current_patch(former, free) => assert_eq!(result, Ok(None)),
+    }
+    assert_eq!(names.lookup_current_patch(former, reject).await, Ok(None));
+}
+
+#[tokio::test(start_paused = true)]
 async fn concurrent_lookups_are_coalesced() {
     let (names, asked) = (names(at(4)), AtomicU64::new(0));
     let find = |question: &FindNamesRequest| {
