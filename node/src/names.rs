@@ -54,7 +54,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::Notify;
 use wcdn_crypto::content::KeyTransport;
 use wcdn_types::{
-    KeyId, Liveness, Name, NameKey, NameTarget, Position, QuiltPatchId,
+    KeyId, Liveness, Name, NameKey, NameTarget, Position,
     site::{HOSTS_LOOKUP_NAME, is_replicated},
 };
 
@@ -72,6 +72,7 @@ pub(crate) use self::{
     content_keys::{ContentKeyError, DecryptedData, DecryptionKey},
     files::NameEntry,
     lookups::{LookupUnavailable, attempt_timeout},
+    repacked::FormerFile,
     response::LookupResponse,
     routes::RouteWork,
     vault::VaultSettings,
@@ -99,8 +100,8 @@ pub struct NameCache {
     pub(crate) key_transport: Option<KeyTransport>,
     /// Problems of Walrus Sites, by lookup name.
     problems: RecentlyUsedCache<Box<str>, CachedProblem>,
-    /// The current IDs of repacked files, by former patch ID.
-    patches: RecentlyUsedCache<QuiltPatchId, CachedPatch>,
+    /// The current IDs of repacked files.
+    patches: RecentlyUsedCache<FormerFile, CachedPatch>,
     /// Entries that are valid only up to an earlier position are stale.
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,

@@ -1,30 +1,31 @@
-//! Requests by patch ID, which follow a file that has been repacked into another quilt.
+//! Requests by patch ID or by quilt and identifier, which follow a file that has been repacked into another quilt.
 //!
 //! The edge queries a control plane only after Walrus has not found the patch, or if `content.only` rejects it as unpinned.
 
 use std::{sync::Arc, time::Duration};
 
-use wcdn_types::{ContentId, QuiltPatchId};
+use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
     Edge, api_key,
     blocked::may_ask,
     error::{Code, ServeError},
     lookup,
+    path::Target,
     respond::Found,
     response::About,
     serve::Asked,
 };
 use crate::{
     content::{OwnerMetadata, etag},
-    names::NameResolution,
+    names::{FormerFile, NameResolution},
 };
 
-/// Returns whether the file of a patch that failed with `error` may be available under another ID.
+/// Returns whether the file of a target that failed with `error` may be available under another ID.
 pub(super) fn may_have_moved(
     edge: &Edge,
     request: &Asked,
-    id: &QuiltPatchId,
+    target: &Target,
     error: &ServeError,
 ) -> bool {
     let is_gone = match error.code() {
@@ -37,40 +38,72 @@ pub(super) fn may_have_moved(
         && edge.names.has_control_plane()
         // A control plane knows the current IDs.
         && !api_key::is_internal_read(edge, &request.headers)
-        && edge.names.find_current_patch(id) != NameResolution::NotFound
+        && former_file(target).is_some_and(|file| edge.names.find_current_patch(&file) != NameResolution::NotFound)
 }
 
-/// Finds a patch, in its own quilt or in the one that its file has moved to. `error` is its failure so far, if there was one.
+/// Finds a file in its own quilt with `find_in_place`, or in the one that it has moved to. `error` is its failure so far, if there was one.
 pub(super) async fn find(
     edge: &Edge,
     request: &Asked,
-    id: QuiltPatchId,
+    target: &Target,
     error: Option<ServeError>,
+    find_in_place: impl Future<Output = Result<Found, ServeError>>,
 ) -> Result<Found, ServeError> {
-    if let NameResolution::Found(current) = edge.names.find_current_patch(&id) {
-        return Box::pin(find_moved(edge, request, id, current)).await;
+    let former = former_file(target);
+    if let Some(former) = former
+        && let NameResolution::Found(current) = edge.names.find_current_patch(&former)
+    {
+        return Box::pin(find_moved(edge, request, former, current)).await;
     }
     let error = match error {
         Some(error) => error,
-        None => match lookup::patch(edge, request, id).await {
-            Err(error) if may_have_moved(edge, request, &id, &error) => error,
+        None => match find_in_place.await {
+            Err(error) if may_have_moved(edge, request, target, &error) => error,
             result => return result,
         },
     };
+    let Some(former) = former else { return Err(error) };
     let pay = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
-    let current = Box::pin(edge.names.lookup_current_patch(id, pay)).await?.ok_or(error)?;
-    Box::pin(find_moved(edge, request, id, current)).await
+    let current = Box::pin(edge.names.lookup_current_patch(former, pay)).await?.ok_or(error)?;
+    Box::pin(find_moved(edge, request, former, current)).await
+}
+
+/// Finds a file by its identifier, only in `quilt`.
+pub(super) async fn find_by_identifier(
+    edge: &Edge,
+    request: &Asked,
+    quilt: BlobId,
+    identifier: &str,
+) -> Result<Found, ServeError> {
+    let id = edge.quilts.resolve(quilt, identifier, request.account(), edge.patience).await?;
+    may_ask(&edge.log, &ContentId::Patch(id))?;
+    lookup::patch(edge, request, id).await
+}
+
+/// Returns the reference by which a control plane can find the file of a target.
+fn former_file(target: &Target) -> Option<FormerFile> {
+    match target {
+        Target::Patch(id) => Some(FormerFile::Patch(*id)),
+        Target::QuiltFile { quilt, identifier } => {
+            Some(FormerFile::Identifier { quilt: *quilt, identifier: identifier.parse().ok()? })
+        }
+        _ => None,
+    }
 }
 
 /// Finds a file under its current ID. The response must not show that ID, which opens a quilt with other files.
 async fn find_moved(
     edge: &Edge,
     request: &Asked,
-    former: QuiltPatchId,
+    former: FormerFile,
     current: QuiltPatchId,
 ) -> Result<Found, ServeError> {
     edge.own_content.may_ask(&edge.log, &current.quilt())?;
-    may_ask(&edge.log, &ContentId::Patch(former))?;
+    let former_id = match former {
+        FormerFile::Patch(patch) => ContentId::Patch(patch),
+        FormerFile::Identifier { quilt, .. } => ContentId::Blob(quilt),
+    };
+    may_ask(&edge.log, &former_id)?;
     may_ask(&edge.log, &ContentId::Patch(current))?;
     let found = lookup::patch(edge, request, current).await;
     let mut found = found.map_err(ServeError::without_origin_details)?;

@@ -168,9 +168,7 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
         Err(refusal) => return Answer::Ready(finish(edge, asked, *refusal)),
     };
     let patch_error = match quickly(edge, &asked, &target) {
-        Some(Err(error)) if matches!(&target, Target::Patch(id) if repacked::may_have_moved(edge, &asked, id, &error)) => {
-            Some(error)
-        }
+        Some(Err(error)) if repacked::may_have_moved(edge, &asked, &target, &error) => Some(error),
         Some(result) => return Answer::Ready(finish(edge, asked, result)),
         None => None,
     };
@@ -229,7 +227,7 @@ fn may_be_asked_for(log: &Log, target: &Target) -> Result<(), ServeError> {
 }
 
 /// What must be fetched first. It takes its time, in which the log may have become uncertain, or have ended a
-/// pin. `patch_error` is the response to a request by patch ID, unless its file has been repacked.
+/// pin. `patch_error` is the response to a request for a file in a quilt, unless the file has been repacked.
 async fn slowly(
     edge: &Edge,
     asked: &Asked,
@@ -258,13 +256,12 @@ async fn fetched(
             respond(edge, asked, lookup::blob(edge, asked, id).await?)
         }
         Target::Patch(id) => {
-            respond(edge, asked, repacked::find(edge, asked, id, patch_error).await?)
+            let in_place = Box::pin(lookup::patch(edge, asked, id));
+            respond(edge, asked, repacked::find(edge, asked, &target, patch_error, in_place).await?)
         }
-        Target::QuiltFile { quilt, identifier } => {
-            let id =
-                edge.quilts.resolve(quilt, &identifier, asked.account(), edge.patience).await?;
-            may_ask(&edge.log, &ContentId::Patch(id))?;
-            respond(edge, asked, lookup::patch(edge, asked, id).await?)
+        Target::QuiltFile { quilt, ref identifier } => {
+            let in_place = Box::pin(repacked::find_by_identifier(edge, asked, quilt, identifier));
+            respond(edge, asked, repacked::find(edge, asked, &target, patch_error, in_place).await?)
         }
         Target::Object(object) => {
             let held = edge.objects.resolve(object, asked.account(), edge.patience).await;

@@ -198,7 +198,8 @@ async fn lookup_result_is_valid_until_the_next_event() {
 #[tokio::test(start_paused = true)]
 async fn a_rejected_patch_lookup_is_an_error_only_while_a_control_plane_responds() {
     let names = names(at(4));
-    let former = wcdn_types::QuiltPatchId::new(BlobId::from_bytes([1; 32]), 1, 2).unwrap();
+    let quilt = BlobId::from_bytes([1; 32]);
+    let former = FormerFile::Identifier { quilt, identifier: BlobId::from_bytes([2; 32]) };
     let reject = || Err::<Charge, _>(LookupUnavailable);
     assert_eq!(names.lookup_current_patch(former, reject).await, Err(LookupUnavailable));
 

@@ -134,6 +134,12 @@ async fn renewing_a_vault_with_95_percent_dead_bytes_costs_about_as_much_as_its_
     let year_frost = |usage: &Value| usage["renewals"]["yearFrost"].as_u64().unwrap();
     assert!(year_frost(&after) * 3 < year_frost(&before), "{before} {after}");
 
+    let quilt = live[0].patch.quilt();
+    let listing = network.fleet.get(&format!("/v1/quilts/{quilt}/patches")).await.json();
+    let is_first = |entry: &&Value| entry["patch_id"] == live[0].patch.to_string();
+    let entry = listing.as_array().unwrap().iter().find(is_first).unwrap();
+    let by_identifier = format!("/cdn/{quilt}/{}", text(&entry["identifier"]));
+
     let paid_before = network.paid_frost().await;
     network.skip_epochs(TERM - 1);
     for file in &live {
@@ -151,6 +157,7 @@ async fn renewing_a_vault_with_95_percent_dead_bytes_costs_about_as_much_as_its_
         assert!(!network.is_on_walrus(file.patch));
         network.assert_served("photos", file).await;
     }
+    assert_eq!(network.fleet.get(&by_identifier).await.body, live[0].content);
 }
 
 #[tokio::test]

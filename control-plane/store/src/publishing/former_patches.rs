@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, ContentId, QuiltPatchId, RemovalTarget};
 
-use super::{CORRUPT_BLOB_ERROR, content_id_upper_bound};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound};
 use crate::{
     ROWS, Store, StoreError, Tx, db::statement::Statement, files::selected::sharing::disable_jit,
 };
@@ -51,6 +51,27 @@ impl Store {
             }
         }
         Ok(current)
+    }
+
+    /// Returns the current patch ID of the upload that had this identifier in `quilt`, if it has been repacked.
+    pub async fn current_patch_by_identifier(
+        &self,
+        quilt: &BlobId,
+        identifier: &BlobId,
+    ) -> Result<Option<QuiltPatchId>, StoreError> {
+        let (first_key, upper_key) = BlobKey::key_range(identifier);
+        let content: Option<Vec<u8>> = sqlx::query_scalar(
+            "SELECT b.content FROM blobs b CROSS JOIN former_patches m \
+             WHERE b.id >= $1 AND b.id < $2 AND m.blob = b.id AND m.patch > $3 AND m.patch < $4 \
+             AND LENGTH(b.content) > 32 ORDER BY b.end_epoch DESC LIMIT 1",
+        )
+        .bind(first_key)
+        .bind(upper_key)
+        .bind(quilt.as_bytes().to_vec())
+        .bind(content_id_upper_bound(quilt))
+        .fetch_optional(&self.readers)
+        .await?;
+        content.as_deref().map(parse_patch).transpose()
     }
 }
 

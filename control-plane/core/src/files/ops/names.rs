@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wcdn_proto::{
-    KeyId, Name, NameKey, QuiltPatchId,
+    BlobId, KeyId, Name, NameKey, QuiltPatchId,
     pb::{admin::v1 as admin, edge::v1 as edge},
 };
 use wcdn_store::{
@@ -114,8 +114,14 @@ pub async fn lookup_names(
 
 /// Returns the patch ID that a repacked file has now, or an empty string if no file has moved from `former`.
 async fn lookup_current_patch(records: &Records, former: &str) -> Result<String, Refusal> {
-    let Ok(former) = former.parse::<QuiltPatchId>() else { return Ok(String::new()) };
     let store = &records.store;
+    if let Some((quilt, identifier)) = former.split_once('/') {
+        let Ok(quilt) = quilt.parse::<BlobId>() else { return Ok(String::new()) };
+        let Ok(identifier) = identifier.parse::<BlobId>() else { return Ok(String::new()) };
+        let current = store.in_time(store.current_patch_by_identifier(&quilt, &identifier)).await?;
+        return Ok(current.map(|patch| patch.to_string()).unwrap_or_default());
+    }
+    let Ok(former) = former.parse::<QuiltPatchId>() else { return Ok(String::new()) };
     let current = store.in_time(store.current_patches(&[former])).await?;
     Ok(current.get(&former).map(ToString::to_string).unwrap_or_default())
 }

@@ -186,11 +186,15 @@ async fn former_ids_follow_a_file_through_repacks_until_it_is_deleted(on: Backen
     repack(&scene, NEW, NEWEST, &[1]).await;
     for quilt in [OLD, NEW] {
         assert_eq!(current(&scene, patch(quilt, 1)).await, Some(patch(NEWEST, 1)));
+        let found = scene.store.current_patch_by_identifier(&blob(quilt), &blob(1)).await.unwrap();
+        assert_eq!(found, Some(patch(NEWEST, 1)));
         assert_eq!(names_with(&scene, content(quilt, 1)).await, ["1"]);
         let owners = scene.store.content_owners(&[content(quilt, 1).to_vec()]).await.unwrap();
         assert_eq!(owners.len(), 1);
     }
     assert_eq!(current(&scene, patch(OLD, 2)).await, None);
+    let in_other_quilt = scene.store.current_patch_by_identifier(&blob(9), &blob(1)).await.unwrap();
+    assert_eq!(in_other_quilt, None);
 
     assert!(delete(&scene, "1").await.contains(&purge_of(&[OLD, NEW, NEWEST])));
     assert_eq!(current(&scene, patch(OLD, 1)).await, None);
