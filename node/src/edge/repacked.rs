@@ -34,11 +34,13 @@ pub(super) fn may_have_moved(
         Code::NotServedHere => edge.own_content.serves_only_pinned(),
         _ => false,
     };
+    let may_be_known =
+        |file: FormerFile| edge.names.find_current_patch(&file) != NameResolution::NotFound;
     is_gone
         && edge.names.has_control_plane()
         // A control plane knows the current IDs.
         && !api_key::is_internal_read(edge, &request.headers)
-        && former_file(target).is_some_and(|file| edge.names.find_current_patch(&file) != NameResolution::NotFound)
+        && former_file(target).is_some_and(may_be_known)
 }
 
 /// Finds a file in its own quilt with `find_in_place`, or in the one that it has moved to. `error` is its failure so far, if there was one.
