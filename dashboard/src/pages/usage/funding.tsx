@@ -57,14 +57,14 @@ interface BalanceProps {
 function Balance({ balance, format }: BalanceProps) {
   if (!balance) return <span className="text-warn">{words.unknown}</span>;
   return (
-    <>
+    <span className="whitespace-normal">
       {format(balance.spendable)}
       {balance.unspendable > 0 && (
         <small className="block text-xs text-warn">
           {text.unspendable(format(balance.unspendable))}
         </small>
       )}
-    </>
+    </span>
   );
 }
 
