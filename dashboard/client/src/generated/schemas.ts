@@ -1551,6 +1551,11 @@ export type NewVault = {
    */
   renew?: boolean | null;
   /**
+   * Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
+   * a vault with server-side encryption.
+   */
+  repack?: boolean | null;
+  /**
    * Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
    * combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
    * `uploads.encrypt_private`, it is always on for a vault that is neither public nor `encrypted`.
@@ -2012,6 +2017,8 @@ export type RenewalForecast = {
   filesFailing: number;
   /** The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast. */
   months: RenewalMonth[];
+  /** Up to 20 vaults that would renew for less with `repack` on, the largest saving first. */
+  repackSavings?: RepackSaving[];
   /** Reason why the forecast is missing or its dates are uncertain. */
   warning?: string | null;
   /** The sum of `months`, in FROST (10⁻⁹ WAL). */
@@ -2023,6 +2030,14 @@ export type RenewalMonth = {
   /** The estimated cost, in FROST. */
   costFrost: number;
   month: string;
+};
+
+/** The amount that a vault would save with `repack` on. */
+export type RepackSaving = {
+  /** The estimated saving each time that all of its files are renewed, in FROST. */
+  savingFrost: number;
+  /** Name of the vault. */
+  vault: string;
 };
 
 /** The name of a renamed or deleted vault or site, or a name that an operator reserved. Only its owner can use it. */
@@ -2466,6 +2481,11 @@ export type Vault = {
   /** Whether WCDN automatically renews the Walrus storage for each file's current version before it expires. */
   renew: boolean;
   /**
+   * Whether renewal rebuilds sparse quilts and merges small ones, which costs less. Files then get new blob IDs. Edges
+   * keep serving the old IDs, but other Walrus aggregators do not.
+   */
+  repack?: boolean;
+  /**
    * Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
    * it for named and signed URLs.
    */
@@ -2510,6 +2530,8 @@ export type VaultPatch = {
   /** New owner (tenant) of the vault. Requires an API key that is not restricted to specific vaults or owners. */
   owner?: string | null;
   renew?: boolean | null;
+  /** Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. */
+  repack?: boolean | null;
   /**
    * Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
    * encryption cannot be turned off again.

@@ -510,6 +510,10 @@ class Vault(TypedDict):
     """
     renew: bool
     """Whether WCDN automatically renews the Walrus storage for each file's current version before it expires."""
+    repack: NotRequired[bool]
+    """Whether renewal rebuilds sparse quilts and merges small ones, which costs less. Files then get new blob IDs. Edges
+    keep serving the old IDs, but other Walrus aggregators do not.
+    """
     serverSideEncryption: NotRequired[bool]
     """Whether WCDN encrypts every new file version before storing it. Walrus holds only ciphertext, and edges decrypt
     it for named and signed URLs.
@@ -1775,6 +1779,10 @@ class NewVault(TypedDict):
     """Whether to automatically renew the Walrus storage for each file's current version before it expires. Without
     renewal, a file disappears after `epochs`. Default: `defaultRenew` in `GET /me`, or false with a `backend`.
     """
+    repack: NotRequired[bool | None]
+    """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. By default, it is on only for
+    a vault with server-side encryption.
+    """
     serverSideEncryption: NotRequired[bool]
     """Whether to encrypt every file version before storing it. Server-side encryption cannot be turned off later, or
     combined with `encrypted`. It changes the default of `access` to `private`. If the operator has set
@@ -2251,6 +2259,8 @@ class RenewalForecast(TypedDict):
     """Number of files that have not expired, and whose last renewal failed."""
     months: list[RenewalMonth]
     """The cost by calendar month (UTC), starting with the current one. Empty if there is no forecast."""
+    repackSavings: NotRequired[list[RepackSaving]]
+    """Up to 20 vaults that would renew for less with `repack` on, the largest saving first."""
     warning: NotRequired[str | None]
     """Reason why the forecast is missing or its dates are uncertain."""
     yearFrost: int
@@ -2263,6 +2273,15 @@ class RenewalMonth(TypedDict):
     costFrost: int
     """The estimated cost, in FROST."""
     month: str
+
+
+class RepackSaving(TypedDict):
+    """The amount that a vault would save with `repack` on."""
+
+    savingFrost: int
+    """The estimated saving each time that all of its files are renewed, in FROST."""
+    vault: str
+    """Name of the vault."""
 
 
 class ReservedName(TypedDict):
@@ -2660,6 +2679,8 @@ class VaultPatch(TypedDict):
     owner: NotRequired[str | None]
     """New owner (tenant) of the vault. Requires an API key that is not restricted to specific vaults or owners."""
     renew: NotRequired[bool | None]
+    repack: NotRequired[bool | None]
+    """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs."""
     serverSideEncryption: NotRequired[bool | None]
     """Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
     encryption cannot be turned off again.
