@@ -79,7 +79,7 @@ fn report(panic: &PanicHookInfo<'_>) -> String {
 
     for path in LOGS.try_with(|it| it.borrow().clone()).unwrap_or_default() {
         let tail = log_tail(&path).unwrap_or_else(|error| format!("cannot read it: {error}"));
-        sections.push(format!("--- end of {} ---\n{tail}", path.display()));
+        sections.push(format!("--- last lines of {} ---\n{tail}", path.display()));
     }
 
     let backtrace = Backtrace::capture();

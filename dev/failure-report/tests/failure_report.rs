@@ -36,7 +36,7 @@ fn a_failure_shows_conditions_and_log_tails_and_shortens_bodies() {
         "tests/failure_report.rs:",
         "body:éé",
         "é [1997024 bytes omitted] é",
-        "éé, complete: false\nstill waiting for: the edge is ready\n--- end of ",
+        "éé, complete: false\nstill waiting for: the edge is ready\n--- last lines of ",
         "edge.log ---\nline 19971\n",
         "line 20000\n",
         "missing.log ---\ncannot read it",
