@@ -131,10 +131,10 @@ impl CommitteeTracker {
             jobs.spawn(this.clone().save_clock(store.clone(), network));
         }
         if let Some(source) = source {
-            jobs.spawn(this.clone().poll_committee(source));
+            jobs.spawn(this.clone().poll_committee(source, store.clone()));
         }
         if let Some(chain) = chain {
-            jobs.spawn(this.clone().poll_epochs(chain));
+            jobs.spawn(this.clone().poll_epochs(chain, store.clone()));
         } else if !has_chain {
             tracing::info!(
                 "the current Walrus epoch is unknown, so files will not be renewed before they expire; set \
@@ -174,19 +174,19 @@ impl CommitteeTracker {
         snapshot.err().map(|error| wcdn_daemon::with_causes(&error))
     }
 
-    async fn poll_committee(self, mut source: CommitteeSource) {
+    async fn poll_committee(self, mut source: CommitteeSource, store: Store) {
         let mut schedule = RefreshSchedule::new(self.shared.refresh_interval);
         loop {
             let snapshot = source.read(self.shared.allow_private).await;
             let delay = match snapshot {
                 Ok(snapshot) => {
                     self.apply_snapshot(&snapshot);
-                    self.apply_epoch(&snapshot).await;
+                    self.apply_epoch(&snapshot, &store).await;
                     schedule.after_success(snapshot.ends_at_ms, now_ms())
                 }
                 Err(error) => {
                     self.record_failure(&error);
-                    self.read_epoch_from_storage_nodes().await;
+                    self.read_epoch_from_fallbacks(&store).await;
                     schedule.after_failure()
                 }
             };
@@ -195,12 +195,12 @@ impl CommitteeTracker {
     }
 
     /// Polls the chain for the epoch only. Used when the committee comes from a file or is not read.
-    async fn poll_epochs(self, mut chain: ChainSource) {
+    async fn poll_epochs(self, mut chain: ChainSource, store: Store) {
         let mut schedule = RefreshSchedule::new(self.shared.refresh_interval);
         loop {
             let delay = match chain.read().await {
                 Ok(snapshot) => {
-                    self.apply_epoch(&snapshot).await;
+                    self.apply_epoch(&snapshot, &store).await;
                     schedule.after_success(snapshot.ends_at_ms, now_ms())
                 }
                 Err(error) => {
@@ -208,7 +208,7 @@ impl CommitteeTracker {
                         error = &error as &dyn Error,
                         "cannot read the current Walrus epoch; renewals follow the last known schedule"
                     );
-                    self.read_epoch_from_storage_nodes().await;
+                    self.read_epoch_from_fallbacks(&store).await;
                     schedule.after_failure()
                 }
             };
@@ -217,12 +217,12 @@ impl CommitteeTracker {
     }
 
     /// Applies the epoch of a snapshot. A committee file has none.
-    async fn apply_epoch(&self, snapshot: &CommitteeSnapshot) {
+    async fn apply_epoch(&self, snapshot: &CommitteeSnapshot, store: &Store) {
         let CommitteeSnapshot { epoch, ends_at_ms, epoch_ms, .. } = *snapshot;
         self.report_epoch(EpochReport::FullNode { epoch, ends_at_ms, epoch_ms });
         let is_behind = self.epoch().is_some_and(|estimate| (1..estimate).contains(&epoch));
         if is_behind {
-            self.read_epoch_from_storage_nodes().await;
+            self.read_epoch_from_fallbacks(store).await;
         }
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use prost::Message as _;
 use wcdn_store::{
-    Store, now_ms,
+    Store, StoreError, now_ms,
     publishing::epoch::{EpochClock, SavedEpoch},
 };
 use wcdn_walrus::Network;
@@ -82,11 +82,32 @@ impl CommitteeTracker {
         });
     }
 
-    /// Asks the storage nodes for the epoch, because the full node has failed or is behind its own schedule.
-    pub(super) async fn read_epoch_from_storage_nodes(&self) {
+    /// Reads the epoch from other replicas and the storage nodes, because the full node has failed or is behind its own schedule.
+    pub(super) async fn read_epoch_from_fallbacks(&self, store: &Store) {
+        if let Err(error) = self.adopt_saved_clock(store).await {
+            tracing::warn!(%error, "cannot read the saved Walrus epoch");
+        }
         if let Some(epoch) = self.shared.status_client.epoch().await {
             self.report_epoch(EpochReport::StorageNodes(epoch));
         }
+    }
+
+    /// Adopts the saved clock if another replica has confirmed it more recently.
+    async fn adopt_saved_clock(&self, store: &Store) -> Result<(), StoreError> {
+        let (walrus, _) = &self.shared.source;
+        let Some(network) = walrus.chain().map(|(_, staking)| staking.to_string()) else {
+            return Ok(());
+        };
+        if let Some(saved) = store.in_time(store.saved_epoch(&network)).await? {
+            self.shared.clock.send_if_modified(|clock| {
+                let is_newer = clock.is_none_or(|own| saved.clock.supersedes(&own, now_ms()));
+                if is_newer {
+                    *clock = Some(saved.clock);
+                }
+                is_newer
+            });
+        }
+        Ok(())
     }
 
     /// Saves the clock whenever it changes, and exports it as metrics.

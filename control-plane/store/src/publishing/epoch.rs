@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sqlx::AnyConnection;
 
-use crate::{Store, StoreError};
+use crate::{Commit, Store, StoreError};
 
 /// What is known about the current epoch. Times are Unix milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +29,9 @@ pub struct SavedEpoch {
 
 /// Time by which an epoch may end late before the next one is assumed to have begun.
 const LATE_CHANGE_MS: u64 = 3_600_000;
+
+/// Tolerated difference between the wall clocks of two replicas.
+const MAX_CLOCK_SKEW_MS: u64 = 600_000;
 
 impl EpochClock {
     /// Creates an unconfirmed clock for an epoch that may end at any moment.
@@ -72,6 +75,16 @@ impl EpochClock {
         self.first_epoch_from(time_ms.saturating_add(1)).saturating_sub(1)
     }
 
+    /// Checks whether this clock was confirmed more recently than `other`, for the same epoch or a later one.
+    ///
+    /// A confirmation in the future comes from a wall clock that was ahead, and counts as the oldest.
+    pub fn supersedes(&self, other: &Self, now_ms: u64) -> bool {
+        let latest_ms = now_ms.saturating_add(MAX_CLOCK_SKEW_MS);
+        self.confirmed_epoch >= other.confirmed_epoch
+            && self.confirmed_at_ms <= latest_ms
+            && (self.confirmed_at_ms > other.confirmed_at_ms || other.confirmed_at_ms > latest_ms)
+    }
+
     /// Moves the schedule by as little as possible, so that `epoch` is current at `now_ms`.
     #[must_use]
     pub fn corrected(self, epoch: u32, now_ms: u64) -> Self {
@@ -108,9 +121,20 @@ impl Store {
         }))
     }
 
-    /// Saves the epoch. An empty committee keeps the saved one.
+    /// Saves the epoch, unless the saved one [supersedes](EpochClock::supersedes) it. An empty committee keeps the saved one.
     pub async fn save_epoch(&self, network: &str, saved: &SavedEpoch) -> Result<(), StoreError> {
-        let upsert = || {
+        self.transaction(None, |mut tx| async {
+            // The update locks the row against other replicas.
+            let current: Option<String> = sqlx::query_scalar(
+                "UPDATE walrus_epoch SET clock = clock WHERE network = $1 RETURNING clock",
+            )
+            .bind(network.to_owned())
+            .fetch_optional(&mut *tx)
+            .await?;
+            let current = current.and_then(|json| serde_json::from_str::<EpochClock>(&json).ok());
+            if current.is_some_and(|clock| clock.supersedes(&saved.clock, crate::now_ms())) {
+                return Ok(Commit(tx, ()));
+            }
             sqlx::query(
                 "INSERT INTO walrus_epoch (one, network, clock, committee) VALUES (1, $1, $2, $3) \
                  ON CONFLICT (one) DO UPDATE SET network = excluded.network, clock = excluded.clock, \
@@ -121,8 +145,11 @@ impl Store {
             .bind(network.to_owned())
             .bind(serde_json::json!(saved.clock).to_string())
             .bind(saved.committee.clone())
-        };
-        self.execute(None, upsert).await.map(drop)
+            .execute(&mut *tx)
+            .await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
 
@@ -131,7 +158,10 @@ mod tests {
     use super::*;
     use crate::testing::{Backend, on_both};
 
-    on_both!(the_saved_epoch_keeps_its_committee_and_belongs_to_one_network);
+    on_both!(
+        the_saved_epoch_keeps_its_committee_and_belongs_to_one_network,
+        the_latest_confirmation_is_kept_unless_it_is_in_the_future
+    );
 
     const DAY_MS: u64 = 86_400_000;
 
@@ -175,6 +205,17 @@ mod tests {
         assert_eq!(end_day(35, 120), 120, "a late epoch may end at any moment");
         assert_eq!(end_day(40, 120), 134);
         assert_eq!(CLOCK.corrected(40, 120 * DAY_MS).confirmed_epoch, 34);
+    }
+
+    async fn the_latest_confirmation_is_kept_unless_it_is_in_the_future(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let future_ms = crate::now_ms() + DAY_MS;
+        for (confirmed_at_ms, kept_ms) in [(future_ms, future_ms), (5, 5), (4, 5), (6, 6)] {
+            let clock = EpochClock { confirmed_at_ms, ..CLOCK };
+            store.save_epoch("main", &SavedEpoch { clock, committee: Vec::new() }).await.unwrap();
+            let saved = store.saved_epoch("main").await.unwrap().unwrap();
+            assert_eq!(saved.clock.confirmed_at_ms, kept_ms);
+        }
     }
 
     async fn the_saved_epoch_keeps_its_committee_and_belongs_to_one_network(on: Backend) {
