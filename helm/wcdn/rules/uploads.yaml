@@ -51,11 +51,14 @@ groups:
           description: "`wcdn usage` shows the date, and the amount to add to the wallet or the budget."
           runbook: docs/guides/renewal.md#check-the-funding
       - alert: WcdnEpochStale
-        expr: time() - max(wcdn_control_epoch_confirmed_timestamp_seconds > 0) > 86400
+        # The timestamp is also 0 if no full node is configured, so 0 counts only while reads fail.
+        expr: >-
+          time() - max(wcdn_control_epoch_confirmed_timestamp_seconds > 0) > 86400
+          or (max(wcdn_control_epoch_confirmed_timestamp_seconds) == 0 and sum(increase(wcdn_control_committee_failures_total[1h])) > 0)
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "The Walrus epoch has not been confirmed for a day, so renewal follows an estimate"
+          summary: "The Walrus epoch is unknown, or has not been confirmed for a day"
           description: "Check that the control planes can reach the Sui full node in walrus.full_node."
           runbook: docs/guides/renewal.md#alerts
       - alert: WcdnRenewingFilesExpired

@@ -71,3 +71,15 @@ tests:
           - {labels: '{alertname="WcdnRenewalFundsRunOut"}', value: 1}
           - {labels: '{alertname="WcdnEpochStale"}', value: 1}
           - {labels: '{alertname="WcdnRenewingFilesExpired"}', value: 1}
+
+  - name: a full node is configured after an hour, and never responds
+    interval: 1m
+    input_series:
+      - {series: 'wcdn_control_epoch_confirmed_timestamp_seconds', values: "0x120"}
+      - {series: 'wcdn_control_committee_failures_total', values: "_x60 1+1x60"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 50m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 100m
+        exp_samples:
+          - {labels: '{alertname="WcdnEpochStale"}', value: 1}
