@@ -148,7 +148,7 @@ impl PublishingLeader {
             retry: RetrySchedule::LongBackoff,
             needs_operator: true,
             // Count this as if the attempts had been made, so that the upload is eventually given up.
-            attempts_made: MIN_PUBLISH_ATTEMPTS,
+            attempts_made: u32::MAX,
         };
         self.retry_or_give_up(quilt, &[upload], &failure).await;
     }
@@ -285,7 +285,8 @@ impl PublishingLeader {
         let oldest = blobs.iter().map(|blob| blob.received_at_ms).min().unwrap_or(now);
         let age = Duration::from_millis(now.saturating_sub(oldest));
         let is_exhausted = age >= config.give_up_after.duration()
-            && attempts + attempts_made >= MIN_PUBLISH_ATTEMPTS;
+            && attempts.saturating_add(*attempts_made)
+                >= min_attempts(config.give_up_after.duration());
         if *retry == RetrySchedule::Never || (is_exhausted && *retry != RetrySchedule::WithinBudget)
         {
             tracing::warn!(%blob, problem, "upload failed permanently");
@@ -348,6 +349,14 @@ impl PublishingLeader {
     }
 }
 
+/// Returns the attempts that an upload gets regardless of its age: as many as fit into `window` at the longest backoff.
+///
+/// Waiting for a budget is not an attempt, so it does not use up the retries.
+fn min_attempts(window: Duration) -> u32 {
+    let attempts = window.as_secs() / MAX_BACKOFF.as_secs();
+    u32::try_from(attempts).unwrap_or(u32::MAX).max(MIN_PUBLISH_ATTEMPTS)
+}
+
 /// Returns the exponential backoff after `rounds` failed rounds, with 10% jitter.
 fn backoff_delay(initial: Duration, rounds: u32) -> Duration {
     Backoff::new(initial, MAX_BACKOFF).with_jitter(Jitter::Tenth).delay(rounds)
@@ -361,6 +370,15 @@ fn log_append_error(blob: &BlobId, error: &LogError) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_upload_that_waited_for_a_budget_keeps_most_of_its_retry_window() {
+        let window = Duration::from_secs(86_400);
+        let delay = |round| backoff_delay(Duration::from_secs(5), round);
+        let retried: Duration = (0..min_attempts(window) - 1).map(delay).sum();
+        assert!((window * 2 / 3..window).contains(&retried), "{retried:?}");
+        assert_eq!(min_attempts(Duration::from_secs(1)), MIN_PUBLISH_ATTEMPTS);
+    }
 
     #[test]
     fn backoff_grows_to_half_an_hour() {
