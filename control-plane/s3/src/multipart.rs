@@ -7,10 +7,13 @@ use std::{ops::Range, sync::Arc};
 use axum::response::Response;
 use data_encoding::HEXLOWER;
 use http::{HeaderMap, StatusCode, request::Parts};
-use wcdn_core::s3::{
-    error::{S3Code, S3Result},
-    multipart::{self, CompleteRequest, ListedPart, MAX_PARTS},
-    objects,
+use wcdn_core::{
+    publishing::ops::unstorable_object_warning,
+    s3::{
+        error::{S3Code, S3Result},
+        multipart::{self, CompleteRequest, ListedPart, MAX_PARTS},
+        objects,
+    },
 };
 use wcdn_store::{
     now_ms,
@@ -113,6 +116,12 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
     drop(document);
     let is_required = headers::requests_encryption(&parts.headers)?;
     let open = multipart::find_open(&services.s3, &caller, &vault, &key, upload_id(&query)).await;
+    // A slow completion sends its headers before the object exists.
+    let size = match &open {
+        Ok(upload) => multipart::expected_size(&services.s3, &vault, upload, &completion).await,
+        Err(_) => None,
+    };
+    let warning = unstorable_object_warning(&services.publishing, &vault, size.unwrap_or(0)).await;
     let is_encrypted = match open {
         Ok(upload) => check_encryption(&vault, &upload.settings, is_required)?,
         // The request may repeat a completion, whose result is now the object.
@@ -144,6 +153,7 @@ pub(crate) async fn complete(request: S3Request) -> S3Result<Response> {
     };
     let mut response = response::keep_alive(&services.lifecycle, request_id, complete).await?;
     response::set_encryption(&mut response, is_encrypted);
+    response::set_warning(&mut response, warning.as_deref());
     rules.set_header(&mut response, &written_key, now_ms());
     Ok(response)
 }

@@ -2,7 +2,10 @@
 
 use axum::response::Response;
 use http::StatusCode;
-use wcdn_core::s3::{error::S3Result, objects};
+use wcdn_core::{
+    publishing::ops::unstorable_object_warning,
+    s3::{error::S3Result, objects},
+};
 
 use crate::{acl, conditions, headers, lifecycle::ActiveRules, request::S3Request, response};
 
@@ -16,10 +19,12 @@ pub(crate) async fn put(request: S3Request) -> S3Result<Response> {
     let rules = ActiveRules::load(&services.s3, &vault).await?;
     let object =
         objects::put(&services.s3, &caller, &vault, &key, attributes, conditions, payload).await?;
+    let warning = unstorable_object_warning(&services.publishing, &vault, object.size).await;
     let mut response = response::empty(StatusCode::OK);
     response::set_etag(&mut response, &object.details.etag);
     response::set_checksum(&mut response, object.details.checksum.as_ref());
     response::set_storage(&mut response, &object);
+    response::set_warning(&mut response, warning.as_deref());
     rules.set_header(&mut response, &object.key, object.modified_at_ms);
     Ok(response)
 }

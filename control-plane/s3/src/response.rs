@@ -86,6 +86,13 @@ pub(crate) fn set_header(response: &mut Response, name: impl IntoHeaderName, val
     response.headers_mut().insert(name, value);
 }
 
+/// Sets the header that explains why an accepted object cannot be stored on Walrus.
+pub(crate) fn set_warning(response: &mut Response, warning: Option<&str>) {
+    if let Some(warning) = warning {
+        set_header(response, "x-wcdn-warning", warning);
+    }
+}
+
 /// Sets `ETag`, adding the quotes.
 pub(crate) fn set_etag(response: &mut Response, etag: &str) {
     set_header(response, ETAG, &format!("\"{etag}\""));

@@ -6,7 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from network import EDGES
+from network import EDGES, Tenant
 from support import MIB, eventually, form, noise
 
 
@@ -139,3 +139,16 @@ def test_operator_can_turn_pending_files_off(network, alice, public):
     alice.s3.put_object(Bucket=public, Key="a", Body=b"not yet")
     eventually(lambda: network.edge(public, "a")[0] != 503)
     assert network.edge(public, "a")[0] == 404
+
+
+def test_object_above_the_whole_budget_is_accepted_with_a_warning(network):
+    tenant = Tenant(network, "frugal")
+    s3, target = tenant.s3, {"Bucket": tenant.new_bucket(), "Key": "large"}
+    network.cli("owners", "limit", "frugal", "--budget", "0.0001")
+    put = s3.put_object(**target, Body=b"a" * MIB)
+    target["UploadId"] = s3.create_multipart_upload(**target)["UploadId"]
+    part = s3.upload_part(**target, PartNumber=1, Body=b"b" * MIB)
+    parts = [{"PartNumber": 1, "ETag": part["ETag"]}]
+    completed = s3.complete_multipart_upload(**target, MultipartUpload={"Parts": parts})
+    for response in [put, completed]:
+        assert "storage budget" in response["ResponseMetadata"]["HTTPHeaders"]["x-wcdn-warning"]

@@ -13,7 +13,7 @@ use wcdn_proto::{
 use wcdn_store::{files::model::FileName, sites::model::MAX_DEPLOY_FILES, vaults::model::Vault};
 
 use self::unstorable::PurchaseLimits;
-pub use self::unstorable::warn_if_unstorable;
+pub use self::unstorable::{unstorable_object_warning, warn_if_unstorable};
 use super::{PriceModel, Publishing, plan::covers_requested_epochs};
 use crate::{
     auth::Caller, files, ops::parse, records::Records, refusal::Refusal, uploads::UploadPipeline,

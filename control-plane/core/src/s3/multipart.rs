@@ -19,7 +19,7 @@ use wcdn_store::{
 };
 
 pub use self::{
-    complete::complete,
+    complete::{complete, expected_size},
     parts::{MAX_PARTS, copy_part, list_parts, upload_part},
     validate::{CompleteRequest, ListedPart, checksum_mode},
 };

@@ -10,6 +10,9 @@ use crate::publishing::{PriceModel, Publishing};
 
 const FROST_PER_WAL: u64 = 1_000_000_000;
 
+/// Size from which an S3 object is compared with the limits.
+const MIN_CHECKED_OBJECT_BYTES: u64 = 1 << 20;
+
 /// The limits on a single purchase for one owner and storage term. A limit of 0 does not apply.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PurchaseLimits {
@@ -95,12 +98,42 @@ pub async fn warn_if_unstorable(
     epochs: u32,
     file: &mut File,
 ) {
-    let settings = &vault.settings;
     let is_pending =
         matches!(file.current.stored.state, VersionState::Received | VersionState::Storing);
-    // Tusky has its own prices and limits.
-    if !is_pending || !settings.backend.is_empty() {
+    if !is_pending {
         return;
+    }
+    let size = file.current.to_stored().size;
+    let warning = unstorable_warning(publishing, vault, epochs, file.name.as_str(), size).await;
+    if let Some(warning) = warning {
+        let separator = if file.warning.is_empty() { "" } else { "; " };
+        file.warning = format!("{}{separator}{warning}", file.warning);
+    }
+}
+
+/// Returns the warning for an S3 object that exceeds a limit. Small objects are not checked, which saves them a database query.
+pub async fn unstorable_object_warning(
+    publishing: &Publishing,
+    vault: &Vault,
+    size: u64,
+) -> Option<String> {
+    if size < MIN_CHECKED_OBJECT_BYTES {
+        return None;
+    }
+    unstorable_warning(publishing, vault, 0, "", size).await
+}
+
+async fn unstorable_warning(
+    publishing: &Publishing,
+    vault: &Vault,
+    epochs: u32,
+    name: &str,
+    size: u64,
+) -> Option<String> {
+    let settings = &vault.settings;
+    // Tusky has its own prices and limits.
+    if !settings.backend.is_empty() {
+        return None;
     }
     let epochs = publishing.effective_epochs(epochs, settings.epochs);
     let limits = match PurchaseLimits::load(publishing, &settings.owner, epochs).await {
@@ -108,13 +141,10 @@ pub async fn warn_if_unstorable(
         Err(error) => {
             // The upload has succeeded, and the publishing job reports the same problem later.
             tracing::debug!(%error, "cannot compare an upload with the storage budgets");
-            return;
+            return None;
         }
     };
-    if let Some(warning) = limits.warning(file.name.as_str(), file.current.to_stored().size) {
-        let separator = if file.warning.is_empty() { "" } else { "; " };
-        file.warning = format!("{}{separator}{warning}", file.warning);
-    }
+    limits.warning(name, size)
 }
 
 #[cfg(test)]

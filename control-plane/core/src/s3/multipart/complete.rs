@@ -84,6 +84,19 @@ pub async fn complete(
     }
 }
 
+/// Returns the size of the object that a request would create, or `None` if the request is invalid or the parts cannot be read.
+pub async fn expected_size(
+    s3: &S3Api,
+    vault: &Vault,
+    upload: &MultipartUpload,
+    request: &CompleteRequest,
+) -> Option<u64> {
+    let store = &s3.records.store;
+    let parts = store.in_time(store.list_parts(&upload.id, 0, MAX_PARTS));
+    let parts = store.in_turn(vault.owner_key(), parts).await.ok()?;
+    Some(request.validate(&upload.settings, &parts).ok()?.size)
+}
+
 /// Validates the request, and writes the object unless an interrupted attempt already did.
 async fn write_object(
     s3: &S3Api,
