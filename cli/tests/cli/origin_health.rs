@@ -102,6 +102,7 @@ a     aggregator  healthy    97     93 ms  100 %                              ht
 b     aggregator  unhealthy  12     -      40 %     ············███████████▂  https://b  no answer within 5s
 p     publisher   healthy    -      -      -                                  https://p
 2 of 3 origins healthy; revision 3
+a healthy publisher can still have an empty wallet; check it with `wcdn doctor`
 ";
     assert_eq!(shell.run("origins").await.done(), expected);
     shell.run("origins --healthy --best 2 --publishers").await.done();

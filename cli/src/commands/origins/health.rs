@@ -26,6 +26,9 @@ use crate::{
 
 const WHAT: &str = "origin health";
 
+const WALLET_HINT: &str =
+    "a healthy publisher can still have an empty wallet; check it with `wcdn doctor`";
+
 /// An hour of the strip as one character.
 const HOUR: usize = 4;
 
@@ -53,6 +56,9 @@ pub(super) async fn list(
     }
     output.table(&table(&told.origins))?;
     output.remark(&summary(&told))?;
+    if told.origins.iter().any(|it| it.kind() == OriginKind::Publisher) {
+        output.remark(WALLET_HINT)?;
+    }
     Ok(CommandOutcome::Done)
 }
 

@@ -45,7 +45,8 @@ describe("the sentence of uploads", () => {
     const active = upload({ state: "sent", file: stored });
     expect(uploadsStatus([active, served]).detail).toMatch(/^You can close this tab/);
     expect(uploadsStatus([served]).summary).toBe("1 file uploaded and served in every region");
-    expect(uploadsStatus([]).summary).toBe("No uploads in progress");
+    expect(uploadsStatus([]).summary).toBe("No uploads running in this tab");
+    expect(uploadsStatus([]).detail).toContain("waiting for Walrus");
   });
 });
 

@@ -15,7 +15,9 @@ export function uploadsStatus(uploads: readonly Upload[]): PageStatus {
   const active = countOf(
     (upload) => upload.state === "sent" && getUploadStage(upload) === "active",
   );
-  if (uploads.length === 0) return { tone: "ok", summary: statusText.idle };
+  if (uploads.length === 0) {
+    return { tone: "ok", summary: statusText.idle, detail: statusText.idleDetail };
+  }
   const left = estimateSecondsRemaining(uploads);
   const parts = [
     sending > 0 && statusText.uploading(sending),

@@ -133,7 +133,8 @@ export const words = selectTranslation({
       noRegions: "File stored, but no region is available to serve it",
     },
     statusText: {
-      idle: "No uploads in progress",
+      idle: "No uploads running in this tab",
+      idleDetail: "Other uploads may still be waiting for Walrus. See their status under Files.",
       uploading: (count: number) => `${formatFileCount(count)} uploading`,
       timeLeft: (duration: string) => `about ${duration} left`,
       keepOpen: "Keep this tab open until the uploads finish.",
