@@ -58,19 +58,34 @@ from_row! {
     }
 }
 
-/// Selects the rows in a range of contents that end by the epoch `$3`, once for each vault that uses them.
+/// SQL that is true if the version `r` of the file `f` in the vault `v` needs its row `b`. Use it inside `with_states!`.
 ///
 /// A row is needed for a current version, also in the trash; for the version that a name serves until its successor is stored; for
-/// a retained deploy; for an upload of the same bytes; and to rebuild a quilt that was already ordered.
+/// the version that a retained deploy uses, as in `from_deploy_content!`; for an upload of the same bytes; and to rebuild a quilt that
+/// was already ordered.
+macro_rules! is_needed {
+    () => {
+        concat!(
+            "(f.current = r.number OR b.spool <> '' OR b.planned_quilt <> '' \
+             OR r.number = (SELECT s.number FROM versions s CROSS JOIN blobs b \
+             WHERE s.file = f.id AND s.number <= f.current AND b.id = s.blob AND ",
+            is_served_by_id!(),
+            " ORDER BY s.number DESC LIMIT 1) \
+             OR EXISTS (SELECT 1 FROM deploy_files d CROSS JOIN deploys p WHERE d.name = f.name \
+             AND d.digest = COALESCE(r.plain_digest, b.digest) AND p.id = d.deploy AND p.vault = f.vault \
+             AND r.number = (SELECT MAX(s.number) FROM versions s CROSS JOIN blobs c \
+             WHERE s.file = f.id AND c.id = s.blob AND COALESCE(s.plain_digest, c.digest) = d.digest \
+             AND CASE WHEN s.key_id IS NULL THEN 1 - p.encrypted ELSE v.server_side_encryption END = 1)))"
+        )
+    };
+}
+
+/// Selects the rows in a range of contents that end by the epoch `$3`, once for each vault that uses them.
 const SELECT_QUILT_ROWS: &str = with_states!(concat!(
     "SELECT b.id, b.content, b.length, b.digest, b.media_type, b.vault AS row_vault, b.planned_quilt, \
-     v.id AS file_vault, v.repacks, v.backend, CAST(MAX(CASE WHEN f.current = r.number \
-     OR b.spool <> '' OR b.planned_quilt <> '' \
-     OR EXISTS (SELECT 1 FROM versions s CROSS JOIN blobs c WHERE s.file = f.id AND s.number = f.current \
-     AND c.id = s.blob AND c.state <> {blob.certified} AND c.state <> {blob.expired}) \
-     OR EXISTS (SELECT 1 FROM deploy_files d CROSS JOIN deploys p WHERE d.name = f.name \
-     AND d.digest = COALESCE(r.plain_digest, b.digest) AND p.id = d.deploy AND p.vault = f.vault) \
-     THEN 1 ELSE 0 END) AS BIGINT) AS is_needed \
+     v.id AS file_vault, v.repacks, v.backend, CAST(MAX(CASE WHEN ",
+    is_needed!(),
+    " THEN 1 ELSE 0 END) AS BIGINT) AS is_needed \
      FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
      WHERE b.content >= $1 AND b.content < $2 AND r.blob = b.id AND f.id = r.file AND v.id = f.vault \
      AND CASE WHEN b.end_epoch <= $3 AND ",

@@ -136,6 +136,18 @@ async fn names_with(scene: &Scene, id: ContentId) -> Vec<String> {
     listed.files.iter().map(|file| file.name.to_string()).collect()
 }
 
+/// Adds a retained deploy with the first version of each file. In these tests, a row's key is also its digest.
+async fn deploy_first_versions(scene: &Scene) {
+    let deploy = "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, headers, \
+        files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, fallback_until_ms, remove_at_ms) \
+        SELECT 'first', vault, 1, '', 0, '', name, name, 0, 0, 0, 1, 'test', 1, 0, 0 FROM files LIMIT 1";
+    scene.store.run(deploy).await;
+    let files = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) \
+        SELECT 'first', f.name, f.name, r.blob, 0 FROM files f JOIN versions r ON r.file = f.id \
+        WHERE r.number = 1";
+    scene.store.run(files).await;
+}
+
 fn purge_of(quilts: &[u8]) -> Change {
     Change::Purge(Purge::Ids(quilts.iter().copied().map(blob).collect()))
 }
@@ -149,6 +161,18 @@ async fn a_repack_keeps_the_files_that_are_still_needed(on: Backend) {
     assert_eq!(kept(&scene, OLD).await, [1, 2, 4], "the new version is not on Walrus yet");
     scene.certify(5, &[(5, ContentId::Blob(blob(5)))], 40, 0).await;
     assert_eq!(kept(&scene, OLD).await, [1, 2]);
+    scene.upload("4", 6, 0).await;
+    assert_eq!(kept(&scene, OLD).await, [1, 2], "the name serves the second version");
+
+    deploy_first_versions(&scene).await;
+    assert_eq!(kept(&scene, OLD).await, [1, 2, 4]);
+    // The second version becomes an encrypted copy of the first.
+    let encrypt = "UPDATE versions SET key_id = 'key', plain_digest = (SELECT s.blob FROM versions s \
+        WHERE s.file = versions.file AND s.number = 1) WHERE number = 2";
+    scene.store.run(encrypt).await;
+    assert_eq!(kept(&scene, OLD).await, [1, 2, 4], "the deploy cannot use the encrypted version");
+    scene.store.run("UPDATE vaults SET server_side_encryption = 1").await;
+    assert_eq!(kept(&scene, OLD).await, [1, 2]);
 
     let quilt = old_quilt(&scene).await;
     assert!(!quilt.is_pinned);
@@ -160,6 +184,16 @@ async fn a_repack_keeps_the_files_that_are_still_needed(on: Backend) {
     assert!(old_quilt(&scene).await.is_pinned);
     assert_eq!(kept(&scene, OLD).await, [1, 2, 4]);
     commit(&scene, Action::Unpin(vec![blob(OLD)])).await;
+
+    // The trashed file now belongs to a vault that does not repack.
+    let other = add_vault(&scene.store, "other").await;
+    let transfer = "UPDATE files SET vault = (SELECT id FROM vaults WHERE name = 'other') \
+        WHERE trashed_at_ms > 0";
+    scene.store.run(transfer).await;
+    assert_eq!(kept(&scene, OLD).await, [1, 2]);
+    let shared = scene.store.quilt_contents(&blob(OLD), 40).await.unwrap();
+    assert_eq!(shared.vaults, BTreeSet::from([scene.vault.id.to_string(), other.to_string()]));
+    assert!(!shared.is_repackable);
 
     // An order that may have been paid is repeated with the same files.
     let keys = [1, 2, 4].map(key);
