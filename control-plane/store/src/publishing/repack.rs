@@ -125,13 +125,16 @@ impl Store {
         })
     }
 
-    /// Checks whether a quilt holds a file that is blocked, and that no vault has any more. Such a quilt must not be renewed as it is.
+    /// Checks whether a quilt holds a file that is blocked, and that no vault needs any more. Such a quilt must not be renewed as it is.
     pub async fn has_blocked_deleted_file(&self, quilt: &BlobId) -> Result<bool, StoreError> {
-        let select = sqlx::query(
+        let select = sqlx::query(with_states!(concat!(
             "SELECT k.content FROM blocks k WHERE k.content > $1 AND k.content < $2 \
-             AND NOT EXISTS (SELECT 1 FROM blobs b WHERE b.content = k.content) \
-             AND NOT EXISTS (SELECT 1 FROM former_patches m WHERE m.patch = k.content) LIMIT 1",
-        );
+             AND NOT EXISTS (SELECT 1 FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
+             WHERE b.content = k.content AND r.blob = b.id AND f.id = r.file AND v.id = f.vault \
+             AND (EXISTS (SELECT 1 FROM pins n WHERE n.content = $1) OR ",
+            is_needed!(),
+            ")) AND NOT EXISTS (SELECT 1 FROM former_patches m WHERE m.patch = k.content) LIMIT 1"
+        )));
         let select = select.bind(quilt.as_bytes().to_vec()).bind(content_id_upper_bound(quilt));
         Ok(select.fetch_optional(&self.readers).await?.is_some())
     }

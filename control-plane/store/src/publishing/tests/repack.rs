@@ -29,6 +29,7 @@ on_both!(
     the_block_of_a_quilt_covers_its_successors_and_does_not_spread,
     pins_and_purges_follow_repacked_files,
     a_pin_covers_the_files_that_stayed_behind,
+    an_unneeded_version_does_not_cancel_a_forced_repack,
 );
 
 /// The quilts of these tests, in the order in which they are built.
@@ -329,4 +330,18 @@ async fn a_pin_covers_the_files_that_stayed_behind(on: Backend) {
     let pin = Action::Pin { ids: vec![blob(OLD)], note: String::new() };
     let events = commit_with_pin_limit(&scene, pin, 2).await;
     assert_eq!(events, [Change::Pin(vec![blob(OLD), blob(NEW)])]);
+}
+
+async fn an_unneeded_version_does_not_cancel_a_forced_repack(on: Backend) {
+    let scene = with_quilt(on).await;
+    scene.upload("copy", 3, 0).await;
+    scene.store.run("UPDATE blobs SET spool = ''").await;
+    block(&scene, content(OLD, 3)).await;
+    delete(&scene, "3").await;
+    assert!(!scene.store.has_blocked_deleted_file(&blob(OLD)).await.unwrap());
+
+    scene.upload("copy", 5, 0).await;
+    scene.certify(5, &[(5, ContentId::Blob(blob(5)))], 40, 0).await;
+    assert!(scene.store.has_blocked_deleted_file(&blob(OLD)).await.unwrap());
+    assert_eq!(kept(&scene, OLD).await, [1, 2, 4]);
 }
