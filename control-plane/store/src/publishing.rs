@@ -21,6 +21,7 @@ mod remote;
 mod renewal;
 pub mod repack;
 mod retained;
+pub(crate) mod reupload;
 pub(crate) mod scope;
 mod served;
 pub(crate) mod trashed;
@@ -75,6 +76,7 @@ pub(crate) async fn enqueue_received_blob(
         if is_placeholder { BATCHING_REQUIRED } else { i64::from(vault.settings.batches) };
     let has_content_id = batches == 0 && vault.settings.backend.is_empty();
     let now = sql(now_ms());
+    reupload::record_former_patch(tx, key).await?;
     // The cost of an expired blob paid for storage that is gone. That of a failed one may still be reused.
     let spool: String = sqlx::query_scalar(
         "UPDATE blobs SET length = $2, digest = $3, cid = $12, chunk_hashes = $13, retained = '', \

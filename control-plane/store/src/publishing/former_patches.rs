@@ -7,7 +7,9 @@ use wcdn_proto::{BlobId, ContentId, QuiltPatchId, RemovalTarget};
 
 use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound};
 use crate::{
-    ROWS, Store, StoreError, Tx, db::statement::Statement, files::selected::sharing::disable_jit,
+    ROWS, Store, StoreError, Tx,
+    db::{statement::Statement, states::with_states},
+    files::selected::sharing::disable_jit,
 };
 
 /// Follows repacks within one transaction. Until the first repack, it costs one query for all of its changes.
@@ -38,8 +40,11 @@ impl Store {
         for patches in patches.chunks(ROWS) {
             let mut select = Statement::new(
                 &connection,
-                "SELECT m.patch, b.content FROM former_patches m CROSS JOIN blobs b \
-                 WHERE b.id = m.blob AND LENGTH(b.content) > 32 AND m.patch IN ",
+                with_states!(
+                    "SELECT m.patch, b.content FROM former_patches m CROSS JOIN blobs b \
+                     WHERE b.id = m.blob AND b.state IN ({blob.certified}, {blob.expired}) \
+                     AND LENGTH(b.content) > 32 AND m.patch IN "
+                ),
             );
             select.list(patches.iter().map(|patch| patch.to_bytes().to_vec()));
             // If several vaults have the file, the copy that lasts longest wins.
@@ -60,11 +65,12 @@ impl Store {
         identifier: &BlobId,
     ) -> Result<Option<QuiltPatchId>, StoreError> {
         let (first_key, upper_key) = BlobKey::key_range(identifier);
-        let content: Option<Vec<u8>> = sqlx::query_scalar(
+        let content: Option<Vec<u8>> = sqlx::query_scalar(with_states!(
             "SELECT b.content FROM blobs b CROSS JOIN former_patches m \
              WHERE b.id >= $1 AND b.id < $2 AND m.blob = b.id AND m.patch > $3 AND m.patch < $4 \
-             AND LENGTH(b.content) > 32 ORDER BY b.end_epoch DESC LIMIT 1",
-        )
+             AND b.state IN ({blob.certified}, {blob.expired}) \
+             AND LENGTH(b.content) > 32 ORDER BY b.end_epoch DESC LIMIT 1"
+        ))
         .bind(first_key)
         .bind(upper_key)
         .bind(quilt.as_bytes().to_vec())

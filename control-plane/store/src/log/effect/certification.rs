@@ -1,8 +1,8 @@
 //! The effect of a certification.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeSet};
 
-use wcdn_proto::{ContentId, RemovalTarget};
+use wcdn_proto::{BlobId, ContentId, RemovalTarget};
 
 use super::ChangeEffect;
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
         names::{self, NAME_BATCH_SIZE, NameChangeCause},
     },
     fleet::pins,
-    publishing::{aliases, certify, former_patches, repack::switch},
+    publishing::{aliases, certify, former_patches, repack::switch, reupload},
     purge::blocks,
     webhooks::model::AffectedFile,
 };
@@ -35,20 +35,29 @@ pub(super) async fn apply(
         certified.to_mut().blobs = moved.iter().map(PatchMove::to_entry).collect();
     }
     let (mut queued_names, blobs) = certify::mark_certified(tx, &certified, now).await?;
+    let reuploaded = if certification.moves.is_empty() {
+        reupload::settle_moves(tx, &blobs).await?
+    } else {
+        Vec::new()
+    };
     let mut effect = ChangeEffect {
         files: blobs.into_iter().map(AffectedFile::WithContent).collect(),
         blocked: block_new_ids(tx, &certified, now).await?,
         ..ChangeEffect::default()
     };
     effect.blocked.extend(switch::extend_blocks(tx, &certification.moves, now).await?);
+    let quilt = certification.announced.id;
+    if !reuploaded.is_empty() {
+        // The block of a whole quilt does not follow, because the new one can hold unrelated uploads.
+        let both_ids = |it: &PatchMove| {
+            BTreeSet::from([it.from, it.to].map(ContentId::Patch).map(RemovalTarget::from))
+        };
+        let groups = Vec::from_iter(reuploaded.iter().map(both_ids));
+        effect.blocked.extend(blocks::complete(tx, &groups, now).await?);
+        follow_moves(tx, &reuploaded, quilt, &mut effect).await?;
+    }
     if !moved.is_empty() {
-        let quilt = certification.announced.id;
-        let sources = switch::source_quilts(&moved);
-        if switch::copy_pin(tx, &sources, &quilt).await? {
-            effect.pinned.push(quilt);
-        }
-        effect.unpinned = pins::delete_unused(tx, &sources).await?;
-        effect.names = switch::invalidations(tx, &moved).await?;
+        follow_moves(tx, &moved, quilt, &mut effect).await?;
         let keys = Vec::from_iter(moved.iter().map(|it| it.key.to_vec()));
         queued_names += names::enqueue_for_blobs(tx, &keys).await?;
         switch::record(tx, &quilt, &moved).await?;
@@ -61,6 +70,23 @@ pub(super) async fn apply(
         effect.names.extend(changed);
     }
     Ok(effect)
+}
+
+/// Moves the pins of the files' old quilts to `quilt`, and makes edges look up the old IDs again.
+async fn follow_moves(
+    tx: &mut Tx,
+    moves: &[PatchMove],
+    quilt: BlobId,
+    effect: &mut ChangeEffect,
+) -> Result<(), StoreError> {
+    let sources = switch::source_quilts(moves);
+    if switch::copy_pin(tx, &sources, &quilt).await? {
+        effect.pinned.push(quilt);
+    }
+    let settled = reupload::omit_awaited(tx, &sources).await?;
+    effect.unpinned = pins::delete_unused(tx, &settled).await?;
+    effect.names = switch::invalidations(tx, moves).await?;
+    Ok(())
 }
 
 /// Blocks the certified bytes under all of their IDs if they are blocked under one. Returns the IDs that were not blocked yet.

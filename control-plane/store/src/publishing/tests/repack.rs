@@ -1,5 +1,7 @@
 //! Which files a repack keeps, and the switch to the new quilt.
 
+mod reupload;
+
 use std::{collections::BTreeSet, sync::Arc};
 
 use wcdn_gossip::frame::SigningKey;

@@ -1,0 +1,78 @@
+//! Batched files that are uploaded again after their quilt has expired. They join a new quilt, and their old patch IDs follow them.
+
+use wcdn_proto::{BlobId, QuiltPatchId};
+
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound};
+use crate::{
+    ROWS, StoreError, Tx,
+    db::{row::from_row, statement::Statement, states::with_states},
+    files::log_change::PatchMove,
+};
+
+from_row! {
+    struct MoveRow {
+        id: Vec<u8>,
+        vault: String,
+        patch: Vec<u8>,
+        content: Vec<u8>,
+    }
+}
+
+/// Records the patch ID of a recoverable row, before an upload clears it.
+pub(super) async fn record_former_patch(tx: &mut Tx, key: BlobKey) -> Result<(), StoreError> {
+    let insert = sqlx::query(with_states!(
+        "INSERT INTO former_patches (patch, blob) SELECT content, id FROM blobs WHERE id = $1 \
+         AND state = {blob.expired} AND recoverable = 1 AND LENGTH(content) > 32 ON CONFLICT DO NOTHING"
+    ));
+    insert.bind(key.to_vec()).execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Returns the moves from the former patch IDs of these newly certified rows. Deletes a former ID that is current again, which
+/// happens if the same files form the same quilt.
+pub(crate) async fn settle_moves(
+    tx: &mut Tx,
+    keys: &[Vec<u8>],
+) -> Result<Vec<PatchMove>, StoreError> {
+    let parse = |id: &[u8]| QuiltPatchId::try_from(id).map_err(|_| CORRUPT_BLOB_ERROR);
+    let mut moves = Vec::new();
+    for keys in keys.chunks(ROWS) {
+        let mut select = Statement::new(
+            tx,
+            "SELECT b.id, b.vault, m.patch, b.content FROM former_patches m CROSS JOIN blobs b \
+             WHERE b.id = m.blob AND LENGTH(b.content) > 32 AND m.blob IN ",
+        );
+        select.list(keys.iter().cloned());
+        let rows: Vec<MoveRow> = select.build_as().fetch_all(&mut **tx).await?;
+        for MoveRow { id, vault, patch, content } in rows {
+            if patch == content {
+                let delete =
+                    sqlx::query("DELETE FROM former_patches WHERE patch = $1 AND blob = $2");
+                delete.bind(patch).bind(id).execute(&mut **tx).await?;
+            } else {
+                let key = BlobKey::parse(&id).ok_or(CORRUPT_BLOB_ERROR)?;
+                moves.push(PatchMove { key, vault, from: parse(&patch)?, to: parse(&content)? });
+            }
+        }
+    }
+    Ok(moves)
+}
+
+/// Omits the quilts with a former file that still waits for its new quilt, and will need the old one's pin.
+pub(crate) async fn omit_awaited(
+    tx: &mut Tx,
+    quilts: &[BlobId],
+) -> Result<Vec<BlobId>, StoreError> {
+    let mut settled = Vec::new();
+    for quilt in quilts {
+        let select = sqlx::query(with_states!(
+            "SELECT b.id FROM former_patches m CROSS JOIN blobs b WHERE m.patch > $1 AND m.patch < $2 \
+             AND b.id = m.blob AND b.state < {blob.certified} LIMIT 1"
+        ));
+        let select = select.bind(quilt.as_bytes().to_vec()).bind(content_id_upper_bound(quilt));
+        if select.fetch_optional(&mut **tx).await?.is_none() {
+            settled.push(*quilt);
+        }
+    }
+    Ok(settled)
+}
