@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{
     FileRefused, bump_revision,
     deployed::{self, SiteFile},
-    expired::has_version_expired,
+    expired::{has_version_expired, is_recoverable},
     load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
@@ -171,7 +171,7 @@ impl Store {
         .await
     }
 
-    /// Moves a file to the trash, or restores it unless its current version has expired.
+    /// Moves a file to the trash, or restores it unless its current version has expired and is not recoverable.
     pub async fn set_trashed(
         &self,
         id: &FileId,
@@ -187,7 +187,10 @@ impl Store {
                 return Ok(Rollback(Ok(())));
             }
             let number = file.current.number;
-            if !is_trashed && has_version_expired(&mut tx, id, number).await? {
+            if !is_trashed
+                && has_version_expired(&mut tx, id, number).await?
+                && !is_recoverable(&mut tx, id).await?
+            {
                 return Ok(Rollback(Err(FileRefused::Expired { number })));
             }
             if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {

@@ -19,6 +19,17 @@ pub(crate) async fn has_version_expired(
     Ok(select.fetch_optional(&mut **tx).await?.is_some())
 }
 
+/// Returns whether renewal can store a file's expired current version again. Bytes that only the trash had at their expiry are never
+/// recoverable.
+pub(super) async fn is_recoverable(tx: &mut Tx, file: &FileId) -> Result<bool, StoreError> {
+    let select = sqlx::query(with_states!(
+        "SELECT f.id FROM files f CROSS JOIN vaults v CROSS JOIN versions r CROSS JOIN blobs b \
+         WHERE f.id = $1 AND v.id = f.vault AND v.renews <> 0 AND r.file = f.id AND r.number = f.current \
+         AND b.id = r.blob AND b.state = {blob.expired} AND b.recoverable = 1 AND b.missing = 0"
+    ));
+    Ok(select.bind(file.as_str()).fetch_optional(&mut **tx).await?.is_some())
+}
+
 #[cfg(test)]
 mod tests {
     use crate::{

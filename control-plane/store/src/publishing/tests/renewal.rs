@@ -15,6 +15,7 @@ on_both!(
     only_current_files_of_renewing_vaults_are_lost_and_recoverable,
     an_unrecorded_quilt_size_is_estimated_from_its_files,
     an_expired_object_is_recoverable_while_an_edge_may_have_it,
+    a_recoverable_file_can_be_restored_from_the_trash,
 );
 
 async fn claim(scene: &Scene, n: u8, frost: u64) -> Option<ExceededBudget> {
@@ -158,4 +159,27 @@ async fn an_expired_object_is_recoverable_while_an_edge_may_have_it(on: Backend)
         store.run("UPDATE files SET trashed_at_ms = 1").await;
         assert!(!store.has_recoverable_objects(vault).await.unwrap());
     }
+}
+
+async fn a_recoverable_file_can_be_restored_from_the_trash(on: Backend) {
+    let scene = scene(on, true, false).await;
+    let store = &scene.store;
+    let by = Author::internal("test");
+    let mut files = Vec::new();
+    for (name, n) in [("a", 1), ("b", 2)] {
+        files.push(crate::testing::add_file(store, &scene.vault.id, name, n).await);
+        scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 40, 0).await;
+    }
+    store.set_trashed(&files[0], true, &by).await.unwrap().unwrap();
+    store.expire_blobs(scene.fence, 40).await.unwrap();
+    store.set_trashed(&files[0], false, &by).await.unwrap().unwrap_err();
+
+    store.set_trashed(&files[1], true, &by).await.unwrap().unwrap();
+    store.run("UPDATE blobs SET missing = 1").await;
+    store.set_trashed(&files[1], false, &by).await.unwrap().unwrap_err();
+    store.run("UPDATE blobs SET missing = 0").await;
+    store.run("UPDATE vaults SET renews = 0").await;
+    store.set_trashed(&files[1], false, &by).await.unwrap().unwrap_err();
+    store.run("UPDATE vaults SET renews = 1").await;
+    store.set_trashed(&files[1], false, &by).await.unwrap().unwrap();
 }
