@@ -59,6 +59,7 @@ impl Store {
     pub async fn has_recoverable_objects(&self, vault: &VaultId) -> Result<bool, StoreError> {
         let select = sqlx::query(with_states!(
             "SELECT f.id FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.vault = $1 \
+             AND (SELECT v.renews FROM vaults v WHERE v.id = $1) <> 0 \
              AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
              AND b.state = {blob.expired} AND b.recoverable = 1 AND b.missing = 0 LIMIT 1"
         ));

@@ -156,6 +156,10 @@ async fn an_expired_object_is_recoverable_while_an_edge_may_have_it(on: Backend)
         store.set_blob_missing(scene.fence, &blob(1), false).await.unwrap();
         assert_eq!(store.has_recoverable_objects(vault).await.unwrap(), renews);
 
+        store.run("UPDATE vaults SET renews = 0").await;
+        assert!(!store.has_recoverable_objects(vault).await.unwrap());
+        store.run("UPDATE vaults SET renews = 1").await;
+
         store.run("UPDATE files SET trashed_at_ms = 1").await;
         assert!(!store.has_recoverable_objects(vault).await.unwrap());
     }
