@@ -1,19 +1,26 @@
 //! Stores in released formats open with their data.
 
+use data_encoding::HEXLOWER;
 use sqlx::AssertSqlSafe;
-use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+use wcdn_proto::{BlobId, ContentId, QuiltPatchId, pb::admin::v1::VersionState};
 
 use super::*;
 use crate::{
     files::model::FileName,
     now_ms,
-    publishing::pending::BackendKind,
+    publishing::{expiry::Cohort, pending::BackendKind},
     testing::{Backend, TestStore, on_both},
 };
 
-on_both!(the_format_of_d864193_opens, the_format_of_8926c1c_opens, the_format_of_cea1c61d_opens);
+on_both!(
+    the_format_of_d864193_opens,
+    the_format_of_8926c1c_opens,
+    the_format_of_cea1c61d_opens,
+    the_format_of_799ca31d_opens,
+);
 
-/// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`.
+/// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`. They may use SQLite's
+/// `X'..'` literals.
 async fn old_store(backend: Backend, version: i64, blob: BlobId, statements: &[&str]) -> TestStore {
     sqlx::any::install_default_drivers();
     let fresh = backend.fresh().await;
@@ -27,7 +34,11 @@ async fn old_store(backend: Backend, version: i64, blob: BlobId, statements: &[&
     let migrator = Migrator::with_migrations(old.collect());
     migrator.run_direct(None, &mut connection, false).await.unwrap();
     for statement in statements {
-        let mut query = sqlx::query(AssertSqlSafe(statement.to_string()));
+        let text = match &fresh.location {
+            Location::File(_) => statement.to_string(),
+            Location::Server(_) => statement.replace(" X'", " BYTEA '\\x"),
+        };
+        let mut query = sqlx::query(AssertSqlSafe(text));
         if statement.contains("$1") {
             query = query.bind(blob.as_bytes().to_vec());
         }
@@ -98,4 +109,50 @@ async fn the_format_of_cea1c61d_opens(backend: Backend) {
     let reserved = store.reserved_names("bob", "site", ("", ""), 9).await.unwrap();
     assert_eq!(reserved[0].name, "deleted");
     assert_eq!(store.unmatched_blocks(now_ms(), 9).await.unwrap()[0].blob, blob);
+}
+
+async fn the_format_of_799ca31d_opens(on: Backend) {
+    const VAULT: &str = "vlt_000000000000000000000001";
+    let quilt = BlobId::from_bytes([9; 32]);
+    let patch = |n: u8| QuiltPatchId::new(quilt, u16::from(n), u16::from(n) + 1).unwrap();
+    let row = |n: u8, vault: &str, state: VersionState, end_epoch: u32| {
+        let id = HEXLOWER.encode(&[b'a' + n; 32]);
+        let content = HEXLOWER.encode(&patch(n).to_bytes());
+        let state = state as i32;
+        format!(
+            "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
+             received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
+             cost_frost, certified_at_ms, served, vault) SELECT X'{id}', {n}, X'{id}', 'ann', 'text/plain', \
+             {state}, '', 5, 1, 1, 1, 0, '', '', X'{content}', '', '', {end_epoch}, 0, 1, '', '{vault}'"
+        )
+    };
+    let statements: [&str; 6] = [
+        "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
+         created_at_ms, created_by, revision, files, bytes) VALUES \
+         ('vlt_000000000000000000000001', 'ann', 'ann', 'ann', '', 5, 1, 1, 0, 1, 'test', 1, 3, 6)",
+        &row(1, VAULT, VersionState::Certified, 40),
+        &row(2, "", VersionState::Certified, 40),
+        &row(3, VAULT, VersionState::Expired, 30),
+        // Each file is named after the key of its row.
+        "INSERT INTO files (id, vault, name, folded, tags, metadata, current, latest, created_at_ms, \
+         changed_at_ms, trashed_at_ms, revision) SELECT 'fil_00000000000000000000000' || CAST(b.length AS TEXT), \
+         v.id, b.id, '', '', '{}', 1, 1, 1, 1, 0, 1 FROM blobs b CROSS JOIN vaults v",
+        "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by) \
+         SELECT id, 1, name, 'text/plain', 1, 'test' FROM files",
+    ];
+    let fresh = old_store(on, 44, quilt, &statements).await;
+    let store = fresh.open().await;
+    assert_eq!(
+        store.list_cohorts().await.unwrap(),
+        [Cohort::Certified(40)],
+        "no row is recoverable"
+    );
+    let due = store.expiry_page(Cohort::Certified(40), None, 9).await.unwrap().renewals(26);
+    let due =
+        Vec::from_iter(due.iter().map(|it| (it.id, it.holders[0].files, it.holders[0].repacks)));
+    assert_eq!(due, [(quilt, 2, false)]);
+    let contents = store.quilt_contents(&quilt, 40).await.unwrap();
+    let files = Vec::from_iter(contents.files.iter().map(|it| (it.patch, it.vault.as_str())));
+    assert_eq!(files, [(patch(1), VAULT), (patch(2), "")]);
+    assert!(!contents.is_repackable);
 }
