@@ -81,8 +81,7 @@ impl PublishingLeader {
     async fn store_single_blob(&self, blob: PendingBlob) {
         let epochs = blob.epochs.longest_with_default(self.shared.config.epochs);
         if let Some(end) = blob.end_epoch {
-            // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
-            // enough.
+            // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long enough.
             let current_epoch = self.shared.committees.epoch();
             if let Some(current_epoch) = current_epoch
                 && covers_requested_epochs(end, current_epoch, epochs)
@@ -141,8 +140,19 @@ impl PublishingLeader {
         self.release_spooled_uploads(&[&blob]).await;
     }
 
-    /// Postpones an upload whose quilt could not be downloaded.
+    /// Postpones an upload whose quilt could not be downloaded. If the quilt has expired, queues the upload as a new one instead.
     pub(super) async fn postpone_without_quilt(&self, quilt: &BlobId, upload: &PendingBlob) {
+        if let Some(epoch) = self.shared.committees.confirmed_epoch()
+            && upload.end_epoch.is_some_and(|end| (1..=epoch).contains(&end))
+        {
+            let leave = || self.store().leave_expired_quilt(self.fence, upload, epoch);
+            // Without its spool entry, the file must stay in the quilt, which edges may have cached.
+            if self.fail_if_lost(upload).await
+                || self.store().retry_forever("leave expired quilt", leave).await
+            {
+                return;
+            }
+        }
         let failure = PublishFailure {
             problem: "no source returned the quilt that contains the file".to_owned(),
             retry: RetrySchedule::LongBackoff,

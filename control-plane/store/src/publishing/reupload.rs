@@ -2,11 +2,13 @@
 
 use wcdn_proto::{BlobId, QuiltPatchId};
 
-use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound, pending::PendingBlob};
 use crate::{
-    ROWS, StoreError, Tx,
+    Commit, ROWS, Rollback, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement, states::with_states},
-    files::log_change::PatchMove,
+    files::{log_change::PatchMove, names},
+    jobs::FencingToken,
+    now_ms, sql,
 };
 
 from_row! {
@@ -15,6 +17,40 @@ from_row! {
         vault: String,
         patch: Vec<u8>,
         content: Vec<u8>,
+    }
+}
+
+impl Store {
+    /// Detaches an upload from its quilt if that has expired by the confirmed `epoch`, so that the upload is stored from the spool.
+    /// Returns whether it did.
+    pub async fn leave_expired_quilt(
+        &self,
+        fence: FencingToken,
+        upload: &PendingBlob,
+        epoch: u32,
+    ) -> Result<bool, StoreError> {
+        self.transaction(fence, |mut tx| async {
+            let patch: Option<Vec<u8>> = sqlx::query_scalar(with_states!(
+                "UPDATE blobs SET state = {blob.received}, served = '', problem = '', attempts = 0, \
+                 cost_frost = 0, estimated_cost_frost = 0, received_at_ms = $4, next_at_ms = $4 \
+                 WHERE id = $1 AND spool = $2 AND state = {blob.certified} AND LENGTH(content) > 32 \
+                 AND end_epoch BETWEEN 1 AND $3 RETURNING content"
+            ))
+            .bind(upload.id.to_vec())
+            .bind(&upload.spool)
+            .bind(i64::from(epoch))
+            .bind(sql(now_ms()))
+            .fetch_optional(&mut *tx)
+            .await?;
+            let Some(patch) = patch else { return Ok(Rollback(false)) };
+            let record = sqlx::query("INSERT INTO former_patches (patch, blob) VALUES ($1, $2) ON CONFLICT DO NOTHING");
+            record.bind(patch).bind(upload.id.to_vec()).execute(&mut *tx).await?;
+            let clear = sqlx::query("UPDATE blobs SET content = $1 WHERE id = $2");
+            clear.bind(Vec::<u8>::new()).bind(upload.id.to_vec()).execute(&mut *tx).await?;
+            names::enqueue_for_blobs(&mut tx, &[upload.id.to_vec()]).await?;
+            Ok(Commit(tx, true))
+        })
+        .await
     }
 }
 

@@ -2,7 +2,11 @@
 
 use super::*;
 
-on_both!(ids_pins_and_blocks_follow_a_reuploaded_file, a_patch_id_never_resolves_to_itself,);
+on_both!(
+    ids_pins_and_blocks_follow_a_reuploaded_file,
+    a_patch_id_never_resolves_to_itself,
+    an_upload_leaves_its_quilt_only_after_the_expiry,
+);
 
 /// Certifies a quilt of these uploads until epoch 50.
 async fn store_in(scene: &Scene, quilt: u8, files: &[u8]) {
@@ -36,4 +40,16 @@ async fn a_patch_id_never_resolves_to_itself(on: Backend) {
     assert_eq!(current(&scene, patch(OLD, 1)).await, None);
     store_in(&scene, OLD, &[1]).await;
     assert_eq!(current(&scene, patch(OLD, 1)).await, None);
+}
+
+async fn an_upload_leaves_its_quilt_only_after_the_expiry(on: Backend) {
+    let scene = with_quilt(on).await;
+    scene.upload("1", 1, 0).await;
+    let upload = scene.open().await.remove(0);
+    assert!(!scene.store.leave_expired_quilt(scene.fence, &upload, 39).await.unwrap());
+    assert!(scene.store.leave_expired_quilt(scene.fence, &upload, 40).await.unwrap());
+    let queued = scene.open().await.remove(0);
+    assert_eq!((queued.quilt, queued.end_epoch, queued.spool), (None, None, upload.spool));
+    store_in(&scene, NEW, &[1]).await;
+    assert_eq!(current(&scene, patch(OLD, 1)).await, Some(patch(NEW, 1)));
 }
