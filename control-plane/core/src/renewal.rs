@@ -12,6 +12,7 @@ mod outlook;
 pub(crate) mod packer;
 mod plan;
 pub(crate) mod text;
+mod timeline;
 mod wallets;
 
 use std::sync::Arc;

@@ -10,6 +10,7 @@ use wcdn_store::publishing::{epoch::EpochClock, expiry::Cohort};
 use super::{
     census::{Group, Role},
     load::Load,
+    timeline::Timeline,
 };
 use crate::price::PriceModel;
 
@@ -306,10 +307,10 @@ impl Schedule {
             slot.start_ms = finish_ms.saturating_sub(planned_ms).max(inputs.release_ms(*batch));
             next_start_ms = next_start_ms.min(slot.start_ms);
         }
-        let mut time_ms = inputs.now_ms;
+        let mut timeline = Timeline::starting_at(inputs.now_ms);
         for (batch, slot) in &mut self.0 {
-            time_ms = time_ms.max(inputs.release_ms(*batch)).saturating_add(duration_ms(slot.load));
-            slot.earliest_finish_ms = time_ms;
+            slot.earliest_finish_ms =
+                timeline.book(inputs.release_ms(*batch), duration_ms(slot.load));
         }
     }
 
@@ -343,15 +344,15 @@ impl Schedule {
     /// Returns the first batch that starts within `horizon_ms` and that `budget` cannot pay for in time.
     fn first_missed(&self, inputs: &PlanInputs, budget: u64, horizon_ms: u64) -> Option<Batch> {
         let now_ms = inputs.now_ms;
-        let mut time_ms = now_ms;
+        let mut timeline = Timeline::starting_at(now_ms);
         for (batch, slot) in &self.0 {
             let work_ms = slot.load.payment_ms(budget);
-            time_ms = time_ms.max(inputs.release_ms(*batch)).saturating_add(work_ms);
+            let finish_ms = timeline.book(inputs.release_ms(*batch), work_ms);
             // After an outage, no budget can restore the margin. Half of the remaining time must do.
             let halfway_ms = now_ms.midpoint(inputs.expiry_ms(*batch));
             let target_ms = inputs.alarm_ms(*batch).max(halfway_ms).max(now_ms + DAY_MS);
             let is_near = slot.start_ms <= now_ms.saturating_add(horizon_ms);
-            if is_near && (slot.load.largest_frost > budget || time_ms > target_ms) {
+            if is_near && (slot.load.largest_frost > budget || finish_ms > target_ms) {
                 return Some(*batch);
             }
         }

@@ -132,3 +132,12 @@ fn a_link_with_an_unknown_end_is_planned_for_the_current_epoch() {
     let found = Plan::new(at(34, 0, BLOB_FROST), &[group("ann", 0, 100)]).budget_shortfalls();
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.expires_at_ms)), [35 * EPOCH_MS]);
 }
+
+#[test]
+fn a_short_term_that_starts_late_leaves_the_earlier_time_to_others() {
+    let mut short = group("bob", 56, 1);
+    short.key.term = 2;
+    let plan = Plan::new(at(55, 0, BLOB_FROST), &[group("ann", 60, 40), short]);
+    assert_eq!(plan.budget_shortfalls(), []);
+    assert_eq!(plan.first_unaffordable_ms(), None);
+}
