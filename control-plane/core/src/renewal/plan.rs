@@ -101,6 +101,10 @@ const DAYS_PER_SPARE_DAY: u64 = 7;
 /// Maximum number of epochs for which Walrus stores a blob.
 const MAX_TERM: u32 = 53;
 
+fn with_spare_days(work_ms: u64) -> u64 {
+    work_ms.saturating_add(work_ms / DAYS_PER_SPARE_DAY)
+}
+
 impl Budgets {
     /// Checks whether a whole day's budget of the deployment and of `owner` covers a cost.
     pub fn can_ever_pay(&self, owner: &str, frost: u64) -> bool {
@@ -155,18 +159,21 @@ impl Plan {
             }
         }
         deployment.add_repeats(&inputs);
-        let budget = inputs.budgets.deployment;
-        deployment.assign_times(
-            &inputs,
-            |load| load.payment_ms(budget).max(load.transfer_ms(inputs.at_once)),
-            |batch| inputs.deadline_ms(batch),
-        );
+        let shared_ms = |load: Load| {
+            load.payment_ms(inputs.budgets.deployment).max(load.transfer_ms(inputs.at_once))
+        };
+        deployment.assign_times(&inputs, shared_ms, |batch, _| inputs.deadline_ms(batch));
         for (owner, schedule) in &mut owners {
             schedule.add_repeats(&inputs);
             let budget = inputs.budgets.owners[owner];
-            // An owner finishes before the deployment starts, because other owners may then take all of the deployment's budget.
-            let deadline_ms = |batch| deployment.start_ms(&inputs, batch);
-            schedule.assign_times(&inputs, |load| load.payment_ms(budget), deadline_ms);
+            let duration_ms = |load: Load| load.payment_ms(budget).max(shared_ms(load));
+            // An owner finishes before the others must start, because they may then take all of the deployment's budget.
+            let deadline_ms = |batch, load| {
+                let own_ms = with_spare_days(shared_ms(load));
+                let others_start_ms = deployment.start_ms(&inputs, batch).saturating_add(own_ms);
+                others_start_ms.min(inputs.deadline_ms(batch))
+            };
+            schedule.assign_times(&inputs, duration_ms, deadline_ms);
         }
         Self { inputs, deployment, owners }
     }
@@ -297,13 +304,12 @@ impl Schedule {
         &mut self,
         inputs: &PlanInputs,
         duration_ms: impl Fn(Load) -> u64,
-        deadline_ms: impl Fn(Batch) -> u64,
+        deadline_ms: impl Fn(Batch, Load) -> u64,
     ) {
         let mut next_start_ms = u64::MAX;
         for (batch, slot) in self.0.iter_mut().rev() {
-            let work_ms = duration_ms(slot.load);
-            let planned_ms = work_ms.saturating_add(work_ms / DAYS_PER_SPARE_DAY);
-            let finish_ms = deadline_ms(*batch).min(next_start_ms);
+            let planned_ms = with_spare_days(duration_ms(slot.load));
+            let finish_ms = deadline_ms(*batch, slot.load).min(next_start_ms);
             slot.start_ms = finish_ms.saturating_sub(planned_ms).max(inputs.release_ms(*batch));
             next_start_ms = next_start_ms.min(slot.start_ms);
         }

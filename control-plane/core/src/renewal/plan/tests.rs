@@ -141,3 +141,10 @@ fn a_short_term_that_starts_late_leaves_the_earlier_time_to_others() {
     assert_eq!(plan.budget_shortfalls(), []);
     assert_eq!(plan.first_unaffordable_ms(), None);
 }
+
+#[test]
+fn two_budgets_for_the_same_work_do_not_double_its_lead_time() {
+    let mut inputs = at(34, 0, BLOB_FROST);
+    inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
+    assert_eq!(Plan::new(inputs, &[group("ann", 60, 20)]).start_epoch("ann", 60, 26), 57);
+}
