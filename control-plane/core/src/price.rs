@@ -31,16 +31,20 @@ impl PriceModel {
 
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
     pub(crate) fn max_cost(self, encoded: u64, epochs: u32) -> u64 {
+        billed_storage_units(encoded).saturating_mul(self.max_unit_frost(epochs))
+    }
+
+    /// Returns an upper bound on the cost in FROST of one storage unit.
+    pub(crate) fn max_unit_frost(self, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
-        let unit_price = match self.observed {
+        match self.observed {
             None => {
                 STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB)
             }
             // The observed price includes the one-time fee, so it is scaled up for more epochs but not down for fewer.
             Some(observed) if epochs <= observed.epochs => observed.frost,
             Some(observed) => observed.frost.saturating_mul(epochs).div_ceil(observed.epochs),
-        };
-        billed_storage_units(encoded).saturating_mul(unit_price)
+        }
     }
 
     /// Estimates the actual cost in FROST, without the safety margin of [`Self::max_cost`].

@@ -11,6 +11,7 @@ mod losses;
 mod outlook;
 pub(crate) mod packer;
 mod plan;
+mod reserves;
 pub(crate) mod text;
 mod timeline;
 mod wallets;
@@ -24,7 +25,7 @@ use wcdn_store::{Store, StoreError, now_ms, publishing::expiry::PAGE_ROWS};
 use wcdn_walrus::Encoding;
 
 use self::census::CensusBuilder;
-pub(crate) use self::epoch_status::EpochStatus;
+pub(crate) use self::{census::NO_SOURCE_PROBLEM, epoch_status::EpochStatus};
 pub use self::{
     census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
     forecast::{Cost, Forecast},

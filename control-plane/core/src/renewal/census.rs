@@ -96,6 +96,10 @@ struct RepackKey {
     audience: Audience,
 }
 
+/// The problem of a blob that could not be downloaded.
+pub(crate) const NO_SOURCE_PROBLEM: &str =
+    "no edge or aggregator returned the data; `wcdn origins list` shows their health";
+
 /// Minimum number of epochs to buy. The blob already lasts until the next epoch, so fewer would not extend it.
 const MIN_RENEWAL_EPOCHS: u32 = 2;
 

@@ -1,14 +1,14 @@
 //! What a census and its plan mean for an operator: risks, reserves, and the date until which renewals are funded.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use wcdn_store::publishing::budget::RenewalReserves;
 
 use super::{
     census::{Census, Group, Health, Role},
     forecast::Forecast,
-    load::Load,
     plan::{Plan, Urgency, WARNING_MS},
+    reserves::reserves_for,
     wallets::Funds,
 };
 
@@ -93,28 +93,10 @@ impl Outlook {
         }
     }
 
-    /// Returns the cost of the renewals that go before new uploads.
+    /// Returns the budget that new uploads must leave to urgent renewals.
     pub fn reserves(&self) -> RenewalReserves {
-        let mut owners = BTreeMap::<String, u64>::new();
-        let inputs = &self.plan.inputs;
-        for group in self.paying_groups().filter(|group| self.urgency(group) >= Urgency::Urgent) {
-            let load = Load::of_group(group, inputs.price);
-            let is_too_expensive = group.key.health == Health::Stuck
-                && !inputs.budgets.can_ever_pay(&group.owner, load.largest_frost);
-            if group.is_lost() || is_too_expensive {
-                continue;
-            }
-            let frost = owners.entry(group.owner.clone()).or_default();
-            *frost = frost.saturating_add(load.frost);
-        }
-        // An owner with a small budget must not hold back everybody's uploads for money that it cannot spend.
-        for (owner, frost) in &mut owners {
-            if let Some(budget) = inputs.budgets.owners.get(owner) {
-                *frost = (*frost).min(*budget);
-            }
-        }
-        let deployment = owners.values().copied().fold(0, u64::saturating_add);
-        RenewalReserves { deployment, owners }
+        let urgent = self.paying_groups().filter(|group| self.urgency(group) >= Urgency::Urgent);
+        reserves_for(&self.plan.inputs, urgent)
     }
 
     fn urgency(&self, group: &Group) -> Urgency {
@@ -152,6 +134,7 @@ mod tests {
         stuck.key.health = Health::Stuck;
         let groups = vec![group("ann", 60, 50), group("bob", 60, 2), group("bob", 70, 9), stuck];
         let mut inputs = at(59, 6, 0);
+        inputs.price.record_purchase(BLOB_FROST, 1, 26);
         inputs.budgets.owners.insert("ann".to_owned(), BLOB_FROST);
         inputs.budgets.owners.insert("cy".to_owned(), BLOB_FROST - 1);
         let outlook = outlook(inputs, groups);

@@ -13,13 +13,13 @@ use crate::{
         publish::{PublishFailure, RetrySchedule},
         request::PublishRequest,
     },
-    renewal::renewal_epochs,
+    renewal::{NO_SOURCE_PROBLEM, renewal_epochs},
 };
 
 /// The reason why a renewal failed. Users see the message on the file.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RenewalError {
-    #[error("no edge or aggregator returned the data; `wcdn origins list` shows their health")]
+    #[error("{NO_SOURCE_PROBLEM}")]
     NoSource(BlobId),
     #[error("the data has expired, and no edge has a copy; upload the file again")]
     NotCached,
