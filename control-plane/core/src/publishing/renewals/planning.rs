@@ -29,8 +29,6 @@ struct MergeKey {
     epochs: u32,
     /// Previews must not share a quilt whose ID the viewers of the live site see.
     audience: Audience,
-    /// A pin must not spread to other files.
-    is_pinned: bool,
     /// The quilts of an earlier order stay together, so that they result in the same quilt.
     planned: Option<BlobId>,
 }
@@ -74,15 +72,17 @@ impl<'a> TaskPlanner<'a> {
             file_sizes: contents.file_sizes(),
             quilt: DueQuilt { due, is_forced, planned },
         };
-        let can_merge = is_wanted && contents.is_repackable && contents.vaults.len() == 1;
+        // Merged quilts would share one pin, and unpinning either would unpin both.
+        let can_merge = is_wanted
+            && contents.is_repackable
+            && contents.vaults.len() == 1
+            && !contents.is_pinned;
         if !can_merge {
             return Task::for_quilts(encoding, vec![candidate]);
         }
         let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(payer.epochs));
         let max_units = self.budgets.max_units(&payer.owner, unit_frost);
-        let is_pinned = contents.is_pinned;
-        let key =
-            MergeKey { vault: payer.vault, epochs: payer.epochs, audience, is_pinned, planned };
+        let key = MergeKey { vault: payer.vault, epochs: payer.epochs, audience, planned };
         Task::for_quilts(encoding, self.packer.add(key, candidate, max_units).unwrap_or_default())
     }
 

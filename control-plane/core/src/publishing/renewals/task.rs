@@ -113,6 +113,14 @@ impl Task {
             (RenewalError::PartlyCached, Self::Renew(due)) if may_salvage(&due.blob) => {
                 vec![Self::Salvage(due.clone())]
             }
+            // A plain renewal would publish the blocked file for another term.
+            (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), Self::Repack(quilts))
+                if quilts.len() == 1
+                    && quilts[0].quilt.is_forced
+                    && first.urgency < Urgency::Urgent =>
+            {
+                Vec::new()
+            }
             (RenewalError::Unrepackable(_) | RenewalError::Rejected(_), _) => {
                 self.fallback(encoding)
             }
@@ -201,10 +209,13 @@ mod tests {
     fn a_repack_that_cannot_be_done_ends_in_plain_renewals() {
         let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
         quilts[2].quilt.is_forced = true;
+        let has_time = Task::Repack(vec![quilts[2].clone()]);
+        quilts[2].quilt.due.urgency = Urgency::Urgent;
         let alone = Task::Repack(vec![quilts[2].clone()]);
         let merge = Task::Repack(quilts);
         let impossible = || RenewalError::Unrepackable(String::new());
         assert_eq!(after(&merge, impossible()), ["renew [1]", "renew [2]", "repack [3]"]);
+        assert!(after(&has_time, impossible()).is_empty());
         assert_eq!(after(&alone, impossible()), ["renew [3]"]);
         assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
         assert!(after(&alone, RenewalError::NoSource(id(3))).is_empty());
