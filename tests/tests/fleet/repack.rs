@@ -251,3 +251,26 @@ async fn the_cached_files_of_a_large_expired_quilt_are_stored_in_a_new_one() {
     assert_eq!(network.operator.rest.file(&files[1].id).await["status"], "expired");
     network.assert_served("photos", cached).await;
 }
+
+#[tokio::test]
+async fn small_quilts_from_different_epochs_are_renewed_as_one() {
+    let network = Box::pin(Network::start(|_| {})).await;
+    let operator = &network.operator;
+    network.create_vault("photos", false).await;
+    let mut files = network.store("photos", &[(0, 100)]).await;
+    let quilt_frost = network.paid_frost().await;
+    network.skip_epochs(1);
+    files.extend(network.store("photos", &[(1, 100)]).await);
+    let usage = operator.get("/usage").await;
+    assert_eq!(usage["renewals"]["repackSavings"][0]["savingFrost"], quilt_frost, "{usage}");
+    operator.run("vaults update photos --repack").await;
+
+    network.skip_epochs(1);
+    let first = network.wait_for_repack(&files[0], files[0].patch).await;
+    let second = network.wait_for_repack(&files[1], files[1].patch).await;
+    assert_eq!(first.quilt(), second.quilt());
+    assert_eq!(network.paid_frost().await, 3 * quilt_frost);
+    for file in &files {
+        network.assert_served("photos", file).await;
+    }
+}

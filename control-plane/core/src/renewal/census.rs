@@ -7,7 +7,7 @@ use wcdn_store::publishing::expiry::{Audience, Cohort, Holder, StoredBlob};
 use wcdn_walrus::Encoding;
 
 use super::{
-    packer::{Candidate, Packer, repacked_length, saved_units},
+    packer::{Candidate, Extension, Packer, repacked_length, saved_units},
     plan::Budgets,
 };
 use crate::{
@@ -86,6 +86,8 @@ pub(super) struct CensusBuilder {
     groups: BTreeMap<GroupKey, Group>,
     /// The quilts that are not counted yet, because later ones may be merged with them.
     packer: Packer<RepackKey, ()>,
+    /// The partly filled quilts that earlier cohorts would have with `repack` on, by vault, term and audience.
+    remainders: Packer<(String, u32, Audience), ()>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -173,6 +175,7 @@ impl CensusBuilder {
             taken_at_ms,
             groups: BTreeMap::new(),
             packer: Packer::new(limits),
+            remainders: Packer::new(limits),
         }
     }
 
@@ -219,10 +222,35 @@ impl CensusBuilder {
         }
     }
 
-    /// Counts the remaining quilts of a cohort. They are never merged with those of another.
+    /// Counts the remaining quilts of a cohort. The plan does not rely on merges across cohorts, because a late round skips them.
     pub(super) fn finish_cohort(&mut self) {
         for (key, quilts) in self.packer.drain() {
             self.add_quilts(&key, &quilts);
+            if !key.repacks {
+                self.add_merge_saving(&key, &quilts);
+            }
+        }
+    }
+
+    /// Counts what merging these quilts with those of earlier cohorts would save in each term.
+    fn add_merge_saving(&mut self, key: &RepackKey, quilts: &[Candidate<()>]) {
+        let Some(group) = self.groups.get_mut(&key.group) else { return };
+        let term = key.group.term;
+        let remainder = Candidate {
+            quilt: (),
+            length: repacked_length(self.encoding, quilts),
+            file_sizes: quilts.iter().flat_map(|quilt| quilt.file_sizes.iter().copied()).collect(),
+        };
+        let merge_key = (key.group.vault.clone(), term, key.audience);
+        let max_units = self.budgets.max_units(&group.owner, self.price.unit_frost(term));
+        // Of two quilts, one always becomes due when the other has at most half a term left.
+        let extension = Extension { epochs: term / 2, term };
+        if let Some(saved) =
+            self.remainders.add_early(&merge_key, remainder.clone(), max_units, extension)
+        {
+            group.repack_saving_units = group.repack_saving_units.saturating_add(saved);
+        } else {
+            self.remainders.add(merge_key, remainder, max_units);
         }
     }
 

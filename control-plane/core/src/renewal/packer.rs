@@ -26,6 +26,15 @@ pub(crate) struct Packer<K, T> {
     open: BTreeMap<K, Bin<T>>,
 }
 
+/// What a quilt gains from a merge before it is due.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Extension {
+    /// The number of epochs by which the merged quilt outlasts it.
+    pub(crate) epochs: u32,
+    /// The number of epochs that are paid for.
+    pub(crate) term: u32,
+}
+
 struct Bin<T> {
     quilts: Vec<Candidate<T>>,
     files: usize,
@@ -67,16 +76,8 @@ impl<K: Ord, T> Packer<K, T> {
             self.open.insert(key, new);
             return None;
         };
-        let files = open.files + new.files;
-        let bytes = open.bytes.saturating_add(new.bytes);
-        let max_file_size = open.max_file_size.max(new.max_file_size);
-        if limits.fits(files, bytes, max_file_size)
-            && max_units.is_none_or(|max| open.max_merged_units(&new, limits.encoding) <= max)
-        {
-            open.quilts.append(&mut new.quilts);
-            open.files = files;
-            open.bytes = bytes;
-            open.max_file_size = max_file_size;
+        if open.has_room(&new, limits, max_units) {
+            open.append(new);
             return None;
         }
         // The emptier set stays open, so that a full quilt does not separate the small ones around it.
@@ -84,6 +85,37 @@ impl<K: Ord, T> Packer<K, T> {
             std::mem::swap(open, &mut new);
         }
         Some(new.quilts)
+    }
+
+    /// Adds a quilt that is not due yet to the open set of `key`, if it fits and that costs no more than its own renewal would for
+    /// the same time. Returns the storage units that this saves in each term.
+    pub(crate) fn add_early(
+        &mut self,
+        key: &K,
+        quilt: Candidate<T>,
+        max_units: Option<u64>,
+        extension: Extension,
+    ) -> Option<u64> {
+        let encoding = self.limits.encoding;
+        let open = self.open.get_mut(key)?;
+        let new = Bin::new(quilt);
+        if extension.epochs == 0 || !open.has_room(&new, self.limits, max_units) {
+            return None;
+        }
+        let units = |bin: &Bin<T>| storage_units(encoding, repacked_length(encoding, &bin.quilts));
+        let own_units = units(&new);
+        let merged_units = storage_units(encoding, open.merged_length(&new, encoding));
+        let added_units = merged_units.saturating_sub(units(open));
+        if added_units * u64::from(extension.term) > own_units * u64::from(extension.epochs) {
+            return None;
+        }
+        open.append(new);
+        Some(own_units.saturating_sub(added_units))
+    }
+
+    /// Lists the sets that are still open, each with its first quilt.
+    pub(crate) fn open_sets(&self) -> impl Iterator<Item = (&K, &T)> {
+        self.open.iter().map(|(key, bin)| (key, &bin.quilts[0].quilt))
     }
 
     /// Removes the sets that are still open, and returns them with their keys.
@@ -102,12 +134,29 @@ impl<T> Bin<T> {
         }
     }
 
-    /// Returns the storage units of one quilt with the files of both sets, with a margin for the error of the estimate.
-    fn max_merged_units(&self, other: &Self, encoding: Encoding) -> u64 {
+    /// Checks whether the files of both sets form one quilt of at most `max_units`, with a margin for the error of the estimate.
+    fn has_room(&self, other: &Self, limits: QuiltLimits, max_units: Option<u64>) -> bool {
+        let is_affordable = |max_units| {
+            let length = self.merged_length(other, limits.encoding);
+            storage_units(limits.encoding, length.saturating_add(length / 10)) <= max_units
+        };
+        let bytes = self.bytes.saturating_add(other.bytes);
+        let max_file_size = self.max_file_size.max(other.max_file_size);
+        limits.fits(self.files + other.files, bytes, max_file_size)
+            && max_units.is_none_or(is_affordable)
+    }
+
+    fn append(&mut self, other: Self) {
+        self.quilts.extend(other.quilts);
+        self.files += other.files;
+        self.bytes = self.bytes.saturating_add(other.bytes);
+        self.max_file_size = self.max_file_size.max(other.max_file_size);
+    }
+
+    fn merged_length(&self, other: &Self, encoding: Encoding) -> u64 {
         let quilts = self.quilts.iter().chain(&other.quilts);
         let sizes = Vec::from_iter(quilts.flat_map(|quilt| quilt.file_sizes.iter().copied()));
-        let length = quilt_length(encoding, &sizes);
-        storage_units(encoding, length.saturating_add(length / 10))
+        quilt_length(encoding, &sizes)
     }
 
     /// Returns the used share of the tighter limit, multiplied by both limits.
@@ -169,5 +218,19 @@ mod tests {
 
         let open = packer.drain().into_iter().map(|(key, quilts)| (key, numbers(&quilts)));
         assert_eq!(Vec::from_iter(open), [("ann", vec![5]), ("bob", vec![2])]);
+    }
+
+    #[test]
+    fn a_later_quilt_joins_only_if_that_is_cheaper_than_waiting() {
+        let joins = |files, epochs| {
+            let mut packer = Packer::new(LIMITS);
+            packer.add("ann", quilt(1, 1, 1), None);
+            let extension = Extension { epochs, term: 26 };
+            packer.add_early(&"ann", quilt(2, files, files), None, extension).is_some()
+        };
+        assert!(joins(1, 1));
+        assert!(!joins(1, 0));
+        assert!(joins(100, 20));
+        assert!(!joins(100, 2), "its bytes would be paid twice for 24 epochs");
     }
 }

@@ -8,8 +8,8 @@ use crate::{
     publishing::PublishingLeader,
     quilt_limits::QuiltLimits,
     renewal::{
-        Budgets,
-        packer::{Candidate, Packer},
+        Plan, Urgency,
+        packer::{Candidate, Extension, Packer},
         renewal_epochs,
     },
 };
@@ -17,15 +17,16 @@ use crate::{
 /// Plans the tasks of one sweep.
 pub(super) struct TaskPlanner<'a> {
     leader: &'a PublishingLeader,
-    budgets: &'a Budgets,
+    plan: &'a Plan,
     packer: Packer<MergeKey, DueQuilt>,
 }
 
 /// What the quilts of one merge have in common.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct MergeKey {
     /// A patch ID opens its whole quilt, so vaults are never mixed.
     vault: String,
+    owner: String,
     epochs: u32,
     /// Previews must not share a quilt whose ID the viewers of the live site see.
     audience: Audience,
@@ -33,20 +34,37 @@ struct MergeKey {
     planned: Option<BlobId>,
 }
 
+/// How a blob is renewed.
+enum Route {
+    Alone(Vec<Task>),
+    Merge(MergeKey, Box<Candidate<DueQuilt>>),
+}
+
 impl<'a> TaskPlanner<'a> {
-    pub(super) fn new(leader: &'a PublishingLeader, budgets: &'a Budgets) -> Self {
+    pub(super) fn new(leader: &'a PublishingLeader, plan: &'a Plan) -> Self {
         let limits = QuiltLimits::new(&leader.shared.config, leader.shared.encoding);
-        Self { leader, budgets, packer: Packer::new(limits) }
+        Self { leader, plan, packer: Packer::new(limits) }
     }
 
     /// Returns the tasks that can start. A quilt is held back while later ones may be merged with it.
     pub(super) async fn add(&mut self, due: DueBlob) -> Vec<Task> {
+        match self.route(due).await {
+            Route::Alone(tasks) => tasks,
+            Route::Merge(key, quilt) => {
+                let max_units = self.max_units(&key);
+                let complete = self.packer.add(key, *quilt, max_units).unwrap_or_default();
+                Task::for_quilts(self.leader.shared.encoding, complete)
+            }
+        }
+    }
+
+    async fn route(&self, due: DueBlob) -> Route {
         let store = self.leader.store();
         let encoding = self.leader.shared.encoding;
         let id = due.blob.id;
         let payer = match due.blob.holders.first() {
             Some(payer) if !due.blob.file_sizes.is_empty() => payer.clone(),
-            _ => return vec![Task::Renew(due)],
+            _ => return Route::Alone(vec![Task::Renew(due)]),
         };
         let find_blocked = || store.has_blocked_deleted_file(&id);
         let is_forced = store.retry_forever("find blocked files", find_blocked).await;
@@ -54,16 +72,16 @@ impl<'a> TaskPlanner<'a> {
         // The block of a whole quilt would cover the files that are merged with it.
         let is_wanted = payer.repacks && !due.cohort.is_expired() && !due.blob.is_blocked;
         if !is_forced && (!is_wanted || self.may_be_paid_for(&id, &payer).await) {
-            return vec![Task::Renew(due)];
+            return Route::Alone(vec![Task::Renew(due)]);
         }
         let end_epoch = due.cohort.end_epoch();
         let contents =
             store.retry_forever("read quilt", || store.quilt_contents(&id, end_epoch)).await;
         if contents.files.is_empty() {
-            return Vec::new();
+            return Route::Alone(Vec::new());
         }
         if !is_forced && !contents.is_repackable {
-            return vec![Task::Renew(due)];
+            return Route::Alone(vec![Task::Renew(due)]);
         }
         let planned = contents.planned_quilt;
         let audience = due.blob.audience;
@@ -78,19 +96,63 @@ impl<'a> TaskPlanner<'a> {
             && contents.vaults.len() == 1
             && !contents.is_pinned;
         if !can_merge {
-            return Task::for_quilts(encoding, vec![candidate]);
+            return Route::Alone(Task::for_quilts(encoding, vec![candidate]));
         }
-        let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(payer.epochs));
-        let max_units = self.budgets.max_units(&payer.owner, unit_frost);
-        let key = MergeKey { vault: payer.vault, epochs: payer.epochs, audience, planned };
-        Task::for_quilts(encoding, self.packer.add(key, candidate, max_units).unwrap_or_default())
+        let Holder { vault, owner, epochs, .. } = payer;
+        Route::Merge(MergeKey { vault, owner, epochs, audience, planned }, Box::new(candidate))
     }
 
     /// Returns the tasks for the quilts that were held back.
-    pub(super) fn finish(mut self) -> Vec<Task> {
+    pub(super) async fn finish(mut self) -> Vec<Task> {
+        for (key, end_epoch) in self.sets_to_fill() {
+            Box::pin(self.add_later_quilts(&key, end_epoch)).await;
+        }
         let encoding = self.leader.shared.encoding;
         let sets = self.packer.drain().into_iter();
         sets.flat_map(|(_, quilts)| Task::for_quilts(encoding, quilts)).collect()
+    }
+
+    /// Lists the open sets that may take later quilts, with their end epochs.
+    fn sets_to_fill(&self) -> Vec<(MergeKey, u32)> {
+        let mut sets = Vec::new();
+        for (key, DueQuilt { due, .. }) in self.packer.open_sets() {
+            // A renewal that is at risk spends nothing on files that can wait, unless they are part of its earlier order.
+            if due.urgency < Urgency::Late || key.planned.is_some() {
+                sets.push((key.clone(), due.cohort.end_epoch()));
+            }
+        }
+        sets
+    }
+
+    /// Fills an open set with quilts that end later. A vault would otherwise pay the fixed cost of a quilt for every epoch in which
+    /// it had an upload.
+    async fn add_later_quilts(&mut self, key: &MergeKey, end_epoch: u32) {
+        let store = self.leader.store();
+        let default_epochs = self.leader.shared.config.epochs;
+        let term = renewal_epochs(key.epochs);
+        let new_end_epoch = self.plan.epoch().saturating_add(term);
+        let list = || store.later_quilts(&key.vault, end_epoch);
+        for (cohort, id) in store.retry_forever("list later quilts", list).await {
+            if cohort.end_epoch() >= new_end_epoch {
+                break;
+            }
+            let read = || store.stored_quilt(cohort, &id, default_epochs);
+            let Some(blob) = store.retry_forever("read later quilt", read).await else { continue };
+            let urgency = self.plan.urgency(&key.owner, cohort.end_epoch(), term);
+            let route = self.route(DueBlob { blob, cohort, urgency }).await;
+            if let Route::Merge(its_key, quilt) = route
+                && its_key == *key
+            {
+                let extension = Extension { epochs: new_end_epoch - cohort.end_epoch(), term };
+                let max_units = self.max_units(key);
+                self.packer.add_early(key, *quilt, max_units, extension);
+            }
+        }
+    }
+
+    fn max_units(&self, key: &MergeKey) -> Option<u64> {
+        let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(key.epochs));
+        self.plan.inputs.budgets.max_units(&key.owner, unit_frost)
     }
 
     /// Checks whether an earlier attempt may have paid for a plain renewal, which a retry would complete at no cost.

@@ -40,11 +40,11 @@ impl PublishingLeader {
     pub(super) async fn repack(&self, task: &Task, payer: &Holder) -> Result<(), RenewalError> {
         let store = self.store();
         let first = task.first();
-        let quilts: Vec<BlobId> = task.blobs().iter().map(|due| due.blob.id).collect();
+        let quilts: Vec<_> = task.blobs().iter().map(|due| (due.blob.id, due.cohort)).collect();
         let KeptFiles { files, ordered, is_from_ordered } = if matches!(task, Task::Salvage(_)) {
             Box::pin(self.collect_remains(&first.blob.id, first.cohort)).await?
         } else {
-            Box::pin(self.collect_from_quilts(&quilts, first.cohort, &payer.vault)).await?
+            Box::pin(self.collect_from_quilts(&quilts, &payer.vault)).await?
         };
         let RebuiltQuilt { blob, parts, moves } = self.build_repacked(files, &payer.vault).await?;
         let keys = Vec::from_iter(moves.iter().map(|it| it.key));
@@ -109,9 +109,8 @@ impl PublishingLeader {
         if !store.retry_forever("find blocked files", find_blocked).await {
             return false;
         }
-        let quilts = [quilt];
-        let collect =
-            self.collect_from_quilts(&quilts, Cohort::Certified(end_epoch), &upload.vault);
+        let quilts = [(quilt, Cohort::Certified(end_epoch))];
+        let collect = self.collect_from_quilts(&quilts, &upload.vault);
         let kept = match Box::pin(collect).await {
             Ok(kept) => kept,
             Err(RenewalError::NoSource(_)) => {
@@ -148,17 +147,16 @@ impl PublishingLeader {
     /// Downloads the quilts one by one, and keeps their needed files in memory.
     async fn collect_from_quilts(
         &self,
-        quilts: &[BlobId],
-        cohort: Cohort,
+        quilts: &[(BlobId, Cohort)],
         payer: &str,
     ) -> Result<KeptFiles, RenewalError> {
         let mut kept = KeptFiles::default();
         let mut is_obsolete = true;
         let mut bytes = 0_u64;
-        for quilt in quilts {
-            let fetched = Box::pin(self.download(quilt, None, cohort)).await?;
+        for (quilt, cohort) in quilts {
+            let fetched = Box::pin(self.download(quilt, None, *cohort)).await?;
             // Read after the download, to omit the files that were deleted meanwhile.
-            let contents = self.read_contents(quilt, cohort).await;
+            let contents = self.read_contents(quilt, *cohort).await;
             let has_changed_vault =
                 quilts.len() > 1 && contents.vaults.iter().any(|it| it != payer);
             if contents.files.is_empty() || has_changed_vault {

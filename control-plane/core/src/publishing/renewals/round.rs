@@ -110,7 +110,7 @@ impl<'a> Round<'a> {
     async fn sweep(&self, cohort: Cohort, tier: Tier) {
         let store = self.leader.store();
         let config = &self.leader.shared.config;
-        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan.inputs.budgets);
+        let mut planner = TaskPlanner::new(self.leader, &self.outlook.plan);
         let mut last = None;
         while self.is_plan_current() {
             let read_page = || store.expiry_page(cohort, last.as_ref(), PAGE_ROWS);
@@ -125,7 +125,8 @@ impl<'a> Round<'a> {
             self.run_tasks(tasks).await;
             last = page.last;
             if last.is_none() {
-                return self.run_tasks(planner.finish()).await;
+                let tasks = Box::pin(planner.finish()).await;
+                return self.run_tasks(tasks).await;
             }
         }
     }
@@ -314,7 +315,7 @@ impl<'a> Round<'a> {
         if needs_probe && before.retry_at_ms == 0 {
             self.progress.lock().offer_probe(before.failed_at_ms, || task.clone());
         }
-        for due in task.blobs() {
+        for due in task.due_blobs() {
             self.record_hold(due, hold);
         }
     }
@@ -346,7 +347,7 @@ impl<'a> Round<'a> {
         }
         let alternatives = task.alternatives(self.leader.shared.encoding, error);
         let retried = Vec::from_iter(alternatives.iter().flat_map(Task::blobs));
-        for due in task.blobs() {
+        for due in task.due_blobs() {
             if retried.iter().any(|it| it.blob.id == due.blob.id) {
                 tracing::info!(blob = %due.blob.id, %error, "blob renewal failed; trying an alternative");
             } else {

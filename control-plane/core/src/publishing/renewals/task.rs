@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-/// A blob or quilt whose renewal is due.
+/// A blob or quilt whose renewal is due, or a later quilt that is merged with one.
 #[derive(Debug, Clone)]
 pub(super) struct DueBlob {
     pub(super) blob: StoredBlob,
@@ -42,13 +42,26 @@ pub(super) enum Task {
     Salvage(DueBlob),
 }
 
+impl DueBlob {
+    fn is_due(&self) -> bool {
+        self.urgency >= Urgency::Due
+    }
+}
+
 impl Task {
     /// Returns the cheapest way to renew quilts whose files fit into one.
     pub(super) fn for_quilts(encoding: Encoding, quilts: Vec<Candidate<DueQuilt>>) -> Vec<Self> {
-        if saved_units(encoding, &quilts) > 0 {
+        let is_due = quilts.first().is_some_and(|first| first.quilt.due.is_due());
+        if is_due && saved_units(encoding, &quilts) > 0 {
             return vec![Self::Repack(quilts)];
         }
-        quilts.into_iter().map(|quilt| Self::for_quilt(encoding, quilt)).collect()
+        Self::for_each_quilt(encoding, quilts)
+    }
+
+    /// Returns a separate task for each quilt that is due.
+    fn for_each_quilt(encoding: Encoding, quilts: Vec<Candidate<DueQuilt>>) -> Vec<Self> {
+        let due = quilts.into_iter().filter(|it| it.quilt.due.is_due());
+        due.map(|quilt| Self::for_quilt(encoding, quilt)).collect()
     }
 
     fn for_quilt(encoding: Encoding, candidate: Candidate<DueQuilt>) -> Self {
@@ -68,7 +81,12 @@ impl Task {
         }
     }
 
-    /// Returns the first of them, which has the cohort and the payers of all.
+    /// Returns the blobs that a failure puts at risk.
+    pub(super) fn due_blobs(&self) -> impl Iterator<Item = &DueBlob> {
+        self.blobs().into_iter().filter(|blob| blob.is_due())
+    }
+
+    /// Returns the blob that ends first. It has the payers of all.
     pub(super) fn first(&self) -> &DueBlob {
         match self {
             Self::Renew(due) | Self::Salvage(due) => due,
@@ -95,7 +113,7 @@ impl Task {
         let Self::Repack(quilts) = self else { return Vec::new() };
         match &quilts[..] {
             [only] => vec![Self::Renew(only.quilt.due.clone())],
-            _ => quilts.iter().map(|quilt| Self::for_quilt(encoding, quilt.clone())).collect(),
+            _ => Self::for_each_quilt(encoding, quilts.clone()),
         }
     }
 
@@ -266,5 +284,17 @@ mod tests {
         assert!(after(&late, timeout()).is_empty());
         assert!(after(&late, RenewalError::Budget).is_empty());
         assert_eq!(after(&late, RenewalError::NoSource(id(1))), ["renew [2]"]);
+    }
+
+    #[test]
+    fn quilts_that_are_not_due_are_renewed_only_with_one_that_is() {
+        let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
+        for later in &mut quilts[1..] {
+            later.quilt.due.urgency = Urgency::NotDue;
+        }
+        let merge = Task::Repack(quilts);
+        assert_eq!(after(&merge, RenewalError::Rejected(String::new())), ["renew [1]"]);
+        assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
+        assert!(after(&merge, RenewalError::NoSource(id(1))).is_empty());
     }
 }

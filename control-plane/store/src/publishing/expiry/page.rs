@@ -1,6 +1,9 @@
 //! The blobs of one end epoch, page by page.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use serde::{Deserialize, Serialize};
 use sqlx::AnyConnection;
@@ -16,6 +19,9 @@ use crate::{
 
 /// Rows of `blobs` in one page. A page is longer if it would otherwise end inside a quilt.
 pub const PAGE_ROWS: u32 = 1_000;
+
+/// Files of a vault that are searched for later quilts. A larger vault can fill its quilts within each epoch.
+const MAX_SEARCHED_FILES: i64 = 20_000;
 
 /// The blobs that share an end epoch. Cohorts sort by urgency.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -126,6 +132,50 @@ impl Store {
         };
         tx.rollback().await?;
         Ok(ExpiryPage { rows, last })
+    }
+
+    /// Reads one quilt of a cohort, unless none of its files is current.
+    pub async fn stored_quilt(
+        &self,
+        cohort: Cohort,
+        quilt: &BlobId,
+        default_epochs: u32,
+    ) -> Result<Option<StoredBlob>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let select = file_counts_statement(&tx, cohort, quilt.as_bytes(), quilt);
+        let rows = select.build_as().fetch_all(&mut *tx).await?;
+        tx.rollback().await?;
+        Ok(ExpiryPage { rows, last: None }.blobs(default_epochs).pop())
+    }
+
+    /// Lists the certified quilts of a vault that end after `end_epoch`, the earliest first. In a large vault, it finds only some.
+    pub async fn later_quilts(
+        &self,
+        vault: &str,
+        end_epoch: u32,
+    ) -> Result<Vec<(Cohort, BlobId)>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        // The CASE keeps the planner from starting with an index of all blobs.
+        let rows: Vec<(i64, Vec<u8>)> = sqlx::query_as(with_states!(
+            "SELECT b.end_epoch, b.content FROM (SELECT s.id, s.current FROM files s \
+             WHERE s.vault = $1 AND s.trashed_at_ms = 0 ORDER BY s.name LIMIT $2) f \
+             CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND r.number = f.current \
+             AND b.id = r.blob AND CASE WHEN b.state = {blob.certified} AND b.end_epoch > $3 \
+             AND LENGTH(b.content) > 32 THEN 1 ELSE 0 END = 1"
+        ))
+        .bind(vault)
+        .bind(MAX_SEARCHED_FILES)
+        .bind(i64::from(end_epoch))
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        let mut quilts = BTreeSet::new();
+        for (end_epoch, content) in rows {
+            let cohort =
+                Cohort::Certified(u32::try_from(end_epoch).map_err(|_| CORRUPT_BLOB_ERROR)?);
+            quilts.insert((cohort, content_blob_id(&content).ok_or(CORRUPT_BLOB_ERROR)?));
+        }
+        Ok(quilts.into_iter().collect())
     }
 }
 
