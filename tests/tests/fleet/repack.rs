@@ -274,3 +274,21 @@ async fn small_quilts_from_different_epochs_are_renewed_as_one() {
         network.assert_served("photos", file).await;
     }
 }
+
+#[tokio::test]
+async fn an_upload_that_extends_a_sparse_quilt_repacks_it() {
+    let network = Box::pin(Network::start(|_| {})).await;
+    let operator = &network.operator;
+    network.create_vault("photos", true).await;
+    let files = network.store("photos", &[(1, 1_000), (2, 1_000_000)]).await;
+    let kept = &files[0];
+    operator.run(&format!("files delete {} --wait", files[1].id)).await;
+
+    operator.run("vaults update photos --epochs 20").await;
+    operator.rest.upload_to("photos", &kept.name, &kept.content).await;
+    let current = network.wait_for_repack(kept, kept.patch).await;
+    network.skip_epochs(TERM);
+    assert!(network.is_on_walrus(current));
+    assert!(!network.is_on_walrus(files[1].patch));
+    network.assert_served("photos", kept).await;
+}

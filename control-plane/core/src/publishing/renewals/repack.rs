@@ -28,7 +28,10 @@ use crate::{
         quilts::to_quilt_part,
         request::{PublishConfirmation, PublishContent, PublishRequest},
     },
-    renewal::renewal_epochs,
+    renewal::{
+        packer::{Candidate, saved_units},
+        renewal_epochs,
+    },
 };
 
 /// A function that reads files from a downloaded quilt of the given length.
@@ -92,8 +95,8 @@ impl PublishingLeader {
         Ok(())
     }
 
-    /// Stores an upload whose bytes are in a quilt with a deleted and blocked file, by repacking that quilt instead of extending it.
-    /// Returns false if the upload must be stored in the usual way.
+    /// Stores an upload whose bytes are in a sparse quilt, or in one with a deleted and blocked file, by repacking that quilt instead
+    /// of extending it. Returns false if the upload must be stored in the usual way.
     pub(in crate::publishing) async fn store_in_repacked_quilt(
         &self,
         upload: &PendingBlob,
@@ -105,11 +108,13 @@ impl PublishingLeader {
         if self.shared.committees.epoch().is_none() {
             return false;
         }
+        let cohort = Cohort::Certified(end_epoch);
         let find_blocked = || store.has_blocked_deleted_file(&quilt);
-        if !store.retry_forever("find blocked files", find_blocked).await {
+        let is_forced = store.retry_forever("find blocked files", find_blocked).await;
+        if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort)).await {
             return false;
         }
-        let quilts = [(quilt, Cohort::Certified(end_epoch))];
+        let quilts = [(quilt, cohort)];
         let collect = self.collect_from_quilts(&quilts, &upload.vault);
         let kept = match Box::pin(collect).await {
             Ok(kept) => kept,
@@ -142,6 +147,21 @@ impl PublishingLeader {
         }
         self.release_spooled_uploads(&[upload]).await;
         true
+    }
+
+    /// Checks whether a quilt may be repacked on its own, and that saves enough.
+    async fn is_worth_repacking(&self, quilt: &BlobId, cohort: Cohort) -> bool {
+        let store = self.store();
+        let encoding = self.shared.encoding;
+        let contents = self.read_contents(quilt, cohort).await;
+        if !contents.is_repackable {
+            return false;
+        }
+        let read = || store.stored_quilt(cohort, quilt, self.shared.config.epochs);
+        let Some(blob) = store.retry_forever("read quilt", read).await else { return false };
+        let length = blob.length.bytes(encoding.columns());
+        let candidate = Candidate { quilt: (), length, file_sizes: contents.file_sizes() };
+        !blob.is_blocked && saved_units(encoding, &[candidate]) > 0
     }
 
     /// Downloads the quilts one by one, and keeps their needed files in memory.
