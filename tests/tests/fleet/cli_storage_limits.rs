@@ -80,3 +80,15 @@ async fn a_deploy_key_sees_that_its_site_renews() {
     let (stdout, _) = user.succeed("deploy dist --site blog").await;
     assert!(stdout.contains("renews automatically"), "{stdout}");
 }
+
+#[tokio::test]
+async fn a_dry_run_warns_about_a_batch_above_the_budget() {
+    let (fleet, _) = fleet(|topology| topology.control.storing.max_frost_per_day = 6_000_000).await;
+    let user = User::of(&fleet);
+    user.succeed("vaults create media --batch --epochs 26").await;
+    for seed in 0..20 {
+        user.write(&format!("dist/{seed}.bin"), bytes(seed, 30_000));
+    }
+    let (_, stderr) = user.succeed("upload dist/ --vault media --dry-run").await;
+    assert!(stderr.contains("a batch of these files cannot be stored on Walrus"), "{stderr}");
+}

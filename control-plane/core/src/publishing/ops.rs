@@ -128,8 +128,10 @@ pub async fn estimate_cost(
         });
     }
     let cost = costs.iter().copied().fold(0, u64::saturating_add);
+    let largest_cost = costs.iter().copied().max().unwrap_or(0);
     let warnings =
-        unstorable_warnings(publishing, caller, vault.as_ref(), epochs, &new_files).await?;
+        unstorable_warnings(publishing, caller, vault.as_ref(), epochs, &new_files, largest_cost)
+            .await?;
     Ok(admin::EstimateCostResponse {
         cost_frost: settings.is_none_or(|it| it.backend.is_empty()).then_some(cost),
         blobs: costs.len() as u64,
@@ -148,6 +150,7 @@ async fn unstorable_warnings(
     vault: Option<&Vault>,
     epochs: u32,
     files: &[&admin::PlannedFile],
+    largest_cost: u64,
 ) -> Result<Vec<String>, Refusal> {
     let owner = match vault {
         Some(vault) if !vault.settings.backend.is_empty() => return Ok(Vec::new()),
@@ -165,6 +168,9 @@ async fn unstorable_warnings(
     let omitted = all.count();
     if omitted > 0 {
         warnings.push(format!("and {omitted} more"));
+    }
+    if warnings.is_empty() {
+        warnings.extend(limits.batch_warning(largest_cost));
     }
     Ok(warnings)
 }

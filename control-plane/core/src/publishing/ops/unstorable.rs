@@ -25,6 +25,10 @@ pub(super) struct PurchaseLimits {
     epochs: u32,
 }
 
+fn exceeds(amount: u64, limit: u64) -> bool {
+    limit > 0 && amount > limit
+}
+
 impl PurchaseLimits {
     pub(super) async fn load(
         publishing: &Publishing,
@@ -65,7 +69,6 @@ impl PurchaseLimits {
         if size == 0 {
             return None;
         }
-        let exceeds = |amount: u64, limit: u64| limit > 0 && amount > limit;
         if exceeds(size, self.max_blob.bytes()) {
             return Some(format!(
                 "the publishers accept at most {}; split the file, or ask an operator to raise their limit and \
@@ -74,7 +77,16 @@ impl PurchaseLimits {
             ));
         }
         let encoded = self.encoding.encoded_len(size).unwrap_or(u64::MAX);
-        let cost = self.price.estimate(encoded, self.epochs);
+        self.budget_problem(self.price.estimate(encoded, self.epochs))
+    }
+
+    /// Returns the warning for a quilt that costs `frost`, if it exceeds a budget.
+    pub(super) fn batch_warning(&self, frost: u64) -> Option<String> {
+        let problem = self.budget_problem(frost)?;
+        Some(format!("a batch of these files cannot be stored on Walrus: {problem}"))
+    }
+
+    fn budget_problem(&self, cost: u64) -> Option<String> {
         let (holder, remedy) = if exceeds(cost, self.owner_budget) {
             ("its owner's", "the budget with `wcdn owners limit`")
         } else if exceeds(cost, self.deployment_budget) {
