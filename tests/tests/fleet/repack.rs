@@ -1,14 +1,16 @@
 //! Renewal rebuilds sparse quilts and merges small ones, and every URL keeps working.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
-use http::StatusCode;
+use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_dev::Topology;
 use wcdn_node::config::Only;
 use wcdn_proto::{QuiltPatchId, Span};
-use wcdn_tests::{Fleet, bytes, eventually, uploader};
+use wcdn_tests::{Fleet, bytes, eventually, sites, uploader};
 
-use crate::tenants::account::{Account, text};
+use crate::tenants::account::{Account, success, text};
 
 /// The term of every vault, in epochs. A renewal starts in the last one.
 const TERM: u32 = 4;
@@ -78,6 +80,19 @@ impl Network {
             .await;
         self.fleet.operator().barrier().await;
         patch_of(&rest.file(&file.id).await)
+    }
+
+    /// Returns the number of quilts that hold the current files, or `None` while one of those is pending.
+    async fn count_quilts(&self) -> Option<usize> {
+        let listing = self.operator.get("/files").await;
+        let mut quilts = BTreeSet::new();
+        for file in listing["items"].as_array().unwrap() {
+            if file["status"] != "certified" {
+                return None;
+            }
+            quilts.insert(patch_of(file).quilt());
+        }
+        Some(quilts.len())
     }
 
     fn is_on_walrus(&self, patch: QuiltPatchId) -> bool {
@@ -291,4 +306,38 @@ async fn an_upload_that_extends_a_sparse_quilt_repacks_it() {
     assert!(network.is_on_walrus(current));
     assert!(!network.is_on_walrus(files[1].patch));
     network.assert_served("photos", kept).await;
+}
+
+#[tokio::test]
+async fn sites_buckets_and_encrypted_vaults_repack_by_default() {
+    let network = Box::pin(Network::start(|topology| {
+        sites::configure(topology);
+        topology.control.storing.epochs = TERM;
+    }))
+    .await;
+    let Network { fleet, operator } = &network;
+    operator.run("vaults create secret --renew --batch --server-side-encryption").await;
+    success(operator.s3(Method::PUT, "/backups", "").await);
+    operator.run("sites create shop").await;
+    for name in ["first", "second"] {
+        operator.store("secret", name, name).await;
+        success(operator.s3(Method::PUT, &format!("/backups/{name}"), name).await);
+        operator.cli.write("dist/index.html", name);
+        operator.run("deploy dist --site shop").await;
+        eventually("all files are stored", async || network.count_quilts().await.is_some()).await;
+    }
+    assert_eq!(network.count_quilts().await, Some(6));
+
+    network.skip_epochs(TERM - 1);
+    eventually("each vault has one quilt", async || network.count_quilts().await == Some(3)).await;
+    network.skip_epochs(1);
+    fleet.operator().purge_all().await;
+    for name in ["first", "second"] {
+        assert_eq!(operator.cli.succeed(&format!("download secret/{name} -o -")).await.0, name);
+        assert_eq!(operator.s3(Method::GET, &format!("/backups/{name}"), "").await.body, name);
+    }
+    assert_eq!(sites::get(fleet, 0, "shop.localhost", "/").await.body, "second");
+    operator.run("rollback --site shop").await;
+    fleet.operator().barrier().await;
+    assert_eq!(sites::get(fleet, 0, "shop.localhost", "/").await.body, "first");
 }
