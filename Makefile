@@ -109,7 +109,7 @@ fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer
-	@WCDN_RENEWAL_SEEDS=$${WCDN_RENEWAL_SEEDS:-1..7} $(TEST) fleet renewal_model::five_years
+	@WCDN_RENEWAL_SEEDS=$${WCDN_RENEWAL_SEEDS:-2..26} $(TEST) fleet renewal_model::five_years
 
 release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release

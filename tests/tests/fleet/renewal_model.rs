@@ -25,7 +25,7 @@ const MAX_COST_RATIO: f64 = 1.1;
 
 /// Returns the seeds to run. The harness shows a test's output, with its seed and history, if the test fails.
 fn seeds() -> Range<u64> {
-    let Ok(seeds) = std::env::var("WCDN_RENEWAL_SEEDS") else { return 0..1 };
+    let Ok(seeds) = std::env::var("WCDN_RENEWAL_SEEDS") else { return 0..2 };
     let (start, end) = seeds.split_once("..").expect("WCDN_RENEWAL_SEEDS is a range such as 3..5");
     start.parse().unwrap()..end.parse().unwrap()
 }
