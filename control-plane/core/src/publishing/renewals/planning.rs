@@ -116,8 +116,8 @@ impl<'a> TaskPlanner<'a> {
     fn sets_to_fill(&self) -> Vec<(MergeKey, u32)> {
         let mut sets = Vec::new();
         for (key, DueQuilt { due, .. }) in self.packer.open_sets() {
-            // A renewal that is at risk spends nothing on files that can wait, unless they are part of its earlier order.
-            if due.urgency < Urgency::Late || key.planned.is_some() {
+            // A renewal that is at risk spends nothing on files that can wait.
+            if due.urgency < Urgency::Late {
                 sets.push((key.clone(), due.cohort.end_epoch()));
             }
         }

@@ -213,12 +213,14 @@ impl<'a> Round<'a> {
         if !self.is_plan_current() {
             return Vec::new();
         }
-        let payer = match self.admit(&task).await {
-            Ok(payer) => payer,
-            Err(Hold::TooExpensive) if matches!(task, Task::Repack(_)) => {
+        let cheaper = task.without_later_quilts(encoding);
+        let payer = match (self.admit(&task, cheaper.is_some()).await, cheaper) {
+            (Ok(payer), _) => payer,
+            (Err(Hold::Wallet | Hold::Budget), Some(cheaper)) => return cheaper,
+            (Err(Hold::TooExpensive), _) if matches!(task, Task::Repack(_)) => {
                 return task.fallback(encoding);
             }
-            Err(hold) => {
+            (Err(hold), _) => {
                 self.hold_back(&task, &hold);
                 return Vec::new();
             }
@@ -244,8 +246,8 @@ impl<'a> Round<'a> {
     }
 
     /// Claims the cost from the budget of the first vault that can pay. One owner's budget must not let another owner's file
-    /// with the same bytes expire.
-    async fn admit<'b>(&self, task: &'b Task) -> Result<&'b Holder, Hold> {
+    /// with the same bytes expire. A task that `can_shrink` does not use up a budget that it exceeds.
+    async fn admit<'b>(&self, task: &'b Task, can_shrink: bool) -> Result<&'b Holder, Hold> {
         let shared = &*self.leader.shared;
         let budgets = &self.outlook.plan.inputs.budgets;
         let claim_id = task.claim_id();
@@ -270,7 +272,7 @@ impl<'a> Round<'a> {
                 continue;
             }
             self.check_publishers(purchase.estimated_frost)?;
-            if self.claim_budget(&payer.owner, &purchase).await {
+            if self.claim_budget(&payer.owner, &purchase, can_shrink).await {
                 return Ok(payer);
             }
             hold = Hold::Budget;
@@ -288,7 +290,7 @@ impl<'a> Round<'a> {
         if is_short && progress.trusts_balance() { Err(Hold::Wallet) } else { Ok(()) }
     }
 
-    async fn claim_budget(&self, owner: &str, purchase: &Purchase<'_>) -> bool {
+    async fn claim_budget(&self, owner: &str, purchase: &Purchase<'_>, can_shrink: bool) -> bool {
         if self.progress.lock().is_budget_spent_for(owner) {
             return false;
         }
@@ -297,8 +299,10 @@ impl<'a> Round<'a> {
         let Some(exceeded) = store.retry_forever("claim renewal budget", claim).await else {
             return true;
         };
-        let owner = (exceeded == ExceededBudget::Owner).then_some(owner);
-        self.progress.lock().record_spent_budget(owner);
+        if !can_shrink {
+            let owner = (exceeded == ExceededBudget::Owner).then_some(owner);
+            self.progress.lock().record_spent_budget(owner);
+        }
         false
     }
 

@@ -117,6 +117,18 @@ impl Task {
         }
     }
 
+    /// Returns cheaper tasks for a merge that cannot be paid for, if it has later quilts that can wait.
+    pub(super) fn without_later_quilts(&self, encoding: Encoding) -> Option<Vec<Self>> {
+        let Self::Repack(quilts) = self else { return None };
+        let first = self.first();
+        // An earlier order may have been paid for, so it stays unchanged while there is time.
+        if self.planned_quilt().is_some() && first.urgency < Urgency::Urgent {
+            return None;
+        }
+        let count = quilts.iter().take_while(|it| it.quilt.due.cohort == first.cohort).count();
+        (count < quilts.len()).then(|| Self::for_quilts(encoding, quilts[..count].to_vec()))
+    }
+
     /// Returns the tasks to try after a failure. A blob that is in none of them waits for a later round.
     ///
     /// A repack that was ordered may have been paid for, so it is repeated unchanged. It omits a quilt that cannot be downloaded
@@ -296,5 +308,20 @@ mod tests {
         assert_eq!(after(&merge, RenewalError::Rejected(String::new())), ["renew [1]"]);
         assert_eq!(after(&merge, RenewalError::NoSource(id(2))), ["repack [1, 3]"]);
         assert!(after(&merge, RenewalError::NoSource(id(1))).is_empty());
+    }
+
+    #[test]
+    fn a_merge_that_cannot_be_paid_for_leaves_out_later_quilts() {
+        let shrink = |end_epoch, planned, urgency| {
+            let mut quilts = vec![quilt(1), quilt(2), quilt(3)];
+            quilts[0].quilt.planned = planned;
+            quilts[0].quilt.due.urgency = urgency;
+            quilts[2].quilt.due.cohort = Cohort::Certified(end_epoch);
+            describe(&Task::Repack(quilts).without_later_quilts(ENCODING).unwrap_or_default())
+        };
+        assert!(shrink(60, None, Urgency::Due).is_empty());
+        assert_eq!(shrink(61, None, Urgency::Due), ["repack [1, 2]"]);
+        assert!(shrink(61, Some(id(9)), Urgency::Due).is_empty());
+        assert_eq!(shrink(61, Some(id(9)), Urgency::Urgent), ["repack [1, 2]"]);
     }
 }
