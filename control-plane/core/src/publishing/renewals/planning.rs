@@ -71,7 +71,7 @@ impl<'a> TaskPlanner<'a> {
         // An expired quilt keeps its ID if possible, because edges serve it from their caches.
         // The block of a whole quilt would cover the files that are merged with it.
         let is_wanted = payer.repacks && !due.cohort.is_expired() && !due.blob.is_blocked;
-        if !is_forced && (!is_wanted || self.may_be_paid_for(&id, &payer).await) {
+        if !is_forced && (!is_wanted || self.leader.may_be_paid_for(&id, &payer.vault).await) {
             return Route::Alone(vec![Task::Renew(due)]);
         }
         let end_epoch = due.cohort.end_epoch();
@@ -153,13 +153,5 @@ impl<'a> TaskPlanner<'a> {
     fn max_units(&self, key: &MergeKey) -> Option<u64> {
         let unit_frost = self.leader.shared.price.lock().unit_frost(renewal_epochs(key.epochs));
         self.plan.inputs.budgets.max_units(&key.owner, unit_frost)
-    }
-
-    /// Checks whether an earlier attempt may have paid for a plain renewal, which a retry would complete at no cost.
-    async fn may_be_paid_for(&self, quilt: &BlobId, payer: &Holder) -> bool {
-        let store = self.leader.store();
-        let list = || store.unconfirmed_purchases(quilt, &payer.vault);
-        let purchases = store.retry_forever("list purchases", list).await;
-        purchases.iter().any(|purchase| purchase.frost > 0)
     }
 }

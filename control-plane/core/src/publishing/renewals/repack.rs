@@ -2,13 +2,14 @@
 //!
 //! The old quilts stay as they are until the new one is certified, so a failure at any step loses nothing.
 
-use std::fs::File;
+use std::{collections::BTreeSet, fs::File};
 
 use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_store::{
     files::log_change::{Certification, PatchMove},
     publishing::{
+        blob_key::BlobKey,
         expiry::{Cohort, Holder},
         pending::PendingBlob,
         repack::{QuiltContents, QuiltFile},
@@ -51,19 +52,7 @@ impl PublishingLeader {
         };
         let RebuiltQuilt { blob, parts, moves } = self.build_repacked(files, &payer.vault).await?;
         let keys = Vec::from_iter(moves.iter().map(|it| it.key));
-        for abandoned in ordered {
-            if abandoned != blob.id {
-                let charge = || {
-                    store.charge_abandoned_quilt_purchases(
-                        self.fence,
-                        &abandoned,
-                        &payer.vault,
-                        &keys,
-                    )
-                };
-                store.retry_forever("discard quilt", charge).await;
-            }
-        }
+        self.charge_abandoned_orders(ordered, &blob.id, &payer.vault, &keys).await;
         let claim = task.claim_id();
         // The rows must keep pointing to their only copy, in case this order fails.
         let planned_keys = if is_from_ordered { &keys[..0] } else { &keys[..] };
@@ -111,7 +100,7 @@ impl PublishingLeader {
         let cohort = Cohort::Certified(end_epoch);
         let find_blocked = || store.has_blocked_deleted_file(&quilt);
         let is_forced = store.retry_forever("find blocked files", find_blocked).await;
-        if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort)).await {
+        if !is_forced && !Box::pin(self.is_worth_repacking(&quilt, cohort, &upload.vault)).await {
             return false;
         }
         let quilts = [(quilt, cohort)];
@@ -128,6 +117,10 @@ impl PublishingLeader {
             return false;
         };
         let RebuiltQuilt { blob, parts, moves } = rebuilt;
+        let keys = Vec::from_iter(moves.iter().map(|it| it.key));
+        self.charge_abandoned_orders(kept.ordered, &blob.id, &upload.vault, &keys).await;
+        let record = || store.plan_repack(self.fence, &blob.id, &blob.id, &keys);
+        store.retry_forever("record repack", record).await;
         let request = PublishRequest {
             blob: blob.id,
             length: blob.length,
@@ -149,12 +142,36 @@ impl PublishingLeader {
         true
     }
 
+    /// Bills `payer` for the earlier orders that `replacement` makes useless.
+    async fn charge_abandoned_orders(
+        &self,
+        mut ordered: BTreeSet<BlobId>,
+        replacement: &BlobId,
+        payer: &str,
+        keys: &[BlobKey],
+    ) {
+        let store = self.store();
+        ordered.remove(replacement);
+        for quilt in ordered {
+            let charge = || store.charge_abandoned_quilt_purchases(self.fence, &quilt, payer, keys);
+            store.retry_forever("discard quilt", charge).await;
+        }
+    }
+
+    /// Checks whether an earlier attempt may have paid to extend `quilt`, which a retry would complete at no cost.
+    pub(super) async fn may_be_paid_for(&self, quilt: &BlobId, payer: &str) -> bool {
+        let store = self.store();
+        let list = || store.unconfirmed_purchases(quilt, payer);
+        let purchases = store.retry_forever("list purchases", list).await;
+        purchases.iter().any(|purchase| purchase.frost > 0)
+    }
+
     /// Checks whether a quilt may be repacked on its own, and that saves enough.
-    async fn is_worth_repacking(&self, quilt: &BlobId, cohort: Cohort) -> bool {
+    async fn is_worth_repacking(&self, quilt: &BlobId, cohort: Cohort, payer: &str) -> bool {
         let store = self.store();
         let encoding = self.shared.encoding;
         let contents = self.read_contents(quilt, cohort).await;
-        if !contents.is_repackable {
+        if !contents.is_repackable || self.may_be_paid_for(quilt, payer).await {
             return false;
         }
         let read = || store.stored_quilt(cohort, quilt, self.shared.config.epochs);
