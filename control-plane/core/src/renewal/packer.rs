@@ -113,9 +113,9 @@ impl<K: Ord, T> Packer<K, T> {
         Some(own_units.saturating_sub(added_units))
     }
 
-    /// Lists the sets that are still open, each with its first quilt.
-    pub(crate) fn open_sets(&self) -> impl Iterator<Item = (&K, &T)> {
-        self.open.iter().map(|(key, bin)| (key, &bin.quilts[0].quilt))
+    /// Lists the sets that are still open, with their keys. No set is empty.
+    pub(crate) fn open_sets(&self) -> impl Iterator<Item = (&K, &[Candidate<T>])> {
+        self.open.iter().map(|(key, bin)| (key, bin.quilts.as_slice()))
     }
 
     /// Removes the sets that are still open, and returns them with their keys.

@@ -5,11 +5,12 @@ use wcdn_store::publishing::expiry::{Audience, Holder};
 
 use super::task::{DueBlob, DueQuilt, Task};
 use crate::{
+    price::storage_units,
     publishing::PublishingLeader,
     quilt_limits::QuiltLimits,
     renewal::{
         Plan, Urgency,
-        packer::{Candidate, Extension, Packer},
+        packer::{Candidate, Extension, Packer, repacked_length},
         renewal_epochs,
     },
 };
@@ -33,6 +34,17 @@ struct MergeKey {
     /// The quilts of an earlier order stay together, so that they result in the same quilt.
     planned: Option<BlobId>,
 }
+
+/// A set of due quilts that may have room for later ones.
+struct OpenSet {
+    key: MergeKey,
+    end_epoch: u32,
+    /// The limit on the storage units of the merged quilt.
+    max_units: Option<u64>,
+}
+
+/// The most that later quilts may add to the cost of a renewal that is at risk. Other such renewals may need the money.
+const MAX_LATE_SURCHARGE_PERCENT: u64 = 20;
 
 /// How a blob is renewed.
 enum Route {
@@ -104,29 +116,33 @@ impl<'a> TaskPlanner<'a> {
 
     /// Returns the tasks for the quilts that were held back.
     pub(super) async fn finish(mut self) -> Vec<Task> {
-        for (key, end_epoch) in self.sets_to_fill() {
-            Box::pin(self.add_later_quilts(&key, end_epoch)).await;
+        for set in self.open_sets() {
+            Box::pin(self.add_later_quilts(set)).await;
         }
         let encoding = self.leader.shared.encoding;
         let sets = self.packer.drain().into_iter();
         sets.flat_map(|(_, quilts)| Task::for_quilts(encoding, quilts)).collect()
     }
 
-    /// Lists the open sets that may take later quilts, with their end epochs.
-    fn sets_to_fill(&self) -> Vec<(MergeKey, u32)> {
+    fn open_sets(&self) -> Vec<OpenSet> {
+        let encoding = self.leader.shared.encoding;
         let mut sets = Vec::new();
-        for (key, DueQuilt { due, .. }) in self.packer.open_sets() {
-            // A renewal that is at risk spends nothing on files that can wait.
-            if due.urgency < Urgency::Late {
-                sets.push((key.clone(), due.cohort.end_epoch()));
+        for (key, quilts) in self.packer.open_sets() {
+            let due = &quilts[0].quilt.due;
+            let mut max_units = self.max_units(key);
+            if due.urgency == Urgency::Late {
+                let units = storage_units(encoding, repacked_length(encoding, quilts));
+                let limit = units + units * MAX_LATE_SURCHARGE_PERCENT / 100;
+                max_units = Some(max_units.map_or(limit, |budget| budget.min(limit)));
             }
+            sets.push(OpenSet { key: key.clone(), end_epoch: due.cohort.end_epoch(), max_units });
         }
         sets
     }
 
     /// Fills an open set with quilts that end later. A vault would otherwise pay the fixed cost of a quilt for every epoch in which
     /// it had an upload.
-    async fn add_later_quilts(&mut self, key: &MergeKey, end_epoch: u32) {
+    async fn add_later_quilts(&mut self, OpenSet { key, end_epoch, max_units }: OpenSet) {
         let store = self.leader.store();
         let default_epochs = self.leader.shared.config.epochs;
         let term = renewal_epochs(key.epochs);
@@ -141,11 +157,10 @@ impl<'a> TaskPlanner<'a> {
             let urgency = self.plan.urgency(&key.owner, cohort.end_epoch(), term);
             let route = self.route(DueBlob { blob, cohort, urgency }).await;
             if let Route::Merge(its_key, quilt) = route
-                && its_key == *key
+                && its_key == key
             {
                 let extension = Extension { epochs: new_end_epoch - cohort.end_epoch(), term };
-                let max_units = self.max_units(key);
-                self.packer.add_early(key, *quilt, max_units, extension);
+                self.packer.add_early(&key, *quilt, max_units, extension);
             }
         }
     }
