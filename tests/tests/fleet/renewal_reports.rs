@@ -188,6 +188,7 @@ async fn a_failed_renewal_shows_on_the_site_and_its_loss_stays_until_it_is_ackno
     assert!(has_loss().await);
     assert_contains(&operator.run("alerts acknowledge").await, "site-shop");
     assert!(!has_loss().await);
+    assert!(checks_with_status(&operator, "warn").await.iter().any(|name| name == "renewals"));
     let audit = operator.get("/audit?action=alert.acknowledge").await;
     assert_eq!(audit["items"][0]["detail"]["files"], 1, "{audit}");
 }

@@ -54,7 +54,9 @@ fn yearly_cost(forecast: &RenewalForecast) -> String {
 
 fn repack_saving(RepackSaving { vault, saving_frost }: &RepackSaving) -> String {
     let amount = text::wal(*saving_frost);
-    format!("vault {vault:?} would save {amount} per renewal with `wcdn vaults update --repack`")
+    format!(
+        "vault {vault:?} would save {amount} per renewal with `wcdn vaults update VAULT --repack`"
+    )
 }
 
 fn funded_until(funding: &Funding) -> String {

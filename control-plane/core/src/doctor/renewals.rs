@@ -85,6 +85,13 @@ fn check_renewals(outlook: &Outlook) -> Vec<Check> {
             "Fix the cause; WCDN retries automatically. `wcdn files list` shows each file's error.",
         ));
     }
+    let expired = outlook.census.files_expired();
+    if expired > 0 {
+        checks.push(subject().warn(
+            format!("{} expired and could not be stored again so far", text::count(expired, "file")),
+            "`wcdn files list` shows each file's error. Upload again or delete the files that no edge has.",
+        ));
+    }
     checks.extend(outlook.plan.budget_shortfalls().iter().map(budget_warning));
     if checks.is_empty() {
         checks.push(subject().pass("no renewal is failing or at risk"));

@@ -1,5 +1,7 @@
 //! The sentences in which files, sites, alerts and `wcdn doctor` report renewal problems.
 
+use std::cmp::Reverse;
+
 use wcdn_store::{
     alerts::BlockedUploads, files::model::RenewalStatus, publishing::expiry::ExpiryLoss,
 };
@@ -80,11 +82,16 @@ pub(crate) fn wallet_shortfall(units: u64, coin: &str) -> String {
 pub(crate) fn losses(losses: &[ExpiryLoss]) -> Option<String> {
     let last_ms = losses.iter().map(|loss| loss.last_at_ms).max()?;
     let files = count(losses.iter().map(|loss| loss.files).sum(), "file");
-    let named = losses.iter().take(MAX_NAMED_VAULTS);
+    let mut largest_first = Vec::from_iter(losses);
+    largest_first.sort_by_key(|loss| Reverse(loss.files));
+    let named = largest_first.iter().take(MAX_NAMED_VAULTS);
     let mut vaults =
         Vec::from_iter(named.map(|loss| format!("{} in {:?}", loss.files, loss.vault)));
     if losses.len() > MAX_NAMED_VAULTS {
-        vaults.push("and more in other vaults".to_owned());
+        vaults.push(format!(
+            "and more in {}",
+            count((losses.len() - MAX_NAMED_VAULTS) as u64, "other vault")
+        ));
     }
     Some(format!(
         "{files} expired although renewal is on, most recently on {}: {}",
