@@ -155,6 +155,8 @@ fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails)
         true => format!("0 of {regions}: the content is blocked, so edges return 451"),
         // Regions report only certified content. They serve a pending file by name.
         false if matches!(version.status.as_str(), "received" | "storing") => String::new(),
+        // Their reports date from the certification.
+        false if version.status == "expired" => String::new(),
         false => format!("{} of {regions}", version.served.len()),
     };
     let metadata = file.metadata.iter().map(|(name, value)| format!("{name}={value}"));
