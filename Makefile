@@ -109,7 +109,10 @@ fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer
-	@WCDN_RENEWAL_SEEDS=$${WCDN_RENEWAL_SEEDS:-2..26} $(TEST) fleet renewal_model::five_years
+	@# A few seeds at a time, to stay within the time limit of a test.
+	@for seeds in $${WCDN_RENEWAL_SEEDS:-2..6 6..10 10..14 14..18 18..22 22..26}; do \
+		WCDN_RENEWAL_SEEDS=$$seeds $(TEST) fleet renewal_model::five_years || exit; \
+	done
 
 release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release

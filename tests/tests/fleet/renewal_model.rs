@@ -23,16 +23,18 @@ use self::{model::Model, scenario::Scenario};
 /// Limit on the total cost, relative to renewing every blob in its last epoch. Early starts add about 2%.
 const MAX_COST_RATIO: f64 = 1.1;
 
-/// Returns the seeds to run. The harness shows a test's output, with its seed and history, if the test fails.
-fn seeds() -> Range<u64> {
-    let Ok(seeds) = std::env::var("WCDN_RENEWAL_SEEDS") else { return 0..2 };
+/// Returns the even or the odd seeds to run. Each half has its own tests, because one seed takes minutes.
+///
+/// The harness shows a test's output, with its seed and history, if the test fails.
+fn seeds(parity: u64) -> Vec<u64> {
+    let seeds = std::env::var("WCDN_RENEWAL_SEEDS").unwrap_or_else(|_| "0..2".to_owned());
     let (start, end) = seeds.split_once("..").expect("WCDN_RENEWAL_SEEDS is a range such as 3..5");
-    start.parse().unwrap()..end.parse().unwrap()
+    let all: Range<u64> = start.parse().unwrap()..end.parse().unwrap();
+    all.filter(|seed| seed % 2 == parity).collect()
 }
 
-#[tokio::test]
-async fn five_years_with_enough_money_and_short_outages_lose_no_file() {
-    for seed in seeds() {
+async fn run_with_enough_money(seeds: Vec<u64>) {
+    for seed in seeds {
         let outcome = Box::pin(Model::run(Scenario::sufficient(seed))).await;
         assert!(outcome.renewals > 150, "seed {seed}: {outcome:?}");
         assert!(outcome.early_renewals > 0, "seed {seed}: {outcome:?}");
@@ -41,11 +43,30 @@ async fn five_years_with_enough_money_and_short_outages_lose_no_file() {
     }
 }
 
-#[tokio::test]
-async fn five_years_with_shortages_alert_before_and_after_every_loss() {
-    for seed in seeds() {
+async fn run_with_shortages(seeds: Vec<u64>) {
+    for seed in seeds {
         let outcome = Box::pin(Model::run(Scenario::insufficient(seed))).await;
         assert!(outcome.renewals > 0, "seed {seed}: {outcome:?}");
         assert!(outcome.lost_blobs > 0, "seed {seed}: {outcome:?}");
     }
+}
+
+#[tokio::test]
+async fn five_years_with_enough_money_and_short_outages_lose_no_file_even_seeds() {
+    run_with_enough_money(seeds(0)).await;
+}
+
+#[tokio::test]
+async fn five_years_with_enough_money_and_short_outages_lose_no_file_odd_seeds() {
+    run_with_enough_money(seeds(1)).await;
+}
+
+#[tokio::test]
+async fn five_years_with_shortages_alert_before_and_after_every_loss_even_seeds() {
+    run_with_shortages(seeds(0)).await;
+}
+
+#[tokio::test]
+async fn five_years_with_shortages_alert_before_and_after_every_loss_odd_seeds() {
+    run_with_shortages(seeds(1)).await;
 }
