@@ -3,6 +3,7 @@
 //! The publishing leader takes a [`Census`] of all stored blobs and saves it. Every control plane derives an [`Outlook`] from a
 //! census and the current epoch, price and budgets. That takes time in proportion to the number of vaults, not of files.
 
+mod budgets;
 mod census;
 mod epoch_status;
 mod forecast;
@@ -25,15 +26,16 @@ use wcdn_store::{Store, StoreError, now_ms, publishing::expiry::PAGE_ROWS};
 use wcdn_walrus::Encoding;
 
 use self::census::CensusBuilder;
-pub(crate) use self::{census::NO_SOURCE_PROBLEM, epoch_status::EpochStatus};
 pub use self::{
+    budgets::Budgets,
     census::{Census, Group, GroupKey, Health, Role, renewal_epochs},
     forecast::{Cost, Forecast},
     losses::export_expiry_losses,
     outlook::{FundedUntil, Outlook, WalletShortfall},
-    plan::{BudgetShortfall, Budgets, Plan, PlanInputs, Urgency},
+    plan::{BudgetShortfall, Plan, PlanInputs, Urgency},
     wallets::{Funds, Wallet, Wallets},
 };
+pub(crate) use self::{census::NO_SOURCE_PROBLEM, epoch_status::EpochStatus};
 use crate::{
     committee::CommitteeTracker,
     price::{PriceModel, storage_units},

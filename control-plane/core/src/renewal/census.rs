@@ -7,8 +7,8 @@ use wcdn_store::publishing::expiry::{Audience, Cohort, Holder, StoredBlob};
 use wcdn_walrus::Encoding;
 
 use super::{
+    budgets::Budgets,
     packer::{Candidate, Extension, Packer, repacked_length, saved_units},
-    plan::Budgets,
 };
 use crate::{
     price::{PriceModel, storage_units},

@@ -8,20 +8,12 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use wcdn_store::publishing::{epoch::EpochClock, expiry::Cohort};
 
 use super::{
+    budgets::Budgets,
     census::{Group, Role},
     load::Load,
     timeline::Timeline,
 };
 use crate::price::PriceModel;
-
-/// Daily budgets in FROST.
-#[derive(Debug, Clone, Default)]
-pub struct Budgets {
-    /// 0 for no limit.
-    pub deployment: u64,
-    /// The owners that have a budget.
-    pub owners: BTreeMap<String, u64>,
-}
 
 /// Everything except the census that a plan depends on.
 #[derive(Debug, Clone)]
@@ -103,24 +95,6 @@ const MAX_TERM: u32 = 53;
 
 fn with_spare_days(work_ms: u64) -> u64 {
     work_ms.saturating_add(work_ms / DAYS_PER_SPARE_DAY)
-}
-
-impl Budgets {
-    /// Checks whether a whole day's budget of the deployment and of `owner` covers a cost.
-    pub fn can_ever_pay(&self, owner: &str, frost: u64) -> bool {
-        self.daily_frost(owner).is_none_or(|budget| frost <= budget)
-    }
-
-    /// Returns the most storage units that `owner` can ever pay for at once, or `None` if there is no limit.
-    pub(crate) fn max_units(&self, owner: &str, unit_frost: u64) -> Option<u64> {
-        self.daily_frost(owner)?.checked_div(unit_frost)
-    }
-
-    /// Returns the smaller of the budgets that apply to `owner`.
-    fn daily_frost(&self, owner: &str) -> Option<u64> {
-        let deployment = (self.deployment > 0).then_some(self.deployment);
-        deployment.into_iter().chain(self.owners.get(owner).copied()).min()
-    }
 }
 
 impl BudgetShortfall {
