@@ -62,11 +62,12 @@ from_row! {
 ///
 /// A row is needed for a current version, also in the trash; for the version that a name serves until its successor is stored; for
 /// the version that a retained deploy uses, as in `from_deploy_content!`; for an upload of the same bytes; and to rebuild a quilt that
-/// was already ordered.
+/// was already ordered, unless the row is blocked.
 macro_rules! is_needed {
     () => {
         concat!(
-            "(f.current = r.number OR b.spool <> '' OR b.planned_quilt <> '' \
+            "(f.current = r.number OR b.spool <> '' \
+             OR (b.planned_quilt <> '' AND NOT EXISTS (SELECT 1 FROM blocks x WHERE x.content = b.content)) \
              OR r.number = (SELECT s.number FROM versions s CROSS JOIN blobs b \
              WHERE s.file = f.id AND s.number <= f.current AND b.id = s.blob AND ",
             is_served_by_id!(),

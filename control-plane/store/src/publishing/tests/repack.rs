@@ -205,6 +205,11 @@ async fn a_repack_keeps_the_files_that_are_still_needed(on: Backend) {
     scene.store.run("UPDATE vaults SET repacks = 0").await;
     let contents = scene.store.quilt_contents(&blob(OLD), 40).await.unwrap();
     assert_eq!((contents.planned_quilt, contents.is_repackable), (Some(blob(NEW)), false));
+
+    // The order does not keep a replaced version that is blocked.
+    block(&scene, content(OLD, 4)).await;
+    assert_eq!(kept(&scene, OLD).await, [1, 2]);
+    assert!(scene.store.has_blocked_deleted_file(&blob(OLD)).await.unwrap());
 }
 
 async fn former_ids_follow_a_file_through_repacks_until_it_is_deleted(on: Backend) {
