@@ -291,6 +291,29 @@ async fn small_quilts_from_different_epochs_are_renewed_as_one() {
 }
 
 #[tokio::test]
+async fn a_late_renewal_merges_the_quilts_of_later_epochs() {
+    let network = Box::pin(Network::start(|_| {})).await;
+    let operator = &network.operator;
+    operator.run("vaults create secret --renew --batch --server-side-encryption --epochs 26").await;
+    let mut live = Vec::new();
+    for seed in 0..4 {
+        let mut files = network.store("secret", &[(seed, 4_000), (seed + 10, 36_000)]).await;
+        operator.run(&format!("files delete {} --wait", files.remove(1).id)).await;
+        live.extend(files);
+        network.skip_epochs(2);
+    }
+    let paid_before = network.paid_frost().await;
+
+    // One day is left for the first quilt.
+    network.skip_epochs(17);
+    for file in &live {
+        network.wait_for_repack(file, file.patch).await;
+    }
+    assert_eq!(network.count_quilts().await, Some(1));
+    assert_eq!(network.paid_frost().await - paid_before, paid_before / 4);
+}
+
+#[tokio::test]
 async fn an_upload_that_extends_a_sparse_quilt_repacks_it() {
     let network = Box::pin(Network::start(|_| {})).await;
     let operator = &network.operator;
