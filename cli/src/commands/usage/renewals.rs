@@ -62,6 +62,9 @@ fn repack_saving(RepackSaving { vault, saving_frost }: &RepackSaving) -> String 
 fn funded_until(funding: &Funding) -> String {
     match text::date(funding.funded_until_ms) {
         Some(date) if funding.outlasts_forecast => format!("until {date} or later"),
+        Some(date) if funding.funded_until_ms <= text::Moment::now().unix_ms() => {
+            format!("until {date}; renewals that are due now cannot be paid for")
+        }
         Some(date) => format!("until {date}"),
         None => format!("unknown: {}", funding.problem),
     }

@@ -34,19 +34,23 @@ export function FundingPanel({ funding }: { funding: Funding }) {
 }
 
 function FundedUntil({ funding }: { funding: Funding }) {
-  const { fundedUntil, outlastsForecast, problem } = funding;
-  const date = fundedUntil ? new Date(fundedUntil) : undefined;
-  const formatHeadline = outlastsForecast ? text.untilAtLeast : text.until;
+  const { headline, note } = describeFunding(funding);
   return (
     <div>
-      <p className="text-2xl font-[550] tracking-[-0.02em]">
-        {date ? formatHeadline(formatDate(date)) : text.unknown}
-      </p>
+      <p className="text-2xl font-[550] tracking-[-0.02em]">{headline}</p>
       <p className="text-muted-foreground">
-        {date ? formatRelative(date) : <UntrustedText text={problem} />}
+        <UntrustedText text={note} />
       </p>
     </div>
   );
+}
+
+function describeFunding(funding: Funding): { headline: string; note: string } {
+  if (!funding.fundedUntil) return { headline: text.unknown, note: funding.problem ?? "" };
+  const date = new Date(funding.fundedUntil);
+  if (date.getTime() <= Date.now()) return { headline: text.exhausted, note: text.exhaustedNote };
+  const formatHeadline = funding.outlastsForecast ? text.untilAtLeast : text.until;
+  return { headline: formatHeadline(formatDate(date)), note: formatRelative(date) };
 }
 
 interface BalanceProps {

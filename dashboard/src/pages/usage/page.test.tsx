@@ -69,6 +69,13 @@ describe("the Usage page", () => {
     (await findTable("Renewals in the next 12 months")).getByText("3.9376 WAL");
   });
 
+  it("does not call renewals funded once the funds have run out", async () => {
+    const fundedUntil = new Date().toISOString();
+    await visitWith(() => ({ funding: { fundedUntil, outlastsForecast: false, wallets: [] } }));
+    await screen.findByText("Not funded");
+    expect(screen.queryByText(/^Funded until /)).toBeNull();
+  });
+
   it("shows an unknown balance with its reason, and not as empty", async () => {
     const wallets = [{ address: "0x50", problem: "the full node did not respond" }];
     await visitWith(() => ({ funding: { outlastsForecast: false, wallets } }));

@@ -24,6 +24,8 @@ export const words = selectTranslation({
       title: "Funding",
       until: (date: string) => `Funded until ${date}`,
       untilAtLeast: (date: string) => `Funded until ${date} or later`,
+      exhausted: "Not funded",
+      exhaustedNote: "Renewals that are due now cannot be paid for.",
       unknown: "Funding is unknown",
       wallets: "Publisher wallets",
       wallet: "Wallet",
