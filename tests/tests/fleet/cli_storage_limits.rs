@@ -1,4 +1,4 @@
-//! What the CLI reports about renewal, and about files that exceed a size limit or a budget.
+//! The CLI's reports about renewal, and about files that exceed a size limit or a budget.
 
 use serde_json::Value;
 use wcdn_proto::ByteSize;

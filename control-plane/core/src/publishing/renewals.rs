@@ -30,7 +30,7 @@ const INTERVAL: Duration = Duration::from_secs(600);
 /// Delay after the first round in which a renewal failed. It doubles up to [`INTERVAL`].
 const FIRST_RETRY_DELAY: Duration = Duration::from_secs(60);
 
-/// What can let a renewal succeed that failed before.
+/// The conditions whose change lets a failed renewal succeed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Conditions {
     epoch: Option<u32>,

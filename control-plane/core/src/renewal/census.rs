@@ -43,7 +43,7 @@ pub struct Group {
     pub problem: String,
 }
 
-/// What the blobs of a group have in common.
+/// The properties that all blobs of a group share.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct GroupKey {
     pub cohort: Cohort,

@@ -1,4 +1,4 @@
-//! What a census and its plan mean for an operator: risks, reserves, and the date until which renewals are funded.
+//! The operator's view of a census and its plan: risks, reserves, and the date until which renewals are funded.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub enum FundedUntil {
     AtLeast(u64),
 }
 
-/// What the wallets lack for the renewals that start within 60 days.
+/// The wallets' shortfall for the renewals that start within 60 days.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WalletShortfall {
     pub frost: u64,

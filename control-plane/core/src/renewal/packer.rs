@@ -26,7 +26,7 @@ pub(crate) struct Packer<K, T> {
     open: BTreeMap<K, Bin<T>>,
 }
 
-/// What a quilt gains from a merge before it is due.
+/// The storage time that a quilt gains from a merge before it is due.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Extension {
     /// The number of epochs by which the merged quilt outlasts it.

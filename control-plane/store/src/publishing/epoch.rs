@@ -5,7 +5,7 @@ use sqlx::AnyConnection;
 
 use crate::{Commit, Store, StoreError};
 
-/// What is known about the current epoch. Times are Unix milliseconds.
+/// The last known epoch and its schedule. Times are Unix milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EpochClock {
     /// The epoch that a source reported last.

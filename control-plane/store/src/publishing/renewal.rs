@@ -1,4 +1,4 @@
-//! What a renewal records before and after it downloads a blob.
+//! The records that a renewal writes before and after it downloads a blob.
 
 use wcdn_proto::BlobId;
 

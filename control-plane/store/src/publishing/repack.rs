@@ -1,4 +1,4 @@
-//! What a repack reads and records before it orders a new quilt.
+//! The queries that a repack runs before it orders a new quilt.
 
 pub(crate) mod switch;
 

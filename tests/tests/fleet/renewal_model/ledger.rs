@@ -1,4 +1,4 @@
-//! What the simulator has sold, checked against the budgets. Every blob and quilt of the model is one storage unit.
+//! The simulator's sales, checked against the budgets. Every blob and quilt of the model is one storage unit.
 
 use std::collections::BTreeMap;
 

@@ -41,7 +41,7 @@ const WARNING_LEAD: u64 = 5 * DAY;
 
 const FILE_BYTES: usize = 200;
 
-/// What a run has exercised.
+/// The cases that a run has covered.
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) renewals: u64,

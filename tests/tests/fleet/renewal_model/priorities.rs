@@ -1,4 +1,4 @@
-//! What the five-year model cannot show: the order of purchases, wasted downloads, and the limits of an estimated epoch.
+//! Cases that the five-year model does not cover: the order of purchases, wasted downloads, and the limits of an estimated epoch.
 
 use serde_json::json;
 use wcdn_dev::standin::chain::FIRST_EPOCH;

@@ -22,7 +22,7 @@ pub(super) struct TaskPlanner<'a> {
     packer: Packer<MergeKey, DueQuilt>,
 }
 
-/// What the quilts of one merge have in common.
+/// The properties that all quilts of one merge share.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct MergeKey {
     /// A patch ID opens its whole quilt, so vaults are never mixed.

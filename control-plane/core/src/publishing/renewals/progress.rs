@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-/// What the attempts of a round have shown so far.
+/// The results of a round's attempts so far.
 #[derive(Debug)]
 pub(super) struct Progress<T> {
     /// Whether the last request to the publishers succeeded.
