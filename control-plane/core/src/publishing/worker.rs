@@ -184,21 +184,9 @@ impl PublishingLeader {
         epochs: u32,
         certificate: PublishConfirmation,
     ) {
-        self.append_certification_to_log(announced, blobs, payer, epochs, certificate).await;
-        self.preloads.submit(announced.id);
-    }
-
-    /// Appends a certification to the log, which notifies the edges. Retries are idempotent.
-    pub(super) async fn append_certification_to_log(
-        &self,
-        announced: CertifiedBlob,
-        blobs: Vec<CertificationEntry>,
-        payer: &str,
-        epochs: u32,
-        certificate: PublishConfirmation,
-    ) {
         let certification = self.certification(announced, blobs, payer, epochs, certificate);
         self.append_certification(certification).await;
+        self.preloads.submit(announced.id);
     }
 
     /// Describes a purchase that moves no file out of another quilt.
@@ -228,7 +216,7 @@ impl PublishingLeader {
         }
     }
 
-    /// Like [`Self::append_certification_to_log`], for a complete certification.
+    /// Appends a certification to the log, which notifies the edges. Retries are idempotent.
     pub(super) async fn append_certification(&self, certification: Certification) {
         let Certification { announced, end_epoch, cost_frost, .. } = certification;
         let publisher = certification.publisher.clone();

@@ -97,8 +97,9 @@ impl PublishingLeader {
         let certificate = published?;
         let files = store.retry_forever("certified in", || store.uploads_in_blob(id)).await;
         // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
-        self.append_certification_to_log(info, files, &upload.payer, upload.epochs, certificate)
-            .await;
+        let certification =
+            self.certification(info, files, &upload.payer, upload.epochs, certificate);
+        self.append_certification(certification).await;
         Ok(())
     }
 

@@ -1,9 +1,6 @@
 //! Builds a new quilt from the files of old ones. The same files of the same quilts always give the same ID.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs::File,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_store::{files::log_change::PatchMove, publishing::repack::QuiltFile};
@@ -37,13 +34,9 @@ pub(super) struct RebuiltQuilt {
 ///
 /// An imported patch ID that the quilt does not have is skipped.
 pub(super) fn extract_files(
-    encoding: Encoding,
-    quilt: File,
-    length: u64,
+    mut quilt: SpooledQuilt,
     mut files: Vec<QuiltFile>,
 ) -> Result<Vec<(QuiltFile, QuiltPart)>, String> {
-    let quilt = SpooledQuilt::open(encoding, quilt, length).map_err(|error| error.to_string())?;
-    let mut quilt = quilt.ok_or("the blob is not a quilt")?;
     files.sort_by_key(|file| file.patch.start());
     let mut extracted = Vec::new();
     for file in files {
@@ -59,13 +52,9 @@ pub(super) fn extract_files(
 
 /// Reads `files` from the quilt that a repack built of them, and skips those that it does not have with the right digest.
 pub(super) fn extract_repacked_files(
-    encoding: Encoding,
-    quilt: File,
-    length: u64,
+    mut quilt: SpooledQuilt,
     mut files: Vec<QuiltFile>,
 ) -> Result<Vec<(QuiltFile, QuiltPart)>, String> {
-    let quilt = SpooledQuilt::open(encoding, quilt, length).map_err(|error| error.to_string())?;
-    let mut quilt = quilt.ok_or("the blob is not a quilt")?;
     // A quilt stores its files in the order of their identifiers.
     files.sort_by_cached_key(|file| file.key.to_string());
     let mut extracted = Vec::new();
@@ -119,6 +108,12 @@ mod tests {
         Encoding::new(100).unwrap()
     }
 
+    fn spool(quilt: &[u8]) -> SpooledQuilt {
+        let mut file = tempfile::tempfile().unwrap();
+        file.write_all(quilt).unwrap();
+        SpooledQuilt::open(encoding(), file, quilt.len() as u64).unwrap().unwrap()
+    }
+
     /// Builds a quilt with these contents, and extracts all but the first, after `change` has seen their rows.
     fn extract(
         number: u8,
@@ -144,9 +139,7 @@ mod tests {
             change(&mut file);
             file
         });
-        let mut spooled = tempfile::tempfile().unwrap();
-        spooled.write_all(&built.blob).unwrap();
-        extract_files(encoding(), spooled, built.blob.len() as u64, files.collect())
+        extract_files(spool(&built.blob), files.collect())
     }
 
     #[test]
@@ -173,13 +166,10 @@ mod tests {
             data: part.content.clone(),
         });
         let built = quilt::build(encoding(), patches.collect()).unwrap();
-        let mut spooled = tempfile::tempfile().unwrap();
-        spooled.write_all(&built.blob).unwrap();
 
         let mut files = Vec::from_iter(extracted.into_iter().map(|(file, _)| file));
         files[1].digest = Some([0; 32]);
-        let length = built.blob.len() as u64;
-        let found = extract_repacked_files(encoding(), spooled, length, files).unwrap();
+        let found = extract_repacked_files(spool(&built.blob), files).unwrap();
         assert_eq!(Vec::from_iter(found.into_iter().map(|(_, part)| part.content)), ["a"]);
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The old quilts stay as they are until the new one is certified, so a failure at any step loses nothing.
 
-use std::{collections::BTreeSet, fs::File};
+use std::collections::BTreeSet;
 
 use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob};
@@ -15,7 +15,7 @@ use wcdn_store::{
         repack::{QuiltContents, QuiltFile},
     },
 };
-use wcdn_walrus::{Encoding, QuiltPart};
+use wcdn_walrus::QuiltPart;
 
 use super::{
     attempt::RenewalError,
@@ -25,6 +25,7 @@ use super::{
 use crate::{
     publishing::{
         PublishingLeader,
+        columns::SpooledQuilt,
         fetching::{FetchedBlob, MAX_QUILT_PADDING},
         quilts::to_quilt_part,
         request::{PublishConfirmation, PublishContent, PublishRequest},
@@ -35,9 +36,8 @@ use crate::{
     },
 };
 
-/// A function that reads files from a downloaded quilt of the given length.
-type Extractor =
-    fn(Encoding, File, u64, Vec<QuiltFile>) -> Result<Vec<(QuiltFile, QuiltPart)>, String>;
+/// A function that reads files from a downloaded quilt.
+type Extractor = fn(SpooledQuilt, Vec<QuiltFile>) -> Result<Vec<(QuiltFile, QuiltPart)>, String>;
 
 impl PublishingLeader {
     /// Runs a repack or a salvage whose cost has been claimed from the budget of `payer`.
@@ -278,7 +278,11 @@ impl PublishingLeader {
         let length = quilt.info.length;
         let file = self.shared.spool.open_entry(&quilt.spool_name).await;
         let file = file.map_err(|error| error.to_string())?;
-        let task = spawn_blocking(move || extract(encoding, file, length, files));
+        let task = spawn_blocking(move || {
+            let quilt =
+                SpooledQuilt::open(encoding, file, length).map_err(|error| error.to_string())?;
+            extract(quilt.ok_or("the blob is not a quilt")?, files)
+        });
         task.await.map_err(|error| error.to_string())?
     }
 
