@@ -21,8 +21,8 @@ impl Store {
         Ok(row.map(|(id, path)| SpoolDirectory { id, path }))
     }
 
-    /// Returns the prefix of this database's spool directory IDs. Backups and migrated copies have the same prefix.
-    pub async fn spool_directory_id_prefix(&self) -> Result<String, StoreError> {
+    /// Returns the ID that this database shares with its backups and migrated copies, and with no other database.
+    pub async fn lineage_id(&self) -> Result<String, StoreError> {
         let pepper: Vec<u8> = sqlx::query_scalar("SELECT value FROM secrets WHERE name = $1")
             .bind(PEPPER)
             .fetch_one(&self.readers)

@@ -22,7 +22,7 @@ pub(super) async fn claim(
     let id = match recorded(store).await? {
         Some(recorded) => verify(path, &recorded).map(|()| recorded.id)?,
         None => {
-            let prefix = store.in_time(store.spool_directory_id_prefix()).await;
+            let prefix = store.in_time(store.lineage_id()).await;
             read_or_create(path, &prefix.map_err(io::Error::other)?, is_default)?
         }
     };
