@@ -15,7 +15,7 @@ mod deploys;
 pub(crate) mod invalidate;
 pub mod manifests;
 pub mod model;
-mod protection;
+pub(crate) mod protection;
 mod publish;
 mod reserved;
 mod retention;
@@ -282,7 +282,10 @@ pub(crate) async fn delete_for_vault(
     record(tx, AuditAction::SITE_DELETE, &site, json!({}), author).await
 }
 
-async fn load(conn: &mut AnyConnection, vault: Vault) -> Result<Option<Site>, StoreError> {
+pub(crate) async fn load(
+    conn: &mut AnyConnection,
+    vault: Vault,
+) -> Result<Option<Site>, StoreError> {
     let select = sqlx::query_as(select!("WHERE s.vault = $1")).bind(vault.id.as_str());
     let row: Option<Row> = select.fetch_optional(conn).await?;
     Ok(row.map(|row| row.into_site(vault)))

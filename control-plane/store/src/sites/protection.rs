@@ -37,7 +37,7 @@ impl Site {
 }
 
 /// Stores the password settings of a locked site. The caller notifies the edges.
-pub(super) async fn save(tx: &mut Tx, site: &mut Site, author: &Author) -> Result<(), StoreError> {
+pub(crate) async fn save(tx: &mut Tx, site: &mut Site, author: &Author) -> Result<(), StoreError> {
     sqlx::query("UPDATE sites SET password_hash = $1, previews_only = $2 WHERE name = $3")
         .bind(&site.password_hash)
         .bind(i64::from(site.previews_only))

@@ -204,24 +204,31 @@ impl Store {
             if counts_markers && markers > 0 {
                 return Ok(Rollback(Err(VaultRefused::NotEmpty { files: markers })));
             }
-            let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
-            reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
-            tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
-            members::delete_for_vault(&mut tx, id).await?;
-            sites::delete_for_vault(&mut tx, &vault, author).await?;
-            sqlx::query("DELETE FROM vaults WHERE id = $1")
-                .bind(id.as_str())
-                .execute(&mut *tx)
-                .await?;
-            names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
-            let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
-            detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(vault.name);
-            audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_DELETE, id, detail, author)])
-                .await?;
+            delete_empty_vault(&mut tx, &vault, author).await?;
             Ok(Commit(tx, Ok(())))
         })
         .await
     }
+}
+
+/// Deletes a locked vault that has neither files nor folder markers, and reserves its name.
+pub(crate) async fn delete_empty_vault(
+    tx: &mut Tx,
+    vault: &Vault,
+    author: &Author,
+) -> Result<(), StoreError> {
+    let id = &vault.id;
+    let operator_limit = size_limit::operator_limit(tx, vault).await?;
+    reserved::reserve_old_name(tx, vault, operator_limit).await?;
+    tags::replace_tags(tx, id.as_str(), &[]).await?;
+    members::delete_for_vault(tx, id).await?;
+    sites::delete_for_vault(tx, vault, author).await?;
+    sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut **tx).await?;
+    names::enqueue_vault(tx, &[id.as_str(), &vault.name]).await?;
+    let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
+    detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(vault.name);
+    audit::append(tx, &[audit_entry(AuditAction::VAULT_DELETE, id, detail, author)]).await?;
+    Ok(())
 }
 
 /// Returns whether the vault's named URLs would bypass the password of its site.
