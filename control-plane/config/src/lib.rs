@@ -2,6 +2,7 @@
 
 mod alerts;
 mod analytics;
+mod backup;
 mod encryption;
 mod healing;
 mod health;
@@ -23,6 +24,7 @@ use wcdn_proto::{Liveness, Span, pb::edge::v1::OriginPool};
 pub use self::{
     alerts::Alerts,
     analytics::Analytics,
+    backup::{Backup, BackupDestination},
     encryption::Encryption,
     healing::Healing,
     health::Health,
@@ -85,6 +87,8 @@ pub struct Config {
     pub storing: Storing,
     /// The master key of server-side encryption.
     pub encryption: Encryption,
+    /// Automatic backups.
+    pub backup: Backup,
     /// The S3-compatible API.
     pub s3: S3,
     /// Website hosting and custom domains.
@@ -132,6 +136,7 @@ impl Config {
         let tokens = &self.storing.tokens;
         walrus::check_dialects(&self.origins, &self.publishers, tokens, &mut problems);
         self.encryption.check(&self.uploads, &mut problems);
+        self.backup.check(&mut problems);
         self.s3.check(&mut problems);
         self.sites.check(&mut problems);
         self.walrus_sites.check(&self.walrus, &self.sites, &mut problems);
