@@ -18,7 +18,9 @@
 pub mod alerts;
 pub mod analytics;
 pub mod audit;
+pub mod backups;
 pub mod base32;
+pub mod catalog;
 pub mod db;
 pub mod domains;
 pub mod files;

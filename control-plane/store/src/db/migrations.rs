@@ -62,6 +62,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0046_expired_blobs"
     "0047_last_copies"
     "0048_repacking"
+    "0049_backups"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -1,0 +1,110 @@
+//! Applying vault records. They can restrict access, but never widen it beyond the restored database.
+//!
+//! A vault or a site may have been opened only after a change that the catalog lacks, such as a new deploy.
+
+use crate::{
+    StoreError, Tx,
+    audit::author::Author,
+    catalog::{
+        column::{replace, select},
+        record::{SiteAccess, VaultRecord},
+        rows::VaultRow,
+    },
+    files::tags,
+    sites::{self, protection},
+    vaults::{self, model::VaultAccessPolicy},
+};
+
+/// A vault that the catalog has changed.
+pub(super) struct RestoredVault {
+    name: String,
+    /// The widest access that the vault may get. Higher numbers are stricter.
+    min_access: i64,
+    recorded_access: i64,
+    /// The name of its site, if that is better protected than recorded.
+    pub(super) restricted_site: Option<String>,
+}
+
+impl RestoredVault {
+    pub(super) fn name_if_restricted(&self) -> Option<String> {
+        (self.recorded_access < self.min_access).then(|| self.name.clone())
+    }
+}
+
+/// Creates or updates a vault. `earlier` is the result for its previous record.
+pub(super) async fn save(
+    tx: &mut Tx,
+    record: VaultRecord,
+    earlier: Option<RestoredVault>,
+) -> Result<RestoredVault, StoreError> {
+    let VaultRecord { mut settings, members, secrets, sealed_copies, site } = record;
+    let ids = [settings.id.clone()];
+    let existing = select::<VaultRow, _>(tx, "id", &ids).await?.pop();
+    let existing = existing.unwrap_or(VaultRow {
+        access: VaultAccessPolicy::Private.to_number(),
+        ..VaultRow::default()
+    });
+    let name = settings.name.clone();
+    let recorded_access = settings.access;
+    let min_access = earlier.map_or(existing.access, |it| it.min_access);
+    settings.access = recorded_access.max(min_access);
+    // File records adjust the counters.
+    settings.files = existing.files;
+    settings.bytes = existing.bytes;
+
+    // The record of the vault that had this name follows in the same segment.
+    let rename = sqlx::query(
+        "UPDATE vaults SET name = REPLACE(id, 'vlt_', 'recovered-'), folded = REPLACE(id, 'vlt_', 'recovered-') \
+         WHERE name = $1 AND id <> $2",
+    );
+    rename.bind(&name).bind(&settings.id).execute(&mut **tx).await?;
+    tags::replace_tags(tx, &settings.id, &tags::decode(&settings.tags)).await?;
+    replace(tx, "id", &ids, &[settings]).await?;
+    replace(tx, "vault", &ids, &members).await?;
+    replace(tx, "vault", &ids, &secrets).await?;
+    replace(tx, "vault", &ids, &sealed_copies).await?;
+    let restricted_site = Box::pin(restrict_site(tx, &ids[0], site)).await?;
+    Ok(RestoredVault { name, min_access, recorded_access, restricted_site })
+}
+
+/// Applies a password or a deletion to the vault's site. Returns the site's name if it stays better protected than recorded.
+async fn restrict_site(
+    tx: &mut Tx,
+    vault: &str,
+    recorded: Option<SiteAccess>,
+) -> Result<Option<String>, StoreError> {
+    let Some(vault) = vaults::load(tx, vault).await? else { return Ok(None) };
+    let Some(mut site) = sites::load(tx, vault).await? else { return Ok(None) };
+    let Some(recorded) = recorded.filter(|it| it.name == site.name) else {
+        sites::delete_for_vault(tx, &site.vault, &author()).await?;
+        return Ok(None);
+    };
+    if !recorded.password_hash.is_empty() {
+        let was_open = site.password_hash.is_empty() || site.previews_only;
+        site.previews_only = recorded.previews_only && was_open;
+        site.password_hash.clone_from(&recorded.password_hash);
+    }
+    if site.password_hash.is_empty() {
+        return Ok(None);
+    }
+    protection::save(tx, &mut site, &author()).await?;
+    let is_stricter =
+        recorded.password_hash.is_empty() || recorded.previews_only != site.previews_only;
+    Ok(is_stricter.then_some(site.name))
+}
+
+pub(super) async fn delete(tx: &mut Tx, id: &str) -> Result<(), StoreError> {
+    let Some(vault) = vaults::load(tx, id).await? else { return Ok(()) };
+    // Files are left only if a segment is missing. They may have moved to another vault, so they are kept.
+    if vault.files > 0 {
+        let hide = sqlx::query("UPDATE vaults SET access = $1 WHERE id = $2");
+        hide.bind(VaultAccessPolicy::Private.to_number()).bind(id).execute(&mut **tx).await?;
+        return sites::delete_for_vault(tx, &vault, &author()).await;
+    }
+    crate::s3::markers::delete_for_vault(tx, &vault.id).await?;
+    vaults::change::delete_empty_vault(tx, &vault, &author()).await
+}
+
+fn author() -> Author {
+    Author::internal("command line")
+}

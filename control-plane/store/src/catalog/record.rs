@@ -1,0 +1,120 @@
+//! The records of a catalog.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    column::Binary,
+    rows::{
+        BlobRow, BlockRow, FileRow, MemberRow, PinRow, SealedCopyRow, VaultRow, VaultSecretRow,
+        VersionRow,
+    },
+};
+
+/// The format version in [`Header`]. Adding a field does not change it.
+pub const FORMAT: u32 = 1;
+
+/// One line of a catalog. A record replaces all earlier ones about the same subject.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Record {
+    /// The first line.
+    Catalog(Header),
+    Vault(Box<VaultRecord>),
+    File(Box<FileRecord>),
+    DeletedFile(String),
+    DeletedVault(String),
+    Block(BlockRow),
+    DeletedBlock(Binary),
+    Pin(PinRow),
+    DeletedPin(Binary),
+    Notice(Notice),
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Header {
+    pub format: u32,
+    pub created_at_ms: u64,
+    /// In an export, the Walrus network that stores the content.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub network: Option<String>,
+    /// In an export, the single-use key that wraps the file keys in place of the master key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub export_key: Option<Binary>,
+}
+
+/// A vault, and everything that controls access to it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct VaultRecord {
+    pub settings: VaultRow,
+    pub members: Vec<MemberRow>,
+    /// The keys of client-side encryption, which only members can open.
+    pub secrets: Vec<VaultSecretRow>,
+    pub sealed_copies: Vec<SealedCopyRow>,
+    pub site: Option<SiteAccess>,
+}
+
+/// The password settings of the site that a vault hosts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteAccess {
+    pub name: String,
+    pub password_hash: String,
+    pub previews_only: bool,
+}
+
+/// A file with all its versions, oldest first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileRecord {
+    pub entry: FileRow,
+    pub versions: Vec<VersionRecord>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionRecord {
+    pub version: VersionRow,
+    /// The stored bytes. `content` is their location on Walrus.
+    pub blob: BlobRow,
+    /// The locations before repacks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_patches: Vec<Binary>,
+}
+
+/// A change that only a copy of the database can restore. The catalog names it, so that a recovery can report it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notice {
+    pub kind: NoticeKind,
+    /// The name of the site, domain, API key, hook, vault or tenant.
+    pub subject: String,
+    pub at_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum NoticeKind {
+    Deployed,
+    /// A deploy with `Basic-Auth` rules went live.
+    DeployedPasswords,
+    DomainAdded,
+    KeyCreated,
+    /// An API key was rotated, or its permissions were changed.
+    KeyChanged,
+    KeyRevoked,
+    HookDeleted,
+    Suspended,
+}
+
+impl Record {
+    /// Appends the record and a line feed.
+    pub fn write_line(&self, output: &mut Vec<u8>) {
+        serde_json::to_writer(&mut *output, self).expect("a record has only numbers and text");
+        output.push(b'\n');
+    }
+}
+
+impl VersionRecord {
+    /// Returns the size of the file before server-side encryption.
+    pub fn size(&self) -> i64 {
+        self.version.plain_size.unwrap_or(self.blob.length)
+    }
+}

@@ -1,0 +1,203 @@
+//! A database that applies another's segments ends up with the same files.
+
+use std::time::Duration;
+
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
+
+use super::{
+    apply::AppliedCatalog,
+    read::read_files,
+    record::{FileRecord, NoticeKind, Record},
+    rows::TABLES,
+};
+use crate::{
+    Store,
+    files::{FileChange, delete::delete_first_batch, log_change::FileDeletion, model::FileName},
+    jobs::FencingToken,
+    keys::api_key::ApiKey,
+    testing::{Backend, StoreExt as _, add_file, add_vault, author, on_both},
+};
+
+on_both!(
+    random_changes_are_reproduced,
+    access_is_restricted_but_never_widened,
+    a_change_during_a_segment_is_also_in_the_next_one,
+    blocks_are_restored_and_revocations_are_reported,
+    files_survive_the_loss_of_their_vault_record,
+);
+
+async fn capture(store: &Store) -> FencingToken {
+    let fence = store.take_job("backup", "test", Duration::from_secs(600)).await.unwrap().unwrap();
+    store.record_recovery_file("age1test", &[]).await.unwrap();
+    store.enable_backups(fence, "/backups").await.unwrap();
+    fence
+}
+
+/// Saves a segment, and returns its records after a round trip through JSON.
+async fn segment(store: &Store, fence: FencingToken) -> Vec<Record> {
+    let id = store.start_segment(fence).await.unwrap();
+    let mut reader = store.read_segment().await.unwrap();
+    let mut text = Vec::new();
+    while let Some(page) = reader.next_page().await.unwrap() {
+        page.iter().for_each(|record| record.write_line(&mut text));
+    }
+    store.finish_segment(fence, id).await.unwrap();
+    serde_json::Deserializer::from_slice(&text).into_iter().map(Result::unwrap).collect()
+}
+
+async fn apply(store: &Store, records: Vec<Record>) -> AppliedCatalog {
+    let mut applier = store.apply_catalog().await.unwrap();
+    for record in records {
+        applier.apply(record).await.unwrap();
+    }
+    let applied = applier.finish().await.unwrap();
+    applier.commit(None).await.unwrap();
+    applied
+}
+
+async fn texts(store: &Store, query: &'static str) -> Vec<String> {
+    sqlx::query_scalar(query).fetch_all(&store.readers).await.unwrap()
+}
+
+async fn all_files(store: &Store) -> Vec<FileRecord> {
+    let ids = texts(store, "SELECT id FROM files").await;
+    let mut tx = store.read_at_once().await.unwrap();
+    let mut files = Vec::from_iter(read_files(&mut tx, &ids).await.unwrap().into_values());
+    for version in files.iter_mut().flat_map(|file| &mut file.versions) {
+        // A change of only the upload schedule writes no record.
+        version.blob.received_at_ms = 0;
+        version.blob.next_at_ms = 0;
+    }
+    files.sort_by_key(|file| (file.entry.name.0.clone(), file.entry.vault.clone()));
+    files
+}
+
+#[tokio::test]
+async fn rows_have_every_column_of_their_table() {
+    let (_fresh, store) = Backend::Sqlite.store().await;
+    for (table, fields) in TABLES {
+        let list = sqlx::query("SELECT name FROM pragma_table_info($1)").bind(*table);
+        assert_eq!(list.fetch_all(&store.readers).await.unwrap().len(), *fields, "{table}");
+    }
+}
+
+async fn random_changes_are_reproduced(on: Backend) {
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    let fence = capture(&source).await;
+    let mut vaults = [add_vault(&source, "one").await, add_vault(&source, "two").await];
+    vaults.sort();
+    let mut random = StdRng::seed_from_u64(7);
+    for round in 0..12 {
+        for _ in 0..8 {
+            let vault = &vaults[random.random_range(0..2)];
+            let name = format!("é {}", random.random_range(0..5));
+            let files = all_files(&source).await;
+            let file = files.get(random.random_range(0..6)).map(|it| it.entry.id.parse().unwrap());
+            match (random.random_range(0..5), file) {
+                (0, Some(file)) => {
+                    let mut tx = source.write().await.unwrap();
+                    delete_first_batch(&mut tx, &FileDeletion::Files(vec![file])).await.unwrap();
+                    tx.commit().await.unwrap();
+                }
+                (1 | 2, Some(file)) => {
+                    let name = FileName::parse(&name).ok();
+                    let change =
+                        FileChange { name, vault: Some(vault.clone()), ..FileChange::default() };
+                    // The name may be taken.
+                    drop(source.update_file(&file, 0, change, &author("test")).await.unwrap());
+                }
+                (3, Some(_)) => {
+                    let certify = "UPDATE blobs SET state = 3, spool = '', content = digest, end_epoch = end_epoch + 1";
+                    source.run(certify).await;
+                }
+                _ => drop(add_file(&source, vault, &name, random.random_range(1..9)).await),
+            }
+        }
+        apply(&copy, segment(&source, fence).await).await;
+        assert_eq!(all_files(&copy).await, all_files(&source).await, "round {round}");
+        for query in [
+            "SELECT name || ' ' || files || ' ' || bytes FROM vaults ORDER BY name",
+            "SELECT CAST(SUM(bytes) AS TEXT) FROM api_key_bytes",
+            "SELECT CAST(COUNT(*) AS TEXT) FROM blobs",
+        ] {
+            assert_eq!(texts(&copy, query).await, texts(&source, query).await, "{query}");
+        }
+    }
+    assert!(!source.has_catalog_changes().await.unwrap());
+}
+
+async fn access_is_restricted_but_never_widened(on: Backend) {
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    let fence = capture(&source).await;
+    let access = async || texts(&copy, "SELECT CAST(access AS TEXT) FROM vaults").await;
+    let vault = add_vault(&source, "photos").await;
+    source.run("UPDATE vaults SET access = 1").await;
+    assert_eq!(apply(&copy, segment(&source, fence).await).await.restricted_vaults, ["photos"]);
+    assert_eq!(access().await, ["3"]);
+    assert_eq!(source.backup_state().await.unwrap().snapshot_requested_ms, 0);
+
+    copy.run("UPDATE vaults SET access = 1").await;
+    source.run("UPDATE vaults SET access = 2").await;
+    assert!(apply(&copy, segment(&source, fence).await).await.restricted_vaults.is_empty());
+    assert_eq!(access().await, ["2"]);
+    assert!(source.backup_state().await.unwrap().snapshot_requested_ms > 0);
+
+    source.remove_vault(&vault, &author("test")).await.unwrap().unwrap();
+    let successor = add_vault(&source, "photos").await;
+    assert_eq!(apply(&copy, segment(&source, fence).await).await.vaults, 1);
+    assert_eq!(copy.vault("photos").await.unwrap().unwrap().id, successor);
+}
+
+async fn a_change_during_a_segment_is_also_in_the_next_one(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let vault = add_vault(&store, "photos").await;
+    assert!(!store.has_catalog_changes().await.unwrap(), "backups are off");
+    let fence = capture(&store).await;
+    add_file(&store, &vault, "a", 1).await;
+    let failed = store.start_segment(fence).await.unwrap();
+    let saved = store.start_segment(fence).await.unwrap();
+    assert!(saved.number > failed.number && saved.previous == failed.previous);
+    add_file(&store, &vault, "a", 2).await;
+    store.finish_segment(fence, saved).await.unwrap();
+    let records = segment(&store, fence).await;
+    assert!(
+        matches!(&records[..], [Record::File(file)] if file.versions.len() == 2),
+        "{records:?}"
+    );
+
+    store.disable_backups().await.unwrap();
+    add_file(&store, &vault, "b", 3).await;
+    assert!(!store.has_catalog_changes().await.unwrap());
+}
+
+async fn blocks_are_restored_and_revocations_are_reported(on: Backend) {
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    source
+        .add_key("ci", &ApiKey::generate(), wcdn_proto::Scopes::ALL, &author("test"))
+        .await
+        .unwrap();
+    let fence = capture(&source).await;
+    source.run("INSERT INTO blocks (content, reason, blocked_by, blocked_at_ms) VALUES (CAST('z' AS BLOB), 'law', '', 1)").await;
+    source.run("UPDATE api_keys SET revoked_at_ms = 1").await;
+    let applied = apply(&copy, segment(&source, fence).await).await;
+    assert_eq!(Vec::from_iter(applied.unrestored), [(NoticeKind::KeyRevoked, "ci".to_owned())]);
+    assert_eq!(texts(&copy, "SELECT reason FROM blocks").await, ["law"]);
+
+    source.run("DELETE FROM blocks").await;
+    apply(&copy, segment(&source, fence).await).await;
+    assert!(texts(&copy, "SELECT reason FROM blocks").await.is_empty());
+}
+
+async fn files_survive_the_loss_of_their_vault_record(on: Backend) {
+    let (_first, source) = on.store().await;
+    let (_second, copy) = on.store().await;
+    let vault = add_vault(&source, "photos").await;
+    let fence = capture(&source).await;
+    let file = add_file(&source, &vault, "a", 1).await;
+    let applied = apply(&copy, segment(&source, fence).await).await;
+    assert!(applied.pending[0].path.starts_with("recovered-"), "{applied:?}");
+    assert!(copy.file(&file).await.unwrap().is_some());
+}
