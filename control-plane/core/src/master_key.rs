@@ -88,11 +88,8 @@ impl MasterKey {
     }
 
     pub(crate) fn new(config: &Config, keys: Vec<Key>, transport: KeyTransport) -> Self {
-        let id = |key: &Key| {
-            HEXLOWER.encode(&blake3::derive_key("wcdn 2026 master key ID", key.expose())[..8])
-        };
         Self(Arc::new(Inner {
-            ids: keys.iter().map(id).collect(),
+            ids: keys.iter().map(key_id).collect(),
             wrapper: Sealer::with_context(
                 "wcdn 2026 wrapped content keys",
                 keys.iter().map(Key::expose),
@@ -103,6 +100,11 @@ impl MasterKey {
             encrypts_private_vaults: config.uploads.encrypt_private,
             is_wrong: AtomicBool::new(false),
         }))
+    }
+
+    /// Creates a handle for any number of keys, the current one first. It cannot seal keys for edges.
+    pub fn for_recovery(keys: Vec<Key>) -> Self {
+        Self::new(&Config::default(), keys, KeyTransport::new([]))
     }
 
     /// Returns whether `encryption.master_key_file` is set.
@@ -160,7 +162,8 @@ impl MasterKey {
         Ok((key, wrapped))
     }
 
-    fn wrap(&self, id: String, key: &ContentKey) -> Result<WrappedKey, Refusal> {
+    /// Wraps a file key with the current master key.
+    pub fn wrap(&self, id: String, key: &ContentKey) -> Result<WrappedKey, Refusal> {
         let master_key_id = self.0.ids.first().ok_or_else(|| self.unavailable())?.clone();
         Ok(WrappedKey { bytes: key.wrap(&self.0.wrapper, &id), id, master_key_id })
     }
@@ -213,20 +216,46 @@ impl MasterKey {
 
     async fn rewrap(self, store: Store, previous: String, fence: FencingToken) {
         loop {
-            let old =
-                store.retry_forever("read wrapped keys", || store.keys_wrapped_by(&previous)).await;
-            let rewrap =
-                |old: &WrappedKey| self.wrap(old.id.clone(), &self.unwrap_key(old).ok()?).ok();
-            let new = Vec::from_iter(old.iter().filter_map(rewrap));
-            if new.is_empty() {
+            let rewrap = || self.rewrap_page(&store, &previous, fence);
+            if !store.retry_forever("rewrap keys", rewrap).await {
                 sleep(REWRAP_INTERVAL).await;
-            } else {
-                store
-                    .retry_forever("rewrap keys", || store.replace_wrapped_keys(fence, &new))
-                    .await;
             }
         }
     }
+
+    /// Moves all keys to the current master key. A restored database can use more master keys than a control plane loads.
+    pub async fn rewrap_all(&self, store: &Store) -> Result<(), StoreError> {
+        let job = "recovery";
+        let fence = store
+            .take_job(job, job, Duration::ZERO)
+            .await?
+            .ok_or(StoreError::Superseded { job })?;
+        for previous in self.0.ids.iter().filter(|id| Some(*id) != self.0.ids.first()) {
+            while self.rewrap_page(store, previous, fence).await? {}
+        }
+        Ok(())
+    }
+
+    /// Rewraps some of the keys that `previous` wraps. Returns whether there were any.
+    async fn rewrap_page(
+        &self,
+        store: &Store,
+        previous: &str,
+        fence: FencingToken,
+    ) -> Result<bool, StoreError> {
+        let old = store.keys_wrapped_by(previous).await?;
+        let rewrap = |old: &WrappedKey| self.wrap(old.id.clone(), &self.unwrap_key(old).ok()?).ok();
+        let new = Vec::from_iter(old.iter().filter_map(rewrap));
+        if !new.is_empty() {
+            store.replace_wrapped_keys(fence, &new).await?;
+        }
+        Ok(!new.is_empty())
+    }
+}
+
+/// Returns the ID of a key, which is not secret.
+pub fn key_id(key: &Key) -> String {
+    HEXLOWER.encode(&blake3::derive_key("wcdn 2026 master key ID", key.expose())[..8])
 }
 
 fn read_key(config: &Config, path: &Path, may_create: bool) -> Result<Key, Box<dyn Error>> {

@@ -104,7 +104,8 @@ impl Key {
         &self.0
     }
 
-    fn parse(text: &str) -> Option<Self> {
+    /// Parses the text of a key file.
+    pub fn parse(text: &str) -> Option<Self> {
         let text = written::trim_pasted_text(text);
         match text.len() {
             64 => HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?.try_into().ok(),
@@ -120,6 +121,12 @@ impl Key {
 
 const UNPADDED_OR_PADDED: GeneralPurposeConfig =
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
+
+impl From<[u8; 32]> for Key {
+    fn from(bytes: [u8; 32]) -> Self {
+        Self(bytes)
+    }
+}
 
 impl PartialEq for Key {
     fn eq(&self, other: &Self) -> bool {
