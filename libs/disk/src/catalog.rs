@@ -26,6 +26,8 @@ pub(crate) struct Found {
     pub(crate) generation: u64,
     /// A later checkpoint could be past a removal of this record.
     pub(crate) checkpoint: Position,
+    /// See [`Catalog::min_token`].
+    pub(crate) min_token: Position,
 }
 
 #[derive(Debug)]
@@ -43,9 +45,13 @@ pub(crate) struct Catalog {
     pub(crate) discards: HashSet<u64>,
     /// A lower bound on the epochs of all tokens. A new epoch keeps content that is already in it.
     pub(crate) oldest_epoch: u64,
+    /// The epoch into which all records were last carried, or 0.
+    pub(crate) carried_epoch: u64,
     geometry: Geometry,
     /// `None` once the index is loaded.
     backlog: Option<Backlog>,
+    /// The removals that preceded a carry-over during loading, and its new epoch.
+    carried_backlog: Option<(Backlog, u64)>,
 }
 
 /// Removals that arrived before the index and the checkpoint were loaded.
@@ -69,8 +75,10 @@ impl Catalog {
             is_cleared: false,
             discards: HashSet::new(),
             oldest_epoch: u64::MAX,
+            carried_epoch: 0,
             geometry,
             backlog: Some(Backlog::default()),
+            carried_backlog: None,
         }
     }
 
@@ -81,7 +89,33 @@ impl Catalog {
         if self.index.records() > 0 {
             self.oldest_epoch = root.checkpoint.epoch;
         }
-        let Backlog { all, exact, slots, epochs } = self.backlog.take().unwrap_or_default();
+        let backlog = self.backlog.take().unwrap_or_default();
+        if let Some((earlier, epoch)) = self.carried_backlog.take() {
+            self.apply_backlog(earlier);
+            self.carry_into(epoch);
+        }
+        self.apply_backlog(backlog);
+    }
+
+    /// Makes all records count as fetched at the start of `epoch`.
+    pub(crate) fn carry_into(&mut self, epoch: u64) {
+        match &mut self.backlog {
+            // A second new epoch during loading removes everything.
+            Some(_) if self.carried_backlog.is_some() => {}
+            Some(backlog) => self.carried_backlog = Some((std::mem::take(backlog), epoch)),
+            None => {
+                self.carried_epoch = epoch;
+                self.oldest_epoch = self.oldest_epoch.max(epoch);
+            }
+        }
+    }
+
+    /// Returns the position up to which no indexed record was removed.
+    pub(crate) fn min_token(&self) -> Position {
+        self.checkpoint.max(Position { epoch: self.carried_epoch, seq: 0 })
+    }
+
+    fn apply_backlog(&mut self, Backlog { all, exact, slots, epochs }: Backlog) {
         self.remove_all(all);
         if let Some((lowest, highest)) = epochs {
             self.require_epoch(lowest);
@@ -90,17 +124,19 @@ impl Catalog {
         for (fingerprints, at) in exact {
             self.remove(fingerprints, at);
         }
-        for (slot, seq) in (0..).zip(slots) {
-            self.remove_slot(slot, Position { epoch: root.checkpoint.epoch, seq });
+        let epoch = self.min_token().epoch;
+        for (slot, seq) in (0..).zip(slots).filter(|(_, seq)| *seq > 0) {
+            self.remove_slot(slot, Position { epoch, seq });
         }
     }
 
     /// Looks up the record that contains `range`, and marks it as read.
     pub(crate) fn find(&mut self, key: Key, range: &Range<u64>) -> Option<Found> {
+        let min_token = self.min_token();
         let entry = self.index.find(key, range)?;
         entry.mark_hit();
         let generation = self.geometry.generation(entry.location(), self.head);
-        Some(Found { entry: *entry, generation, checkpoint: self.checkpoint })
+        Some(Found { entry: *entry, generation, checkpoint: self.checkpoint, min_token })
     }
 
     /// Indexes a record that was just written. A copy made by eviction is indexed only if its
@@ -123,7 +159,8 @@ impl Catalog {
 
     /// Records that content with a token in this epoch is about to be written.
     pub(crate) fn note_epoch(&mut self, epoch: u64) {
-        self.oldest_epoch = self.oldest_epoch.min(epoch);
+        // Content from before a carry-over is never indexed.
+        self.oldest_epoch = self.oldest_epoch.min(epoch.max(self.carried_epoch));
     }
 
     /// Removes one record of a generation, and returns whether it was indexed.

@@ -223,7 +223,7 @@ fn read_record(
     buffer: &mut [u8],
     key: Key,
     range: &Range<u64>,
-    Found { entry, generation, checkpoint }: Found,
+    Found { entry, generation, min_token, .. }: Found,
 ) -> Result<Verified, Failure> {
     // Both ranges are relative to the body: the requested bytes, and the spans that contain them.
     let wanted = (range.start - entry.offset()) as usize..(range.end - entry.offset()) as usize;
@@ -260,7 +260,7 @@ fn read_record(
         return Err(Failure::Corrupt);
     }
     let metadata = Bytes::copy_from_slice(header.record.metadata);
-    let token = header.record.token.max(checkpoint);
+    let token = header.record.token.max(min_token);
 
     let body = (entry.location() % BLOCK) as usize + body;
     Ok(Verified { body: body + wanted.start..body + wanted.end, metadata, token })

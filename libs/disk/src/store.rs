@@ -224,6 +224,16 @@ impl Store {
         }
     }
 
+    /// Keeps the records of epoch `from` in the higher epoch `to`, as if they were fetched at its start.
+    ///
+    /// Call this after the last removal of `from`, and before the first of `to`. A crash before the
+    /// next checkpoint discards the records.
+    pub fn carry_over(&self, from: u64, to: u64) {
+        let mut catalog = self.shared().catalog.lock();
+        catalog.require_epoch(from);
+        catalog.carry_into(to);
+    }
+
     /// Removes all records and queued writes of one object, whatever the checkpoint is.
     pub fn discard(&self, key: Key) {
         if let Some(fingerprint) = index::fingerprint(key) {

@@ -288,7 +288,9 @@ impl<'a> Writer<'a> {
         let result = self.volume.device.write(bytes, batch.start);
         for Pending { entry, id, token, original } in self.pending.drain(..) {
             self.table.push(entry);
-            if result.is_err() {
+            // The edge no longer knows the removals that could cover such a token.
+            let predates_carry_over = token.epoch < catalog.lock().carried_epoch;
+            if result.is_err() || predates_carry_over {
                 // Part of a failed write may have reached the disk.
                 catalog.lock().erasures.push((self.root.head, entry.location()));
                 continue;

@@ -161,3 +161,27 @@ async fn a_rollback_that_is_confirmed_after_loading_discards_everything() {
     until(|| store.shared().catalog.lock().checkpoint == at(5)).await;
     assert_eq!(disk.restart(store).await.stats().records, 0);
 }
+
+#[tokio::test]
+async fn a_carry_over_keeps_all_but_the_removed_records_of_both_epochs() {
+    for is_loading in [false, true] {
+        let disk = Disk::new();
+        let first = disk.open().await;
+        put(&first, 0..3, 100).await;
+        let store = if is_loading { disk.start() } else { first.clone() };
+        store.remove_slots(1, vec![(removal_slot(&key(1).id), 2)]);
+        store.carry_over(1, 2);
+        store.remove_slots(2, vec![(removal_slot(&key(2).id), 1)]);
+        if is_loading {
+            first.close().await;
+            until(|| store.state() == State::Ready).await;
+        }
+        assert_eq!(store.read(key(0), 0..1).await.unwrap().token, Position { epoch: 2, seq: 0 });
+
+        disk.apply(Some(Position { epoch: 2, seq: 1 }));
+        let store = disk.restart(store).await;
+        assert!(store.stats().records == 1 && has(&store, 0, 100).await);
+        store.carry_over(3, 4);
+        assert_eq!(store.stats().records, 0, "the store missed the removals of epoch 3");
+    }
+}

@@ -99,7 +99,7 @@ impl Writer<'_> {
             return Ok(None);
         };
         let (id, extent) = (header.record.key.id, header.extent());
-        let token = header.record.token.max(self.root.checkpoint);
+        let token = header.record.token.max(shared.catalog.lock().min_token());
         if shared.policy.is_removed(&id, token) {
             return Ok(None);
         }
