@@ -52,6 +52,7 @@ pub struct EdgeBrain {
     next_ack: Time,
     is_ack_due: bool,
     keeps_every_event: bool,
+    changes_epoch_by_snapshot: bool,
     /// Whoever sent frames without being a member yet: an issuer that membership has not told of.
     stranger: Option<SocketAddr>,
     /// The encoded frame of the highest position that was opened.
@@ -81,6 +82,7 @@ impl EdgeBrain {
             next_ack: now,
             is_ack_due: false,
             keeps_every_event: false,
+            changes_epoch_by_snapshot: false,
             stranger: None,
             newest: None,
             // 2 MB/s of repairs for others, and a burst of 32 full answers.
@@ -96,6 +98,12 @@ impl EdgeBrain {
     #[must_use]
     pub fn keeping_every_event(self, keeps_every_event: bool) -> Self {
         Self { keeps_every_event, ..self }
+    }
+
+    /// Sets whether frames and leases of a higher epoch are only hints. An edge without an epoch still accepts them.
+    #[must_use]
+    pub fn changing_epoch_by_snapshot(self, changes_epoch_by_snapshot: bool) -> Self {
+        Self { changes_epoch_by_snapshot, ..self }
     }
 
     /// Every event up to here is applied, and what it blocked is kept.
@@ -227,6 +235,10 @@ impl EdgeBrain {
             self.counts.refused += 1;
             return false;
         };
+        if self.needs_snapshot_of(last.epoch) {
+            self.progress.hint(last);
+            return false;
+        }
         self.progress.vouch(frame.last());
         self.progress.apply(range, self.keeps_every_event || must_be_kept(&frame));
         self.ring.insert(&frame);
@@ -236,6 +248,11 @@ impl EdgeBrain {
         self.counts.applied += 1;
         out.push(Action::Apply(frame));
         false
+    }
+
+    fn needs_snapshot_of(&self, epoch: u64) -> bool {
+        let current = self.progress.epoch();
+        self.changes_epoch_by_snapshot && current > 0 && epoch > current
     }
 
     fn note_stranger(&mut self, from: SocketAddr) {
@@ -309,6 +326,9 @@ impl EdgeBrain {
         if head.epoch < self.progress.epoch() {
             self.counts.outdated += 1;
             return;
+        }
+        if self.needs_snapshot_of(head.epoch) {
+            return self.progress.hint(*head);
         }
         self.progress.vouch(*head);
         self.leases.answer(*nonce, *head);

@@ -19,6 +19,12 @@ pub trait Sink: Send + Sync + 'static {
         false
     }
 
+    /// Returns whether only a snapshot from [`Catchup`] replaces the current epoch. Frames and leases of a higher
+    /// epoch are then only hints, because an unrelated log can have the same signing key.
+    fn changes_epoch_by_snapshot(&self) -> bool {
+        false
+    }
+
     /// Returns once the events that were applied before this call would survive a crash. Until then,
     /// their positions are not confirmed, but later events are still applied.
     ///

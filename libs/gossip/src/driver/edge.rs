@@ -131,7 +131,8 @@ impl EdgePlane {
         let rng = StdRng::from_rng(&mut rand::rng());
         let driver = Driver {
             brain: EdgeBrain::new(settings.brain(), rng, clock::now())
-                .keeping_every_event(sink.keeps_every_event()),
+                .keeping_every_event(sink.keeps_every_event())
+                .changing_epoch_by_snapshot(sink.changes_epoch_by_snapshot()),
             wiring,
             sink,
             catchup,

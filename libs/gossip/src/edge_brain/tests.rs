@@ -234,6 +234,22 @@ fn nothing_of_a_new_epoch_is_reported_before_its_snapshot() {
 }
 
 #[test]
+fn frames_and_leases_of_a_higher_epoch_can_be_limited_to_hints() {
+    let mut edge = Edge(Edge::begun(at(1, 7)).0.changing_epoch_by_snapshot(true));
+    let (nonce, _) = edge.poll(ms(300));
+    let actions = edge.push(&[frame(3, 1)], ms(310));
+    assert_eq!((applies(&actions), reads(&actions)), (0, 1));
+    edge.answer(nonce, at(3, 1), ms(320));
+    assert_eq!((edge.0.known(), edge.0.newest()), (at(1, 7), None));
+    assert_eq!(edge.0.confirmed(), Some(ms(0)));
+    assert_eq!(applies(&edge.push(&[frame(1, 8)], ms(330))), 1);
+
+    edge.0.handle(Input::CaughtUp(Some(CaughtUp::Snapshot(at(2, 0)))), ms(340));
+    edge.push(&[frame(2, 1), frame(3, 2)], ms(350));
+    assert_eq!((edge.0.applied(), edge.0.known()), (at(2, 1), at(2, 1)));
+}
+
+#[test]
 fn lease_starts_at_its_poll_time_once_its_head_is_applied() {
     let mut edge = Edge::begun(at(1, 0));
     let (nonce, sent) = edge.poll(ms(300));
