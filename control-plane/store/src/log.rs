@@ -1,5 +1,6 @@
 //! Storage of the event log. One transaction assigns the positions, frames and IDs of changes.
 
+mod earlier_purges;
 mod effect;
 pub mod follow;
 pub mod model;

@@ -63,6 +63,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0047_last_copies"
     "0048_repacking"
     "0049_backups"
+    "0050_log_lineage"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use wcdn_proto::{Change, Position, Purge, removal_slot};
 
-use super::read;
+use super::{earlier_purges, read};
 use crate::{
     Commit, End, ROWS, Store, StoreError, Tx,
     db::{listen, statement::Statement},
@@ -20,6 +20,13 @@ const CHANGES: i64 = 1_000;
 
 /// How long a token makes two requests one.
 const TOKENS_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// Whether edges may know other events than the log has at the same positions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Positions {
+    Unique,
+    Reused,
+}
 
 /// What may be forgotten.
 #[derive(Debug, Clone, Copy)]
@@ -120,24 +127,44 @@ impl Store {
     }
 
     /// Begins a log of a higher epoch than this one's, and of `least` at least. Nothing was removed
-    /// in it yet: edges take all they hold as unproven. What is withheld or pinned stays so.
+    /// in it yet: edges keep only their disk caches. What is withheld or pinned stays so.
     pub async fn raise_epoch(&self, least: u64) -> Result<Position, StoreError> {
         let (tx, end) = self.lock_log().await?;
-        self.begin_anew(tx, end, least).await
+        self.begin_anew(tx, end, least, Positions::Unique).await
     }
 
-    /// The same, if the log belongs to another history of the database, or ends before what is known
+    /// Starts an epoch above that of an unrelated log, unless the current one is. Returns the head.
+    pub async fn raise_epoch_above(&self, epoch: u64) -> Result<Position, StoreError> {
+        let (tx, end) = self.lock_log().await?;
+        if end.head.epoch > epoch {
+            return Ok(end.head);
+        }
+        self.begin_anew(tx, end, epoch.saturating_add(1), Positions::Unique).await
+    }
+
+    /// Starts an epoch if the log belongs to another history of the database, or ends before what is known
     /// of it; else says where it ends.
     pub async fn raise_if_replaced(&self, known: Position) -> Result<Position, StoreError> {
         let (tx, end) = self.lock_log().await?;
         if end.check().is_ok() && end.head >= known {
             return Ok(end.head);
         }
-        self.begin_anew(tx, end, known.epoch.saturating_add(1)).await
+        // A changed marker stops all writes. Any other older copy has accepted them until now.
+        let positions = if end.check().is_ok() { Positions::Reused } else { Positions::Unique };
+        self.begin_anew(tx, end, known.epoch.saturating_add(1), positions).await
     }
 
-    async fn begin_anew(&self, mut tx: Tx, end: End, least: u64) -> Result<Position, StoreError> {
+    async fn begin_anew(
+        &self,
+        mut tx: Tx,
+        end: End,
+        least: u64,
+        positions: Positions,
+    ) -> Result<Position, StoreError> {
         let epoch = end.now_ms.max(least).max(end.head.epoch.saturating_add(1));
+        if positions == Positions::Unique {
+            earlier_purges::record(&mut tx, end.head, epoch).await?;
+        }
         sqlx::query("UPDATE head SET epoch = $1, seq = 0, lineage = $2")
             .bind(sql(epoch))
             .bind(end.present)
@@ -211,5 +238,45 @@ impl Folded {
             .execute(&mut **tx)
             .await?;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use wcdn_gossip::frame::SigningKey;
+
+    use super::*;
+    use crate::{
+        audit::author::Author,
+        log::{
+            Most,
+            model::{Action, Request},
+        },
+        testing::{Backend, on_both},
+    };
+
+    on_both!(a_new_epoch_records_the_last_purge_unless_positions_were_reused);
+
+    async fn append(store: &Store, action: Action) -> Position {
+        let key = Arc::new(SigningKey::from_seed(&[7; 32]));
+        let most = Most { blocks: 1, pins: 1, keys: 1 };
+        let request = Request { action, by: Author::internal("test"), token: None };
+        store.append(&key, most, &[request]).await.unwrap().head
+    }
+
+    async fn a_new_epoch_records_the_last_purge_unless_positions_were_reused(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let purge = append(&store, Action::ForcedPurge(Purge::All)).await;
+        for _ in 0..2 {
+            let before = append(&store, Action::Barrier).await;
+            let head = store.raise_epoch_above(before.epoch).await.unwrap();
+            assert_eq!(store.raise_epoch_above(before.epoch).await.unwrap(), head);
+            assert_eq!(store.fold().await.unwrap().earlier_purges_end, Some(purge));
+        }
+        let lost = Position { seq: 9, ..store.head().await.unwrap() };
+        store.raise_if_replaced(lost).await.unwrap();
+        assert_eq!(store.fold().await.unwrap().earlier_purges_end, None);
     }
 }

@@ -9,7 +9,7 @@ use wcdn_proto::{
     pb::{edge::v1::OriginPool, event::v1 as event},
 };
 
-use super::state::LogState;
+use super::{earlier_purges, state::LogState};
 use crate::{Store, StoreError, fleet::pins, keys, number, sql};
 
 /// Frames that are read at once: at most 1.1 MB.
@@ -82,6 +82,7 @@ impl Store {
             sqlx::query_as("SELECT seq, floor_seq FROM checkpoint").fetch_one(&mut *tx).await?;
         let from = Position { epoch: head.epoch, seq: number(seq) };
         let mut state = LogState::new(from, number(floor));
+        state.earlier_purges_end = earlier_purges::load(&mut tx, head.epoch).await?;
         let removed: Vec<(i64, i64)> =
             sqlx::query_as("SELECT slot, seq FROM removed").fetch_all(&mut *tx).await?;
         for (slot, seq) in removed {

@@ -11,6 +11,8 @@ use wcdn_proto::{
 /// wherever the fold begins.
 #[derive(Clone, PartialEq, Eq)]
 pub struct LogState {
+    /// No purge of an earlier log epoch is after this position. `None` if that is unknown.
+    pub earlier_purges_end: Option<Position>,
     position: Position,
     floor: u64,
     slots: Box<[u64]>,
@@ -32,7 +34,7 @@ impl LogState {
     pub fn new(position: Position, floor: u64) -> Self {
         let slots = vec![0; REMOVAL_SLOTS as usize].into_boxed_slice();
         let (blocks, pins, keys) = Default::default();
-        Self { position, floor, slots, blocks, pins, keys }
+        Self { earlier_purges_end: None, position, floor, slots, blocks, pins, keys }
     }
 
     /// Everything up to here is in it, nothing beyond.
