@@ -10,6 +10,7 @@
 //! - [`open_sessions`]: a connection to any of them
 //! - [`catchup`]: what was missed of the log, read again from one of them
 //! - `hosting`: calls for the host names, certificates and manifests of sites
+//! - `lookups`: lookups of names and CIDs, with failover
 //! - [`inspect`]: what this node holds of an id
 //! - [`origin_report`]: what is told of origins
 //! - `traffic`: what is told of viewers
@@ -25,6 +26,7 @@ pub mod inspect;
 mod join_failure;
 pub(crate) mod join_status;
 mod keys;
+pub(crate) mod lookups;
 mod old_names;
 pub mod open_sessions;
 pub mod origin_report;

@@ -7,6 +7,7 @@
 //! - [`keys`]: API keys
 //! - [`words`]: the latest event for each ID
 //! - [`positions`]: the known log position, and when the head was last confirmed
+//! - `lineage`: which database the log comes from
 //! - [`disk`]: state that must survive a crash
 //!
 //! A cache hit costs two atomic loads for purges, one for blocks and one for startup, plus a clock read if there is a
@@ -16,6 +17,7 @@ pub mod blocked;
 pub mod disk;
 pub mod guard;
 pub mod keys;
+pub(crate) mod lineage;
 pub mod metrics;
 pub mod pins;
 pub mod positions;
@@ -41,6 +43,7 @@ use self::{
     blocked::Blocked,
     disk::Kept,
     keys::ApiKeys,
+    lineage::Lineage,
     metrics::{EventMetrics, Tier},
     pins::Pins,
     positions::Positions,
@@ -62,6 +65,7 @@ pub struct Log {
     pub positions: Positions,
     /// Metrics for events and their effects.
     pub metrics: Arc<EventMetrics>,
+    pub(crate) lineage: Lineage,
     lease: Option<Lease>,
     /// Whether the node has enough state to serve requests.
     is_serving: AtomicBool,
@@ -139,6 +143,7 @@ impl Log {
             keys: ApiKeys::default(),
             positions,
             metrics,
+            lineage: Lineage::default(),
             lease,
             is_serving: AtomicBool::new(lease.is_none() || position > Position::ORIGIN),
             generation: AtomicU64::new(0),

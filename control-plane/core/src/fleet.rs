@@ -2,6 +2,7 @@
 
 pub mod gossip;
 pub mod healing;
+pub mod lineage;
 pub mod ops;
 mod pins;
 mod preloads;
@@ -19,8 +20,8 @@ use wcdn_proto::{MAX_PINS, Position, billing::internal_read_token};
 use wcdn_store::fleet::model::NodeRegistration;
 
 use self::{
-    gossip::Gossip, pins::Pins, preloads::Preloads, rollback::RollbackCheck, sessions::Sessions,
-    tracker::Tracker, verification::VerificationCounters,
+    gossip::Gossip, lineage::LineageCheck, pins::Pins, preloads::Preloads, rollback::RollbackCheck,
+    sessions::Sessions, tracker::Tracker, verification::VerificationCounters,
 };
 
 /// State of all edges in the cluster.
@@ -36,6 +37,7 @@ pub struct Nodes {
     pub sessions: Sessions,
     pub verification: VerificationCounters,
     pub rollback: RollbackCheck,
+    pub lineage: LineageCheck,
     /// `None` if there is no cluster key or no socket.
     pub gossip: Option<Gossip>,
 }
@@ -62,6 +64,7 @@ impl Nodes {
             sessions: Sessions::new(max_sessions),
             verification: VerificationCounters::default(),
             rollback: RollbackCheck::new(issuers),
+            lineage: LineageCheck::new(pepper),
             gossip,
         }
     }

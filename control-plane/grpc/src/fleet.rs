@@ -1,5 +1,6 @@
 //! `wcdn.edge.v1`: each call, and where it is done.
 
+mod access;
 mod hosting;
 mod pending;
 mod session;
@@ -22,6 +23,7 @@ use wcdn_proto::{
     pb::edge::v1::{self as edge, edge_service_server::EdgeService},
 };
 
+use self::access::admit_edge;
 use crate::server::{
     admit,
     handlers::GrpcHandlers,
@@ -62,7 +64,7 @@ impl EdgeService for GrpcHandlers {
         &self,
         request: Request<edge::FindNamesRequest>,
     ) -> GrpcResult<edge::FindNamesResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found =
             names::lookup_names(&self.0.edge_records, &self.0.walrus_sites, request.into_inner())
                 .await;
@@ -73,7 +75,7 @@ impl EdgeService for GrpcHandlers {
         &self,
         request: Request<edge::ReportTrafficRequest>,
     ) -> GrpcResult<edge::ReportTrafficResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let taken = analytics::ops::ingest_report(&self.0.records, request.into_inner()).await;
         to_grpc_response(&self.0.metrics, taken)
     }
@@ -82,7 +84,7 @@ impl EdgeService for GrpcHandlers {
         &self,
         request: Request<edge::FindCopyRequest>,
     ) -> GrpcResult<edge::FindCopyResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found = ipfs_aliases::find_alias(&self.0.edge_records, request.into_inner()).await;
         to_grpc_response(&self.0.metrics, found)
     }
@@ -92,7 +94,7 @@ async fn replay(
     services: &Services,
     request: Request<edge::ReplayRequest>,
 ) -> Result<ResponseReceiver<edge::ReplayResponse>, Refusal> {
-    admit::edge(&request)?;
+    admit_edge(services, &request)?;
     let room = services.streams.acquire_read_permit()?;
     let deadline = admit::deadline(request.metadata());
     let after = Position::from(request.into_inner().after);

@@ -6,12 +6,15 @@ use wcdn_control_plane::commands;
 use wcdn_gossip::frame::{Frame, IssuerKeys, SigningKey};
 use wcdn_proto::{
     BlobId, ContentId, Events, REMOVAL_SLOTS,
+    lineage::LINEAGE_METADATA_KEY,
     pb::{
         admin::v1::{
             BarrierRequest, BlockRequest, GetStatusRequest, ListBlocksRequest, PurgeRequest,
             TailEventsRequest, UnblockRequest,
         },
-        edge::v1::{GetSnapshotRequest, Register, ReplayRequest, get_snapshot_response::Part},
+        edge::v1::{
+            FollowedLog, GetSnapshotRequest, Register, ReplayRequest, get_snapshot_response::Part,
+        },
         event::v1::{Position, event::Change},
     },
     removal_slot,
@@ -274,4 +277,40 @@ async fn an_edge_that_only_claims_to_be_ahead_changes_nothing_and_is_refused() {
     quiet.report(&Some(Position { epoch: u64::MAX, seq: 1 }), vec![]).await;
     assert_eq!(reason(&quiet.next().await.unwrap_err()), "POSITION_UNPROVEN");
     assert_eq!(epoch(&mut stage).await, applied.epoch);
+}
+
+/// Returns whether an edge of another database gets a session.
+async fn joins(stage: &mut Stage, lineage: &str, epoch: u64, in_use: bool) -> bool {
+    let followed_log = Some(FollowedLog { lineage: lineage.to_owned(), epoch, in_use });
+    let request = Register { followed_log, ..register("a", Some(Position { epoch, seq: 3 })) };
+    let session = stage.register(request).await;
+    session.inspect_err(|ended| assert_eq!(ended.code(), Code::Ok, "{ended:?}")).is_ok()
+}
+
+#[tokio::test]
+async fn only_an_empty_edge_of_an_unrelated_log_raises_the_epoch_and_only_within_limits() {
+    const HOUR_MS: u64 = 3_600_000;
+    let mut stage = Stage::begin().await;
+    let before = epoch(&mut stage).await;
+    let higher = wcdn_store::now_ms() + HOUR_MS;
+    assert!(!joins(&mut stage, "other", higher, true).await);
+    assert!(!joins(&mut stage, "", before - 1, true).await, "this database has no files");
+    assert!(!joins(&mut stage, "other", higher + 48 * HOUR_MS, false).await);
+    assert!(joins(&mut stage, "other", before - 1, false).await);
+    assert_eq!(epoch(&mut stage).await, before);
+
+    assert!(joins(&mut stage, "other", higher, false).await);
+    assert!(!joins(&mut stage, "other", higher + HOUR_MS, false).await);
+    assert_eq!(epoch(&mut stage).await, higher + 1);
+}
+
+#[tokio::test]
+async fn a_call_for_another_lineage_is_rejected() {
+    let mut stage = Stage::begin().await;
+    let own = stage.edge_named("a", None).await.welcome.lineage;
+    for (lineage, is_accepted) in [(own.as_str(), true), ("other", false)] {
+        let mut request = stage.as_edge(GetSnapshotRequest {});
+        request.metadata_mut().insert(LINEAGE_METADATA_KEY, lineage.parse().unwrap());
+        assert_eq!(stage.edge.get_snapshot(request).await.is_ok(), is_accepted);
+    }
 }

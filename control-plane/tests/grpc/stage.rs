@@ -224,6 +224,7 @@ pub(crate) fn register(name: &str, applied: Option<Position>) -> Register {
         keys: false,
         cordons: false,
         pending_files: true,
+        followed_log: None,
     }
 }
 

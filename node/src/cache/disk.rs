@@ -259,6 +259,11 @@ impl DiskTier {
         self.log.pins.doubt_all();
     }
 
+    /// Keeps the content of log epoch `from` in epoch `to`. Call it before the removals of `to` are applied.
+    pub(crate) fn carry_over(&self, from: u64, to: u64) {
+        self.store.carry_over(from, to);
+    }
+
     /// Applies purges that are known only by their removal slots, and starts their log epoch.
     pub(crate) fn apply_removals(&self, Removals { epoch, floor, slots }: Removals) {
         self.store.remove_slots(epoch, slots);

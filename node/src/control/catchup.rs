@@ -9,12 +9,12 @@ use wcdn_gossip::seam::{Catchup, CatchupError, CaughtUp};
 use wcdn_types::{
     BlobId, ContentId, MAX_BLOCKS, MAX_PINS, Position, REMOVAL_SLOTS,
     pb::edge::v1::{
-        GetSnapshotRequest, GetSnapshotResponse, ReplayRequest, SnapshotHead,
+        GetSnapshotRequest, GetSnapshotResponse, ListRoutesRequest, ReplayRequest, SnapshotHead,
         get_snapshot_response::Part,
     },
 };
 
-use super::{Client, OpenSessions};
+use super::{Client, OpenSessions, Transport, hosting::route_client};
 use crate::{
     event_log::{Log, removed::Removals},
     events::apply::{Applier, Snapshot},
@@ -54,6 +54,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// detect a dead connection, and a block must not wait for that.
 const HEDGE_AFTER: Duration = Duration::from_secs(1);
 
+/// How long the snapshot of a new epoch waits for the routes of sites. Its blocks and the next lease wait as long.
+const ROUTES_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// Bytes of frames that are taken at once; the rest is asked for again.
 const MAX_FRAMES: usize = 4 << 20;
 
@@ -69,10 +72,11 @@ impl ControlCatchup {
             // The first snapshot was taken. Another one would cost all that was filled since.
             return Ok(CaughtUp::Snapshot(applied));
         }
-        let clients = self.open_sessions.clients().await;
+        let transports = self.open_sessions.transports().await;
         let mut trouble = Trouble::NotConnected;
         let mut for_snapshot = Vec::new();
-        for (number, mut client) in clients {
+        for (number, transport) in transports {
+            let mut client = Client::new(transport.clone());
             let frames = match after.epoch {
                 0 => Ok(None),
                 _ => tokio::select! {
@@ -85,13 +89,13 @@ impl ControlCatchup {
                     self.open_sessions.prefer(number);
                     return Ok(CaughtUp::Frames(frames));
                 }
-                Ok(None) => for_snapshot.push((number, client)),
+                Ok(None) => for_snapshot.push((number, transport)),
                 Err(error) => trouble = error,
             }
         }
         // Last, since it costs all that is held: none of them has the frames.
-        for (number, mut client) in for_snapshot {
-            match self.take_snapshot(&mut client).await {
+        for (number, transport) in for_snapshot {
+            match Box::pin(self.take_snapshot(transport)).await {
                 Ok(at) => {
                     self.open_sessions.prefer(number);
                     return Ok(CaughtUp::Snapshot(at));
@@ -114,12 +118,32 @@ impl ControlCatchup {
         Some(frames)
     }
 
-    async fn take_snapshot(&self, client: &mut Client) -> Result<Position, Trouble> {
+    async fn take_snapshot(&self, transport: Transport) -> Result<Position, Trouble> {
+        let mut client = Client::new(transport.clone());
         let snapshot = timed(client.get_snapshot(GetSnapshotRequest {})).await?.into_inner();
-        let (at, snapshot) = collect(snapshot).await?;
-        match self.applier.replace(snapshot).await {
+        let (head, snapshot) = collect(snapshot).await?;
+        let at = Position::from(head.position);
+        if at.epoch > self.log.removed.epoch() {
+            self.reload_routes(transport).await;
+        }
+        let earlier_purges_end = head.earlier_purges_end.map(Position::from);
+        match self.applier.replace_keeping_disk(snapshot, earlier_purges_end).await {
             true => Ok(at),
             false => Err(Trouble::Old { epoch: at.epoch, seq: at.seq }),
+        }
+    }
+
+    /// Replaces the routes with ones that a downloaded snapshot will not discard. Otherwise every site would need a
+    /// lookup at the same moment, and those beyond the limit on lookups would return 503.
+    async fn reload_routes(&self, transport: Transport) {
+        let Some(names) = self.applier.names().filter(|names| names.has_routes()) else { return };
+        let mut client = route_client(transport);
+        match timeout(ROUTES_TIMEOUT, client.list_routes(ListRoutesRequest::default())).await {
+            Ok(Ok(routes)) => drop(names.insert_routes(routes.into_inner())),
+            failure => tracing::warn!(
+                ?failure,
+                "cannot load the routes of sites before a new log epoch; loading them afterwards"
+            ),
         }
     }
 
@@ -176,7 +200,7 @@ async fn timed<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, 
 
 async fn collect(
     mut parts: Streaming<GetSnapshotResponse>,
-) -> Result<(Position, Snapshot), Trouble> {
+) -> Result<(SnapshotHead, Snapshot), Trouble> {
     let Some(Part::Head(head)) = timed(parts.message()).await?.and_then(|first| first.part) else {
         return Err(Trouble::Malformed("does not start with a header"));
     };
@@ -190,7 +214,7 @@ async fn collect(
         }
     }
     let Collected { position, removals, blocked, pinned } = collected;
-    Ok((position, Snapshot { position: Some(position), removals, blocked, pinned }))
+    Ok((head, Snapshot { position: Some(position), removals, blocked, pinned }))
 }
 
 /// A snapshot so far.

@@ -4,6 +4,7 @@ use std::{
     collections::BTreeSet,
     fmt,
     net::{IpAddr, SocketAddr},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
@@ -15,14 +16,20 @@ use tonic::{
 };
 use wcdn_walrus::{Resolver, Unresolved};
 
-use wcdn_types::{Liveness, pb::EDGE_TOKEN_CONTEXT};
+use wcdn_types::{Liveness, lineage::LINEAGE_METADATA_KEY, pb::EDGE_TOKEN_CONTEXT};
 
 use super::Transport;
 use crate::{config::Config, secrets::Secrets};
 
 /// The token that all nodes of a cluster show, derived from the cluster's key.
 #[derive(Clone)]
-pub struct Token(MetadataValue<Ascii>);
+pub struct Token {
+    bearer: MetadataValue<Ascii>,
+    lineage: ExpectedLineage,
+}
+
+/// The lineage that every call on a connection requires of the control plane, once its session has named one.
+pub(super) type ExpectedLineage = Arc<OnceLock<MetadataValue<Ascii>>>;
 
 /// What is listed as a control plane. Its name may be that of several.
 #[derive(Debug)]
@@ -68,13 +75,16 @@ impl Token {
         let text = format!("Bearer {}", token.to_hex());
         let mut value: MetadataValue<Ascii> = text.parse().expect("hexadecimal is ASCII");
         value.set_sensitive(true);
-        Self(value)
+        Self { bearer: value, lineage: ExpectedLineage::default() }
     }
 }
 
 impl Interceptor for Token {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
-        request.metadata_mut().insert("authorization", self.0.clone());
+        request.metadata_mut().insert("authorization", self.bearer.clone());
+        if let Some(lineage) = self.lineage.get() {
+            request.metadata_mut().insert(LINEAGE_METADATA_KEY, lineage.clone());
+        }
         Ok(request)
     }
 }
@@ -150,12 +160,16 @@ impl Endpoint {
     ///
     /// # Errors
     /// When nobody answers.
-    pub(super) async fn connect(&self, route: Route) -> Result<Transport, transport::Error> {
+    pub(super) async fn connect(
+        &self,
+        route: Route,
+        lineage: ExpectedLineage,
+    ) -> Result<Transport, transport::Error> {
         let channel = match route {
             Route::Listed => self.named.connect().await?,
             Route::Address(address) => self.at(address)?.connect().await?,
         };
-        Ok(InterceptedService::new(channel, self.token.clone()))
+        Ok(InterceptedService::new(channel, Token { lineage, ..self.token.clone() }))
     }
 
     /// The same at one address of its name; its certificate is that of the name all the same.
@@ -199,10 +213,10 @@ mod tests {
     #[test]
     fn a_token_says_nothing_of_the_key_and_is_not_shown() {
         let token = Token::new(&[7; 32]);
-        let text = token.0.to_str().unwrap();
+        let text = token.bearer.to_str().unwrap();
         assert_eq!(text.len(), "Bearer ".len() + 64);
         assert!(!text.contains("0707"));
-        assert_ne!(token.0, Token::new(&[8; 32]).0);
+        assert_ne!(token.bearer, Token::new(&[8; 32]).bearer);
         assert_eq!(format!("{token:?}"), "Token(…)");
     }
 

@@ -137,7 +137,7 @@ fn hosting_client(transport: Transport) -> HostingClient {
     HostingClient::new(transport).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }
 
-fn route_client(transport: Transport) -> RouteServiceClient<Transport> {
+pub(super) fn route_client(transport: Transport) -> RouteServiceClient<Transport> {
     RouteServiceClient::new(transport).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }
 

@@ -7,6 +7,7 @@ use rustls::{AlertDescription as Alert, CertificateError as Certificate};
 /// Why this edge has no usable session with a control plane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum JoinFailure {
+    UnrelatedLog,
     UntrustedIssuer,
     Dns,
     CertificateName,
@@ -80,6 +81,10 @@ impl JoinFailure {
     /// Returns the advice for the log and for `/readyz/control-plane`.
     pub(super) fn troubleshooting_hint(self) -> &'static str {
         match self {
+            Self::UnrelatedLog => {
+                "restore the control plane's database from a backup, or run `wcdn-control-plane adopt-edges` to \
+                 discard this edge's sites and names"
+            }
             Self::UntrustedIssuer => {
                 "add this key to gossip.issuer_keys; until then, this edge cannot apply purges or blocks"
             }

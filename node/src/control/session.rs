@@ -28,7 +28,7 @@ pub use self::Context as Means;
 use super::{
     Client, OpenSessions, Transport,
     committee::CommitteeUpdater,
-    endpoint::{Endpoint, Route},
+    endpoint::{Endpoint, ExpectedLineage, Route},
     inspect::Inspector,
     join_failure::JoinFailure,
     join_status::{FailureReporter, JoinStatus},
@@ -39,6 +39,7 @@ use super::{
 use crate::{
     cache::fill::prefetch::Prefetcher,
     edge::Cordon,
+    event_log::lineage::Rejection,
     names::NameCache,
     preload::{PreloadMetrics, Preloads},
 };
@@ -85,6 +86,8 @@ pub(super) struct Session {
     /// How far it was told.
     marks: Marks,
     failures: FailureReporter,
+    /// Present if the last attempt found an unrelated log.
+    rejection: Option<Rejection>,
     /// Cancelled once the node has finished draining.
     stopped: CancellationToken,
 }
@@ -102,6 +105,8 @@ enum Ended {
     Silent,
     #[error("the control plane ended the session")]
     Closed,
+    #[error("the control plane's event log is unrelated to the one that this edge follows")]
+    UnrelatedLog,
     #[error("this node has stopped")]
     Stopped,
 }
@@ -131,6 +136,7 @@ impl Ended {
             Self::Refused(status) if status.code() == tonic::Code::Unauthenticated => {
                 JoinFailure::ClusterKey
             }
+            Self::UnrelatedLog => JoinFailure::UnrelatedLog,
             Self::Silent => JoinFailure::Unreachable,
             Self::Refused(_) | Self::Closed | Self::Stopped => JoinFailure::Other,
         }
@@ -182,7 +188,16 @@ impl Session {
         stopped: CancellationToken,
     ) -> Self {
         let failures = context.join_status.reporter(endpoint.url(), Some(route));
-        Self { endpoint, route, context, instance: 0, marks: Marks::default(), failures, stopped }
+        Self {
+            endpoint,
+            route,
+            context,
+            instance: 0,
+            marks: Marks::default(),
+            failures,
+            rejection: None,
+            stopped,
+        }
     }
 
     /// Keeps it until it ends after `unlisted`; rings the bell whenever it ends.
@@ -224,6 +239,8 @@ impl Session {
         let opening = timeout(WELCOME_TIMEOUT, Box::pin(self.open()));
         let opened =
             self.stopped.run_until_cancelled(opening).await.unwrap_or(Ok(Err(Ended::Stopped)));
+        let is_unrelated = matches!(opened, Ok(Err(Ended::UnrelatedLog)));
+        self.rejection = is_unrelated.then(|| self.context.sources.log.lineage.reject());
         let mut opened = match opened.unwrap_or(Err(Ended::Silent)) {
             Ok(opened) => opened,
             Err(ended) => return (ended, None),
@@ -256,18 +273,32 @@ impl Session {
     }
 
     async fn open(&self) -> Result<Opened, Ended> {
-        let Context { register, gossip, sources, .. } = &*self.context;
-        let transport = self.endpoint.connect(self.route).await?;
+        let Context { register, gossip, sources, names, open_sessions, .. } = &*self.context;
+        let log = &sources.log;
+        let expected = ExpectedLineage::default();
+        let transport = self.endpoint.connect(self.route, Arc::clone(&expected)).await?;
         let mut client = Client::new(transport.clone());
-        let applied = Some(sources.log.positions.applied().into());
+        let applied = Some(log.positions.applied().into());
         let proof = gossip.get().and_then(EdgePlane::newest).unwrap_or_default();
-        let register = Register { applied, proof, ..register.clone() };
+        // An open session counts, or an empty edge would alternate between two running logs.
+        let in_use = !open_sessions.is_empty() || names.holds_sites_or_names();
+        let followed = log.lineage.describe(log.keys.pepper(), log.positions.known(), in_use);
+        let followed_log = Some(followed.clone());
+        let register = Register { applied, proof, followed_log, ..register.clone() };
         // One report: another is made when it has left, and tells what is true then.
         let ((answers, answered), (reports, reported)) =
             (mpsc::channel(MAX_WAITING), mpsc::channel(1));
         let mut down = client.session(requests(register, answered, reported)).await?.into_inner();
         match down.message().await?.and_then(|first| first.kind) {
             Some(Down::Welcome(welcome)) => {
+                if welcome.unrelated_log || !log.lineage.follow(&followed, &welcome) {
+                    return Err(Ended::UnrelatedLog);
+                }
+                if !welcome.lineage.is_empty()
+                    && let Ok(lineage) = welcome.lineage.parse()
+                {
+                    expected.get_or_init(|| lineage);
+                }
                 Ok(Opened { transport, welcome, down, answers, reports })
             }
             _ => Err(Ended::Closed),
@@ -299,7 +330,10 @@ impl Session {
                             }
                             Some(Down::Ask(ask)) => asks.push(inspector.answer(ask)),
                             Some(Down::Preload(piece)) => preloads.take(piece),
-                            Some(Down::Keys(part)) => keys.take(part, &sources.log.keys),
+                            Some(Down::Keys(part)) => {
+                                keys.take(part, &sources.log.keys);
+                                self.context.names.request_save();
+                            }
                             Some(Down::Cordon(word)) => cordon.apply(word),
                             Some(Down::Welcome(_)) | None => {}
                         },
@@ -312,6 +346,7 @@ impl Session {
                     let _was_sent = answers.try_send(upward(Up::Answer(answer))).is_ok();
                 }
                 () = self.stopped.cancelled() => return Ended::Stopped,
+                () = sources.log.lineage.left(welcome) => return Ended::UnrelatedLog,
                 () = reporter.news() => report_at = report_at.min(Instant::now() + COALESCE),
                 () = preloads.work() => report_at = report_at.min(Instant::now() + COALESCE),
                 () = sleep_until(report_at) => {

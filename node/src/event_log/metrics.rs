@@ -171,6 +171,11 @@ impl Collector for LogGauges {
                 count(self.0.removed.used()),
             ),
             ("events_blocks", "Blocked IDs", count(self.0.blocked.count())),
+            (
+                "unrelated_log",
+                "Whether this edge ignores a control plane because its event log comes from another database",
+                u64::from(self.0.lineage.has_rejections()),
+            ),
         ];
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));

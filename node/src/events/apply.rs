@@ -102,18 +102,31 @@ impl Applier {
         Self { names: Some(names), ..self }
     }
 
+    pub(crate) fn names(&self) -> Option<&NameCache> {
+        self.names.as_deref()
+    }
+
     /// Puts a snapshot into force, and returns when it would outlast a crash; `false` if it is of an
     /// older epoch, and nothing changes. Nor does it if all that it is of is true already.
     ///
     /// # Cancel safety
     /// What it blocks and removes is in force, and its position does not count.
     pub async fn replace(&self, snapshot: Snapshot) -> bool {
+        self.replace_keeping_disk(snapshot, None).await
+    }
+
+    /// Like [`Self::replace`], but keeps the disk cache in a new epoch if the edge has applied `earlier_purges_end`.
+    pub(crate) async fn replace_keeping_disk(
+        &self,
+        snapshot: Snapshot,
+        earlier_purges_end: Option<Position>,
+    ) -> bool {
         let Some(at) = snapshot.position.filter(|at| at.epoch >= self.log.removed.epoch()) else {
             return false;
         };
         let applied = self.log.positions.applied();
         if at.epoch != applied.epoch || at > applied {
-            if !self.put_into_force(&snapshot, at) {
+            if !self.put_into_force(&snapshot, at, earlier_purges_end) {
                 return false;
             }
             if let Some(disk) = &self.disk {
@@ -128,12 +141,26 @@ impl Applier {
     }
 
     /// `false` if a newer epoch has come into force meanwhile.
-    fn put_into_force(&self, snapshot: &Snapshot, at: Position) -> bool {
+    fn put_into_force(
+        &self,
+        snapshot: &Snapshot,
+        at: Position,
+        earlier_purges_end: Option<Position>,
+    ) -> bool {
         let _turn = self.turn.lock();
         if at.epoch < self.log.removed.epoch() {
             return false;
         }
         self.log.positions.hear(at);
+        let applied = self.log.positions.applied();
+        if let Some(disk) = self.cache.disk()
+            && at.epoch > self.log.removed.epoch()
+            && self.log.lineage.contains(applied)
+            && earlier_purges_end.is_some_and(|end| applied >= end)
+        {
+            // The disk has dropped everything that this edge removed, even if the new log lost those events.
+            disk.carry_over(applied.epoch, at.epoch);
+        }
         match &snapshot.removals {
             Some(removals) => {
                 self.log.removed.merge(removals);
@@ -298,6 +325,10 @@ impl Sink for Applier {
 
     fn keeps_every_event(&self) -> bool {
         self.disk.is_some()
+    }
+
+    fn changes_epoch_by_snapshot(&self) -> bool {
+        true
     }
 
     async fn keep(&self) {

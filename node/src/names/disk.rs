@@ -66,6 +66,11 @@ impl NameCache {
         }
     }
 
+    /// Schedules a save after a session has sent the signed URL secret, which also identifies the log's lineage.
+    pub(crate) fn request_save(&self) {
+        self.is_dirty.store(true, Relaxed);
+    }
+
     /// Saves the files that may have entries which the journal lacks. Returns the number of bytes written.
     pub(crate) fn save_lookups(&self, dir: &Path) -> io::Result<u64> {
         let mut bytes = 0;

@@ -38,8 +38,14 @@ impl NameCache {
         if !self.log.positions.trusts_caches() || response.vault.is_none() {
             return None;
         }
+        let known = self.log.positions.known();
+        let position = Position::from(response.position);
+        // A peer in another epoch may follow an unrelated log.
+        if position.epoch != known.epoch {
+            return None;
+        }
         // The cap lets every later event replace the result.
-        let at = Position::from(response.position).min(self.log.positions.known());
+        let at = position.min(known);
         (response.position, response.reads) = (Some(at.into()), None);
         response.content_keys.clear();
         let response = LookupResponse::new(request.clone(), response)?;

@@ -17,6 +17,7 @@ use tokio::sync::Notify;
 use wcdn_types::{
     Name, NameKey, NameTarget, Position,
     pb::edge::v1::{FindNamesRequest, ListRoutesResponse},
+    walrus_site::subdomain_of_lookup_name,
 };
 
 use super::{CachedVault, NameCache, VaultSettings, VaultSource};
@@ -213,6 +214,19 @@ impl NameCache {
 
     pub(crate) fn all_routes(&self) -> Vec<Arc<VaultSettings>> {
         self.routes.entries.read().by_name.values().map(|it| Arc::clone(&it.cached.vault)).collect()
+    }
+
+    /// Returns whether an unrelated log would take content offline. Any control plane can load a Walrus Site's subdomain
+    /// from Sui, so those routes do not count.
+    pub(crate) fn holds_sites_or_names(&self) -> bool {
+        let is_own = |name: &Arc<str>| subdomain_of_lookup_name(name).is_none();
+        let has_site = self.routes.entries.read().by_name.keys().any(is_own);
+        let fresh_from = self.fresh_from();
+        has_site || self.files.resolved_entries().any(|(_, at, _)| at >= fresh_from)
+    }
+
+    pub(crate) fn has_routes(&self) -> bool {
+        self.routes.count() > 0
     }
 
     pub(crate) fn is_route_table_full(&self) -> bool {

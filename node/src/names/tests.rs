@@ -394,3 +394,21 @@ async fn a_peer_is_trusted_only_after_catching_up_and_never_over_a_known_event()
     peer.log.positions.advance(at(6));
     assert_eq!(accepted_at(&edge), Some(at(6)));
 }
+
+#[tokio::test]
+async fn names_from_a_peer_in_a_higher_epoch_are_ignored() {
+    let request = question("a");
+    let response = answer(&request, Position { epoch: 2, seq: 9 }, 1);
+    assert!(names(at(3)).accept_from_peer(&request, response).is_none());
+}
+
+#[tokio::test]
+async fn only_fresh_names_tie_an_edge_to_its_log() {
+    let edge = names(at(3));
+    edge.apply_event(&[moved("deleted", None)], at(4));
+    assert!(!edge.holds_sites_or_names());
+    edge.apply_event(&[moved("a", Some(file(1)))], at(5));
+    assert!(edge.holds_sites_or_names());
+    edge.mark_stale_before(at(6));
+    assert!(!edge.holds_sites_or_names());
+}

@@ -4,22 +4,14 @@ use std::{
     io,
     net::SocketAddr,
     sync::{Arc, OnceLock},
-    time::Duration,
 };
 
 use futures_util::{StreamExt as _, stream};
-use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tonic::Code;
 use wcdn_crypto::content::KeyTransport;
 use wcdn_daemon::secret::Key;
 use wcdn_gossip::driver::EdgePlane;
-use wcdn_types::{
-    Liveness,
-    pb::edge::v1::{
-        FindCopyRequest, FindCopyResponse, FindNamesRequest, FindNamesResponse, Register,
-    },
-};
+use wcdn_types::pb::edge::v1::{FindNamesRequest, Register};
 use wcdn_walrus::Resolver;
 
 use super::{checkpoint::Checkpointer, startup};
@@ -27,11 +19,12 @@ use crate::{
     cache::fill::prefetch::Prefetcher,
     config::Config,
     control::{
-        Client, ControlCatchup, OpenSessions, Sessions,
+        ControlCatchup, OpenSessions, Sessions,
         committee::CommitteeUpdater,
         endpoint, hosting,
         inspect::Inspector,
         join_status::JoinStatus,
+        lookups::{find_copy, find_names},
         origins::PoolSelection,
         pending,
         report::Sources,
@@ -47,7 +40,7 @@ use crate::{
     ipfs::IpfsClient,
     machine::ResourceSampler,
     metrics::Metrics,
-    names::{self, NameCache},
+    names::NameCache,
     peer::{Peers, view::View},
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
@@ -74,10 +67,6 @@ pub struct Following {
     pub(super) gossip: Arc<OnceLock<EdgePlane>>,
     pub(super) join_status: JoinStatus,
 }
-
-/// How long each of several control planes has at least to answer for a viewer: it looks into its store. As long is waited for a
-/// session where there is none: a node that was just started has one by then.
-const LEAST_PATIENCE: Duration = Duration::from_millis(500);
 
 /// What was kept of the log by the last run, and where it is kept.
 pub(super) fn kept(config: &Config, metrics: &Metrics) -> io::Result<Option<(Arc<Disk>, Kept)>> {
@@ -246,29 +235,6 @@ fn tell_names(
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
 }
 
-/// The control planes that there is a session with; if there is none, those of the first one that is opened in time.
-async fn reachable(open_sessions: &OpenSessions, patience: Duration) -> Vec<(u64, Client)> {
-    timeout(patience, open_sessions.clients()).await.unwrap_or_default()
-}
-
-/// What the first control plane says that answers.
-async fn find_names(
-    open_sessions: OpenSessions,
-    question: FindNamesRequest,
-    liveness: Liveness,
-) -> Option<FindNamesResponse> {
-    let clients = reachable(&open_sessions, LEAST_PATIENCE).await;
-    let count = u32::try_from(clients.len()).unwrap_or(u32::MAX).max(1);
-    let patience = liveness.scale(names::attempt_timeout(&question, count).max(LEAST_PATIENCE));
-    for (number, mut client) in clients {
-        if let Ok(Ok(answer)) = timeout(patience, client.find_names(question.clone())).await {
-            open_sessions.prefer(number);
-            return Some(answer.into_inner());
-        }
-    }
-    None
-}
-
 /// Begins to have requests told what else the same bytes are called.
 fn tell_copies(
     ipfs: IpfsClient,
@@ -282,21 +248,6 @@ fn tell_copies(
             .await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
-}
-
-async fn find_copy(
-    open_sessions: OpenSessions,
-    question: FindCopyRequest,
-) -> Option<FindCopyResponse> {
-    for (_, mut client) in reachable(&open_sessions, Duration::ZERO).await {
-        match timeout(LEAST_PATIENCE, client.find_copy(question.clone())).await {
-            Ok(Ok(answer)) => return Some(answer.into_inner()),
-            // The others know no more.
-            Ok(Err(status)) if status.code() == Code::NotFound => return None,
-            Ok(Err(_)) | Err(_) => {}
-        }
-    }
-    None
 }
 
 /// Begins to tell what viewers ask for; where that is counted, and the machine that it takes.
@@ -368,6 +319,7 @@ fn register(config: &Config, address: SocketAddr, incarnation: u64) -> Register 
         keys: true,
         cordons: true,
         pending_files: true,
+        followed_log: None,
     }
 }
 

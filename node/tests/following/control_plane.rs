@@ -23,7 +23,8 @@ use wcdn_types::{
             Answer, Ask, BlockedIds, FindCopyRequest, FindCopyResponse, FindNamesRequest,
             FindNamesResponse, GetSnapshotRequest, GetSnapshotResponse, NamedVault, OriginPool,
             Register, RemovedSlots, ReplayRequest, ReplayResponse, Report, ReportTrafficRequest,
-            ReportTrafficResponse, SessionRequest, SessionResponse, SnapshotHead, Traffic, Welcome,
+            ReportTrafficResponse, SealedContentKey, SessionRequest, SessionResponse, SnapshotHead,
+            Traffic, Welcome,
             edge_service_server::{EdgeService, EdgeServiceServer},
             get_snapshot_response::Part,
             hosting_service_server::HostingServiceServer,
@@ -62,6 +63,10 @@ pub struct Said {
     pub vault: Option<NamedVault>,
     /// What names in it lead to, and versions; others lead nowhere.
     pub names: Vec<Name>,
+    /// The content keys in every lookup response.
+    pub content_keys: Vec<SealedContentKey>,
+    /// The number of name lookups received.
+    pub lookups: usize,
     /// Records of traffic in its store: by series, and by number.
     pub traffic: BTreeMap<u64, BTreeMap<u64, Traffic>>,
     /// So many reports of traffic are stored, and their answers do not arrive.
@@ -102,7 +107,7 @@ impl Said {
             vault: vault.cloned(),
             names: keys.into_iter().map(name).collect(),
             reads: None,
-            content_keys: Vec::new(),
+            content_keys: self.content_keys.clone(),
             current_patch: String::new(),
             walrus_site_problem: self.sites.problems.get(&asked.vault).map_or(0, |it| *it as i32),
         }
@@ -239,6 +244,7 @@ impl EdgeService for ControlPlane {
                 now_ms: 0,
                 wants_live: true,
                 issuer_key: said.issuer_key.clone(),
+                ..Welcome::default()
             };
             (welcome, said.origins.clone())
         });
@@ -287,7 +293,12 @@ impl EdgeService for ControlPlane {
             let (slots, seqs) = said.removed.iter().copied().unzip();
             let ids = said.blocked.iter().cloned().map(Into::into).collect();
             [
-                Part::Head(SnapshotHead { position, floor_seq: 0, slots: REMOVAL_SLOTS }),
+                Part::Head(SnapshotHead {
+                    position,
+                    floor_seq: 0,
+                    slots: REMOVAL_SLOTS,
+                    earlier_purges_end: None,
+                }),
                 Part::Removed(RemovedSlots { slots, seqs }),
                 Part::Blocked(BlockedIds { ids }),
             ]
@@ -302,6 +313,7 @@ impl EdgeService for ControlPlane {
     ) -> Result<Response<FindNamesResponse>, Status> {
         self.admit(&request)?;
         let asked = request.into_inner();
+        self.said(|said| said.lookups += 1);
         Ok(Response::new(self.said(|said| said.find_names(&asked))))
     }
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use wcdn_gossip::seam::{Catchup as _, CaughtUp};
 use wcdn_types::{
     BlobId, Position,
-    pb::edge::v1::{Origin, OriginPool, session_response::Kind},
+    pb::edge::v1::{Origin, OriginPool, SealedContentKey, session_response::Kind},
 };
 
 use super::{CLUSTER_KEY, Running, Scene, control_plane::ControlPlane, eventually, viewer};
@@ -178,4 +178,24 @@ async fn a_replay_that_hangs_is_served_by_a_session_that_opens_later() {
     assert!(
         matches!(replayed, Ok(CaughtUp::Frames(frames)) if frames == [Bytes::from_static(b"frame")])
     );
+}
+
+#[tokio::test]
+async fn lookups_fail_over_from_a_control_plane_without_the_master_key() {
+    let scene = Scene::new().await;
+    let (second, node) = two(&scene).await;
+    let first = &scene.control_plane;
+    // The second round starts with the broken control plane, whichever connected first.
+    for (round, (broken, healthy)) in [(first, &second), (&second, first)].into_iter().enumerate() {
+        for (control_plane, sealed) in [(broken, ""), (healthy, "key")] {
+            let key = SealedContentKey { key_id: "key_1".into(), sealed: sealed.into() };
+            control_plane.said(|said| (said.content_keys, said.lookups) = (vec![key], 0));
+        }
+        for n in 0..2 {
+            let reply = viewer::get(node.edge(), &format!("/cdn/n/vault-{round}-{n}/a")).await;
+            assert_eq!(reply.status, 404);
+        }
+        assert_eq!(healthy.said(|said| said.lookups), 2);
+        assert!(broken.said(|said| said.lookups) <= 1, "the edge prefers the healthy one");
+    }
 }

@@ -3,6 +3,7 @@
 //! - [`BlobId`], [`QuiltPatchId`], [`ObjectId`]: what Walrus calls things
 //! - [`Region`], [`NodeId`], [`OriginName`]: where things are
 //! - [`Position`]: how far in the event log a node has applied
+//! - [`lineage`]: which database an event log comes from
 //! - [`ContentId`], [`Change`], [`Event`]: what becomes true everywhere
 //! - [`RemovalTarget`]: content as people name it, of Walrus or of IPFS; [`ipfs`]: the ids that the latter is kept under
 //! - [`Scope`], [`KeyState`]: what API keys may do, and what nodes know of them
@@ -39,6 +40,7 @@ mod heads;
 pub mod ipfs;
 mod key;
 pub mod latency;
+pub mod lineage;
 pub mod link;
 mod liveness;
 mod moment;

@@ -10,6 +10,8 @@ mod pins;
 mod process;
 #[path = "disk/quilts.rs"]
 mod quilts;
+#[path = "disk/replacement.rs"]
+mod replacement;
 #[path = "disk/restarts.rs"]
 mod restarts;
 #[path = "disk/serving.rs"]

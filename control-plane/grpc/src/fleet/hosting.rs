@@ -10,8 +10,8 @@ use wcdn_proto::pb::edge::v1::{
     self as edge, hosting_service_server::HostingService, route_service_server::RouteService,
 };
 
+use super::access::admit_edge;
 use crate::server::{
-    admit,
     handlers::GrpcHandlers,
     response::{GrpcResult, to_grpc_response},
 };
@@ -24,7 +24,7 @@ impl HostingService for GrpcHandlers {
         &self,
         request: Request<edge::ListHostsRequest>,
     ) -> GrpcResult<edge::ListHostsResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found =
             domains::edges::list_hosts(&self.0.edge_records, &self.0.domains, request.into_inner());
         to_grpc_response(&self.0.metrics, found.await)
@@ -34,7 +34,7 @@ impl HostingService for GrpcHandlers {
         &self,
         request: Request<edge::GetCertificatesRequest>,
     ) -> GrpcResult<edge::GetCertificatesResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found = domains::edges::get_certificates(
             &self.0.edge_records,
             &self.0.domains,
@@ -47,7 +47,7 @@ impl HostingService for GrpcHandlers {
         &self,
         request: Request<edge::FindChallengeRequest>,
     ) -> GrpcResult<edge::FindChallengeResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found = domains::edges::find_challenge(
             &self.0.edge_records,
             &self.0.domains,
@@ -60,7 +60,7 @@ impl HostingService for GrpcHandlers {
         &self,
         request: Request<edge::GetManifestRequest>,
     ) -> GrpcResult<Self::GetManifestStream> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found =
             sites::edges::get_manifest(&self.0.records, &self.0.sites, request.into_inner());
         let pages = found.await.map(|pages| {
@@ -73,7 +73,7 @@ impl HostingService for GrpcHandlers {
         &self,
         request: Request<edge::CheckWalrusSiteRequest>,
     ) -> GrpcResult<edge::CheckWalrusSiteResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let checked = self.0.walrus_sites.check_freshness(request.into_inner());
         to_grpc_response(&self.0.metrics, checked.await)
     }
@@ -85,7 +85,7 @@ impl RouteService for GrpcHandlers {
         &self,
         request: Request<edge::ListRoutesRequest>,
     ) -> GrpcResult<edge::ListRoutesResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let found =
             sites::edges::list_routes(&self.0.records, &self.0.walrus_sites, request.into_inner());
         to_grpc_response(&self.0.metrics, found.await)

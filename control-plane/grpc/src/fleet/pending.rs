@@ -5,8 +5,8 @@ use wcdn_proto::pb::edge::v1::{
     ReadPendingRequest, ReadPendingResponse, pending_service_server::PendingService,
 };
 
+use super::access::admit_edge;
 use crate::server::{
-    admit,
     handlers::GrpcHandlers,
     response::{GrpcResult, to_grpc_response},
 };
@@ -17,7 +17,7 @@ impl PendingService for GrpcHandlers {
         &self,
         request: Request<ReadPendingRequest>,
     ) -> GrpcResult<ReadPendingResponse> {
-        admit::edge(&request)?;
+        admit_edge(&self.0, &request)?;
         let result = self.0.pending_reads.read(&self.0.s3, request.into_inner()).await;
         self.0
             .metrics

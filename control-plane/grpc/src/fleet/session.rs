@@ -94,7 +94,11 @@ pub(crate) async fn open(
     };
     let (proof, preloads, tells_keys) = (register.proof.clone(), register.preloads, register.keys);
     let (heeds, pending_files) = (register.cordons, register.pending_files);
+    let followed = register.followed_log.clone().unwrap_or_default();
     let (who, applied) = parse::register(register)?;
+    if !Box::pin(services.nodes.lineage.admit(&services.records, &who, &followed)).await? {
+        return report_unrelated_log(services, up).await;
+    }
     services.nodes.rollback.verify_position(&services.records, applied, proof).await?;
     let entered = services.nodes.sessions.enter(&who, pending_files)?;
     tracing::info!(node = %who.node, region = %who.region, epoch = applied.epoch, seq = applied.seq, "edge registered");
@@ -138,6 +142,21 @@ pub(crate) async fn open(
     Ok(sent)
 }
 
+/// Sends the only message of a session with an edge that stays with another log.
+async fn report_unrelated_log(
+    services: &Services,
+    mut up: Streaming<edge::SessionRequest>,
+) -> Result<ResponseReceiver<edge::SessionResponse>, Refusal> {
+    let (down, sent) = services.streams.channel();
+    let welcome = edge::Welcome { unrelated_log: true, ..edge::Welcome::default() };
+    down.send(edge::SessionResponse { kind: Some(Down::Welcome(welcome)) }).await?;
+    // Dropping the request first would reset the stream, possibly before the edge has read the message.
+    let closed = async move { drop(timeout(REGISTER, up.message()).await) };
+    let shutdown = services.lifecycle.end_streams.clone();
+    services.lifecycle.tasks.spawn(shutdown.run_until_cancelled_owned(closed));
+    Ok(sent)
+}
+
 impl Session {
     async fn run(mut self) {
         let ended = self.converse().await;
@@ -170,6 +189,8 @@ impl Session {
             now_ms: now_ms(),
             wants_live: true,
             issuer_key: self.services.issuer.to_string(),
+            lineage: self.services.nodes.lineage.id().to_owned(),
+            unrelated_log: false,
         };
         self.send(Down::Welcome(welcome)).await?;
         if let Some(told) = &mut self.cordon {

@@ -12,6 +12,7 @@ use wcdn_core::{
 };
 use wcdn_proto::{REMOVAL_SLOTS, pb::edge::v1 as edge};
 
+use super::access::admit_edge;
 use crate::server::admit;
 
 /// Slots of one message: at most 240 kB.
@@ -24,7 +25,7 @@ pub(crate) fn get(
     services: &Services,
     request: Request<edge::GetSnapshotRequest>,
 ) -> Result<ResponseReceiver<edge::GetSnapshotResponse>, Refusal> {
-    admit::edge(&request)?;
+    admit_edge(services, &request)?;
     // Each holds a copy of what is not zero in the table: 12 MiB at most, and the ids withheld or
     // pinned.
     let room = services.streams.acquire_read_permit()?;
@@ -72,6 +73,7 @@ fn copy(log: &Log) -> Copied {
         position: Some(state.position().into()),
         floor_seq: state.floor(),
         slots: REMOVAL_SLOTS,
+        earlier_purges_end: state.earlier_purges_end.map(Into::into),
     };
     let blocked = state.blocks().iter().map(|id| id.to_vec().into()).collect();
     let pinned = state.pins().iter().map(|id| id.as_bytes().to_vec().into()).collect();
