@@ -78,6 +78,18 @@ encryption:
   # -- Name of a Secret with a second `master.key`, which control planes only decrypt with. Set it during a key rotation.
   previousSecret: ""
 
+backup:
+  # -- Where the control plane stores backups: a bucket, such as `s3://BUCKET/PREFIX?endpoint=https://s3.example.com&region=auto`
+  # (omit `endpoint` for AWS), or a directory in the pod, such as `/backup`. Backups start once you create the recovery file; the
+  # release notes show the command. Set intervals and retention in `controlPlane.config.backup`.
+  destination: ""
+  # -- For a bucket: name of a Secret whose `backup.credentials` entry has the lines `AWS_ACCESS_KEY_ID=ID` and
+  # `AWS_SECRET_ACCESS_KEY=SECRET`. If empty, the control plane uses its `AWS_*` environment variables.
+  existingSecret: ""
+  # -- For a directory: name of the PersistentVolumeClaim to mount there. Its storage must outlive the cluster. Several control
+  # planes need a ReadWriteMany claim.
+  existingClaim: ""
+
 edge:
   # -- Workload type of the edges: `StatefulSet` (stable names and volumes), `DaemonSet` (one edge per selected node) or
   # `Deployment` (for trials).
@@ -219,7 +231,8 @@ controlPlane:
     requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 512Mi}
   # -- Volume for the SQLite database and for uploads that are waiting to be stored on Walrus. By default, waiting uploads can
-  # fill up to half of the volume. The volume is kept when you uninstall the chart. With PostgreSQL, no volume is used.
+  # fill up to half of the volume. Backups need free space for another copy of the database. The volume is kept when you uninstall
+  # the chart. With PostgreSQL, no volume is used.
   persistence: {existingClaim: "", size: 10Gi, storageClass: ""}
   # -- Name of a ReadWriteMany PersistentVolumeClaim in which the control planes keep uploads until they are on Walrus. Without
   # one, control planes that use PostgreSQL keep them in the database. Size it for `config.uploads.max_spool` (10 GiB) plus three

@@ -11,3 +11,6 @@ controlPlane:
     s3: {public_url: "https://s3.example.com", max_object: 1 GiB}
 networkPolicy:
   controlPlaneFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}}]
+backup:
+  destination: s3://backups/wcdn?endpoint=http://10.0.0.9:3900&region=garage
+  existingSecret: wcdn-backup

@@ -15,3 +15,4 @@ publisher:
 scanner: {enabled: true, replicas: 2}
 networkPolicy:
   controlPlaneFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}}]
+backup: {destination: /backup, existingClaim: wcdn-backup}

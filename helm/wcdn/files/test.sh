@@ -41,14 +41,49 @@ X-API-Key: $(cat "$API_KEY")
 END
 }
 
+edge_addresses() { getent ahosts "$EDGE_NODES" | cut -d ' ' -f 1 | sort -u; }
+
+explain_unrelated_log() {
+  echo "The control plane may have started with an empty or wrong database. Edges keep serving what they have."
+  echo "Set controlPlane.maintenance=true in its region, and run wcdn-control-plane recover."
+  echo "To discard the edges' sites and names instead, run wcdn-control-plane adopt-edges."
+}
+
+# edge_accepts_log ADDRESS: fails if the edge reports that it rejects the control plane's event log.
+edge_accepts_log() {
+  request --max-time 5 "http://$1:$ADMIN_PORT/metrics" | grep -Eq '^wcdn_unrelated_log([{].*[}])? 1' || return 0
+  echo "The edge at $1 rejects the control plane's event log, which is unrelated to its own."
+  explain_unrelated_log
+  return 1
+}
+
+all_edges_accept_log() {
+  for address in $(edge_addresses); do
+    case $address in *:*) address="[$address]" ;; esac
+    edge_accepts_log "$address" || return
+  done
+  # A replacement region's own edges are new. Only its control plane knows about the edges of surviving regions.
+  [ -n "${API:-}" ] || return 0
+  if ! reply=$(api /doctor --request POST 2>&1); then
+    case $reply in *"error: 404"*) return 0 ;; esac
+    echo "$reply"
+    return 1
+  fi
+  check=$(printf %s "$reply" | grep -o '"name":"event-log"[^}]*"status":"fail"[^}]*') || return 0
+  echo "wcdn doctor: $(field message "$check")"
+  explain_unrelated_log
+  return 1
+}
+
 all_edges_have_joined() {
-  addresses=$(getent ahosts "$EDGE_NODES" | cut -d ' ' -f 1 | sort -u)
+  addresses=$(edge_addresses)
   [ -n "$addresses" ] || { echo "$EDGE_NODES has no addresses; check that the edge pods are running"; return 1; }
   count=0 skipped=0
   for address in $addresses; do
     case $address in *:*) address="[$address]" ;; esac
     if ! reply=$(request --max-time 5 "http://$address:$ADMIN_PORT/readyz/control-plane" 2>&1); then
       case $reply in *"error: 404"*) skipped=$((skipped + 1)); continue ;; esac
+      edge_accepts_log "$address" 2>/dev/null || return
       echo "The edge at $address has no session: $reply"
       echo "Check controlPlane.endpoints, and that this region's keys and CA are those of the control plane."
       return 1
@@ -124,6 +159,7 @@ is_stored() {
 delete_vault() { api "/vaults/$VAULT?files=true" --request DELETE >/dev/null; }
 
 step "edges have a control plane session" "$RETRY_FOR" all_edges_have_joined
+step "edges accept the event log" "$RETRY_FOR" all_edges_accept_log
 if [ -n "${ONLY:-}" ]; then
   step "reject a blob that content.only excludes" "$RETRY_FOR" rejects_blob
 else

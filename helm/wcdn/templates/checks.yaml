@@ -276,6 +276,10 @@
 {{- end }}
 {{- end }}
 
+{{- with and $plane.enabled (include "wcdn.backup.problem" .) }}
+{{- $wrong = append $wrong . }}
+{{- end }}
+
 {{- if eq (int .Values.valkey.replicas) 2 }}
 {{- $wrong = append $wrong "valkey.replicas is 2; use 1 for a single server, or at least 3 for a cluster" }}
 {{- end }}

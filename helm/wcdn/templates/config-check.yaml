@@ -49,7 +49,7 @@ Each Job is derived from the rendered workload, so that it has the same variable
 {{- if or (not $exists) (include "wcdn.isNamedIn" (list $object $later)) }}{{ $skipSecrets = true }}{{ end }}
 {{- $_ := set $source "optional" true }}
 {{- $volumes = append $volumes . }}
-{{- else if not (has .name (list "state" "tmp" "disk-cache" "upload-spool")) }}
+{{- else if not (has .name (list "state" "tmp" "disk-cache" "upload-spool" "backup-destination")) }}
 {{- $skipSecrets = true }}
 {{- end }}
 {{- end }}

@@ -5,7 +5,12 @@ use std::{fs, process::Command};
 use tokio::task::block_in_place;
 use wcdn_node::config::Only;
 use wcdn_proto::BlobId;
-use wcdn_tests::{Fleet, bytes, helm::Release};
+use wcdn_tests::{
+    Fleet, bytes,
+    deploy::told,
+    helm::{Release, file},
+    script::ScriptedOrigin,
+};
 
 /// Runs the test pod's command with the fleet's addresses. Returns whether it passed, and its log.
 fn helm_test(fleet: &Fleet, blob: &BlobId, values: &str) -> (bool, String) {
@@ -53,7 +58,7 @@ async fn the_log_lists_each_step_and_names_the_one_that_failed() {
     let (mut fleet, blob) =
         joined(Fleet::with(|topology| topology.control_plane = true).await).await;
     let (passed, log) = helm_test(&fleet, &blob, "publisher.enabled=true");
-    assert!(passed && log.matches("PASS  ").count() == 9, "{log}");
+    assert!(passed && log.matches("PASS  ").count() == 10, "{log}");
 
     let unknown = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA".parse().unwrap();
     let (passed, log) = helm_test(&fleet, &unknown, "publisher.enabled=false");
@@ -104,5 +109,31 @@ async fn with_content_only_the_test_expects_the_blob_to_be_rejected() {
             "{log}"
         );
         assert_eq!(log.contains("PASS  read the file by name"), only == Some(Only::Names), "{log}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unrelated_log_in_this_region_or_another_fails_the_test_with_the_remedy() {
+    for (gauge, status, cause) in
+        [(1, "pass", "The edge at 127.0.0.1 rejects"), (0, "fail", "wcdn doctor: the cause")]
+    {
+        let server = ScriptedOrigin::start(move |head: &str| {
+            let body = if head.starts_with("POST /doctor ") {
+                format!(r#"{{"checks":[{{"name":"event-log","status":"{status}","message":"the cause"}}]}}"#)
+            } else {
+                format!("wcdn_unrelated_log {gauge}\n")
+            };
+            format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len()).into_bytes()
+        })
+        .await;
+        let url = server.url();
+        let mut script = Command::new("sh");
+        script.arg(file("wcdn/files/test.sh")).env("no_proxy", "*").env("RETRY_FOR", "0");
+        script.env("EDGE_NODES", "127.0.0.1").env("ADMIN_PORT", url.rsplit_once(':').unwrap().1);
+        script.env("API", &url).env("API_KEY", "/dev/null");
+        let log = told(block_in_place(|| script.output().unwrap()));
+        for text in ["FAIL  edges accept the event log", cause, "recover", "adopt-edges"] {
+            assert!(log.contains(text), "no {text:?} in {log}");
+        }
     }
 }

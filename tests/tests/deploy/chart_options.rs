@@ -91,7 +91,7 @@ fn values_that_an_older_release_lacks_are_optional() {
                   podSecurityContext=null,securityContext=null,image.repository=null,\
                   edge.podLabels=null,edge.podDisruptionBudget=null,edge.podSecurityContext=null,\
                   controlPlane.postgres.keepEpochOnFailover=null,edge.tls.sitesSecret=null,\
-                  controlPlane.maintenance=null,controlPlane.podDisruptionBudget=null";
+                  controlPlane.maintenance=null,controlPlane.podDisruptionBudget=null,backup=null";
     let without_keys = ["--set=region=us-west,keys.existingSecret=keys", "--set", absent];
     for major in MAJORS {
         let defaults = helm::template(major, &without_keys[..1]).unwrap();
@@ -225,10 +225,14 @@ fn the_notes_state_the_upgrade_timeout_and_warn_about_an_empty_url() {
     for words in ["--timeout 600s", "edge.url is empty", "wcdn doctor", "exec -i", "api\\.key"] {
         assert!(four.contains(words), "{words} is not in {four}");
     }
-    assert!(!notes("edge.url=https://cdn.example.com").contains("WARNING"));
-    let acme =
-        "edge.url=https://cdn.example.com,controlPlane.config.sites.acme.agree_to_terms=true";
-    assert!(notes(acme).contains("layer 4 load balancer"));
+    assert!(four.contains("WARNING: backup.destination is empty"), "{four}");
+    let complete = "edge.url=https://cdn.example.com,backup.destination=s3://backups";
+    let text = notes(complete);
+    assert!(!text.contains("WARNING") && text.contains("recovery-file - >"), "{text}");
+    let text = notes(&format!("{complete},controlPlane.maintenance=true"));
+    assert!(text.contains("recover --recovery-file - <"), "{text}");
+    let acme = format!("{complete},controlPlane.config.sites.acme.agree_to_terms=true");
+    assert!(notes(&acme).contains("layer 4 load balancer"));
     assert!(!notes(&format!("{acme},edge.tls.sitesSecret=sites")).contains("WARNING"));
     assert!(notes("controlPlane.maintenance=true").contains("restore - < backup.db"));
 }

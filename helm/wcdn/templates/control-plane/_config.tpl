@@ -123,5 +123,9 @@
 {{- $setting := printf "%s_file" (replace "-" "_" $volume) -}}
 {{- $own = merge $own (dict "encryption" (dict $setting (printf "/run/secrets/%s/master.key" $volume))) -}}
 {{- end -}}
+{{- with include "wcdn.backup" . | fromJson -}}
+{{- $_ := set $own "backup" (dict "destination" .destination) -}}
+{{- if .existingSecret }}{{ $_ := set $own.backup "credentials_file" "/run/secrets/backup/backup.credentials" }}{{ end -}}
+{{- end -}}
 {{- toJson (merge $given $own) -}}
 {{- end }}

@@ -5,6 +5,7 @@
 {{- $s3 := include "wcdn.controlPlane.s3" . | fromJson }}
 {{- $spoolClaim := include "wcdn.controlPlane.spoolClaim" . }}
 {{- $masterKeys := include "wcdn.masterKey.secrets" . | fromJson }}
+{{- $backup := include "wcdn.backup" . | fromJson }}
 {{- $hasTmp := contains "\"mountPath\":\"/tmp\"" (toJson $values.extraVolumeMounts) }}
 # Their names stay, by which nodes and receipts know them. What they write is in a claim of its own, or in PostgreSQL.
 apiVersion: apps/v1
@@ -97,6 +98,12 @@ spec:
             {{- if $spoolClaim }}
             - {name: upload-spool, mountPath: /var/spool/wcdn}
             {{- end }}
+            {{- if $backup.existingSecret }}
+            - {name: backup-credentials, mountPath: /run/secrets/backup, readOnly: true}
+            {{- end }}
+            {{- if $backup.existingClaim }}
+            - {name: backup-destination, mountPath: {{ clean $backup.destination | quote }}}
+            {{- end }}
             {{- with $values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -108,8 +115,10 @@ spec:
           configMap: {name: {{ $name }}}
         {{- if not $hasTmp }}
         # Uploads lie there while their ids are computed, with half as much again: four that are whole, four that arrive.
+        {{- /* With PostgreSQL, catalog segments pass through it too. A pod that exceeds the limit is evicted. */}}
+        {{- $catalog := and $backup $values.postgres.url | empty | ternary 0 4096 }}
         - name: tmp
-          emptyDir: {sizeLimit: {{ add 256 (mul 12 (include "wcdn.controlPlane.largestFile" . | int64)) }}Mi}
+          emptyDir: {sizeLimit: {{ add 256 $catalog (mul 12 (include "wcdn.controlPlane.largestFile" . | int64)) }}Mi}
         {{- end }}
         - name: state
           {{- if $values.postgres.url }}
@@ -154,6 +163,15 @@ spec:
         {{- end }}
         {{- with $spoolClaim }}
         - name: upload-spool
+          persistentVolumeClaim: {claimName: {{ . }}}
+        {{- end }}
+        {{- /* Optional, because missing credentials must stop only the backups. */}}
+        {{- with $backup.existingSecret }}
+        - name: backup-credentials
+          secret: {secretName: {{ . }}, optional: true, defaultMode: 0440}
+        {{- end }}
+        {{- with $backup.existingClaim }}
+        - name: backup-destination
           persistentVolumeClaim: {claimName: {{ . }}}
         {{- end }}
         {{- with $values.extraVolumes }}
