@@ -12,7 +12,7 @@ use wcdn_tests::{
 const REGIONS: [&str; 3] = ["us-west", "eu-west", "asia-pacific"];
 
 /// What it says if it fails.
-fn regions(options: &[&str], folder: &Path, regions: &[&str]) -> String {
+pub(crate) fn regions(options: &[&str], folder: &Path, regions: &[&str]) -> String {
     let mut command = Command::new(helm::file("regions"));
     command.env("HELM", helm::helm(4).get_program()).args(options).arg(folder).args(regions);
     told(command.output().unwrap())
