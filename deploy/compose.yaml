@@ -61,12 +61,15 @@ x-control-plane: &control-plane
     # Passed through from .env; see docs/operations/master-key.md.
     WCDN_ENCRYPTION__MASTER_KEY_FILE:
     WCDN_ENCRYPTION__PREVIOUS_MASTER_KEY_FILE:
+    # Passed through from .env; `deploy/keys --backup-to DESTINATION` sets them.
+    WCDN_BACKUP__DESTINATION:
+    WCDN_BACKUP__CREDENTIALS_FILE:
     # Both control planes keep pending uploads in one volume, instead of in PostgreSQL.
     WCDN_UPLOADS__SPOOL_DIR: /var/spool/wcdn/uploads
-    # Temporary space for computing the blob IDs of uploads.
+    # Temporary space for computing the blob IDs of uploads, and for catalog backups.
     TMPDIR: /var/lib/wcdn
   configs: [{source: control-plane.toml, target: /etc/wcdn/control-plane.toml}]
-  secrets: [api.key, cluster.key, master.key, postgres.password, previous-master.key, publisher.jwt, signing.key]
+  secrets: [api.key, backup.credentials, cluster.key, master.key, postgres.password, previous-master.key, publisher.jwt, signing.key]
   depends_on:
     postgres:
       condition: service_healthy
@@ -79,6 +82,9 @@ x-control-plane: &control-plane
         cpus: "1"
         memory: 512M
         pids: 256
+
+# The host directory for backups. The default is not a named volume, because that would be lost with the database.
+x-backups: &backups "${WCDN_BACKUP_PATH:-/dev/null}:/var/backups/wcdn"
 
 x-redis: &redis
   image: redis:7.2-alpine
@@ -214,7 +220,7 @@ services:
       backbone: {ipv4_address: 10.77.0.2}
       control:
     ports: ["127.0.0.1:4501:4501", "127.0.0.1:4500:4500", "127.0.0.1:4550:4550", "127.0.0.1:4600:4600"]
-    volumes: ["control-plane-1:/var/lib/wcdn", "spool:/var/spool/wcdn"]
+    volumes: ["control-plane-1:/var/lib/wcdn", "spool:/var/spool/wcdn", *backups]
 
   control-plane-2:
     <<: *control-plane
@@ -223,7 +229,7 @@ services:
       backbone: {ipv4_address: 10.77.0.3}
       control:
     ports: ["127.0.0.1:4503:4501", "127.0.0.1:4502:4500", "127.0.0.1:4551:4550", "127.0.0.1:4601:4600"]
-    volumes: ["control-plane-2:/var/lib/wcdn", "spool:/var/spool/wcdn"]
+    volumes: ["control-plane-2:/var/lib/wcdn", "spool:/var/spool/wcdn", *backups]
 
   postgres:
     image: postgres:17-alpine
@@ -397,6 +403,8 @@ configs:
 secrets:
   api.key:
     file: ./secrets/api.key
+  backup.credentials:
+    file: ${WCDN_BACKUP_CREDENTIALS_PATH:-/dev/null}
   cluster.key:
     file: ./secrets/cluster.key
   # The master keys are optional. deploy/keys sets the first path in .env.

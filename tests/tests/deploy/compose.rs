@@ -69,7 +69,7 @@ fn what_it_refers_to_is_there() {
         }
         for volume in texts(&service["volumes"]) {
             let volume = volume.split(':').next().unwrap();
-            assert!(names("volumes").contains(volume), "{name}: {volume}");
+            assert!(volume == "/dev/null" || names("volumes").contains(volume), "{name}: {volume}");
         }
         let networks: BTreeSet<_> =
             service["networks"].as_object().unwrap().keys().cloned().collect();
