@@ -178,6 +178,8 @@ fn units_of_the_package_find_their_programs_and_users() {
     let maintainer =
         Command::new("dpkg-deb").arg("--field").arg(&package).arg("Maintainer").output();
     assert_eq!(maintainer.unwrap().stdout, b"Ada Packer <ada@example.com>\n");
+    let depends = Command::new("dpkg-deb").arg("--field").arg(&package).arg("Depends").output();
+    assert!(String::from_utf8(depends.unwrap().stdout).unwrap().contains("ca-certificates"));
     assert_eq!(fs::read_dir(root.join("etc/wcdn")).unwrap().count(), 0);
     let setup = Command::new(root.join("usr/libexec/wcdn/master-key")).output().unwrap();
     assert!(told(setup).contains("usage: master-key"));

@@ -1,6 +1,9 @@
 //! The single-server guide, run against the Debian package.
 
-use std::{fs, process::Command};
+use std::{
+    fs,
+    process::{Command, Output},
+};
 
 use wcdn_tests::{
     deploy::{file, told},
@@ -17,6 +20,26 @@ fn commands(heading: &str) -> Vec<String> {
     blocks.flat_map(str::lines).map(str::to_owned).collect()
 }
 
+/// Builds the package, and runs commands on a simulated server that has it.
+fn run_on_server(commands: &[String]) -> Output {
+    let (programs, release) = (programs(true), tempfile::tempdir().unwrap());
+    let mut build = script("022");
+    build.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg("--programs").arg(programs.path());
+    assert_eq!(told(build.arg("--to").arg(release.path()).arg("debian").output().unwrap()), "");
+
+    let mut server = Command::new("timeout");
+    server.args(["--signal=KILL", "300"]).arg(file("../tests/tests/deploy/single_server/run"));
+    server.arg(named(release.path(), "wcdn_", ".deb")).arg(program("wcdn-dev"));
+    server.args(commands).output().unwrap()
+}
+
+#[test]
+#[ignore = "needs Linux namespaces"]
+fn root_recovers_the_backups_of_the_service_on_an_empty_server() {
+    let commands = include_str!("single_server/recovery.sh").to_owned();
+    assert_eq!(told(run_on_server(&[commands])), "");
+}
+
 #[test]
 #[ignore = "needs Linux namespaces"]
 fn ten_commands_serve_a_site_over_tls_on_a_custom_domain() {
@@ -27,16 +50,9 @@ fn ten_commands_serve_a_site_over_tls_on_a_custom_domain() {
         assert!(!is_piped && !command.contains(['&', ';', '$', '`']), "a chain: {command}");
     }
 
-    let (programs, release) = (programs(true), tempfile::tempdir().unwrap());
-    let mut build = script("022");
-    build.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg("--programs").arg(programs.path());
-    assert_eq!(told(build.arg("--to").arg(release.path()).arg("debian").output().unwrap()), "");
-
-    let mut server = Command::new("timeout");
-    server.args(["--signal=KILL", "300"]).arg(file("../tests/tests/deploy/single_server/run"));
-    server.arg(named(release.path(), "wcdn_", ".deb")).arg(program("wcdn-dev"));
-    server.args(install).args(commands("Deploy from a laptop or CI")).args(commands("Back up"));
-    let output = server.output().unwrap();
+    let output = run_on_server(
+        &[install, commands("Deploy from a laptop or CI"), commands("Back up")].concat(),
+    );
     let transcript = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{}", told(output));
     for expected in [
