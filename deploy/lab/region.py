@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import json
+import signal
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -70,6 +71,13 @@ class Region:
     async def kill(self) -> None:
         """Kills all pods without a grace period."""
         await asyncio.gather(*(kubelet.kill() for kubelet in self._kubelets.values()))
+
+    def destroy(self) -> None:
+        """Kills all pods, and removes the manifests until the next update."""
+        self._manifests = Manifests([])
+        for pod in self.pods():
+            pod.send_signal(signal.SIGKILL)
+            self._delete_pod(pod.short_name)
 
     def pods(self) -> list[Pod]:
         return [kubelet.pod for kubelet in self._kubelets.values()]

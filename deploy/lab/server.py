@@ -247,6 +247,11 @@ class Lab:
             if not self.clusters:
                 raise Unusable("this lab was not started from manifests; see up --manifests")
             self.clusters.update(*arguments)
+        elif word == "destroy":
+            (region,) = arguments
+            if not self.clusters or region not in self.clusters.regions:
+                raise Unusable(f"{region} is not a region that was started from manifests; see status")
+            self.clusters.regions[region].destroy()
         elif word == "start":
             machine = self.named(*arguments)
             if isinstance(machine, Pod):
