@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
+#[path = "deploy/backups.rs"]
+mod backups;
 #[path = "deploy/chart.rs"]
 mod chart;
 #[path = "deploy/chart_configs.rs"]
@@ -28,6 +30,8 @@ mod chart_valkey;
 mod chart_values;
 #[path = "deploy/cluster.rs"]
 mod cluster;
+#[path = "deploy/cluster_recovery.rs"]
+mod cluster_recovery;
 #[path = "deploy/cluster_upgrade.rs"]
 mod cluster_upgrade;
 #[path = "deploy/compose.rs"]
