@@ -1,4 +1,4 @@
-//! Imports of files from a Tusky account, or from a list of content already on Walrus.
+//! Imports of files from a Tusky account, a list of content already on Walrus, or a vault's catalog.
 //!
 //! ```text
 //! list the account ─► plan the import ─► transfer in batches ─┬─► linked: already on Walrus
@@ -8,6 +8,7 @@
 //! One control plane at a time runs imports, one after another. Each imported file is recorded by its ID in the
 //! account, so resuming after a crash or importing the account again transfers nothing twice.
 
+mod ciphertext;
 mod linking;
 mod moving;
 mod names;
@@ -21,7 +22,7 @@ use tokio::{
     sync::Notify,
     time::{Instant, sleep, timeout},
 };
-use wcdn_config::Config;
+use wcdn_config::{Config, WalrusNetwork};
 use wcdn_proto::{Backoff, pb::admin::v1::ImportState};
 use wcdn_store::{
     Store,
@@ -64,6 +65,7 @@ struct ImporterInner {
     end_epochs: EndEpochResolver,
     committees: CommitteeTracker,
     encoding: Encoding,
+    network: WalrusNetwork,
     /// The value of `storing.epochs`.
     default_epochs: u32,
     /// The settings of a vault that an import creates, except its owner and tags.
@@ -124,6 +126,7 @@ impl Importer {
             end_epochs,
             committees,
             encoding,
+            network: config.walrus.network,
             default_epochs,
             new_vault_settings,
             sources,
@@ -140,6 +143,15 @@ impl Importer {
     /// Returns the names of the accounts that can be imported.
     pub fn accounts(&self) -> impl Iterator<Item = &str> {
         self.0.accounts.names()
+    }
+
+    /// Returns the name that catalogs use for this deployment's Walrus network.
+    pub(crate) fn network(&self) -> &'static str {
+        match self.0.network {
+            WalrusNetwork::Mainnet => "mainnet",
+            WalrusNetwork::Testnet => "testnet",
+            WalrusNetwork::Local => "local",
+        }
     }
 
     /// Wakes the worker because a new import is waiting.

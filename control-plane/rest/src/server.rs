@@ -192,6 +192,8 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(domains, set_certificate))
         .routes(route!(domains, delete_certificate))
         .routes(route!(domains, remove))
+        .routes(route!(vaults::catalog, export))
+        .routes(route!(vaults::catalog, import))
         .routes(route!(imports, list))
         .routes(route!(imports, begin))
         .routes(route!(imports, add))

@@ -1,5 +1,6 @@
 //! REST handlers for vaults.
 
+pub(crate) mod catalog;
 pub(crate) mod reserved_names;
 
 use axum::{

@@ -125,8 +125,8 @@ impl Row {
             },
             size: number(self.plain_size?),
             digest: self.plain_digest.as_deref()?.try_into().ok()?,
-            cid: self.plain_cid.as_ref()?.parse().ok()?,
-            ciphertext_digest: self.digest[..].try_into().ok()?,
+            cid: self.plain_cid.as_deref().map(str::parse).transpose().ok()?,
+            ciphertext_digest: self.digest[..].try_into().ok(),
         }))
     }
 

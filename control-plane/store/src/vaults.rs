@@ -1,6 +1,7 @@
 //! Storage of vaults, their size limits and their reserved names.
 
 pub mod change;
+pub mod export;
 pub mod model;
 mod owner_budget;
 mod reserved;

@@ -118,3 +118,56 @@ async fn missing_master_key_is_reported_only_if_it_is_needed() {
         assert_eq!((response.status.as_u16(), &*response.code()), (503, "MASTER_KEY_UNAVAILABLE"));
     }
 }
+
+#[tokio::test]
+async fn only_an_owner_exports_a_catalog_and_pending_files_are_reported() {
+    let stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
+    upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    let settings = json!({"name": "member", "scopes": ["files:write"], "memberOnly": true});
+    let member = post(&stage, "/keys", settings).await.json();
+    let export_as = async |role: &str| {
+        post(&stage, "/vaults/docs/members", json!({"key": "member", "role": role})).await;
+        let request = stage.ask("POST", "/vaults/docs/export");
+        request.header("x-api-key", member["key"].as_str().unwrap()).send().await
+    };
+    assert_eq!(export_as("contributor").await.status, 403);
+    let exported = export_as("owner").await;
+    assert_eq!(exported.header("cache-control"), "no-store");
+    let page = exported.json();
+    assert_eq!(json!([page["files"], page["incompleteFiles"]]), json!([0, 1]));
+    assert!(page["warnings"][0].as_str().unwrap().starts_with("a.txt: omitted version 1"));
+    assert!(!page["catalog"].as_str().unwrap().contains("\"member\""));
+    let log = stage.ask("GET", "/audit/export").send().await.body;
+    assert!(str::from_utf8(&log).unwrap().contains("vault.export"));
+
+    post(&stage, "/vaults", json!({"name": "sealed", "encrypted": true})).await;
+    assert_eq!(post(&stage, "/vaults/sealed/export", json!({})).await.status, 400);
+    assert_eq!(post(&stage, "/vaults/docs/export", json!({"cursor": "AAAA"})).await.status, 400);
+}
+
+#[tokio::test]
+async fn an_unusable_catalog_or_destination_is_rejected_before_anything_changes() {
+    let stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
+    post(&stage, "/vaults", json!({"name": "open"})).await;
+    let site = post(&stage, "/sites", json!({"name": "blog"})).await.json();
+    let page = post(&stage, "/vaults/docs/export", json!({})).await.json();
+    let catalog = page["catalog"].as_str().unwrap();
+    for (vault, catalog, problem) in [
+        ("new", catalog.replace("\"format\":1", "\"format\":2"), "has format 2"),
+        ("new", catalog.replace("\"network\":\"", "\"network\":\"x"), "Walrus network"),
+        ("new", catalog.replace("export_key", "other"), "is not a vault export"),
+        ("new", format!("{catalog}{{\"file\":"), "invalid file record"),
+        ("open", catalog.to_owned(), "has public access"),
+        (site["vaultId"].as_str().unwrap(), catalog.to_owned(), "deploys"),
+    ] {
+        let request = json!({"vault": vault, "catalog": catalog, "createVault": true});
+        let response = post(&stage, "/imports/catalog", request).await;
+        assert_eq!(response.status, 400);
+        assert!(response.json()["detail"].as_str().unwrap().contains(problem), "{response:?}");
+    }
+    assert_eq!(stage.ask("GET", "/vaults/new").send().await.status, 404);
+    let request = json!({"vault": "open", "catalog": catalog, "allowWiderAccess": true});
+    assert_eq!(post(&stage, "/imports/catalog", request).await.status, 200);
+}

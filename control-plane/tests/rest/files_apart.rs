@@ -212,6 +212,8 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "AddVaultSecret"
                 | "SealVaultSecrets"
                 | "ImportFiles"
+                | "ImportCatalog"
+                | "ExportCatalog"
                 | "CreateLink"
                 | "GetLinkSecret"
                 | "GetS3Credentials"
@@ -282,6 +284,7 @@ async fn other_tenants_files_are_unreachable_on_every_route() {
                 _ if path.starts_with("/invitations") => json!({}),
                 ("patch", "") if path.starts_with("/sites") => json!({"forceHttps": true}),
                 (_, "/current" | "/export-key") => json!({"version": 1}),
+                (_, "/export") => json!({}),
                 (_, "/members") => json!({"key": "mine", "role": "viewer"}),
                 (_, "/invitations") => json!({"role": "viewer"}),
                 (_, "/link-key/rotate" | "/rotate" | "/cordon" | "/uncordon") => json!({}),

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Offset of the first chunk.
-const HEADER_LEN: u64 = 184;
+pub const HEADER_LEN: u64 = 184;
 
 const CHUNK: u64 = CHUNK_LEN as u64;
 const SEALED_CHUNK: u64 = (CHUNK_LEN + TAG_LEN) as u64;
@@ -62,6 +62,11 @@ pub fn ciphertext_len(size: u64) -> u64 {
     HEADER_LEN.saturating_add(age::payload_len(size))
 }
 
+/// Returns the sealer that wraps the content keys in a vault export.
+pub fn export_sealer(export_key: &[u8; 32]) -> Sealer {
+    Sealer::with_context("wcdn 2026 exported content keys", [export_key])
+}
+
 fn derive_payload_key(secret: &[u8; 32]) -> PayloadKey {
     PayloadKey::derive(&secret[..16], &secret[16..])
 }
@@ -100,6 +105,11 @@ impl ContentKey {
     /// Returns the key that decrypts the chunks.
     pub fn payload_key(&self) -> Arc<PayloadKey> {
         Arc::new(derive_payload_key(&self.payload_secret))
+    }
+
+    /// Checks that the first [`HEADER_LEN`] bytes of an age file were made with this key. They depend on all of its parts.
+    pub fn matches_header(&self, header: &[u8]) -> bool {
+        self.header().is_some_and(|own| own == header)
     }
 
     fn header(&self) -> Option<Vec<u8>> {

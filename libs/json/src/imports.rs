@@ -117,6 +117,9 @@ struct FileToImport {
     content_type: Option<String>,
     #[serde(default)]
     tags: Vec<String>,
+    /// Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected.
+    #[serde(default)]
+    size: Option<u64>,
 }
 
 /// The result of importing each file in the request.
@@ -204,6 +207,7 @@ impl From<ImportFilesRequest> for admin::ImportFilesRequest {
             content_id: file.blob_id,
             media_type: file.content_type.unwrap_or_default(),
             tags: file.tags,
+            size: file.size,
         };
         Self { vault, files: files.into_iter().map(file).collect(), dry_run }
     }

@@ -11,6 +11,7 @@
 pub mod alerts;
 pub mod analytics;
 pub mod audit;
+pub mod catalogs;
 mod disk_cache;
 pub mod doctor;
 pub mod domains;

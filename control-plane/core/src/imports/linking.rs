@@ -146,7 +146,7 @@ impl ImporterInner {
 }
 
 /// Rejects encrypted vaults, which must not link to publicly readable content.
-fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
+pub(super) fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
     match vault.settings.is_encrypted {
         true => Err(Refusal::NotEncrypted { vault: vault.name.clone() }),
         false => Ok(()),

@@ -1,5 +1,7 @@
 //! Files that come over from elsewhere: accounts, and what a list names.
 
+pub mod catalog;
+
 use std::collections::BTreeMap;
 
 use futures_util::{StreamExt as _, stream};
@@ -174,7 +176,7 @@ async fn found(
         epochs: 0,
         max_file: 0,
         media_type: media_type(file.media_type)?,
-        size: None,
+        size: file.size,
         author: caller.author(),
         fence: None,
         headers: Default::default(),
@@ -182,12 +184,18 @@ async fn found(
         remaining_files: None,
     };
     let linkable = importing.resolve_content(&head.vault, content).await?;
-    // An imported file is stored again when its vault renews, so a tenant's file size limit applies.
+    check_size(caller, linkable.bytes)?;
+    importing.check_not_ciphertext(&head, linkable).await?;
+    Ok((head, linkable))
+}
+
+/// Applies a tenant's file size limit, because an imported file is stored again when its vault renews.
+fn check_size(caller: &Caller, bytes: u64) -> Result<(), Refusal> {
     let most = caller.key.settings.max_file;
-    if caller.key.settings.is_bound() && most > 0 && linkable.bytes > most {
+    if caller.key.settings.is_bound() && most > 0 && bytes > most {
         return Err(Refusal::FileTooLarge { most });
     }
-    Ok((head, linkable))
+    Ok(())
 }
 
 /// What became of one of many. A store that fails ends all of it.

@@ -11,6 +11,7 @@ use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, HttpClient, HttpOptions}
 use crate::{
     fleet::{Nodes, tracker::State},
     origins::Monitor,
+    publishing::sources::pick_edges,
 };
 
 /// The edges and aggregators that can be queried.
@@ -48,7 +49,12 @@ impl ContentPresenceProber {
         probe_in_order(&self.endpoints_to_probe(), content).await
     }
 
-    fn endpoints_to_probe(&self) -> Vec<Aggregator> {
+    /// Picks edges that serve any content to a control plane.
+    pub(super) fn edges(&self) -> Vec<Aggregator> {
+        pick_edges(&self.nodes, &self.http)
+    }
+
+    pub(super) fn endpoints_to_probe(&self) -> Vec<Aggregator> {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
         let live = nodes.iter().filter(|node| matches!(node.state, State::Live));
         let urls = live.filter_map(|node| {

@@ -106,6 +106,7 @@ handlers! {
     ListImportFiles         => imports::ops::files(records).await;
     StopImport              => imports::ops::stop(records).await;
     ImportFiles             => imports::ops::add(records, importer).await;
+    ImportCatalog           => imports::ops::catalog::import(records, importer).await;
 
     // KeyService
     CreateKey               => keys::ops::create(records, access).await;
@@ -167,6 +168,7 @@ handlers! {
     UpdateVault             => vaults::ops::update_with_backend(records, tusky).await;
     EmptyVault              => vaults::ops::empty_vault_contents(records).await;
     DeleteVault             => vaults::ops::delete(records).await;
+    ExportCatalog           => vaults::ops::export::catalog(records, importer).await;
     ListReservedNames       => reserved_names::list(records).await;
     ReleaseReservedName     => reserved_names::release(records).await;
 

@@ -109,8 +109,13 @@ impl UploadPipeline {
             self.scan_for_viruses(self.read_age_file(name, &key, size)),
             Box::pin(self.hash_entry(spec, name, length, hash_task)),
         )?;
-        let encryption =
-            Encryption { key: wrapped, size, digest, cid, ciphertext_digest: hashes.digest };
+        let encryption = Encryption {
+            key: wrapped,
+            size,
+            digest,
+            cid: Some(cid),
+            ciphertext_digest: Some(hashes.digest),
+        };
         Ok(NewVersion {
             encryption: Some(encryption.into()),
             ..spec.to_version(name, length, media_type, hashes)

@@ -1,6 +1,7 @@
 //! Vault operations: create, get, list, update, empty and delete.
 
 mod encryption;
+pub mod export;
 mod lifetime;
 pub mod reserved_names;
 

@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 44] = [
+const SENT_AS: [(&str, &str); 46] = [
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -143,6 +143,8 @@ const SENT_AS: [(&str, &str); 44] = [
     ("rotate_every_days", "rotateEveryDays"),
     ("ends_if_not_rotated", "endsIfNotRotated"),
     ("vault_prefix", "vaultPrefix"),
+    ("create_vault", "createVault"),
+    ("allow_wider_access", "allowWiderAccess"),
     ("number", "version"),
     ("content_id", "blobId"),
     ("certificate_pem", "certificatePem"),

@@ -11,7 +11,7 @@ use crate::{
     imports::model::LinkedContent,
     jobs::fence::FencingToken,
     s3::{
-        model::ObjectRefused,
+        model::{ObjectRefused, ObjectWrite},
         put::{Put, Source, WriteResult, write_one},
     },
     uploads::UploadLease,
@@ -49,6 +49,16 @@ impl Store {
         fence: Option<FencingToken>,
     ) -> AddResult {
         self.add_alone(&to_put(new, Source::Linked(*link)), fence).await
+    }
+
+    /// Like [`Self::add_version_from_link`], with the S3 details that the version had in another deployment.
+    pub async fn add_version_from_catalog(
+        &self,
+        new: NewVersion,
+        link: LinkedContent,
+        write: Option<ObjectWrite>,
+    ) -> AddResult {
+        self.add_alone(&Put { new, write, source: Source::Linked(link) }, None).await
     }
 
     async fn add_alone(&self, put: &Put, fence: Option<FencingToken>) -> AddResult {

@@ -26,6 +26,9 @@ use crate::{
     vaults::model::VaultId,
 };
 
+const UNVERIFIED_FILE_IN_SITE: &str = "an encrypted file that was imported from a catalog cannot move into a \
+    site's vault; download the file and deploy it";
+
 /// Fields to update on a file. `None` leaves a field unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct FileChange {
@@ -61,6 +64,13 @@ impl Store {
                 Ok(warning) => warning,
                 Err(refused) => return Ok(Rollback(Err(refused))),
             };
+            if vault != before.vault
+                && brings_unverified_digest_to_site(&mut tx, id, &vault).await?
+            {
+                return Ok(Rollback(Err(FileRefused::Deployed(
+                    UNVERIFIED_FILE_IN_SITE.to_owned(),
+                ))));
+            }
             if vault != before.vault
                 && let Err(refused) =
                     transfer_usage_to_vault(&mut tx, id, &before.vault, &vault).await?
@@ -272,6 +282,19 @@ async fn is_name_taken(
     .fetch_optional(&mut **tx)
     .await?;
     Ok(other.is_some())
+}
+
+/// Checks whether a move would let a deploy, which finds its files by digest, use a digest that an importer only claimed.
+async fn brings_unverified_digest_to_site(
+    tx: &mut Tx,
+    id: &FileId,
+    to: &VaultId,
+) -> Result<bool, StoreError> {
+    let select = sqlx::query(
+        "SELECT number FROM versions WHERE file = $1 AND plain_digest IS NOT NULL AND plain_cid IS NULL \
+         AND EXISTS (SELECT 1 FROM sites WHERE vault = $2) LIMIT 1",
+    );
+    Ok(select.bind(id.as_str()).bind(to.as_str()).fetch_optional(&mut **tx).await?.is_some())
 }
 
 /// Transfers a file's usage to another vault, if that vault's quota allows it.

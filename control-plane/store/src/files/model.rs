@@ -72,9 +72,12 @@ pub struct Version {
 pub struct Encryption {
     pub key: WrappedKey,
     pub size: u64,
+    /// For a version from a catalog, this is the importer's claim. Clients compare their downloads with it.
     pub digest: [u8; 32],
-    pub cid: Cid,
-    pub ciphertext_digest: [u8; 32],
+    /// `None` for a version from a catalog, so that an unverified hash never selects a key or extends a block.
+    pub cid: Option<Cid>,
+    /// `None` if the ciphertext never passed through this deployment.
+    pub ciphertext_digest: Option<[u8; 32]>,
 }
 
 /// A content key, encrypted with a master key.
@@ -98,7 +101,7 @@ impl Version {
         let mut stored = self.clone();
         if let Some(encryption) = stored.encryption.take() {
             (stored.size, stored.digest) =
-                (ciphertext_len(encryption.size), Some(encryption.ciphertext_digest));
+                (ciphertext_len(encryption.size), encryption.ciphertext_digest);
         }
         stored
     }

@@ -8,7 +8,7 @@ use serde_json::json;
 use wcdn_proto::stored_headers::STORED_HEADERS;
 
 use super::model::{ObjectAttributes, ObjectChecksum, ObjectDetails, ObjectPart};
-use crate::{StoreError, number};
+use crate::{StoreError, files::media_type::for_name, number};
 
 pub(super) const CORRUPT_OBJECT_ERROR: StoreError = StoreError::Damaged { what: "S3 object" };
 
@@ -44,6 +44,24 @@ impl StoredDetails {
             attributes.headers.retain(|name, _| !STORED_HEADERS.contains(&name.as_str()));
             attributes.headers.extend(headers.clone());
         })
+    }
+
+    /// Returns the details for a vault export. They omit the list of parts, which can have 10,000 entries, and a checksum that needs it.
+    pub(crate) fn for_export(
+        json: &str,
+        media_type: &str,
+        name: &str,
+    ) -> Result<String, StoreError> {
+        if json.is_empty() {
+            return Ok(String::new());
+        }
+        let mut stored = Self::decode(json)?;
+        if stored.media_type != media_type {
+            stored.attributes.headers.insert("content-type".to_owned(), for_name(media_type, name));
+        }
+        stored.parts.clear();
+        stored.checksum.take_if(|checksum| checksum.value.contains('-'));
+        Ok(Self::encode(&stored.with_etag(String::new()), media_type))
     }
 
     /// Returns the tags that were last set through S3.

@@ -46,7 +46,7 @@ pub(crate) type WriteResult = Result<(File, WrittenObject), ObjectRefused>;
 #[derive(Debug, Clone)]
 pub(crate) struct Put {
     pub(crate) new: NewVersion,
-    /// Present if the request came through S3.
+    /// Present if the request came through S3, or imports an object that did.
     pub(crate) write: Option<ObjectWrite>,
     pub(crate) source: Source,
 }
@@ -106,8 +106,9 @@ impl<'a> AcceptedPut<'a> {
         let next = existing.map_or(1, |file| file.latest + 1);
         let number = reused.map_or(next, |current| current.number);
         let file = existing.map_or_else(|| FileId::new(now_ms()), |file| file.id.clone());
+        // An import must not destroy versions, or their keys.
         let pruned = existing
-            .filter(|_| put.write.is_some())
+            .filter(|_| put.write.is_some() && !matches!(put.source, Source::Linked(_)))
             .map(|file| file.superseded_versions(number, vault))
             .unwrap_or_default();
         let fields = Fields::new(put, existing, reused.is_some())?;

@@ -148,6 +148,7 @@ export const eventText = selectTranslation({
       "tusky.write": () => "Write request forwarded to Tusky",
       "vault.create": createEventTitleFormatter("Vault", "created"),
       "vault.delete": createEventTitleFormatter("Vault", "deleted"),
+      "vault.export": createVaultEventFormatter("Catalog and encryption keys exported from"),
       "vault.release_name": createEventTitleFormatter("Vault name", "released for reuse"),
       "vault.rotate": createVaultEventFormatter("Encryption key rotated for"),
       "vault.seal": createVaultEventFormatter("Encryption key shared with members of"),

@@ -82,3 +82,16 @@ proptest! {
         prop_assert!(decrypted.unwrap() == bytes[range]);
     }
 }
+
+#[test]
+fn a_header_matches_only_the_key_that_made_it() {
+    let key = ContentKey::random();
+    let file = Encryptor::new(&key).finish();
+    let header = &file[..usize::try_from(HEADER_LEN).unwrap()];
+    assert!(key.matches_header(header));
+    assert!(!key.matches_header(&[]));
+    // The nonce is public, so a wrong file key must be detected by itself.
+    let mut other = key;
+    other.payload_secret[0] ^= 1;
+    assert!(!other.matches_header(header));
+}

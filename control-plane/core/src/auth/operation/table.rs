@@ -122,6 +122,7 @@ operations! {
     UpdateVault         [FilesWrite]                 Owner       VAULT_UPDATE         [updateVault(404, 409, 412, 428)];
     EmptyVault          [FilesWrite]                 Owner       FILE_DELETE          [emptyVault(404, 409)];
     DeleteVault         [FilesWrite]                 Owner       VAULT_DELETE         [deleteVault(404, 409, 412)];
+    ExportCatalog       [FilesWrite]                 Owner       VAULT_EXPORT         [exportCatalog(404)];
     ListReservedNames   [FilesRead]                  -           -                    [listReservedNames];
     ReleaseReservedName [FilesWrite]                 -           VAULT_RELEASE_NAME   [releaseReservedName(404)];
 
@@ -188,6 +189,7 @@ operations! {
     ListImportFiles     [FilesRead]                  -           -                    [listImportFiles(404)];
     StopImport          [FilesWrite]                 -           IMPORT_END           [stopImport(404)];
     ImportFiles         [FilesWrite]                 Contributor FILE_IMPORT          [importFiles(404)];
+    ImportCatalog       [FilesWrite]                 Contributor FILE_IMPORT          [importCatalog(404, 409)];
 
     // Members
     ListMembers         [FilesWrite]                 Owner       -                    [listMembers(404)];

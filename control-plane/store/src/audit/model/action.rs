@@ -128,6 +128,7 @@ audit_actions! {
     VAULT_CREATE = "vault.create",
     VAULT_DELETE = "vault.delete",
     VAULT_EXPIRING = "vault.expiring",
+    VAULT_EXPORT = "vault.export",
     VAULT_RELEASE_NAME = "vault.release_name",
     VAULT_ROTATE = "vault.rotate",
     VAULT_SEAL = "vault.seal",

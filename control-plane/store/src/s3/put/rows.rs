@@ -208,7 +208,7 @@ pub(super) async fn write_versions(
             row.bind(encryption.map(|it| it.key.bytes.clone()))
                 .bind(encryption.map(|it| sql(it.size)));
             row.bind(encryption.map(|it| it.digest.to_vec()))
-                .bind(encryption.map(|it| it.cid.to_string()));
+                .bind(encryption.and_then(|it| it.cid.as_ref()).map(ToString::to_string));
         },
     );
     // S3 must not prune a version that another API has uploaded again.

@@ -1,0 +1,133 @@
+//! Checks that imported ciphertext comes with its key.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+use wcdn_crypto::content::{ContentKey, HEADER_LEN, ciphertext_len};
+use wcdn_proto::ContentId;
+use wcdn_site::media_type::MediaType;
+use wcdn_store::{files::media_type::for_name, members::model::is_sealed};
+use wcdn_walrus::{Aggregator, BlobResponse};
+
+use super::{Importer, linking::ExistingWalrusContent};
+use crate::{refusal::Refusal, uploads::UploadSpec};
+
+/// Total timeout for reading the first bytes of a listed file.
+const SNIFF_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Timeout for each of the two edges that may return a verified header. With the presence check, it fits in one call.
+const EDGE_TIMEOUT: Duration = Duration::from_secs(8);
+
+impl Importer {
+    /// Rejects a listed file whose content is ciphertext, unless the list presents it as such.
+    ///
+    /// The size in an exported list identifies server-side encryption exactly. Otherwise the first bytes decide, if a source returns
+    /// them in time.
+    pub(super) async fn check_not_ciphertext(
+        &self,
+        spec: &UploadSpec,
+        found: ExistingWalrusContent,
+    ) -> Result<(), Refusal> {
+        let is_ciphertext = spec.size.map(ciphertext_len) == Some(found.bytes)
+            || (found.bytes >= ciphertext_len(0)
+                && claims_plain_format(&spec.media_type, spec.name.as_str())
+                && timeout(SNIFF_TIMEOUT, self.is_age_file(found.content)).await.unwrap_or(false));
+        if !is_ciphertext {
+            return Ok(());
+        }
+        let problem = "is encrypted, and a list has no keys; move encrypted files with `wcdn vaults export --catalog`, \
+                       or import the ciphertext itself under a name that ends in .age, without a size";
+        Err(Refusal::invalid("content", problem))
+    }
+
+    async fn is_age_file(&self, content: ContentId) -> bool {
+        for source in self.0.sources.endpoints_to_probe() {
+            if let Some((header, _)) = Box::pin(read_header(&source, content)).await {
+                return is_sealed(&header);
+            }
+        }
+        false
+    }
+
+    /// Verifies that `key` encrypted the content, and that its plaintext has `size` bytes.
+    ///
+    /// Edges cache decrypted copies by content ID, so a version with a wrong key could read another tenant's copy. Only bytes that
+    /// an edge has verified count as evidence.
+    pub(super) async fn verify_key(
+        &self,
+        content: ContentId,
+        key: &ContentKey,
+        size: u64,
+    ) -> Result<(), Refusal> {
+        for edge in self.0.sources.edges() {
+            let read = timeout(EDGE_TIMEOUT, Box::pin(read_verified_header(&edge, content)));
+            let Ok(Some((header, length))) = read.await else { continue };
+            if length == ciphertext_len(size) && key.matches_header(&header) {
+                return Ok(());
+            }
+            let problem = format!("has a key that does not decrypt {content}; export it again");
+            return Err(Refusal::invalid("catalog", problem));
+        }
+        Err(Refusal::NoSource { id: content })
+    }
+}
+
+/// Returns whether a file would be served as a specific format other than age.
+fn claims_plain_format(declared: &str, name: &str) -> bool {
+    let specific = |text: &str| MediaType::declared(text).filter(|media| !media.is_generic());
+    let media = specific(declared).or_else(|| specific(&for_name("", name)));
+    let is_age = |media: &MediaType| media.essence().split(['/', '.', '-']).any(|it| it == "age");
+    !name.to_ascii_lowercase().ends_with(".age") && media.is_some_and(|media| !is_age(&media))
+}
+
+/// Returns the first bytes and the length of the content, if the edge verifies them.
+async fn read_verified_header(edge: &Aggregator, content: ContentId) -> Option<(Vec<u8>, u64)> {
+    // A response that starts before verification ends is not marked as verified, but the next one is.
+    for _ in 0..2 {
+        let (header, mut response) = read_header(edge, content).await?;
+        // The edge aborts the response if verification fails.
+        while response.chunk().await.ok()?.is_some() {}
+        if response.is_immutable() {
+            return Some((header, response.total()));
+        }
+    }
+    None
+}
+
+/// Returns the first [`HEADER_LEN`] bytes, and the rest of the response.
+async fn read_header(source: &Aggregator, content: ContentId) -> Option<(Vec<u8>, BlobResponse)> {
+    let source = source.bypassing_cached_404();
+    let mut response = match content {
+        ContentId::Patch(id) => Box::pin(source.file(&id)).await.ok()?,
+        ContentId::Blob(id) => {
+            Box::pin(source.blob_part(&id, 0..=HEADER_LEN - 1, None)).await.ok()?
+        }
+    };
+    let length = usize::try_from(HEADER_LEN).ok()?;
+    let mut header = Vec::with_capacity(length);
+    while header.len() < length {
+        let chunk = response.chunk().await.ok()??;
+        let missing = length - header.len();
+        header.extend_from_slice(&chunk[..missing.min(chunk.len())]);
+    }
+    Some((header, response))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_specific_type_other_than_age_is_a_claim_about_the_content() {
+        for (declared, name, expected) in [
+            ("text/plain", "notes", true),
+            ("", "cat.png", true),
+            ("application/octet-stream", "cat.png", true),
+            ("text/plain", "notes.txt.AGE", false),
+            ("application/vnd.age", "cat.png", false),
+            ("application/octet-stream", "backup", false),
+        ] {
+            assert_eq!(claims_plain_format(declared, name), expected, "{declared} {name}");
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! Import of a catalog that another deployment exported.
+//!
+//! A catalog is untrusted input. Each version is linked like a listed file, so its length and expiry come from Walrus. Its key is
+//! verified against the ciphertext, and gets a new ID. No hash from the catalog reaches a row that other vaults consult.
+
+mod destination;
+mod input;
+
+use futures_util::future::join_all;
+use wcdn_proto::{ContentId, pb::admin::v1 as admin};
+use wcdn_store::{
+    base32,
+    catalog::record::FileRecord,
+    files::model::{Encryption, NewVersion, ReceivedBlob},
+    imports::model::LinkedContent,
+    s3::model::{ObjectWrite, WriteConditions},
+    vaults::model::Vault,
+};
+
+use self::input::{Catalog, CatalogFile, CatalogVersion};
+use super::check_size;
+use crate::{
+    auth::{Caller, Operation},
+    imports::{ExistingWalrusContent, Importer},
+    purge::ops::note_refused,
+    records::Records,
+    refusal::Refusal,
+    vaults::ops::{find, try_notify_edges},
+};
+
+/// The context of one request.
+struct CatalogImport<'a> {
+    records: &'a Records,
+    importer: &'a Importer,
+    caller: &'a Caller,
+    request: &'a admin::ImportCatalogRequest,
+    catalog: &'a Catalog,
+    vault: &'a Vault,
+}
+
+/// The versions of a file that the vault lacks, in the order of writing.
+#[derive(Default)]
+struct FilePlan {
+    versions: Vec<VerifiedVersion>,
+    warnings: Vec<String>,
+}
+
+struct VerifiedVersion {
+    new: NewVersion,
+    write: Option<ObjectWrite>,
+    link: LinkedContent,
+    renewal_cost_frost: u64,
+}
+
+/// Imports the files in a part of a catalog. A file that fails does not affect the others.
+pub async fn import(
+    records: &Records,
+    importer: &Importer,
+    caller: &Caller,
+    request: admin::ImportCatalogRequest,
+) -> Result<admin::ImportCatalogResponse, Refusal> {
+    let existing = match find(records, caller, &request.vault).await {
+        Err(Refusal::NoVault { .. }) if request.create_vault => None,
+        found => Some(found?),
+    };
+    let catalog = Catalog::parse(&request.catalog, importer.network())?;
+    if catalog.has_keys() {
+        records.master_key.verify(&records.store).await?;
+    }
+    let vault_created = existing.is_none();
+    let vault = match existing {
+        Some(vault) => vault,
+        None => Box::pin(destination::create(records, caller, &request, &catalog.vault)).await?,
+    };
+    let warnings = destination::check(records, &request, &catalog.vault, &vault).await?;
+    let import = CatalogImport {
+        records,
+        importer,
+        caller,
+        request: &request,
+        catalog: &catalog,
+        vault: &vault,
+    };
+    let plans = join_all(catalog.files.iter().map(|file| Box::pin(import.plan(file)))).await;
+    let mut results = Vec::with_capacity(plans.len());
+    for (file, plan) in catalog.files.iter().zip(plans) {
+        let mut result =
+            admin::CatalogFileResult { name: file.entry.name.0.clone(), ..Default::default() };
+        let applied = match plan {
+            Ok(plan) => Box::pin(import.apply(plan, &mut result)).await,
+            Err(refusal) => Err(refusal),
+        };
+        if let Err(refusal) = applied {
+            let action = const { Operation::ImportCatalog.audit_action() };
+            note_refused(records, action, caller.author(), &refusal);
+            if matches!(refusal, Refusal::StoreFailed) {
+                return Err(refusal);
+            }
+            result.reason = refusal.reason().to_owned();
+            result.message = refusal.message();
+        }
+        results.push(result);
+    }
+    if !request.dry_run && results.iter().any(|result| result.versions_added > 0) {
+        try_notify_edges(records, caller).await;
+    }
+    Ok(admin::ImportCatalogResponse { results, vault_created, warnings })
+}
+
+impl CatalogImport<'_> {
+    async fn plan(&self, record: &FileRecord) -> Result<FilePlan, Refusal> {
+        let file = CatalogFile::parse(record, &self.catalog.sealer)?;
+        let imported = self.count_imported(&file).await?;
+        let missing = &file.versions[imported..];
+        let verified = join_all(missing.iter().map(|it| Box::pin(self.verify(&file, it)))).await;
+        let mut plan = FilePlan::default();
+        for (version, verified) in missing.iter().zip(verified) {
+            match verified {
+                Ok(verified) => plan.versions.push(verified),
+                // A later import cannot insert an earlier version, so only a lasting problem skips one.
+                Err(
+                    refusal @ (Refusal::NoContent { .. }
+                    | Refusal::ContentBlocked
+                    | Refusal::FileTooLarge { .. }),
+                ) if version.number != record.entry.current => {
+                    let problem = refusal.message();
+                    plan.warnings.push(format!("skipped version {}: {problem}", version.number));
+                }
+                Err(refusal) => return Err(refusal),
+            }
+        }
+        Ok(plan)
+    }
+
+    /// Returns how many of the file's versions an earlier import has processed. The vault's current version marks its progress.
+    async fn count_imported(&self, file: &CatalogFile) -> Result<usize, Refusal> {
+        let store = &self.records.store;
+        let object = store.in_time(store.find_object(&self.vault.id, &file.key)).await?;
+        let Some(current) = object.and_then(|it| it.content).map(|it| it.version) else {
+            return Ok(0);
+        };
+        match file.versions.iter().rposition(|it| Some(it.content) == current.stored.content) {
+            Some(index) => {
+                // Earlier releases imported ciphertext from a list, without its key.
+                let lacks_key =
+                    file.versions[index].encryption.is_some() && current.encryption.is_none();
+                Ok(if lacks_key { index } else { index + 1 })
+            }
+            None if self.request.overwrite => Ok(0),
+            None => Err(Refusal::FileNameTaken { name: file.key.name().to_string() }),
+        }
+    }
+
+    async fn verify(
+        &self,
+        file: &CatalogFile,
+        version: &CatalogVersion,
+    ) -> Result<VerifiedVersion, Refusal> {
+        if self.is_blocked(version.content) {
+            return Err(Refusal::ContentBlocked);
+        }
+        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost } =
+            Box::pin(self.importer.resolve_content(self.vault, version.content)).await?;
+        if bytes != version.length {
+            let problem =
+                format!("expects {} bytes in {content}, but Walrus has {bytes}", version.length);
+            return Err(Refusal::invalid("catalog", problem));
+        }
+        check_size(self.caller, version.encryption.as_ref().map_or(bytes, |it| it.size))?;
+        let encryption = self.verify_encryption(version).await?;
+        let link = LinkedContent { content, end_epoch };
+        let mut details = version.details.clone();
+        details.attributes.tags.clone_from(&file.tags);
+        let new = NewVersion {
+            vault: self.vault.id.clone(),
+            name: file.key.name().clone(),
+            tags: file.tags.clone(),
+            metadata: file.metadata.clone(),
+            media_type: version.media_type.clone(),
+            headers: details.attributes.headers.clone(),
+            remaining_files: None,
+            blob: ReceivedBlob {
+                id: link.id(),
+                length: bytes,
+                digest: [0; 32],
+                cid: None,
+                spool: String::new(),
+                epochs: 0,
+                chunk_hashes: Vec::new(),
+            },
+            author: self.caller.author(),
+            encryption,
+        };
+        let write =
+            ObjectWrite { key: file.key.clone(), details, conditions: WriteConditions::default() };
+        let write = Some(write).filter(|write| !write.details.etag.is_empty());
+        Ok(VerifiedVersion { new, write, link, renewal_cost_frost })
+    }
+
+    fn is_blocked(&self, content: ContentId) -> bool {
+        let state = self.records.log.state().read();
+        let blocks = state.blocks();
+        blocks.contains(&content) || blocks.contains(&ContentId::Blob(content.blob()))
+    }
+
+    async fn verify_encryption(
+        &self,
+        version: &CatalogVersion,
+    ) -> Result<Option<Box<Encryption>>, Refusal> {
+        let Some(claimed) = &version.encryption else { return Ok(None) };
+        let store = &self.records.store;
+        if let Some(cid) = &claimed.cid
+            && store.in_time(store.is_plaintext_blocked(cid)).await?
+        {
+            return Err(Refusal::ContentBlocked);
+        }
+        self.importer.verify_key(version.content, &claimed.key, claimed.size).await?;
+        // Edges cache keys by ID for all vaults together.
+        let key_id = base32::encode(&rand::random::<[u8; 15]>());
+        Ok(Some(Box::new(Encryption {
+            key: self.records.master_key.wrap(key_id, &claimed.key)?,
+            size: claimed.size,
+            digest: claimed.digest,
+            cid: None,
+            ciphertext_digest: None,
+        })))
+    }
+
+    async fn apply(
+        &self,
+        plan: FilePlan,
+        result: &mut admin::CatalogFileResult,
+    ) -> Result<(), Refusal> {
+        result.warnings = plan.warnings;
+        // Only current versions renew, and the empty blob never does.
+        let renewed =
+            plan.versions.last().filter(|it| it.renewal_cost_frost > 0 && it.new.blob.length > 0);
+        let renewal = renewed.map(|it| (it.link.content.blob().to_string(), it.renewal_cost_frost));
+        for VerifiedVersion { new, write, link, .. } in plan.versions {
+            if !self.request.dry_run {
+                Box::pin(self.records.store.add_version_from_catalog(new, link, write)).await??;
+            }
+            result.versions_added += 1;
+        }
+        (result.renewal_blob_id, result.renewal_cost_frost) = renewal.unwrap_or_default();
+        Ok(())
+    }
+}

@@ -1,0 +1,98 @@
+//! The vault that receives a catalog's files.
+
+use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
+use wcdn_store::{
+    catalog::rows::VaultRow,
+    files::model::MAX_TAGS,
+    now_ms,
+    vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+};
+
+use crate::{
+    auth::Caller, imports::linking::check_not_encrypted, ops::parse, records::Records,
+    refusal::Refusal, vaults::ops,
+};
+
+/// Creates a private vault with the storage settings of the exported one. A dry run returns a vault that is not stored.
+pub(super) async fn create(
+    records: &Records,
+    caller: &Caller,
+    request: &admin::ImportCatalogRequest,
+    source: &VaultRow,
+) -> Result<Vault, Refusal> {
+    let create = admin::CreateVaultRequest {
+        name: request.vault.clone(),
+        access: VaultAccess::Private.into(),
+        tags: source.tags.lines().take(MAX_TAGS + 1).map(str::to_owned).collect(),
+        epochs: parse::epochs(u32::try_from(source.epochs).unwrap_or(u32::MAX))?,
+        renew: source.renews != 0,
+        batch: source.batches != 0,
+        max_age_s: u32::try_from(source.max_age_s).unwrap_or(u32::MAX),
+        compress: source.compress != 0,
+        server_side_encryption: source.server_side_encryption != 0,
+        ..admin::CreateVaultRequest::default()
+    };
+    if !request.dry_run {
+        let created = Box::pin(ops::create(records, caller, create)).await?;
+        return ops::find(records, caller, &created.id).await;
+    }
+    let settings = VaultSettings {
+        owner: ops::resolve_owner(caller, create.owner)?,
+        access: VaultAccessPolicy::Private,
+        epochs: create.epochs,
+        renews: create.renew,
+        server_side_encryption: create.server_side_encryption,
+        ..VaultSettings::default()
+    };
+    Ok(Vault {
+        id: VaultId::new(now_ms()),
+        name: create.name,
+        settings,
+        created_at_ms: now_ms(),
+        created_by: caller.key.name.clone(),
+        revision: 1,
+        files: 0,
+        bytes: 0,
+    })
+}
+
+/// Checks that the vault may receive the files, and returns warnings about its settings.
+pub(super) async fn check(
+    records: &Records,
+    request: &admin::ImportCatalogRequest,
+    source: &VaultRow,
+    vault: &Vault,
+) -> Result<Vec<String>, Refusal> {
+    check_not_encrypted(vault)?;
+    // A deploy finds its files by digest, and a catalog's digests are not verified.
+    if records.store.in_time(records.store.is_site_vault(&vault.id)).await? {
+        return Err(Refusal::invalid("vault", "holds a site's deploys; choose another vault"));
+    }
+    let Vault { name, settings, .. } = vault;
+    let exported =
+        VaultAccessPolicy::from_number(source.access).unwrap_or(VaultAccessPolicy::Private);
+    // A stricter policy has a higher number.
+    if settings.access.to_number() < exported.to_number() && !request.allow_wider_access {
+        let problem = format!(
+            "has {} access, but the exported vault had {} access; choose another vault, or expose the files with \
+             --allow-wider-access (allowWiderAccess in the API)",
+            settings.access.as_str(),
+            exported.as_str()
+        );
+        return Err(Refusal::invalid("vault", problem));
+    }
+    let mut warnings = Vec::new();
+    if !settings.renews {
+        warnings.push(format!(
+            "vault {name:?} does not renew, so the files are lost when their storage on Walrus expires; \
+             to keep them, run `wcdn vaults update {name} --renew`"
+        ));
+    }
+    if source.server_side_encryption != 0 && !settings.server_side_encryption {
+        warnings.push(format!(
+            "vault {name:?} has no server-side encryption; the imported files stay encrypted, but new uploads \
+             are stored in plain text"
+        ));
+    }
+    Ok(warnings)
+}

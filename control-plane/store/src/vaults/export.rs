@@ -1,0 +1,156 @@
+//! Reading a vault as catalog records for its owner. Only the columns that a tenant may see are copied.
+
+use super::model::{Vault, VaultId};
+use crate::{
+    Store, StoreError,
+    catalog::{
+        column::{Binary, TableRow as _},
+        record::{FileRecord, VaultRecord, VersionRecord},
+        rows::{BlobRow, FileRow, VaultRow, VersionRow},
+    },
+    db::{row::from_row, statement::Statement},
+    files::tags,
+    number,
+    s3::details::StoredDetails,
+    sql,
+};
+
+/// Maximum number of versions of one file in an export, and of all files in one import request.
+pub const MAX_VERSIONS: usize = 50;
+
+/// A file with its current and its latest versions. Their keys are still wrapped with the master key.
+pub struct ExportedFile {
+    pub record: FileRecord,
+    /// Whether the file has more than [`MAX_VERSIONS`] versions.
+    pub has_more_versions: bool,
+}
+
+/// The entries of a vault that an export does not include.
+pub struct UnexportedCounts {
+    pub trashed_files: u64,
+    pub folder_markers: u64,
+}
+
+from_row! {
+    struct Row {
+        number: i64,
+        media_type: String,
+        created_at_ms: i64,
+        etag: String,
+        s3_details: String,
+        key_id: Option<String>,
+        wrapped_key: Option<Vec<u8>>,
+        plain_size: Option<i64>,
+        plain_digest: Option<Vec<u8>>,
+        plain_cid: Option<String>,
+        length: i64,
+        state: i64,
+        content: Vec<u8>,
+        end_epoch: i64,
+    }
+}
+
+impl Vault {
+    /// Returns the settings that another deployment can use.
+    pub fn to_export_record(&self) -> VaultRecord {
+        let source = &self.settings;
+        let settings = VaultRow {
+            name: self.name.clone(),
+            tags: tags::encode(&source.tags),
+            epochs: source.epochs.into(),
+            renews: source.renews.into(),
+            batches: source.batches.into(),
+            access: source.access.to_number(),
+            max_age_s: source.max_age_s.into(),
+            compress: source.compresses.into(),
+            server_side_encryption: source.server_side_encryption.into(),
+            ..VaultRow::default()
+        };
+        VaultRecord { settings, ..VaultRecord::default() }
+    }
+}
+
+impl Store {
+    /// Reads the first file outside the trash whose name sorts after `after`.
+    pub async fn next_file_to_export(
+        &self,
+        vault: &VaultId,
+        after: &[u8],
+    ) -> Result<Option<ExportedFile>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let mut next = Statement::new(&tx, "SELECT ");
+        next.push(FileRow::COLUMNS).push(" FROM files WHERE trashed_at_ms = 0 AND vault = ");
+        next.bind(vault.as_str()).push(" AND name > ").bind(after).push(" ORDER BY name LIMIT 1");
+        let Some(file) = next.build_as::<FileRow>().fetch_optional(&mut *tx).await? else {
+            return Ok(None);
+        };
+        let mut rows: Vec<Row> = sqlx::query_as(
+            "SELECT r.number, r.media_type, r.created_at_ms, r.etag, r.s3_details, r.key_id, r.wrapped_key, \
+             r.plain_size, r.plain_digest, r.plain_cid, b.length, b.state, b.content, b.end_epoch \
+             FROM versions r CROSS JOIN blobs b WHERE r.file = $1 AND b.id = r.blob \
+             ORDER BY CASE WHEN r.number = $2 THEN 0 ELSE 1 END, r.number DESC LIMIT $3",
+        )
+        .bind(&file.id)
+        .bind(file.current)
+        .bind(sql(MAX_VERSIONS as u64 + 1))
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        let has_more_versions = rows.len() > MAX_VERSIONS;
+        rows.truncate(MAX_VERSIONS);
+        rows.sort_by_key(|row| row.number);
+        let versions =
+            rows.into_iter().map(|row| row.into_record(&file.name.0)).collect::<Result<_, _>>()?;
+        let has_spelling = file.spelling_of.as_ref() == Some(&file.name);
+        let entry = FileRow {
+            name: file.name,
+            tags: file.tags,
+            metadata: file.metadata,
+            current: file.current,
+            created_at_ms: file.created_at_ms,
+            changed_at_ms: file.changed_at_ms,
+            spelling: file.spelling.filter(|_| has_spelling),
+            ..FileRow::default()
+        };
+        Ok(Some(ExportedFile { record: FileRecord { entry, versions }, has_more_versions }))
+    }
+
+    /// Counts the entries that [`Self::next_file_to_export`] never returns.
+    pub async fn count_unexported(&self, vault: &VaultId) -> Result<UnexportedCounts, StoreError> {
+        let (trashed, markers): (i64, i64) = sqlx::query_as(
+            "SELECT (SELECT COUNT(*) FROM files WHERE vault = $1 AND trashed_at_ms > 0), \
+             (SELECT COUNT(*) FROM folder_markers WHERE vault = $1)",
+        )
+        .bind(vault.as_str())
+        .fetch_one(&self.readers)
+        .await?;
+        Ok(UnexportedCounts { trashed_files: number(trashed), folder_markers: number(markers) })
+    }
+}
+
+impl Row {
+    fn into_record(self, name: &str) -> Result<VersionRecord, StoreError> {
+        let s3_details = StoredDetails::for_export(&self.s3_details, &self.media_type, name)?;
+        let version = VersionRow {
+            number: self.number,
+            media_type: self.media_type,
+            created_at_ms: self.created_at_ms,
+            etag: self.etag,
+            s3_details,
+            key_id: self.key_id,
+            wrapped_key: self.wrapped_key.map(Binary),
+            plain_size: self.plain_size,
+            plain_digest: self.plain_digest.map(Binary),
+            plain_cid: self.plain_cid,
+            ..VersionRow::default()
+        };
+        let blob = BlobRow {
+            length: self.length,
+            state: self.state,
+            content: Binary(self.content),
+            end_epoch: self.end_epoch,
+            ..BlobRow::default()
+        };
+        Ok(VersionRecord { version, blob, former_patches: Vec::new() })
+    }
+}
