@@ -21,7 +21,9 @@ pub(crate) use self::{
     download::DownloadArgs,
     export::ExportArgs,
     files::{Destination, FilesArgs, FilesCommand, FilesListArgs, SelectorArgs, UploadArgs},
-    import::{ImportAccountArgs, ImportCommand, ImportFilesArgs, ImportListArgs},
+    import::{
+        ImportAccountArgs, ImportCatalogArgs, ImportCommand, ImportFilesArgs, ImportListArgs,
+    },
     keys::{HooksArgs, HooksCommand, KeysArgs, KeysCommand, SettingsArgs},
     links::{LinkArgs, LinkTarget, LinksArgs, LinksCommand},
     login::LoginArgs,

@@ -1,5 +1,6 @@
 //! What went wrong, in one line for people and one number for scripts.
 
+mod catalog;
 mod encryption;
 mod fetch;
 mod pool;
@@ -16,6 +17,7 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 pub(crate) use self::{
+    catalog::CatalogError,
     encryption::EncryptionError,
     fetch::{FetchError, SignedUrlFallbackError},
     pool::OriginPoolError,
@@ -34,6 +36,8 @@ pub(crate) enum Failure {
     Ids(#[from] InvalidIds),
     #[error(transparent)]
     List(#[from] InvalidList),
+    #[error(transparent)]
+    Catalog(#[from] CatalogError),
     #[error(transparent)]
     Pool(#[from] OriginPoolError),
     #[error(transparent)]
@@ -91,7 +95,7 @@ impl Failure {
             Self::Doubtful { failure, .. } | Self::Partly { failure, .. } => {
                 return failure.exit_code();
             }
-            Self::Config(_) | Self::Ids(_) | Self::List(_) => USAGE,
+            Self::Config(_) | Self::Ids(_) | Self::List(_) | Self::Catalog(_) => USAGE,
             Self::Pool(error) if error.is_usage_error() => USAGE,
             Self::Upload(error) if error.is_usage_error() => USAGE,
             Self::Site(error) if error.is_usage_error() => USAGE,

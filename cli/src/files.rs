@@ -41,3 +41,8 @@ pub(crate) fn temp_path_with_suffix(path: &Path, suffix: &str) -> PathBuf {
     name.push(suffix);
     path.with_file_name(name)
 }
+
+/// Returns whether a path is `-`, or exists as something other than a regular file.
+pub(crate) fn is_special(path: &Path) -> bool {
+    path.as_os_str() == "-" || std::fs::metadata(path).is_ok_and(|metadata| !metadata.is_file())
+}

@@ -12,13 +12,19 @@ pub(crate) struct ExportArgs {
     /// Alternative to the VAULT argument
     #[arg(long, value_name = "VAULT", conflicts_with = "name")]
     vault: Option<String>,
-    /// Write the list of file versions to this file, as CSV, or as JSON if the name ends in .json. Without --list or
-    /// --to, the list goes to standard output
+    /// Write the list of file versions to this file, as CSV, or as JSON if the name ends in .json. Without --list,
+    /// --to or --catalog, the list goes to standard output
     #[arg(long, value_name = "FILE")]
     pub(crate) list: Option<PathBuf>,
     /// Download every file into this folder
     #[arg(long, value_name = "FOLDER")]
     pub(crate) to: Option<PathBuf>,
+    /// Write the vault's catalog, including its encryption keys, to this age file; for owners of the vault
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["list", "to"])]
+    pub(crate) catalog: Option<PathBuf>,
+    /// Public age key (age1…) that can decrypt the catalog; can be repeated. The default is your key from `wcdn vaults identity`
+    #[arg(long = "recipient", value_name = "KEY", requires = "catalog", conflicts_with_all = ["list", "to"])]
+    pub(crate) recipients: Vec<String>,
 }
 
 impl ExportArgs {

@@ -147,7 +147,14 @@ JSON output:
 pub(super) const EXPORT: &str = "\
 List columns:
   vault, name, version, current, status, blobId, size, contentType, tags, metadata, uploadedAt, uploadedBy, endEpoch, endsAt, \
-  fileId";
+  fileId, encryption
+
+JSON output with --catalog:
+  {files, incompleteFiles}";
+
+pub(super) const IMPORT_CATALOG: &str = "\
+JSON output:
+  {imported, unchanged, failed, vaultCreated, dryRun, renewalCostFrost}";
 
 pub(super) const RECEIPT: &str = "\
 JSON output:

@@ -30,6 +30,12 @@ pub(crate) enum ImportCommand {
     #[command(name = "blobs")]
     #[command(after_long_help = examples(&["wcdn vaults import blobs files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
     List(ImportListArgs),
+    /// Add the files of an exported catalog to a vault, with their encryption keys
+    ///
+    /// Create the catalog with `wcdn vaults export --catalog`. The files are not stored again, so both deployments must use
+    /// the same Walrus network. To resume an interrupted import, run the same command again.
+    #[command(after_long_help = examples(&["wcdn vaults import catalog photos.age --vault photos --identity key.txt"]) + help::IMPORT_CATALOG)]
+    Catalog(ImportCatalogArgs),
     /// Cancel a running import. Files that were already imported are kept
     #[command(after_long_help = examples(&["wcdn vaults import stop \"$IMPORT_ID\""]))]
     Stop {
@@ -70,4 +76,27 @@ pub(crate) struct ImportListArgs {
     /// Skip invalid lines. By default, a single invalid line cancels the whole import
     #[arg(long)]
     pub(crate) lenient: bool,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ImportCatalogArgs {
+    /// The encrypted catalog
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// Name or ID of the destination vault. If it does not exist, it is created as a private vault
+    #[arg(long, value_name = "VAULT")]
+    pub(crate) vault: String,
+    /// File with the private age key that decrypts the catalog, or "-" for standard input. The default is your key from
+    /// `wcdn vaults identity`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) identity: Option<PathBuf>,
+    /// Import even if the vault's access setting is less strict than that of the exported vault
+    #[arg(long)]
+    pub(crate) allow_wider_access: bool,
+    /// Add new versions to files that exist with other content. By default, those files are reported and left unchanged
+    #[arg(long)]
+    pub(crate) overwrite: bool,
+    /// Check the files and their keys, without importing them
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 }

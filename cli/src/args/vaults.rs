@@ -39,10 +39,14 @@ pub(crate) struct VaultsListArgs {
 pub(crate) enum VaultsGroup {
     #[command(flatten)]
     Manage(Box<VaultsCommand>),
-    /// Export a vault's files, or a list of all their versions
+    /// Export a vault's files, a list of their versions, or its catalog with encryption keys
     ///
     /// The exported list has one row per file version, oldest first, with the current version last. `wcdn vaults import blobs`
     /// can import the list into this or another WCDN network. Files in the trash are not exported.
+    ///
+    /// --catalog also includes metadata, headers and the keys of server-side encryption. `wcdn vaults import catalog` adds
+    /// it to another deployment without storing the files again. The command reports the versions that are not on Walrus,
+    /// and exits with 1 if one of them is current. Exported keys cannot be revoked.
     ///
     /// --to downloads each file's current version from the nearest region, and verifies its content. If you export to
     /// the same folder again, files that are already fully downloaded are skipped. The checksums of downloaded files
@@ -50,9 +54,10 @@ pub(crate) enum VaultsGroup {
     /// and saves the file as .wcdn-aside/FILE_ID.
     #[command(after_long_help = examples(&[
         "wcdn vaults export photos --list photos.csv --to photos/",
+        "wcdn vaults export photos --catalog photos.age --recipient \"$PUBLIC_KEY\"",
     ]) + help::EXPORT)]
     Export(ExportArgs),
-    /// Import files from the Tusky storage service, or add files that are already on Walrus
+    /// Import files from a catalog or the Tusky storage service, or add files that are already on Walrus
     #[command(after_long_help = examples(&["wcdn vaults import blobs files.csv --vault photos"]))]
     Import(ImportFilesArgs),
     /// List and manage the API keys that a vault is shared with

@@ -1,9 +1,11 @@
-//! `wcdn vaults export`: exports a vault as a list of all versions, as files, or both.
+//! `wcdn vaults export`: exports a vault as a list of all versions, as files, or as a catalog.
 //!
+//! - `catalog`: the encrypted catalog, which includes the file keys
 //! - `list`: the manifest, with one row per version
 //! - `folder`: the downloaded files, under names that the file system accepts
 //! - `record`: the journal of completed downloads, used to resume
 
+mod catalog;
 mod folder;
 mod list;
 mod record;
@@ -44,6 +46,9 @@ pub(super) async fn run(
     output: &Output,
     args: ExportArgs,
 ) -> Result<CommandOutcome, Failure> {
+    if let Some(path) = &args.catalog {
+        return Box::pin(catalog::export(client, output, &args, path)).await;
+    }
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
     let response = client.call(VAULT_LABEL, GetVaultRequest { vault: args.vault() }, rpc).await?;
     let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
@@ -57,6 +62,9 @@ pub(super) async fn run(
             Some(writer.map_err(|cause| Failure::from(cause).at(path))?)
         }
     };
+    if let Some(manifest) = &mut manifest {
+        manifest.is_end_to_end_encrypted = vault.encrypted;
+    }
     let progress = Progress::new(output.is_quiet());
     let exporting = export_vault(client, &vault, &mut manifest, &mut folder, &progress);
     let result = tokio::select! {

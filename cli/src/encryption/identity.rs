@@ -35,6 +35,13 @@ impl Identity {
             create_identity_file(&path)
                 .map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
         }
+        let key = Self::read_keys(Some(path.clone()))?.swap_remove(0);
+        Ok(Self { key, path })
+    }
+
+    /// Reads the keys in an age identity file, by default the user's own. Returns at least one.
+    pub(crate) fn read_keys(path: Option<PathBuf>) -> Result<Vec<PrivateKey>, EncryptionError> {
+        let path = path.or_else(identity_path).ok_or(EncryptionError::NoHome)?;
         if files::is_world_readable(&path) {
             complain(&format!(
                 "warning: {0} is accessible to all users; restrict it with: chmod o= {0}",
@@ -43,9 +50,8 @@ impl Identity {
         }
         let text = files::read_text(&path, MAX_IDENTITY_FILE_BYTES);
         let text = text.map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
-        let key = text.lines().find_map(|line| line.parse().ok());
-        let key = key.ok_or_else(|| EncryptionError::InvalidIdentity { path: path.clone() })?;
-        Ok(Self { key, path })
+        let keys: Vec<PrivateKey> = text.lines().filter_map(|line| line.parse().ok()).collect();
+        if keys.is_empty() { Err(EncryptionError::InvalidIdentity { path }) } else { Ok(keys) }
     }
 
     pub(crate) fn to_public_key(&self) -> PublicKey {

@@ -51,9 +51,14 @@ impl PrivateKey {
 impl PublicKey {
     /// Encrypts a private key to this recipient.
     pub(crate) fn seal(&self, key: &PrivateKey) -> Vec<u8> {
-        let recipient: x25519::Recipient = self.0.parse().expect("it was read as one");
+        let recipient = self.to_age_recipient();
         let text = format!("{}\n", key.expose_secret_text());
         age::encrypt(&recipient, text.as_bytes()).expect("memory can be written")
+    }
+
+    /// Returns this key as a recipient for the `age` library.
+    pub(crate) fn to_age_recipient(&self) -> x25519::Recipient {
+        self.0.parse().expect("it was read as one")
     }
 
     pub(crate) fn as_str(&self) -> &str {

@@ -46,3 +46,20 @@ async fn unwritable_export_path_is_named_in_the_error() {
         assert!(failed.starts_with(&format!("cannot write {told}: ")), "{failed}");
     }
 }
+
+#[tokio::test]
+async fn an_incomplete_catalog_is_reported_and_a_failed_export_keeps_the_earlier_one() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.run("vaults create photos -q").await.done();
+    let result = shell.run("vaults export photos --catalog a.age").await;
+    assert_eq!((result.code, result.stdout.as_str()), (Some(1), "exported 1 file to a.age\n"));
+    assert!(result.stderr.contains("b.txt: omitted version 1"), "{}", result.stderr);
+    let catalog = std::fs::read(shell.path("a.age")).unwrap();
+    assert!(catalog.starts_with(b"age-encryption.org/v1\n"));
+
+    shell.run("vaults export missing --catalog a.age -q").await.failed(1);
+    let error = shell.run("vaults export photos --catalog a.age --recipient ann").await.failed(2);
+    assert!(error.starts_with("invalid --recipient"), "{error}");
+    assert_eq!(std::fs::read(shell.path("a.age")).unwrap(), catalog);
+}

@@ -37,7 +37,7 @@ async fn commands_report_what_encryption_does_not_protect() {
     for (line, notice) in [
         ("vaults update docs --server-side-encryption", "2 files will remain in plain text"),
         ("vaults update docs --access public", "edges decrypt its files for anyone"),
-        ("export --vault docs", "would import only ciphertext"),
+        ("export --vault docs", "rejects those rows"),
         ("files trash fil_1", "keep their keys in the trash"),
         ("files rm fil_1 --yes", "wrapped keys stay in database backups"),
     ] {

@@ -22,6 +22,8 @@ pub(super) struct ManifestWriter {
     paths: Option<[PathBuf; 2]>,
     /// Number of rows whose blob ID refers to ciphertext.
     encrypted_rows: u64,
+    /// Whether the vault has end-to-end encryption.
+    pub(super) is_end_to_end_encrypted: bool,
 }
 
 enum ManifestFormatWriter {
@@ -50,6 +52,8 @@ struct ManifestRow<'a> {
     end_epoch: Option<u32>,
     ends_at: Option<String>,
     file_id: &'a str,
+    /// Set if the blob is ciphertext.
+    encryption: Option<&'static str>,
 }
 
 impl ManifestWriter {
@@ -70,7 +74,7 @@ impl ManifestWriter {
                 csv::WriterBuilder::new().comment(Some(b'#')).from_writer(writer),
             ))
         };
-        Ok(Self { format, paths, encrypted_rows: 0 })
+        Ok(Self { format, paths, encrypted_rows: 0, is_end_to_end_encrypted: false })
     }
 
     pub(super) fn add(&mut self, file: &admin::File, version: &Version) -> io::Result<()> {
@@ -80,7 +84,11 @@ impl ManifestWriter {
         // Escape user-supplied text against formula injection. `wcdn vaults import blobs` reverses this.
         let escape =
             |text: &str| if is_csv { escape_spreadsheet_formulas(text) } else { text.to_owned() };
-        self.encrypted_rows += u64::from(version.server_side_encryption);
+        let encryption = match self.is_end_to_end_encrypted {
+            true => Some("end-to-end"),
+            false => version.server_side_encryption.then_some("server-side"),
+        };
+        self.encrypted_rows += u64::from(encryption.is_some());
         let row = ManifestRow {
             vault: escape(&file.vault),
             name: escape(&file.name),
@@ -97,6 +105,7 @@ impl ManifestWriter {
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
             ends_at: text::time(version.ends_at_ms).filter(|_| version.ends_at_ms > 0),
             file_id: &file.id,
+            encryption,
         };
         match &mut self.format {
             ManifestFormatWriter::Csv(table) => table.serialize(row).map_err(io::Error::from),
@@ -118,9 +127,9 @@ impl ManifestWriter {
         }
         if self.encrypted_rows > 0 {
             output::print_warning(&format!(
-                "the list has {} with server-side encryption, for which `wcdn vaults import blobs` would import only \
-                 ciphertext; download the files with --to, or get their keys with `wcdn files export-key`",
-                text::count(self.encrypted_rows, "version")
+                "the list has {} and no keys, so `wcdn vaults import blobs` rejects those rows; download the files \
+                 with --to, or export the keys of server-side encryption with --catalog",
+                text::count(self.encrypted_rows, "encrypted version")
             ));
         }
         match self.paths {

@@ -137,6 +137,7 @@ impl ListImport {
             content_id: row.content.to_string(),
             media_type: row.media_type.clone(),
             tags: self.args.tags.clone(),
+            size: row.size,
         };
         let request = ImportFilesRequest {
             vault: self.args.vault.clone(),

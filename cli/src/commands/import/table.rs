@@ -27,6 +27,8 @@ pub(super) struct FileRow {
     pub(super) content: ContentId,
     /// Empty if the list does not specify one.
     pub(super) media_type: String,
+    /// The size in an exported list, by which the control plane recognizes ciphertext.
+    pub(super) size: Option<u64>,
 }
 
 /// A line that could not be parsed.
@@ -64,6 +66,12 @@ pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
             continue;
         }
         match columns.parse_row(&record) {
+            Ok(_) if columns.is_encrypted(&record) => {
+                let problem =
+                    "the file is encrypted; use `wcdn vaults export` with --catalog or --to"
+                        .to_owned();
+                list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
+            }
             Ok(row) => list.rows.push(row),
             Err(problem) => {
                 let problem = match index == 0 && !contains_id_like_text(&record) {

@@ -3,10 +3,11 @@
 use tonic::{Request, Response, Status};
 use wcdn_proto::pb::admin::v1::{
     CreateVaultRequest, CreateVaultResponse, DeleteVaultRequest, DeleteVaultResponse,
-    EmptyVaultRequest, EmptyVaultResponse, GetVaultRequest, GetVaultResponse,
-    ListReservedNamesRequest, ListReservedNamesResponse, ListVaultsRequest, ListVaultsResponse,
-    ReleaseReservedNameRequest, ReleaseReservedNameResponse, ReservedName, UpdateVaultRequest,
-    UpdateVaultResponse, Vault, VaultAccess, vault_service_server::VaultService,
+    EmptyVaultRequest, EmptyVaultResponse, ExportCatalogRequest, ExportCatalogResponse,
+    GetVaultRequest, GetVaultResponse, ListReservedNamesRequest, ListReservedNamesResponse,
+    ListVaultsRequest, ListVaultsResponse, ReleaseReservedNameRequest, ReleaseReservedNameResponse,
+    ReservedName, UpdateVaultRequest, UpdateVaultResponse, Vault, VaultAccess,
+    vault_service_server::VaultService,
 };
 
 use super::{COMMITTED_AT_MS, Service};
@@ -27,6 +28,29 @@ impl Service {
 
 #[tonic::async_trait]
 impl VaultService for Service {
+    /// Returns two pages. The second has one file, and omits another.
+    async fn export_catalog(
+        &self,
+        request: Request<ExportCatalogRequest>,
+    ) -> Result<Response<ExportCatalogResponse>, Status> {
+        self.note(&request)?;
+        self.vault_at(&request.get_ref().vault)?;
+        Ok(Response::new(match request.get_ref().page_token.as_str() {
+            "" => ExportCatalogResponse {
+                catalog: "{\"catalog\":{}}\n{\"vault\":{}}\n".to_owned(),
+                next_page_token: "2".to_owned(),
+                ..ExportCatalogResponse::default()
+            },
+            _ => ExportCatalogResponse {
+                catalog: "{\"file\":{}}\n".to_owned(),
+                files: 1,
+                incomplete_files: 1,
+                warnings: vec!["b.txt: omitted version 1 (failed)".to_owned()],
+                next_page_token: String::new(),
+            },
+        }))
+    }
+
     async fn create_vault(
         &self,
         asked: Request<CreateVaultRequest>,

@@ -1,5 +1,7 @@
 //! Server-side encryption, with the control plane and two edges in separate processes.
 
+#[path = "encryption/catalog.rs"]
+mod catalog;
 #[path = "encryption/deployment.rs"]
 mod deployment;
 #[path = "encryption/files.rs"]

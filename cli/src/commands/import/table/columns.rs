@@ -35,6 +35,9 @@ pub(super) struct ColumnLayout {
     ids: Vec<usize>,
     name: Option<usize>,
     media_type: Option<usize>,
+    /// Set only for an export. Earlier releases wrote no `encryption` column.
+    size: Option<usize>,
+    encryption: Option<usize>,
     has_header: bool,
     /// Whether spaces around a name belong to it, as they do in an export.
     keeps_whitespace: bool,
@@ -88,13 +91,16 @@ impl ColumnLayout {
         };
         let [name, media_type] = [&NAME_COLUMN_HEADERS[..], &MEDIA_TYPE_COLUMN_HEADERS[..]]
             .map(|candidates| find_columns(candidates).first().copied());
-        let keeps_whitespace = titles.iter().any(|title| title == VERSION_COLUMN_HEADER);
+        let is_export = titles.iter().any(|title| title == VERSION_COLUMN_HEADER);
+        let export_column = |name: &str| titles.iter().position(|title| is_export && title == name);
         Self {
             ids: find_columns(&ID_COLUMN_HEADERS),
             name,
             media_type,
+            size: export_column("size"),
+            encryption: export_column("encryption"),
             has_header: true,
-            keeps_whitespace,
+            keeps_whitespace: is_export,
         }
     }
 
@@ -180,7 +186,14 @@ impl ColumnLayout {
         };
         let name = if name.is_empty() { content.to_string() } else { name };
         let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
-        Ok(FileRow { name, content, media_type })
+        let size = self.size.as_ref().and_then(|index| cell(index).parse().ok());
+        Ok(FileRow { name, content, media_type, size })
+    }
+
+    /// Whether an export marks the row's content as ciphertext.
+    pub(super) fn is_encrypted(&self, record: &StringRecord) -> bool {
+        let cell = self.encryption.and_then(|index| record.get(index));
+        matches!(cell, Some("server-side" | "end-to-end"))
     }
 }
 

@@ -29,7 +29,16 @@ fn blob(n: u8) -> BlobId {
 }
 
 fn row(name: &str, content: ContentId) -> FileRow {
-    FileRow { name: name.to_owned(), content, media_type: String::new() }
+    FileRow { name: name.to_owned(), content, media_type: String::new(), size: None }
+}
+
+#[test]
+fn an_export_gives_sizes_and_its_encrypted_rows_are_invalid() {
+    let text =
+        "name,version,id,size,encryption\na,1,A,0,\nb,1,B,5,server-side\nc,1,B,5,end-to-end\n";
+    let (rows, invalid) = read(&with_ids(text));
+    assert_eq!(rows, [FileRow { size: Some(0), ..row("a", ContentId::Blob(blob(1))) }]);
+    assert_eq!(Vec::from_iter(invalid.iter().map(|row| row.line)), [3, 4]);
 }
 
 #[test]
