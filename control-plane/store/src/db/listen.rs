@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use sqlx::{
-    Executor as _, PgPool,
+    AssertSqlSafe, Executor as _, PgPool,
     postgres::{PgListener, PgPoolOptions},
 };
 use tokio::{
@@ -63,6 +63,9 @@ async fn hear(server: &Server, teller: u64, wake: &Notify) -> Result<(), sqlx::E
     let pool: PgPool = pool.connect_lazy_with(server.listener()?);
     let mut listener = PgListener::connect_with(&pool).await?;
     listener.eager_reconnect(false);
+    let configured =
+        timeout(QUIET, listener.execute(AssertSqlSafe(server.session_settings()))).await;
+    configured.map_err(|_| sqlx::Error::PoolTimedOut)??;
     listener.listen(CHANNEL).await?;
     // What was committed before was not told.
     wake.notify_one();

@@ -81,11 +81,12 @@ impl Store {
         tx.commit().await?;
         // Otherwise autovacuum and the checkpointer would do this during a measurement.
         let mut connection = self.writer.acquire().await?;
+        // It must not return to the pool without its timeouts.
+        connection.close_on_drop();
         for statement in [
             "SET statement_timeout = 0; SET lock_timeout = 0",
             "VACUUM ANALYZE vaults, files, versions, blobs, tagged",
             "CHECKPOINT",
-            "RESET statement_timeout; RESET lock_timeout",
         ] {
             connection.execute(statement).await?;
         }

@@ -229,9 +229,9 @@ async fn connect(server: &Server) -> Result<PgConnection, sqlx::Error> {
     sqlx::any::install_default_drivers();
     server.seek().await?.close().await?;
     let mut connection = PgConnection::connect_with(&server.listener()?).await?;
+    connection.execute(AssertSqlSafe(server.session_settings())).await?;
     let timeouts = "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = '10min'";
     connection.execute(timeouts).await?;
-    connection.execute(Server::DURABLE).await?;
     Ok(connection)
 }
 

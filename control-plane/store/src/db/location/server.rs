@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use sqlx::{
-    AnyConnection, AnyPool, Connection as _, Executor as _,
+    AnyConnection, AnyPool, AssertSqlSafe, Connection as _, Executor as _,
     any::{AnyConnectOptions, AnyPoolOptions},
     pool::PoolConnectionMetadata,
     postgres::PgConnectOptions,
@@ -35,7 +35,7 @@ pub struct Server {
 
 impl Server {
     /// Turns on `synchronous_commit` for a session where it is off. Other values stay.
-    pub(crate) const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', false) \
+    const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', false) \
         WHERE current_setting('synchronous_commit') = 'off'";
 
     pub(super) fn new(
@@ -83,9 +83,10 @@ impl Server {
     }
 
     async fn try_host(&self, host: usize) -> Result<AnyConnection, sqlx::Error> {
-        let options = self.options(host, Duration::ZERO)?;
-        let mut connection = AnyConnection::connect_with(&options).await?;
-        begin(&mut connection).await?;
+        let options = self.options(host)?;
+        let mut connection =
+            AnyConnection::connect_with(&options).await.map_err(add_pooler_advice)?;
+        begin(&mut connection, self.settings_with(Duration::ZERO)).await?;
         Ok(connection)
     }
 
@@ -99,7 +100,7 @@ impl Server {
         self.seek().await?.close().await?;
         let (host, _) = *self.primary.borrow();
         if host != before {
-            let options = self.options(host, self.statement_timeout)?;
+            let options = self.options(host)?;
             for pool in pools {
                 pool.set_connect_options(options.clone());
             }
@@ -110,7 +111,7 @@ impl Server {
     pub(super) fn pools(self: &Arc<Self>) -> Result<Pools, sqlx::Error> {
         let writers = (self.max_connections / 4).max(2);
         let (host, _) = *self.primary.borrow();
-        let options = self.options(host, self.statement_timeout)?;
+        let options = self.options(host)?;
         let pool = |most| self.pool(most).connect_lazy_with(options.clone());
         let for_edges = (self.max_connections - writers) / 3;
         let readers = pool(self.max_connections - writers - for_edges);
@@ -122,11 +123,12 @@ impl Server {
     /// who use it, and its place, for as long as the system hopes.
     fn pool(self: &Arc<Self>, most: u32) -> AnyPoolOptions {
         let server = Arc::clone(self);
+        let settings = self.session_settings();
         AnyPoolOptions::new()
             .max_connections(most)
             .acquire_timeout(self.acquire_timeout)
             .test_before_acquire(false)
-            .after_connect(|connection, _| Box::pin(begin(connection)))
+            .after_connect(move |connection, _| Box::pin(begin(connection, settings.clone())))
             .before_acquire(move |connection, meta| {
                 let is_left = server.is_left(&meta);
                 Box::pin(async move {
@@ -145,10 +147,10 @@ impl Server {
         self.has_choice() && meta.age > since.elapsed()
     }
 
-    /// What hears of commits connects by itself.
+    /// Returns the options for a connection outside the pools. It must run [`Self::session_settings`] first.
     pub(crate) fn listener(&self) -> Result<PgConnectOptions, sqlx::Error> {
         let (host, _) = *self.primary.borrow();
-        self.text(host, self.statement_timeout).parse()
+        self.text(host).parse()
     }
 
     /// Tells whenever another host is the primary.
@@ -156,20 +158,30 @@ impl Server {
         self.primary.subscribe()
     }
 
-    fn options(&self, host: usize, limit: Duration) -> Result<AnyConnectOptions, sqlx::Error> {
-        self.text(host, limit).parse()
+    /// Returns the statements that set up a session. The timeouts release the log lock of a control plane that hangs or is cut off.
+    ///
+    /// They are not startup parameters, which PgBouncer rejects or discards. `RESET` therefore removes a timeout; do not use it.
+    pub(crate) fn session_settings(&self) -> String {
+        self.settings_with(self.statement_timeout)
     }
 
-    /// Whoever holds the log's lock and hangs, or is cut off, is ended by the server, so that others
-    /// can go on.
-    fn text(&self, host: usize, limit: Duration) -> String {
-        let settings = [
-            ("statement_timeout", limit.as_millis().to_string()),
-            ("lock_timeout", self.statement_timeout.as_millis().to_string()),
-            ("idle_in_transaction_session_timeout", self.statement_timeout.as_millis().to_string()),
-        ];
+    fn settings_with(&self, statement_timeout: Duration) -> String {
+        let statement_ms = statement_timeout.as_millis();
+        let wait_ms = self.statement_timeout.as_millis();
+        format!(
+            "SET statement_timeout = {statement_ms}; SET lock_timeout = {wait_ms}; \
+             SET idle_in_transaction_session_timeout = {wait_ms}; {}",
+            Self::DURABLE
+        )
+    }
+
+    fn options(&self, host: usize) -> Result<AnyConnectOptions, sqlx::Error> {
+        self.text(host).parse()
+    }
+
+    fn text(&self, host: usize) -> String {
         let password = self.password.as_ref().map(Secret::expose);
-        self.url.reveal(self.host(host), password, &settings)
+        self.url.reveal(self.host(host), password, &[])
     }
 
     fn has_choice(&self) -> bool {
@@ -182,7 +194,7 @@ impl Server {
 }
 
 /// Makes a connection fit for use, if it is one to a primary.
-async fn begin(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
+async fn begin(connection: &mut AnyConnection, settings: String) -> Result<(), sqlx::Error> {
     let standby: i64 =
         sqlx::query_scalar("SELECT CAST(CAST(pg_is_in_recovery() AS INT) AS BIGINT)")
             .fetch_one(&mut *connection)
@@ -190,7 +202,20 @@ async fn begin(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
     if standby != 0 {
         return Err(sqlx::Error::Configuration("the server is a read-only standby".into()));
     }
-    connection.execute(Server::DURABLE).await.map(drop)
+    connection.execute(AssertSqlSafe(settings)).await.map(drop)
+}
+
+/// Explains PgBouncer's rejection of the one startup parameter that sqlx's `Any` driver cannot omit.
+fn add_pooler_advice(error: sqlx::Error) -> sqlx::Error {
+    match error.as_database_error().map(|error| error.message()) {
+        Some(message) if message.contains("extra_float_digits") => sqlx::Error::Configuration(
+            format!(
+                "{message}; set `ignore_startup_parameters = extra_float_digits` in pgbouncer.ini"
+            )
+            .into(),
+        ),
+        Some(_) | None => error,
+    }
 }
 
 async fn answers(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
@@ -208,3 +233,6 @@ impl fmt::Debug for Server {
         f.debug_struct("Server").field("url", &self.url).finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests;

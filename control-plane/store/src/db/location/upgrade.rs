@@ -53,10 +53,15 @@ pub(super) async fn migrate(
     let mut migrator = Migrator::with_migrations(migrations);
     // A later version may have applied migrations that this one does not know.
     migrator.set_ignore_missing(true).set_locking(false);
+    let lock_timeout: String =
+        sqlx::query_scalar("SELECT quote_literal(current_setting('lock_timeout'))")
+            .fetch_one(&mut *connection)
+            .await?;
+    let cleanup = format!("SELECT pg_advisory_unlock_all(); SET lock_timeout = {lock_timeout}");
     let mut attempt = 1;
     loop {
         let result = try_migrate(connection, &migrator, attempt).await;
-        let reset = connection.execute("SELECT pg_advisory_unlock_all(); RESET lock_timeout").await;
+        let reset = connection.execute(AssertSqlSafe(cleanup.clone())).await;
         match result {
             Err(error) if is_lock_conflict(&error) && attempt < LOCK_ATTEMPTS => {
                 tracing::warn!(
