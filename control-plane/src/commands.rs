@@ -119,7 +119,7 @@ pub async fn backup(store: &config::Store, to: &Path) -> Result<(), CommandError
 /// # Errors
 /// [`CommandError`].
 pub async fn restore(from: &Path, store: &config::Store) -> Result<Option<PathBuf>, CommandError> {
-    Ok(backup::restore(from, Location::of(store)?.file()?).await?)
+    Ok(backup::restore(from, Location::of(store)?.file()?, None).await?.replaced)
 }
 
 /// Writes a copy of an SQLite store, which may be in use, to a stream.
@@ -141,7 +141,7 @@ pub async fn restore_from(
     input: impl Read + Send + 'static,
     store: &config::Store,
 ) -> Result<Option<PathBuf>, CommandError> {
-    Ok(backup::restore_from(input, Location::of(store)?.file()?).await?)
+    Ok(backup::restore_from(input, Location::of(store)?.file()?, None).await?.replaced)
 }
 
 /// Copies the SQLite store at `store.path`, with its spool, to an empty PostgreSQL database. Safe to cancel and to repeat.

@@ -1,6 +1,7 @@
 //! Database infrastructure: connections, migrations, transactions, failover detection and backups.
 
 pub mod backup;
+mod disk;
 pub(crate) mod id_limits;
 pub(crate) mod lineage;
 pub(crate) mod listen;
@@ -11,6 +12,7 @@ pub(crate) mod read_shares;
 mod retry;
 pub(crate) mod row;
 pub mod seed;
+pub mod spool_files;
 pub(crate) mod statement;
 pub(crate) mod states;
 pub mod to_postgres;

@@ -275,7 +275,7 @@ async fn restore_starts_an_epoch_above_the_backup_and_the_replaced_store() {
     let present = store.raise_epoch(now_ms() + 3_600_000).await.unwrap();
     append(&store, vec![Action::Barrier]).await;
     store.close().await;
-    let replaced = restore(&copy, &path).await.unwrap().unwrap();
+    let replaced = restore(&copy, &path, None).await.unwrap().replaced.unwrap();
     let restored = Store::open(&Location::File(path.clone())).await.unwrap();
     let head = restored.head().await.unwrap();
     assert_eq!(head, wcdn_proto::Position { epoch: present.epoch + 1, seq: 0 });
@@ -293,11 +293,11 @@ async fn a_copy_replaces_no_file_and_no_store_that_is_in_use() {
     backup(&path, &copy).await.unwrap();
     assert!(matches!(backup(&path, &copy).await, Err(StoreError::File { .. })));
     let lock = StoreLock::take(&path).await.unwrap();
-    assert!(matches!(restore(&copy, &path).await, Err(StoreError::Claimed { .. })));
+    assert!(matches!(restore(&copy, &path, None).await, Err(StoreError::Claimed { .. })));
     drop(lock);
-    restore(&copy, &path).await.unwrap();
+    restore(&copy, &path, None).await.unwrap();
     let none = fresh.folder.path().join("none.db");
-    assert!(matches!(restore(&none, &path).await, Err(StoreError::File { .. })));
+    assert!(matches!(restore(&none, &path, None).await, Err(StoreError::File { .. })));
     assert!(matches!(backup(&none, &copy).await, Err(StoreError::File { .. })));
 }
 
@@ -309,7 +309,7 @@ async fn a_copy_replaces_a_store_that_is_damaged() {
     backup(&fresh.path(), &copy).await.unwrap();
     let damaged = "this is not a database, and it is long enough to be sure of that";
     std::fs::write(&path, damaged).unwrap();
-    let replaced = restore(&copy, &path).await.unwrap().unwrap();
+    let replaced = restore(&copy, &path, None).await.unwrap().replaced.unwrap();
     assert_eq!(std::fs::read_to_string(replaced).unwrap(), damaged);
     let head = Store::open(&Location::File(path.clone())).await.unwrap().head().await.unwrap();
     assert!(head.epoch > before.epoch);

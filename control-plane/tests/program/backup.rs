@@ -23,14 +23,14 @@ async fn home() -> TempDir {
     home
 }
 
-/// Returns the files in the data directory, with a hash of each.
+/// Returns the files and directories in the data directory, with a hash of each.
 fn files(home: &TempDir) -> BTreeMap<String, blake3::Hash> {
     let entries = fs::read_dir(home.path().join("wcdn-data")).unwrap().map(Result::unwrap);
     let file = |entry: fs::DirEntry| {
-        let bytes = fs::read(entry.path()).ok()?;
-        Some((entry.file_name().into_string().unwrap(), blake3::hash(&bytes)))
+        let bytes = fs::read(entry.path()).unwrap_or_default();
+        (entry.file_name().into_string().unwrap(), blake3::hash(&bytes))
     };
-    entries.filter_map(file).collect()
+    entries.map(file).collect()
 }
 
 async fn backup(home: &TempDir) -> Vec<u8> {
@@ -68,8 +68,7 @@ async fn streamed_backups_and_restores_work_repeatedly_and_leave_no_files() {
         assert_eq!(said(&home, &["create-key", "before"]).await.0, 1, "this key is restored");
         assert_eq!(said(&home, &["create-key", "after"]).await.0, 0, "this key is gone");
     }
-    let is_temporary =
-        |name: &String| [".sending", ".receiving", ".restoring"].iter().any(|it| name.contains(it));
+    let is_temporary = |name: &String| name.contains(".sending") || name.contains("scratch");
     assert_eq!(files(&home).into_keys().find(is_temporary), None);
     let empty = tempfile::tempdir().unwrap();
     assert_eq!(restore(&empty, &backups[0]).await.0, 0);
@@ -121,6 +120,35 @@ async fn an_interrupted_restore_leaves_no_files() {
     assert!(Command::new("kill").arg(id).status().await.unwrap().success());
     assert_eq!(timeout(PATIENCE, child.wait()).await.unwrap().unwrap().code(), Some(1));
     assert_eq!(files(&home), before);
+}
+
+#[tokio::test]
+async fn a_killed_restore_changes_nothing_and_the_next_one_cleans_up() {
+    let home = home().await;
+    let good = backup(&home).await;
+    let before = files(&home);
+    let mut child =
+        program(home.path()).args(["restore", "-"]).stdin(Stdio::piped()).spawn().unwrap();
+    let mut stdin = child.stdin.take().unwrap();
+    stdin.write_all(&vec![0; 2 << 20]).await.unwrap();
+    child.kill().await.unwrap();
+    let mut after = files(&home);
+    after.retain(|name, _| !name.contains("scratch"));
+    assert_eq!(after, before);
+    assert_eq!(restore(&home, &good).await, (0, String::new()));
+    assert!(!files(&home).keys().any(|name| name.contains("scratch")));
+    assert_eq!(fs::read_dir(home.path().join(format!("{STORE}.spool"))).unwrap().count(), 0);
+}
+
+#[tokio::test]
+async fn a_start_without_the_database_fails_and_keeps_the_spool() {
+    let home = home().await;
+    let entry = home.path().join(format!("{STORE}.spool/entry"));
+    fs::write(&entry, "pending").unwrap();
+    fs::remove_file(home.path().join(STORE)).unwrap();
+    let (code, _, stderr) = said(&home, &[]).await;
+    assert!(code != 0 && stderr.contains("has pending uploads"), "{stderr}");
+    assert!(entry.exists() && !home.path().join(STORE).exists());
 }
 
 #[tokio::test]

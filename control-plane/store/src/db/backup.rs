@@ -1,174 +1,120 @@
-//! Copies of a store, and stores made of copies.
+//! Backups of a SQLite store, and restores from them.
+//!
+//! Every file is completed in a scratch directory before it gets its final name, so a process can be killed at any step.
 
-mod stream;
+mod compare;
+mod embed;
+mod install;
+mod pinned;
+mod restoration;
+mod snapshot;
+mod sqlite;
+mod staged;
 mod validate;
 
-use std::path::{Path, PathBuf};
+use std::{
+    fs::{self, File},
+    io::{self, Read, Write},
+    path::{Path, PathBuf},
+};
 
-use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use sqlx::Connection as _;
 
-pub use self::stream::{backup_to, restore_from};
-use super::lock::own;
-use crate::{Location, Store, StoreError, StoreLock, create_folder};
+pub use self::{
+    restoration::Restoration,
+    snapshot::{Snapshot, SnapshotSource},
+};
+use super::disk::{self, Scratch, file_error, folder_of, run_blocking};
+pub use super::disk::{inherit_owner, remove_abandoned_scratch, set_aside};
+use crate::{StoreError, create_folder};
 
-/// A temporary SQLite file, deleted on drop.
+/// The result of a restore.
 #[derive(Debug)]
-struct Scratch(PathBuf);
-
-impl Scratch {
-    /// Reserves a path next to the store, and deletes what a killed process left there. The caller must hold a
-    /// lock that excludes other users of `suffix`.
-    fn beside(store: &Path, suffix: &str) -> Result<Self, StoreError> {
-        let path = beside(store, suffix);
-        remove(&path)?;
-        Ok(Self(path))
-    }
+pub struct Restored {
+    /// The new path of the previous database, if there was one.
+    pub replaced: Option<PathBuf>,
+    /// One sentence for each protection that the restore dropped, and for the files that it lost.
+    pub dropped: Vec<String>,
 }
 
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        if let Err(error) = remove(&self.0) {
-            let error: &dyn std::error::Error = &error;
-            tracing::warn!(error, "cannot delete a temporary file");
-        }
-    }
-}
-
-/// Writes a copy of a store that may be in use to a file that does not exist.
+/// Copies a store, which may be in use, and its pending bytes to a new file.
 pub async fn backup(store: &Path, to: &Path) -> Result<(), StoreError> {
-    if !store.exists() {
-        return Err(missing(store));
-    }
-    create_folder(to)?;
-    copy(store, to).await
-}
-
-/// Replaces a store that is not in use by a copy, under a higher epoch than either has. What was there
-/// is kept beside it, under a name that is returned. It may be damaged, which is why one restores: then
-/// epochs are told apart by the clock alone.
-pub async fn restore(from: &Path, store: &Path) -> Result<Option<PathBuf>, StoreError> {
-    if !from.exists() {
-        return Err(missing(from));
-    }
-    let _claim = StoreLock::take(store).await?;
-    validate::check_complete(from).await?;
-    install(from, store).await
-}
-
-/// Replaces the store with a validated backup. The caller holds the store's lock.
-async fn install(from: &Path, store: &Path) -> Result<Option<PathBuf>, StoreError> {
-    let fresh = Scratch::beside(store, ".restoring")?;
-    copy(from, &fresh.0).await?;
-    let restored = Store::open(&Location::File(fresh.0.clone())).await?;
-    // The existing store is opened only now that the backup is known to be usable.
-    let is_present = store.exists();
-    let least = if is_present { next_epoch(store).await } else { 0 };
-    let raised = restored.raise_epoch(least).await;
-    restored.close().await;
-    raised?;
-    let replaced = is_present.then(|| beside(store, ".replaced"));
-    if let Some(replaced) = &replaced {
-        remove(replaced)?;
-        rename(store, replaced)?;
-    }
-    rename(&fresh.0, store)?;
-    sync_folder(store)?;
-    Ok(replaced)
-}
-
-/// Names are on the disk only once their folder is.
-fn sync_folder(path: &Path) -> Result<(), StoreError> {
-    let folder = folder_of(path);
-    let synced = std::fs::File::open(folder).and_then(|folder| folder.sync_all());
-    synced.map_err(|cause| StoreError::File { path: folder.to_owned(), cause })
-}
-
-/// A higher epoch than that of a store, as far as it can be read.
-async fn next_epoch(store: &Path) -> u64 {
-    match epoch(store).await {
-        Ok(epoch) => epoch.saturating_add(1),
-        Err(error) => {
-            tracing::warn!(
-                error = &error as &dyn std::error::Error,
-                "cannot read the log epoch of the database being replaced; the new epoch is based on the \
-                 system clock, so make sure that the clock is correct"
-            );
-            0
-        }
-    }
-}
-
-/// A copy of the whole, consistent whoever writes meanwhile.
-async fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
     if to.exists() {
         let advice =
             "the file already exists; choose another name, or pass - to write to standard output";
-        let exists = std::io::Error::new(std::io::ErrorKind::AlreadyExists, advice);
-        return Err(StoreError::File { path: to.to_owned(), cause: exists });
+        return Err(file_error(to)(io::Error::new(io::ErrorKind::AlreadyExists, advice)));
     }
-    let options = SqliteConnectOptions::new().filename(from);
-    let mut connection = SqliteConnection::connect_with(&options).await?;
-    // An empty file is filled, and stays its owner's alone.
-    own(to).map_err(|cause| StoreError::File { path: to.to_owned(), cause })?;
-    let done = sqlx::query("VACUUM INTO $1")
-        .bind(to.to_string_lossy().into_owned())
-        .execute(&mut connection)
-        .await;
-    connection.close().await?;
-    if done.is_err() {
-        remove(to)?;
+    let source = SnapshotSource::connect(store).await?;
+    create_folder(to)?;
+    let snapshot = source.take_into(Scratch::create(folder_of(to))?).await?;
+    Box::pin(embed::embed_pending_bytes(&snapshot)).await?;
+    let to = to.to_owned();
+    run_blocking(move || disk::persist_new(&snapshot.path(), &to)).await
+}
+
+/// Like [`backup`], but writes to a stream. The copy passes through the store's directory: in a container, no other may be writable.
+pub async fn backup_to(
+    store: &Path,
+    mut output: impl Write + Send + 'static,
+) -> Result<(), StoreError> {
+    let snapshot = SnapshotSource::connect(store).await?.take().await?;
+    Box::pin(embed::embed_pending_bytes(&snapshot)).await?;
+    let mut file = snapshot.open()?;
+    // With the file unlinked, a transfer that is killed leaves nothing behind.
+    drop(snapshot);
+    run_blocking(move || {
+        let written = io::copy(&mut file, &mut output).and_then(|_| output.flush());
+        written.map_err(file_error(Path::new("the output stream")))
+    })
+    .await
+}
+
+/// Replaces a store that is not in use with a backup, under a higher epoch than either has. `spool_dir` is `uploads.spool_dir`.
+pub async fn restore(
+    from: &Path,
+    store: &Path,
+    spool_dir: Option<&Path>,
+) -> Result<Restored, StoreError> {
+    if !sqlite::has_log(from) {
+        return restore_from(File::open(from).map_err(file_error(from))?, store, spool_dir).await;
     }
-    done?;
-    // The copy is there for the day that the machine is not: it must be on the disk.
-    let synced = std::fs::File::open(to).and_then(|file| file.sync_all());
-    synced.map_err(|cause| StoreError::File { path: to.to_owned(), cause })?;
-    sync_folder(to)
+    // This database was not closed, so its last changes are in a second file.
+    let restoration = Restoration::begin(store, spool_dir).await?;
+    validate::check_header(from)?;
+    let mut source = sqlite::connect(sqlite::options(from)).await?;
+    sqlite::copy_into(&mut source, &restoration.path()).await?;
+    source.close().await?;
+    Box::pin(finish_restore(restoration)).await
 }
 
-async fn epoch(path: &Path) -> Result<u64, StoreError> {
-    let store = Store::open(&Location::File(path.to_owned())).await?;
-    let head = store.head().await?;
-    // The last connection to close folds the write-ahead log into the file.
-    store.close().await;
-    Ok(head.epoch)
+/// Like [`restore`], but reads the backup from a stream.
+pub async fn restore_from(
+    mut input: impl Read + Send + 'static,
+    store: &Path,
+    spool_dir: Option<&Path>,
+) -> Result<Restored, StoreError> {
+    let restoration = Restoration::begin(store, spool_dir).await?;
+    let mut file = restoration.create_file()?;
+    let copy = move || io::copy(&mut input, &mut file).map_err(file_error(Path::new("the backup")));
+    run_blocking(copy).await?;
+    Box::pin(finish_restore(restoration)).await
 }
 
-fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+async fn finish_restore(restoration: Restoration) -> Result<Restored, StoreError> {
+    let restored = restoration.open().await?;
+    let dropped = restoration.compare(&restored).await?;
+    Ok(Restored { replaced: restoration.commit(restored, 0).await?, dropped })
 }
 
-fn beside(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
-}
-
-/// Removes a store, if it is there, with what SQLite keeps beside it.
-fn remove(path: &Path) -> Result<(), StoreError> {
-    for file in ["", "-wal", "-shm", "-journal"].map(|suffix| beside(path, suffix)) {
-        match std::fs::remove_file(&file) {
-            Err(cause) if cause.kind() != std::io::ErrorKind::NotFound => {
-                return Err(StoreError::File { path: file, cause });
-            }
-            Ok(()) | Err(_) => {}
+/// Creates a scratch directory next to a store, and deletes the temporary files that older versions left there.
+fn scratch_beside(store: &Path) -> Result<Scratch, StoreError> {
+    for name in [".sending", ".receiving", ".restoring"] {
+        for suffix in ["", "-wal", "-shm", "-journal"] {
+            drop(fs::remove_file(disk::beside(store, &format!("{name}{suffix}"))));
         }
     }
-    Ok(())
+    Scratch::create(folder_of(store))
 }
 
-/// Renames a store with what SQLite keeps beside it.
-fn rename(from: &Path, to: &Path) -> Result<(), StoreError> {
-    for suffix in ["-wal", "-shm", ""] {
-        let file = beside(from, suffix);
-        if file.exists() {
-            let renamed = std::fs::rename(&file, beside(to, suffix));
-            renamed.map_err(|cause| StoreError::File { path: file, cause })?;
-        }
-    }
-    Ok(())
-}
-
-fn missing(path: &Path) -> StoreError {
-    let cause = std::io::Error::from(std::io::ErrorKind::NotFound);
-    StoreError::File { path: path.to_owned(), cause }
-}
+#[cfg(test)]
+mod tests;

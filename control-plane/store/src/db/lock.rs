@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use super::disk::{folder_of, inherit_owner};
 use crate::StoreError;
 
 /// The right to serve from a file: no other process has it at the same time.
@@ -32,9 +33,13 @@ impl StoreLock {
         let mut lock = path.as_os_str().to_owned();
         lock.push(".lock");
         let lock = PathBuf::from(lock);
+        let is_new = !lock.exists();
         let file = OpenOptions::new().create(true).append(true).mode(0o600).open(&lock);
         let failed = |cause| StoreError::File { path: lock.clone(), cause };
         let file = file.map_err(failed)?;
+        if is_new {
+            inherit_owner(&lock, path)?;
+        }
         match file.try_lock() {
             Ok(()) => Ok(Self(file)),
             Err(TryLockError::WouldBlock) => Err(StoreError::Claimed { path: path.to_owned() }),
@@ -48,7 +53,8 @@ impl StoreLock {
 pub(crate) fn own(path: &Path) -> std::io::Result<()> {
     match OpenOptions::new().write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
-        made => return made.map(drop),
+        Err(error) => return Err(error),
+        Ok(_) => return inherit_owner(path, folder_of(path)).map_err(std::io::Error::other),
     }
     // Without opening it: closing it would give up the locks that this process has.
     for suffix in ["", "-wal", "-shm"] {

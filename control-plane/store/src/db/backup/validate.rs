@@ -8,16 +8,13 @@ use std::{
     path::Path,
 };
 
-use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use sqlx::{Connection as _, SqliteConnection};
 
-use super::beside;
+use super::sqlite;
 use crate::StoreError;
 
-/// The start of every SQLite file (<https://www.sqlite.org/fileformat2.html#the_database_header>).
-const SQLITE_MAGIC: &[u8] = b"SQLite format 3\0";
-
-/// Checks that the file is a control-plane store and is not truncated.
-pub(super) async fn check_complete(path: &Path) -> Result<(), StoreError> {
+/// Checks that the file is an SQLite database and is not truncated.
+pub(super) fn check_header(path: &Path) -> Result<(), StoreError> {
     let failed = |cause| StoreError::File { path: path.to_owned(), cause };
     let mut file = File::open(path).map_err(failed)?;
     let length = file.metadata().map_err(failed)?.len();
@@ -26,7 +23,7 @@ pub(super) async fn check_complete(path: &Path) -> Result<(), StoreError> {
         file.read_exact(&mut header).map_err(failed)?;
     }
     drop(file);
-    if !header.starts_with(SQLITE_MAGIC) {
+    if !header.starts_with(sqlite::MAGIC) {
         return Err(invalid_backup_error(&format!(
             "it is not an SQLite database ({length} bytes)"
         )));
@@ -38,17 +35,25 @@ pub(super) async fn check_complete(path: &Path) -> Result<(), StoreError> {
     let pages = u32::from_be_bytes([header[28], header[29], header[30], header[31]]);
     let expected = page_size * u64::from(pages);
     // The last pages of a store that was not closed may be in its write-ahead log.
-    if length < expected && !beside(path, "-wal").exists() {
+    if length < expected && !sqlite::has_log(path) {
         return Err(invalid_backup_error(&format!(
             "it is truncated: it has {length} of {expected} bytes"
         )));
     }
-    query_string(path, "SELECT CAST(epoch AS TEXT) FROM head").await.map(drop)
+    Ok(())
 }
 
-/// Checks the structure of every page and index.
-pub(super) async fn check_integrity(path: &Path) -> Result<(), StoreError> {
-    match query_string(path, "PRAGMA integrity_check(1)").await?.as_str() {
+/// Checks that the database is a control-plane store, and the structure of every page and index.
+pub(super) async fn check_content(path: &Path) -> Result<(), StoreError> {
+    let unreadable = |error: sqlx::Error| {
+        invalid_backup_error(&format!("it is corrupt or not a WCDN store ({error})"))
+    };
+    // In KiB. The check reads indexes in random order.
+    let options = sqlite::options(path).pragma("cache_size", "-65536");
+    let mut connection = SqliteConnection::connect_with(&options).await.map_err(unreadable)?;
+    let result = run_integrity_check(&mut connection).await;
+    connection.close().await?;
+    match result.map_err(unreadable)?.as_str() {
         "ok" => Ok(()),
         problem => {
             Err(invalid_backup_error(&format!("it is corrupt ({})", problem.replace('\n', " "))))
@@ -56,14 +61,9 @@ pub(super) async fn check_integrity(path: &Path) -> Result<(), StoreError> {
     }
 }
 
-async fn query_string(path: &Path, sql: &'static str) -> Result<String, StoreError> {
-    let unreadable =
-        |error| invalid_backup_error(&format!("it is corrupt or not a WCDN store ({error})"));
-    let options = SqliteConnectOptions::new().filename(path);
-    let mut connection = SqliteConnection::connect_with(&options).await.map_err(unreadable)?;
-    let value = sqlx::query_scalar(sql).fetch_one(&mut connection).await;
-    connection.close().await?;
-    value.map_err(unreadable)
+async fn run_integrity_check(connection: &mut SqliteConnection) -> Result<String, sqlx::Error> {
+    sqlx::query("SELECT epoch FROM head").fetch_one(&mut *connection).await?;
+    sqlx::query_scalar("PRAGMA integrity_check(1)").fetch_one(connection).await
 }
 
 fn invalid_backup_error(problem: &str) -> StoreError {

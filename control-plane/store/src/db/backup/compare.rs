@@ -1,0 +1,171 @@
+//! The report of a restore: the protections and files that only the existing database has.
+
+use std::path::Path;
+
+use data_encoding::HEXUPPER;
+use sqlx::{Connection as _, SqliteConnection};
+use wcdn_proto::ContentId;
+
+use super::sqlite::{self, or_empty};
+use crate::{StoreError, db::states::with_states};
+
+/// One kind of loss.
+struct Check {
+    /// Selects two texts for each loss. The alias `o` is a row of the existing database, and `n` one of the restored copy.
+    select: &'static str,
+    /// Builds the sentence. Text from users is quoted with `{:?}`, which also escapes control characters.
+    describe: fn(&str, &str) -> String,
+}
+
+const CHECKS: &[Check] = &[
+    Check {
+        select: with_states!(
+            "SELECT n.name, CASE n.access WHEN {access.public} THEN 'public' ELSE 'readable with an API key' END \
+             FROM main.vaults o JOIN copy.vaults n USING (id) WHERE n.access < o.access"
+        ),
+        describe: |vault, access| format!("The vault {vault:?} is {access} again."),
+    },
+    Check {
+        select: "SELECT n.name, '' FROM main.vaults o JOIN copy.vaults n USING (id) \
+                 WHERE n.server_side_encryption < o.server_side_encryption",
+        describe: |vault, _| format!("The vault {vault:?} no longer encrypts new files."),
+    },
+    Check {
+        select: "SELECT n.name, '' FROM main.vaults o JOIN copy.vaults n USING (id) WHERE n.link_keys <> o.link_keys",
+        describe: |vault, _| format!("Revoked signed URLs of the vault {vault:?} are valid again."),
+    },
+    Check {
+        select: "SELECT n.name, n.owner FROM main.vaults o JOIN copy.vaults n USING (id) WHERE n.owner <> o.owner",
+        describe: |vault, owner| format!("The vault {vault:?} belongs to {owner:?} again."),
+    },
+    Check {
+        select: "SELECT name, '' FROM main.vaults WHERE id NOT IN (SELECT id FROM copy.vaults)",
+        describe: |vault, _| format!("The vault {vault:?} is lost, with its settings."),
+    },
+    Check {
+        select: "SELECT o.name, CASE WHEN COALESCE(n.password_hash, '') = '' THEN 'no longer has a password' \
+                 WHEN n.previews_only > o.previews_only THEN 'requires a password only for previews' \
+                 ELSE 'has an earlier password again' END FROM main.sites o LEFT JOIN copy.sites n USING (name) \
+                 WHERE o.password_hash <> '' AND (n.password_hash IS NOT o.password_hash OR n.previews_only > o.previews_only)",
+        describe: |site, change| format!("The site {site:?} {change}."),
+    },
+    Check {
+        select: "SELECT o.name, '' FROM main.sites o JOIN copy.sites n USING (name) JOIN main.deploys d ON d.id = o.live \
+                 WHERE d.has_passwords = 1 AND n.live NOT IN ('', o.live)",
+        describe: |site, _| {
+            format!(
+                "The site {site:?} serves an earlier deploy, which may lack its Basic-Auth rules."
+            )
+        },
+    },
+    Check {
+        select: "SELECT n.name, '' FROM copy.api_keys n LEFT JOIN main.api_keys o USING (id) \
+                 WHERE n.revoked_at_ms = 0 AND o.revoked_at_ms IS NOT 0",
+        describe: |key, _| format!("The revoked API key {key:?} is valid again."),
+    },
+    Check {
+        select: "SELECT n.name, '' FROM main.api_keys o JOIN copy.api_keys n USING (id) \
+                 WHERE o.revoked_at_ms + n.revoked_at_ms = 0 AND n.rotated_at_ms < o.rotated_at_ms",
+        describe: |key, _| format!("The rotated API key {key:?} has its earlier secret again."),
+    },
+    Check {
+        select: "SELECT n.name, '' FROM main.api_keys o JOIN copy.api_keys n USING (id) \
+                 WHERE o.revoked_at_ms + n.revoked_at_ms = 0 AND (n.scopes, n.vaults, n.owners, n.networks, n.expires_at_ms) \
+                 <> (o.scopes, o.vaults, o.owners, o.networks, o.expires_at_ms)",
+        describe: |key, _| {
+            format!("The API key {key:?} has its earlier permissions and expiry again.")
+        },
+    },
+    Check {
+        select: "SELECT name, '' FROM copy.hooks WHERE id NOT IN (SELECT id FROM main.hooks)",
+        describe: |hook, _| format!("The deleted purge hook {hook:?} is valid again."),
+    },
+    Check {
+        select: "SELECT hex(content), cid FROM main.blocks WHERE content NOT IN (SELECT content FROM copy.blocks)",
+        describe: |content, cid| {
+            format!("The content {} is no longer blocked.", blocked_id(content, cid))
+        },
+    },
+    Check {
+        select: "SELECT CASE o.vault WHEN '' THEN 'owner' ELSE 'vault' END, CASE o.vault WHEN '' THEN o.owner \
+                 ELSE COALESCE((SELECT name FROM main.vaults WHERE id = o.vault), o.vault) END \
+                 FROM main.tenant_limits o LEFT JOIN copy.tenant_limits n USING (vault, owner) \
+                 WHERE o.suspended_at_ms > 0 AND COALESCE(n.suspended_at_ms, 0) = 0",
+        describe: |kind, name| format!("The {kind} {name:?} is no longer suspended."),
+    },
+    Check {
+        select: "SELECT COALESCE((SELECT name FROM copy.api_keys WHERE id = n.member), n.member), v.name \
+                 FROM copy.members n JOIN copy.vaults v ON v.id = n.vault LEFT JOIN main.members o USING (vault, member) \
+                 WHERE o.role IS NULL OR o.role < n.role OR (o.until_ms > 0 AND n.until_ms NOT BETWEEN 1 AND o.until_ms)",
+        describe: |member, vault| {
+            format!("The member {member:?} has its earlier access to the vault {vault:?} again.")
+        },
+    },
+    Check {
+        select: "SELECT CAST(COUNT(*) AS TEXT), '' FROM copy.files n LEFT JOIN main.files o USING (id) \
+                 WHERE n.trashed_at_ms = 0 AND (o.trashed_at_ms IS NOT 0 OR o.vault <> n.vault) HAVING COUNT(*) > 0",
+        describe: |count, _| {
+            format!("Deleted, trashed or moved files that return to their vault: {count}.")
+        },
+    },
+    Check {
+        select: "SELECT CAST(COUNT(*) AS TEXT), '' FROM main.files o JOIN copy.files n USING (id) \
+                 WHERE o.latest > n.latest HAVING COUNT(*) > 0",
+        describe: |count, _| format!("Files that lose their newest version: {count}."),
+    },
+    Check {
+        select: "SELECT CAST(COUNT(*) AS TEXT), '' FROM main.files WHERE id NOT IN (SELECT id FROM copy.files) \
+                 HAVING COUNT(*) > 0",
+        describe: |count, _| format!("Files that are lost because the backup lacks them: {count}."),
+    },
+];
+
+/// Returns one sentence for each loss, or none if the databases are unrelated. Neither database is changed.
+pub(super) async fn describe_losses(
+    existing: &Path,
+    restored: &Path,
+) -> Result<Vec<String>, StoreError> {
+    let mut connection = sqlite::inspect(existing).await?;
+    let losses = run_checks(&mut connection, restored).await;
+    connection.close().await?;
+    losses
+}
+
+async fn run_checks(
+    connection: &mut SqliteConnection,
+    restored: &Path,
+) -> Result<Vec<String>, StoreError> {
+    sqlite::attach_copy(connection, restored).await?;
+    // A database generates its secrets once, so only copies of it share one.
+    let shared =
+        sqlx::query("SELECT 1 FROM main.secrets o JOIN copy.secrets n USING (name, value)");
+    let mut losses = Vec::new();
+    if shared.fetch_optional(&mut *connection).await?.is_none() {
+        return Ok(losses);
+    }
+    let mut is_complete = true;
+    for check in CHECKS {
+        let select = sqlx::query_as::<_, (String, String)>(check.select);
+        let rows = or_empty(select.fetch_all(&mut *connection).await);
+        is_complete &= rows.is_ok();
+        for (first, second) in rows.unwrap_or_default() {
+            losses.push((check.describe)(&first, &second));
+        }
+    }
+    if !is_complete {
+        losses.push(
+            "Parts of the previous database are unreadable, so this list may be incomplete."
+                .to_owned(),
+        );
+    }
+    Ok(losses)
+}
+
+/// Returns the ID with which the content can be blocked again.
+fn blocked_id(hex: &str, cid: &str) -> String {
+    if !cid.is_empty() {
+        return cid.escape_debug().to_string();
+    }
+    let bytes = HEXUPPER.decode(hex.as_bytes()).unwrap_or_default();
+    ContentId::try_from(&bytes[..]).map_or_else(|_| hex.to_owned(), |id| id.to_string())
+}

@@ -1,0 +1,223 @@
+//! Backups and restores of stores with pending files.
+
+use std::{
+    collections::BTreeSet,
+    os::unix::fs::{MetadataExt as _, chown},
+};
+
+use wcdn_proto::{BlobId, Scopes};
+
+use super::*;
+use crate::{
+    Location, Store,
+    db::{
+        disk::beside,
+        spool_files::{IDENTITY_FILE, list_entries, new_identity, spool_directory},
+    },
+    fixtures::{begin, upload},
+    keys::api_key::ApiKey,
+    testing::{Backend, StoreExt as _, TestStore, add_file, add_vault, author},
+    uploads::SpoolDirectory,
+};
+
+/// The spool entry of the pending file.
+const ENTRY: &str = "spool-a-1";
+
+async fn store_with_pending_file() -> (TestStore, Store) {
+    let (fresh, store) = Backend::Sqlite.store().await;
+    add_file(&store, &add_vault(&store, "ann").await, "a", 1).await;
+    fs::create_dir(spool_directory(&fresh.path())).unwrap();
+    fs::write(spool_directory(&fresh.path()).join(ENTRY), "0123456789").unwrap();
+    (fresh, store)
+}
+
+async fn back_up(fresh: &TestStore) -> PathBuf {
+    let copy = fresh.folder.path().join("copy.db");
+    backup(&fresh.path(), &copy).await.unwrap();
+    copy
+}
+
+async fn open(path: &Path) -> Store {
+    Store::open(&Location::File(path.to_owned())).await.unwrap()
+}
+
+fn names(directory: &Path) -> BTreeSet<String> {
+    let entries = fs::read_dir(directory).unwrap();
+    entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+#[tokio::test]
+async fn pending_bytes_and_the_spool_identity_are_restored_on_an_empty_machine() {
+    let (fresh, store) = store_with_pending_file().await;
+    let configured = fresh.folder.path().join("configured");
+    fs::rename(spool_directory(&fresh.path()), &configured).unwrap();
+    let id = new_identity(&store.lineage_id().await.unwrap());
+    let directory = SpoolDirectory { id, path: configured.display().to_string() };
+    store.record_spool_directory(&directory).await.unwrap();
+    let vault = add_vault(&store, "bob").await;
+    add_file(&store, &vault, "large", 2).await;
+    add_file(&store, &vault, "empty", 3).await;
+    store.run("UPDATE blobs SET retained = spool, spool = '' WHERE spool = 'spool-large-2'").await;
+    let large = b"abc".repeat(800_000);
+    fs::write(configured.join("spool-large-2"), &large).unwrap();
+    fs::write(configured.join("spool-empty-3"), "").unwrap();
+    begin(&store, &upload("unfinished")).await;
+    fs::write(configured.join("place-unfinished"), "part").unwrap();
+    let copy = back_up(&fresh).await;
+    fs::remove_dir_all(&configured).unwrap();
+
+    for is_configured in [true, false] {
+        let machine = tempfile::tempdir().unwrap();
+        let path = machine.path().join("data/b.db");
+        let spool_dir = is_configured.then(|| machine.path().join("volume/spool"));
+        let restored = restore(&copy, &path, spool_dir.as_deref()).await.unwrap();
+        assert!(restored.replaced.is_none() && restored.dropped.is_empty());
+        let spool = spool_dir.unwrap_or_else(|| spool_directory(&path));
+        assert_eq!(
+            Vec::from_iter(names(&spool)),
+            [ENTRY, "spool-empty-3", "spool-large-2", IDENTITY_FILE]
+        );
+        assert!(fs::read(spool.join("spool-large-2")).unwrap() == large);
+        assert_eq!(fs::read_to_string(spool.join(IDENTITY_FILE)).unwrap().trim(), directory.id);
+        assert_eq!(open(&path).await.spool_size_bytes().await.unwrap(), 0);
+    }
+}
+
+#[tokio::test]
+async fn snapshots_keep_removed_entries_and_clean_up_after_killed_ones() {
+    let (fresh, store) = store_with_pending_file().await;
+    store.run("INSERT INTO backup_state (one, started_segment) VALUES (1, 7)").await;
+    let spool = spool_directory(&fresh.path());
+    let before = names(fresh.folder.path());
+    for directory in [fresh.folder.path(), &spool] {
+        fs::create_dir_all(directory.join("wcdn-scratch.killed/partial")).unwrap();
+    }
+    let take = async || SnapshotSource::connect(&fresh.path()).await.unwrap().take().await.unwrap();
+    let first = take().await;
+    fs::remove_file(spool.join(ENTRY)).unwrap();
+    let second = take().await;
+    assert_eq!(
+        (first.epoch, first.started_segment, first.files),
+        (store.head().await.unwrap().epoch, 7, 1)
+    );
+    assert_eq!(first.spool_entries, [ENTRY]);
+    first.open().unwrap();
+    let entry = first.open_spool_entry(ENTRY).unwrap().unwrap();
+    assert_eq!(io::read_to_string(entry).unwrap(), "0123456789");
+    assert!(second.open_spool_entry(ENTRY).unwrap().is_none());
+    drop((first, second));
+    assert_eq!(names(fresh.folder.path()), before);
+    assert!(names(&spool).is_empty());
+}
+
+#[tokio::test]
+async fn each_replaced_database_is_kept_with_the_changes_in_its_log() {
+    let (fresh, store) = store_with_pending_file().await;
+    let copy = back_up(&fresh).await;
+    let newer = add_file(&store, &add_vault(&store, "bob").await, "b", 2).await;
+    // As left by a control plane that was killed.
+    let path = fresh.folder.path().join("killed.db");
+    for suffix in ["", "-wal"] {
+        fs::copy(beside(&fresh.path(), suffix), beside(&path, suffix)).unwrap();
+    }
+    for suffix in [".replaced", ".replaced.2"] {
+        assert_eq!(
+            restore(&copy, &path, None).await.unwrap().replaced,
+            Some(beside(&path, suffix))
+        );
+        assert!(!beside(&path, "-wal").exists());
+    }
+    restore(&beside(&path, ".replaced"), &path, None).await.unwrap();
+    assert!(open(&path).await.file(&newer).await.unwrap().is_some());
+}
+
+#[tokio::test]
+async fn the_log_of_a_missing_or_damaged_database_is_set_aside() {
+    let (fresh, _store) = store_with_pending_file().await;
+    let copy = back_up(&fresh).await;
+    for (name, content) in
+        [("missing", None), ("empty", Some("")), ("damaged", Some("not a database"))]
+    {
+        let path = fresh.folder.path().join(name);
+        if let Some(content) = content {
+            fs::write(&path, content).unwrap();
+        }
+        fs::write(beside(&path, "-wal"), "last changes").unwrap();
+        restore(&copy, &path, None).await.unwrap();
+        assert!(!beside(&path, "-wal").exists());
+        assert_eq!(fs::read(beside(&path, ".replaced-wal")).unwrap(), b"last changes");
+        assert_eq!(fs::read_to_string(beside(&path, ".replaced")).ok().as_deref(), content);
+    }
+}
+
+#[tokio::test]
+async fn a_dry_run_lists_dropped_protections_and_changes_nothing() {
+    let (fresh, store) = store_with_pending_file().await;
+    store.add_key("ci", &ApiKey::generate(), Scopes::ALL, &author("test")).await.unwrap();
+    store
+        .run("INSERT INTO members SELECT v.id, k.id, 1, 0, '', 1, '', 1 FROM vaults v, api_keys k")
+        .await;
+    let copy = back_up(&fresh).await;
+    for change in [
+        "UPDATE vaults SET access = 3, server_side_encryption = 1, link_keys = '2 0'",
+        "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, deployed_at_ms, \
+         password_hash) VALUES ('shop', '', '', '', '', '', 0, 1, 1, 'hash')",
+        "UPDATE api_keys SET revoked_at_ms = 1",
+        "INSERT INTO blocks (content, reason, blocked_by, blocked_at_ms) VALUES (zeroblob(32), '', '', 1)",
+        "INSERT INTO tenant_limits (vault, owner, suspended_at_ms) VALUES ('', 'two\nlines', 1)",
+        "DELETE FROM members",
+    ] {
+        store.run(change).await;
+    }
+    add_file(&store, &add_vault(&store, "bob").await, "b", 2).await;
+    let _serving = fresh.location.lock().await.unwrap();
+    let before = names(fresh.folder.path());
+
+    let drill = Restoration::rehearse(&fresh.path(), None).await.unwrap();
+    drill.create_file().unwrap().write_all(&fs::read(&copy).unwrap()).unwrap();
+    let restored = drill.open().await.unwrap();
+    let block = format!("The content {} is no longer blocked.", BlobId::from_bytes([0; 32]));
+    let expected = [
+        r#"The vault "ann" is public again."#,
+        r#"The vault "ann" no longer encrypts new files."#,
+        r#"Revoked signed URLs of the vault "ann" are valid again."#,
+        r#"The vault "bob" is lost, with its settings."#,
+        r#"The site "shop" no longer has a password."#,
+        r#"The revoked API key "ci" is valid again."#,
+        block.as_str(),
+        r#"The owner "two\nlines" is no longer suspended."#,
+        r#"The member "ci" has its earlier access to the vault "ann" again."#,
+        "Files that are lost because the backup lacks them: 1.",
+    ];
+    assert_eq!(drill.compare(&restored).await.unwrap(), expected);
+    let (_other, unrelated) = Backend::Sqlite.store().await;
+    assert!(drill.compare(&unrelated).await.unwrap().is_empty());
+    assert!(drill.has_spool_entry(ENTRY) && !drill.has_spool_entry("staged"));
+    drill.create_spool_entry("staged").unwrap();
+    for name in ["", "../a", IDENTITY_FILE] {
+        assert!(drill.create_spool_entry(name).is_err(), "{name}");
+    }
+    restored.close().await;
+    assert!(matches!(drill.commit(restored, 0).await, Err(StoreError::File { .. })));
+    assert_eq!(names(fresh.folder.path()), before);
+    assert_eq!(list_entries(&spool_directory(&fresh.path())).unwrap(), [ENTRY]);
+}
+
+#[tokio::test]
+async fn restored_files_get_the_owner_of_the_database_or_of_its_directory() {
+    let (fresh, _store) = store_with_pending_file().await;
+    let copy = back_up(&fresh).await;
+    let machine = tempfile::tempdir().unwrap();
+    let path = machine.path().join("b.db");
+    let owner = |path: &Path| path.metadata().unwrap().uid();
+    // Only root can give files away. For other users, all files stay their own.
+    drop(chown(machine.path(), Some(1234), None));
+    restore(&copy, &path, None).await.unwrap();
+    for suffix in ["", ".lock", ".spool", ".spool/spool-a-1"] {
+        assert_eq!(owner(&beside(&path, suffix)), owner(machine.path()), "{suffix}");
+    }
+    drop(chown(&path, Some(5678), None));
+    let before = owner(&path);
+    restore(&copy, &path, None).await.unwrap();
+    assert_eq!(owner(&path), before);
+}
