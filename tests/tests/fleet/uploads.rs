@@ -1,6 +1,9 @@
 //! What is uploaded is on Walrus and in every region a moment later, whatever the weather at publishers, and paid for
 //! once.
 
+#[path = "uploads/lost.rs"]
+mod lost;
+
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};

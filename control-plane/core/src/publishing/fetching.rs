@@ -1,5 +1,6 @@
 //! Downloads blobs from edges or aggregators into the spool, using constant memory.
 
+mod lost;
 pub(super) mod search;
 
 use std::time::Duration;
@@ -139,37 +140,20 @@ impl PublishingLeader {
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Result<CertifiedBlob, FetchError> {
-        let (mut response, spool) = (request_blob(source, blob).await?, &self.shared.spool);
+        let response = request_blob(source, blob).await?;
+        let spool = &self.shared.spool;
         if digest.is_none() && response.total() > MAX_BYTES_WITHOUT_DIGEST {
             return Err(FetchError::TooLarge { length: response.total() });
         }
-        // An empty blob needs a spool entry too.
-        spool.append(spool_name, 0, Bytes::new()).await?;
-        let (mut hasher, mut buffer, mut offset) = (blake3::Hasher::new(), BytesMut::new(), 0);
-        loop {
-            let chunk = next_chunk(&mut response).await?;
-            let is_end = chunk.is_none();
-            buffer.extend_from_slice(&chunk.unwrap_or_default());
-            if buffer.len() >= CHUNK_SIZE || (is_end && !buffer.is_empty()) {
-                let piece = buffer.split().freeze();
-                hasher.update(&piece);
-                let length = piece.len() as u64;
-                spool.append(spool_name, offset, piece).await?;
-                offset += length;
-            }
-            if is_end {
-                break;
-            }
-        }
-        let actual = *hasher.finalize().as_bytes();
+        let (length, actual) = copy_to_spool(response, spool, spool_name).await?;
         let is_valid = match digest {
             Some(digest) => actual == digest,
             None => {
-                let identifying = self.shared.hasher.hash_spooled_file(spool, spool_name, offset);
+                let identifying = self.shared.hasher.hash_spooled_file(spool, spool_name, length);
                 identifying.await.map_err(FetchError::Verification)?.id == *blob
             }
         };
-        let info = CertifiedBlob { id: *blob, length: offset, digest: actual };
+        let info = CertifiedBlob { id: *blob, length, digest: actual };
         if is_valid { Ok(info) } else { Err(FetchError::Mismatch) }
     }
 
@@ -183,6 +167,33 @@ impl PublishingLeader {
             );
         }
     }
+}
+
+/// Writes a response to a new spool entry, and returns its length and BLAKE3 digest.
+async fn copy_to_spool(
+    mut response: BlobResponse,
+    spool: &Spool,
+    spool_name: &str,
+) -> Result<(u64, [u8; 32]), FetchError> {
+    // An empty blob needs a spool entry too.
+    spool.append(spool_name, 0, Bytes::new()).await?;
+    let (mut hasher, mut buffer, mut offset) = (blake3::Hasher::new(), BytesMut::new(), 0);
+    loop {
+        let chunk = next_chunk(&mut response).await?;
+        let is_end = chunk.is_none();
+        buffer.extend_from_slice(&chunk.unwrap_or_default());
+        if buffer.len() >= CHUNK_SIZE || (is_end && !buffer.is_empty()) {
+            let piece = buffer.split().freeze();
+            hasher.update(&piece);
+            let length = piece.len() as u64;
+            spool.append(spool_name, offset, piece).await?;
+            offset += length;
+        }
+        if is_end {
+            break;
+        }
+    }
+    Ok((offset, *hasher.finalize().as_bytes()))
 }
 
 async fn request_blob(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {

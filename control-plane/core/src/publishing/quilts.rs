@@ -40,12 +40,12 @@ impl PublishingLeader {
     /// overwritten all the time could keep its vault's other files from ever being stored.
     pub(super) async fn build_and_store_quilt(&self, mut files: Vec<PendingBlob>) {
         self.drop_unwanted_files(&mut files).await;
-        while let Some(first) = files.first() {
-            if let Some((parts, quilt)) = self.assemble_quilt(&files).await {
+        while !files.is_empty() {
+            if let Some((parts, quilt)) = self.assemble_quilt(&mut files).await {
                 let to_assignment = |file: &CertificationEntry| (file.id, Some(file.content));
                 let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
                 let assign =
-                    || self.store().assign_patch_ids(self.fence, &first.vault, &assignments);
+                    || self.store().assign_patch_ids(self.fence, &files[0].vault, &assignments);
                 if self.store().retry_forever("assign patch ids", assign).await {
                     return self.publish_quilt(&files, parts, quilt).await;
                 }
@@ -70,19 +70,19 @@ impl PublishingLeader {
 
     /// Stores a quilt that was planned earlier.
     pub(super) async fn store_planned_quilt(&self, id: BlobId) {
-        let files = self
+        let mut files = self
             .store()
             .retry_forever("pending blobs in quilt", || self.store().pending_blobs_in_quilt(&id))
             .await;
         if files.is_empty() {
             return;
         }
-        let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
+        let Some((parts, quilt)) = self.assemble_quilt(&mut files).await else { return };
         let payer = &files[0].vault;
         if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
             return self.publish_quilt(&files, parts, quilt).await;
         }
-        // A file was deleted or moved to another vault, so the others form a new quilt.
+        // A file was deleted, lost or moved to another vault, so the others form a new quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
         self.store()
             .retry_forever("discard quilt", || {
@@ -135,10 +135,13 @@ impl PublishingLeader {
     }
 
     /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
-    /// without it.
-    async fn assemble_quilt(&self, files: &[PendingBlob]) -> Option<(Vec<QuiltPart>, BuiltQuilt)> {
+    /// without it. Lost files that cannot be recovered now are removed from `files`.
+    async fn assemble_quilt(
+        &self,
+        files: &mut Vec<PendingBlob>,
+    ) -> Option<(Vec<QuiltPart>, BuiltQuilt)> {
         let mut parts = Vec::with_capacity(files.len());
-        for file in files {
+        while let Some(file) = files.get(parts.len()) {
             match self.shared.spool.read_range(&file.spool, 0..file.length).await {
                 Ok(content) => parts.push(to_quilt_part(file.id, &file.media_type, content)),
                 Err(error) => {
@@ -148,8 +151,10 @@ impl PublishingLeader {
                     {
                         return None;
                     }
-                    if self.fail_if_lost(file).await {
-                        return None;
+                    if self.is_lost(file).await {
+                        let unread = files.split_off(parts.len());
+                        files.extend(Box::pin(self.recover_lost_uploads(unread)).await);
+                        continue;
                     }
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                     let problem = "cannot read the file from the spool".to_owned();
@@ -164,6 +169,9 @@ impl PublishingLeader {
                     return None;
                 }
             }
+        }
+        if files.is_empty() {
+            return None;
         }
         add_salt(files, &mut parts);
         let (encoding, ids) = (self.shared.encoding, files.iter().map(|file| file.id).collect());

@@ -257,7 +257,7 @@ impl PublishingLeader {
     ) {
         let classified = match error {
             TuskyUploadError::Tusky(error) => ClassifiedFailure::from_tusky_error(&error),
-            TuskyUploadError::Spool(_) if self.fail_if_lost(blob).await => return,
+            TuskyUploadError::Spool(_) if self.recover_if_lost(blob).await => return,
             TuskyUploadError::Spool(error) => {
                 tracing::error!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                 ClassifiedFailure::spool_read_failed()

@@ -95,7 +95,7 @@ impl PublishingLeader {
         }
         let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
         let (info, content, fetched) = match &blob.quilt {
-            None if self.fail_if_lost(&blob).await => return,
+            None if self.recover_if_lost(&blob).await => return,
             None => (info, PublishContent::Spooled(blob.spool.clone()), None),
             // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
             Some(quilt) => match self.fetch_for_renewal(quilt, None).await {
@@ -147,7 +147,7 @@ impl PublishingLeader {
         {
             let leave = || self.store().leave_expired_quilt(self.fence, upload, epoch);
             // Without its spool entry, the file must stay in the quilt, which edges may have cached.
-            if self.fail_if_lost(upload).await
+            if self.recover_if_lost(upload).await
                 || self.store().retry_forever("leave expired quilt", leave).await
             {
                 return;
@@ -161,18 +161,6 @@ impl PublishingLeader {
             attempts_made: u32::MAX,
         };
         self.retry_or_give_up(quilt, &[upload], &failure).await;
-    }
-
-    /// Marks an upload as failed if its spool entry is lost, because no retry can succeed. Returns whether the entry is lost.
-    pub(super) async fn fail_if_lost(&self, blob: &PendingBlob) -> bool {
-        // An error is reported, and retried, when the entry is read.
-        let is_lost = self.shared.spool.is_lost(&blob.spool, blob.length).await.unwrap_or(false);
-        if is_lost {
-            tracing::warn!(blob = %blob.id, "an upload is missing from the spool; skipping it");
-            let fail = || self.store().fail_lost_upload(self.fence, blob);
-            self.store().retry_forever("fail lost upload", fail).await;
-        }
-        is_lost
     }
 
     /// Records that Walrus has stored an upload, and submits it for preloading.

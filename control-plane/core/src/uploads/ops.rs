@@ -18,6 +18,7 @@ use wcdn_proto::{
 use wcdn_store::{
     base32,
     files::model::{File, FileName},
+    publishing::lost::SEARCHING_MESSAGE,
     uploads::{Upload, UploadConcatRole},
     vaults::{model::Vault, normalize_nfc},
 };
@@ -193,7 +194,8 @@ async fn current_file(
 
 /// Returns whether the file is still at the uploaded path, and is on Walrus or queued for it.
 fn file_matches_upload(file: &File, description: &admin::UploadHead) -> bool {
-    let is_lost = matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired);
+    let is_lost = matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired)
+        || file.current.stored.problem == SEARCHING_MESSAGE;
     let is_in_vault = file.vault.as_str() == description.vault
         || normalize_nfc(&file.vault_name) == normalize_nfc(&description.vault);
     let name_matches = FileName::parse(&description.name).is_ok_and(|name| name == file.name);

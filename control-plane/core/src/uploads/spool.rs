@@ -9,6 +9,7 @@ mod identity;
 mod lost;
 mod open;
 mod range;
+mod restored;
 mod rows;
 pub(super) mod sealed;
 mod shared;
@@ -17,9 +18,10 @@ use std::{fs::File, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use tokio::task::spawn_blocking;
+pub use wcdn_store::db::spool_files::spool_directory;
 use wcdn_store::{Store, StoreError, base32, now_ms, uploads::UploadLease};
 
-pub use self::folder::spool_directory;
+pub use self::restored::reject_new_database;
 use self::{folder::DirectorySpool, rows::TableSpool, shared::SharedDirectory};
 
 /// Largest read whose buffer is allocated before the length of the entry is known.

@@ -45,9 +45,6 @@ impl UploadPipeline {
         for name in store.release_retained_uploads().await? {
             spool.remove(&name).await?;
         }
-        for name in spool.list_orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await? {
-            spool.remove(&name).await?;
-        }
-        Ok(())
+        spool.remove_orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await
     }
 }

@@ -1,10 +1,12 @@
 //! Uploads whose spool entry is missing, for example after the database was restored without its spool.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
-use wcdn_proto::pb::admin::v1::VersionState;
+use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
 use super::{
-    blob_key::BlobKey,
+    blob_key::{BlobKey, is_placeholder},
     pending::{PendingBlob, write_blob_audit_entry},
 };
 use crate::{
@@ -20,7 +22,66 @@ use crate::{
 /// Error message for a file whose data was lost before it reached Walrus.
 const DATA_LOST_MESSAGE: &str = "the uploaded data was lost; upload the file again";
 
+/// The problem of a pending file whose spool entry is missing, until the search on Walrus has a result.
+pub const SEARCHING_MESSAGE: &str = "the uploaded data is missing from the spool; waiting for aggregators to report whether it is on Walrus";
+
 impl Store {
+    /// Returns the IDs under which the bytes of a pending spool entry would be on Walrus: planned patch IDs, and their own blob ID.
+    pub async fn possible_locations(&self, entry: &str) -> Result<Vec<ContentId>, StoreError> {
+        let select = sqlx::query_as(
+            "SELECT id, digest, content FROM blobs WHERE spool <> '' AND spool = $1",
+        );
+        let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
+            select.bind(entry).fetch_all(&self.readers).await?;
+        let mut locations = Vec::new();
+        for (id, digest, content) in rows {
+            let blob =
+                BlobKey::parse(&id).map(BlobKey::blob).filter(|id| !is_placeholder(id, &digest));
+            locations.extend(ContentId::try_from(&content[..]).ok());
+            locations.extend(blob.map(ContentId::Blob));
+        }
+        locations.dedup();
+        Ok(locations)
+    }
+
+    /// Queues the uploads of the entry `lost` with the entry `recovered`. Returns false if they were deleted or uploaded again.
+    pub async fn attach_recovered_entry(
+        &self,
+        fence: FencingToken,
+        lost: &str,
+        recovered: &str,
+    ) -> Result<bool, StoreError> {
+        // Matching the new name too makes it safe to repeat this after a timeout.
+        let update = || {
+            sqlx::query("UPDATE blobs SET spool = $1, problem = '', next_at_ms = $2 WHERE spool <> '' AND spool IN ($1, $3)")
+                .bind(recovered)
+                .bind(sql(now_ms()))
+                .bind(lost)
+        };
+        Ok(self.execute(fence, update).await? > 0)
+    }
+
+    /// Schedules another search for the uploads of a missing entry. They are never given up without a result.
+    pub async fn postpone_lost_upload(
+        &self,
+        fence: FencingToken,
+        entry: &str,
+        next_at_ms: u64,
+    ) -> Result<(), StoreError> {
+        let update = || {
+            sqlx::query(with_states!(
+                "UPDATE blobs SET next_at_ms = $1, needs_operator = 1, \
+                 problem = CASE WHEN state = {blob.certified} THEN '' ELSE $2 END, \
+                 state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE {blob.received} END \
+                 WHERE spool <> '' AND spool = $3"
+            ))
+            .bind(sql(next_at_ms))
+            .bind(SEARCHING_MESSAGE)
+            .bind(entry)
+        };
+        self.execute(fence, update).await.map(drop)
+    }
+
     /// Marks a pending upload as lost, unless it has been finished, deleted or given another spool entry.
     pub async fn fail_lost_upload(
         &self,
@@ -85,12 +146,35 @@ impl Store {
     }
 }
 
-/// Detaches the pending, failed and suspended rows from these missing spool entries, and returns the keys of those that are now
-/// failed. A certified blob stays certified until it expires.
-pub(crate) async fn fail_lost_blobs(
+/// Leaves the uploads of these missing entries to the publishing job if it can look for them on Walrus, and fails the others. Returns
+/// the number of failed rows. The job sees a retained upload once it is retried, or restored from the trash.
+pub(crate) async fn fail_blobs_without_location(
     tx: &mut Tx,
     names: &[String],
-) -> Result<Vec<Vec<u8>>, StoreError> {
+) -> Result<usize, StoreError> {
+    let mut update = Statement::new(
+        tx,
+        "UPDATE blobs SET problem = CASE WHEN spool = '' OR length = 0 THEN problem ELSE ",
+    );
+    update.bind(SEARCHING_MESSAGE.to_owned()).push(with_states!(
+        " END WHERE state <> {blob.certified} AND (LENGTH(content) > 0 OR batches <> {batches.required} OR length = 0) \
+         AND ((spool <> '' AND spool IN "
+    ));
+    update.list(names.iter().cloned()).push(") OR (retained <> '' AND retained IN ");
+    update.list(names.iter().cloned()).push(")) RETURNING spool || retained");
+    let searchable: Vec<String> = update.build_scalar().fetch_all(&mut **tx).await?;
+    let searchable = BTreeSet::from_iter(searchable);
+    let mut others = names.to_vec();
+    others.retain(|name| !searchable.contains(name));
+    if others.is_empty() {
+        return Ok(0);
+    }
+    Ok(fail_lost_blobs(tx, &others).await?.len())
+}
+
+/// Detaches the pending, failed and suspended rows from these missing spool entries, and returns the keys of those that are now
+/// failed. A certified blob stays certified until it expires.
+async fn fail_lost_blobs(tx: &mut Tx, names: &[String]) -> Result<Vec<Vec<u8>>, StoreError> {
     // The metric for recent failures counts by `received_at_ms`.
     let mut update = Statement::new(
         tx,

@@ -1,5 +1,7 @@
 //! The record of the directory in `uploads.spool_dir`, which all control planes of a database must share.
 
+use sqlx::{AssertSqlSafe, Executor as _};
+
 use super::UploadLease;
 use crate::{Commit, Store, StoreError, base32, keys::PEPPER, sql};
 
@@ -28,6 +30,25 @@ impl Store {
             .fetch_one(&self.readers)
             .await?;
         Ok(base32::encode(&blake3::derive_key("wcdn spool directory owner", &pepper)[..10]))
+    }
+
+    /// Returns the counter that shows whether a SQLite file was replaced with an earlier copy. PostgreSQL has none, because restoring
+    /// it starts a new log epoch.
+    pub async fn spool_generation(&self) -> Result<Option<i64>, StoreError> {
+        if self.is_shared() {
+            return Ok(None);
+        }
+        Ok(Some(sqlx::query_scalar("PRAGMA user_version").fetch_one(&self.readers).await?))
+    }
+
+    /// Sets the [counter](Self::spool_generation), if the database has one.
+    pub async fn set_spool_generation(&self, generation: i64) -> Result<(), StoreError> {
+        if !self.is_shared() {
+            self.writer
+                .execute(AssertSqlSafe(format!("PRAGMA user_version = {generation}")))
+                .await?;
+        }
+        Ok(())
     }
 
     /// Records the spool directory or its new path. Returns false if a directory with another ID is recorded.

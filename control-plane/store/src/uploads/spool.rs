@@ -1,6 +1,6 @@
 //! The spool table, which holds uploads in chunks when several control planes share a database. Any of them can resume
 //! an upload that another received. With SQLite, uploads are in a directory next to the database and this table is
-//! empty.
+//! empty, except in a file that `backup` wrote.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::UploadLease;
 use crate::{
     Commit, ROWS, Rollback, Store, StoreError, db::statement::Statement, number,
-    publishing::lost::fail_lost_blobs, sql,
+    publishing::lost::fail_blobs_without_location, sql,
 };
 
 impl Store {
@@ -127,8 +127,8 @@ impl Store {
         Ok(needed)
     }
 
-    /// Compares the database with the names and lengths that the spool actually holds. A file whose data is missing is
-    /// marked as failed, and such an upload is deleted. Returns the number of affected files.
+    /// Compares the database with the names and lengths that the spool actually holds, and passes the missing entries to
+    /// [`Self::fail_lost_spool_entries`].
     pub async fn reconcile_spool(
         &self,
         on_disk: &BTreeMap<String, u64>,
@@ -151,12 +151,13 @@ impl Store {
         Ok(entries.into_iter().map(|(name, length)| (name, number(length))).collect())
     }
 
-    /// Marks the files with these missing entries as failed, and deletes such unfinished uploads. Returns the number of failed files.
+    /// Marks the files with these missing entries as failed, unless the publishing job can look for them on Walrus, and deletes such
+    /// unfinished uploads. Returns the number of failed files.
     pub async fn fail_lost_spool_entries(&self, names: &[String]) -> Result<usize, StoreError> {
         let mut failed = 0;
         for names in names.chunks(ROWS) {
             let count = self.unbounded_transaction(None, |mut tx| async {
-                let count = fail_lost_blobs(&mut tx, names).await?.len();
+                let count = fail_blobs_without_location(&mut tx, names).await?;
                 let mut delete =
                     Statement::new(&tx, "DELETE FROM uploads WHERE spool <> '' AND spool IN ");
                 delete.list(names.iter().cloned());
@@ -178,11 +179,11 @@ impl Store {
 mod tests {
     use std::collections::BTreeMap;
 
-    use wcdn_proto::pb::admin::v1::VersionState;
+    use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
     use crate::{
         fixtures::{begin, upload},
-        testing::{Backend, on_both},
+        testing::{Backend, StoreExt as _, on_both},
         uploads::{Upload, tests::whole},
     };
 
@@ -226,6 +227,13 @@ mod tests {
         assert_eq!(store.reconcile_spool(&BTreeMap::from(there)).await.unwrap(), 0);
         assert!(store.find_upload("two", "k1").await.unwrap().is_some());
         let short = BTreeMap::from([("place-one".to_owned(), 9)]);
+        assert_eq!(store.reconcile_spool(&short).await.unwrap(), 0, "it may be on Walrus");
+        assert_eq!(
+            store.possible_locations("place-one").await.unwrap(),
+            [ContentId::Blob(new.blob.id)]
+        );
+        // Like a small S3 object whose quilt was not planned yet.
+        store.run("UPDATE blobs SET batches = 2, content = SUBSTR(id, 1, 0)").await;
         assert_eq!(store.reconcile_spool(&short).await.unwrap(), 1);
         let stored = store.file(&file.id).await.unwrap().unwrap().current.stored;
         assert_eq!(stored.state, VersionState::Failed);

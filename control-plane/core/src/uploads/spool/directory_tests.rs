@@ -8,11 +8,12 @@ use wcdn_config::Uploads;
 use wcdn_proto::{BlobId, ByteSize};
 use wcdn_store::{
     audit::author::Author,
+    db::spool_files::IDENTITY_FILE,
     files::model::{FileName, NewVersion, ReceivedBlob},
     uploads::Upload,
 };
 
-use super::{folder::IDENTITY_FILE, tests::all, *};
+use super::{tests::all, *};
 use crate::{
     fixtures::{begin, seed, upload},
     testing::{Backend, StoreExt as _, TestStore, on_both},
@@ -162,6 +163,8 @@ async fn lost_entries_are_replaced_by_duplicates_or_marked_as_failed(on: Backend
     fs::rename(directory.join(IDENTITY_FILE), directory.join("id")).unwrap();
     assert!(spool.fail_lost_uploads().await.is_err(), "the volume may only be unmounted");
     fs::rename(directory.join("id"), directory.join(IDENTITY_FILE)).unwrap();
+    assert_eq!(spool.fail_lost_uploads().await.unwrap(), 0, "it may be on Walrus");
+    store.run("UPDATE blobs SET batches = 2, content = SUBSTR(id, 1, 0) WHERE spool <> ''").await;
     assert_eq!(spool.fail_lost_uploads().await.unwrap(), 1);
     assert!(!is_needed && replace(third).await, "marked as lost after the duplicate's commit");
     assert_eq!(store.count_pending_blobs().await.unwrap(), 1);

@@ -13,11 +13,9 @@ use std::{
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use wcdn_store::db::spool_files::IDENTITY_FILE;
 
 use super::{Spool, SpoolError};
-
-/// The file that identifies a spool directory. It is not an entry.
-pub(super) const IDENTITY_FILE: &str = "wcdn-spool-id";
 
 #[derive(Debug)]
 pub(super) struct DirectorySpool {
@@ -37,13 +35,6 @@ pub(super) fn temp_file(folder: &Path) -> io::Result<File> {
         OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
     fs::remove_file(&path)?;
     Ok(file)
-}
-
-/// Returns the spool directory of a SQLite store.
-pub fn spool_directory(store: &Path) -> PathBuf {
-    let mut path = store.as_os_str().to_owned();
-    path.push(".spool");
-    path.into()
 }
 
 /// Creates a directory that only its owner can access, unless it exists.

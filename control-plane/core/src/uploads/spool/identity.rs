@@ -8,9 +8,13 @@ use std::{
     path::Path,
 };
 
-use wcdn_store::{Store, base32, uploads::SpoolDirectory};
+use wcdn_store::{
+    Store,
+    db::spool_files::{IDENTITY_FILE, new_identity},
+    uploads::SpoolDirectory,
+};
 
-use super::folder::{IDENTITY_FILE, create_directory, spool_error};
+use super::folder::{create_directory, spool_error};
 
 /// Checks that `path` is the recorded directory. If none is recorded, it becomes the database's directory; it must then be empty,
 /// unless `is_default` says that it is the spool already.
@@ -55,7 +59,7 @@ pub(super) fn not_configured(SpoolDirectory { path, .. }: &SpoolDirectory) -> io
     io::Error::other(format!(
         "uploads.spool_dir is not set, but this database keeps its pending uploads in the directory {path}; set \
          uploads.spool_dir to that directory. To stop using it, stop all control planes, check that it contains \
-         only the file {IDENTITY_FILE}, and run `DELETE FROM spool_directory` in the database"
+         only files named wcdn-spool-*, and run `DELETE FROM spool_directory` in the database"
     ))
 }
 
@@ -92,7 +96,7 @@ fn read_or_create(path: &Path, prefix: &str, is_default: bool) -> io::Result<Str
         file.lock()?;
         let mut id = String::new();
         if file.read_to_string(&mut id)? == 0 {
-            id = format!("{prefix}-{}\n", base32::encode(&rand::random::<[u8; 10]>()));
+            id = format!("{}\n", new_identity(prefix));
             file.write_all(id.as_bytes())?;
             file.sync_all()?;
             File::open(path)?.sync_all()?;
@@ -103,8 +107,8 @@ fn read_or_create(path: &Path, prefix: &str, is_default: bool) -> io::Result<Str
     // With the right prefix, the database was restored from a backup that is older than the directory.
     if !id.starts_with(prefix) {
         return Err(io::Error::other(format!(
-            "uploads.spool_dir is {}, which belongs to another database; use an empty directory, or delete all files in \
-             this one if that database is no longer used",
+            "uploads.spool_dir is {}, which belongs to another database; restore that database, use an empty directory, or \
+             delete all files in this one if that database is no longer used",
             path.display()
         )));
     }

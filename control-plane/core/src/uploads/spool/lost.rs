@@ -7,8 +7,10 @@ use wcdn_store::{StoreError, files::model::ReceivedBlob, vaults::model::VaultId}
 use super::{Spool, SpoolBackend, SpoolError, identity, run_blocking};
 
 impl Spool {
-    /// Marks the uploads that are missing from `uploads.spool_dir` as lost, and returns the number of failed files. Control planes
-    /// may be running: an entry is written before a row names it, and rows are read first.
+    /// Marks the uploads that are missing from `uploads.spool_dir` as lost, unless the publishing job can look for them on Walrus.
+    /// Returns the number of failed files.
+    ///
+    /// Control planes may be running: an entry is written before a row names it, and rows are read first.
     pub async fn fail_lost_uploads(&self) -> Result<usize, SpoolError> {
         let mut lost = Vec::new();
         for (name, length) in self.store.expected_spool_entries().await? {
@@ -19,18 +21,24 @@ impl Spool {
         Ok(self.store.fail_lost_spool_entries(&lost).await?)
     }
 
-    /// Returns whether an entry is certain to be lost, because it is missing although the directory's identity is verified.
+    /// Returns whether an entry is certain to be missing, and not just in a directory that this control plane cannot see.
     pub(crate) async fn is_lost(&self, name: &str, length: u64) -> Result<bool, SpoolError> {
         if self.has_entry(name, length).await? {
             return Ok(false);
         }
-        let (SpoolBackend::Folder(folder), Some(recorded)) =
-            (&self.backend, identity::recorded(&self.store).await?)
-        else {
-            return Ok(false);
-        };
-        let path = folder.path().to_owned();
-        run_blocking(move || Ok(identity::verify(&path, &recorded)?)).await?;
+        match (&self.backend, identity::recorded(&self.store).await?) {
+            (SpoolBackend::Folder(folder), recorded) => {
+                let path = folder.path().to_owned();
+                let verify = move || match recorded {
+                    Some(recorded) => identity::verify(&path, &recorded),
+                    None => path.metadata().map(drop),
+                };
+                run_blocking(move || Ok(verify()?)).await?;
+            }
+            // Other control planes already use uploads.spool_dir.
+            (SpoolBackend::Table(_), Some(_)) => return Ok(false),
+            (SpoolBackend::Table(_), None) => {}
+        }
         // The volume may have been mounted again since the first check.
         Ok(!self.has_entry(name, length).await?)
     }

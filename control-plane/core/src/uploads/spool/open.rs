@@ -3,12 +3,16 @@
 use std::{fs, io, path::Path, sync::Arc};
 
 use wcdn_config::Uploads;
-use wcdn_store::{Location, Store};
+use wcdn_store::{
+    Location, Store,
+    db::spool_files::{spool_directory, unpack_embedded_entries},
+};
 
 use super::{
     Spool, SpoolBackend, SpoolError,
-    folder::{DirectorySpool, spool_directory, spool_error},
+    folder::{DirectorySpool, create_directory, spool_error},
     identity,
+    restored::marker_path,
     rows::TableSpool,
     shared::SharedDirectory,
 };
@@ -39,10 +43,18 @@ impl Spool {
         let path = directory.unwrap_or(default);
         let is_default = path == default
             || fs::canonicalize(path).is_ok_and(|it| fs::canonicalize(default).ok() == Some(it));
+        let previous_marker = marker_path(default);
         // Reconciliation with the wrong directory would mark every pending upload as lost.
         if directory.is_some() || identity::recorded(store).await?.is_some() {
             identity::claim(store, path, is_default).await?;
+            // The entries that move here keep their marker. Without one, leftovers are set aside instead of erased.
+            if !marker_path(path).exists() {
+                drop(fs::copy(&previous_marker, marker_path(path)));
+            }
         }
+        create_directory(path).map_err(|it| spool_error(path, &it))?;
+        // A backup that was copied into place by hand still contains its pending bytes.
+        Box::pin(unpack_embedded_entries(store, path)).await.map_err(io::Error::other)?;
         let folder = DirectorySpool::open(path, max_bytes).map_err(|it| spool_error(path, &it))?;
         if !is_default && default.is_dir() {
             folder.move_entries_from(default).map_err(|it| spool_error(default, &it))?;
@@ -79,12 +91,16 @@ impl Spool {
         let shared = SharedDirectory::new(store.clone(), Arc::clone(&folder), identity);
         shared.recount_usage(&files).await.map_err(io::Error::other)?;
         let (backend, shared) = (SpoolBackend::Folder(folder), Some((Arc::new(shared), table)));
-        Ok(Self { backend, shared, store: store.clone(), ignores_limit: false })
+        let spool = Self { backend, shared, store: store.clone(), ignores_limit: false };
+        spool.bring_back_needed_entries().await.map_err(io::Error::other)?;
+        Box::pin(spool.check_for_restore()).await.map_err(io::Error::other)?;
+        Ok(spool)
     }
 
     /// Reconciles the database with the directory. One may have been restored without the other, and a killed process
     /// may have left files behind.
     async fn reconcile(&self, folder: &DirectorySpool) -> Result<(), SpoolError> {
+        self.bring_back_needed_entries().await?;
         let on_disk = folder.list_files()?.into_iter().collect();
         let gone = self.store.in_time(self.store.reconcile_spool(&on_disk)).await?;
         if gone > 0 {
@@ -93,9 +109,6 @@ impl Spool {
                 "uploads were lost from the spool before they were stored on Walrus; upload the files again"
             );
         }
-        for name in self.list_orphans(u64::MAX).await? {
-            self.remove(&name).await?;
-        }
-        Ok(())
+        self.remove_orphans(u64::MAX).await
     }
 }

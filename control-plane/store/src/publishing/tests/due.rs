@@ -84,6 +84,8 @@ async fn a_lost_upload_fails_even_if_it_is_suspended(on: Backend) {
     store.run("UPDATE files SET trashed_at_ms = 1").await;
     store.suspend_trashed_uploads(scene.fence, &[key(2)]).await.unwrap();
     assert_eq!(store.suspended_upload_bytes().await.unwrap(), 100);
+    assert_eq!(store.reconcile_spool(&BTreeMap::new()).await.unwrap(), 0, "it may be on Walrus");
+    store.run("UPDATE blobs SET batches = 2, content = SUBSTR(id, 1, 0)").await;
     assert_eq!(store.reconcile_spool(&BTreeMap::new()).await.unwrap(), 1);
     assert_eq!(store.suspended_upload_bytes().await.unwrap(), 0);
     assert_eq!(store.alert_metrics(now_ms()).await.unwrap().uploads_failed, 2);
