@@ -48,9 +48,8 @@ const DOWNLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(180);
 /// Number of bytes written to the spool at once.
 const CHUNK_SIZE: usize = 1 << 20;
 
-/// Maximum size of a blob that must be verified by its ID. Each thread that computes the ID needs a fifteenth of the
-/// size in memory.
-const MAX_BYTES_WITHOUT_DIGEST: u64 = 512 << 20;
+/// Maximum size of a blob that must be verified by its ID. It covers an imported S3 object of the default maximum size, encrypted.
+const MAX_BYTES_WITHOUT_DIGEST: u64 = 6 << 30;
 
 /// Maximum padding in a quilt that WCDN built. With more, it would cost more than two quilts.
 pub(super) const MAX_QUILT_PADDING: u64 = 32 << 20;
