@@ -288,18 +288,21 @@ async fn joins(stage: &mut Stage, lineage: &str, epoch: u64, in_use: bool) -> bo
 }
 
 #[tokio::test]
-async fn only_an_empty_edge_of_an_unrelated_log_raises_the_epoch_and_only_within_limits() {
+async fn an_edge_of_an_unrelated_log_raises_the_epoch_only_after_its_adoption() {
     const HOUR_MS: u64 = 3_600_000;
     let mut stage = Stage::begin().await;
     let before = epoch(&mut stage).await;
     let higher = wcdn_store::now_ms() + HOUR_MS;
     assert!(!joins(&mut stage, "other", higher, true).await);
     assert!(!joins(&mut stage, "", before - 1, true).await, "this database has no files");
-    assert!(!joins(&mut stage, "other", higher + 48 * HOUR_MS, false).await);
+    assert!(!joins(&mut stage, "other", higher, false).await);
     assert!(joins(&mut stage, "other", before - 1, false).await);
     assert_eq!(epoch(&mut stage).await, before);
 
-    assert!(joins(&mut stage, "other", higher, false).await);
+    let location = wcdn_store::Location::of(&stage.config.store).unwrap();
+    assert!(!joins(&mut stage, "other", higher, true).await);
+    wcdn_store::Store::open(&location).await.unwrap().adopt_edges().await.unwrap();
+    assert!(joins(&mut stage, "other", higher, true).await);
     assert!(!joins(&mut stage, "other", higher + HOUR_MS, false).await);
     assert_eq!(epoch(&mut stage).await, higher + 1);
 }

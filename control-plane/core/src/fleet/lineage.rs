@@ -1,23 +1,12 @@
 //! Admission of edges that follow the event log of an unrelated database, such as the one that an empty control plane replaces.
 
-use std::time::Duration;
-
-use tokio::{sync::Mutex, time::Instant};
 use wcdn_proto::{Position, lineage::log_lineage, pb::edge::v1::FollowedLog};
 use wcdn_store::{
     Store, StoreError,
     fleet::{model::NodeRegistration, unrelated::UnrelatedEdge},
-    now_ms,
 };
 
 use crate::{records::Records, refusal::Refusal};
-
-/// Minimum interval between log epochs that start for an edge that was not adopted. The edge cannot prove its own epoch,
-/// and a new one empties every memory cache.
-const MIN_UNADOPTED_RAISE_INTERVAL: Duration = Duration::from_secs(60 * 60);
-
-/// How far the epoch of such an edge may be ahead of the clock.
-const MAX_CLOCK_SKEW_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The highest epoch that can be adopted. Higher ones could exhaust the range of epochs.
 const MAX_EPOCH: u64 = 1 << 62;
@@ -26,8 +15,6 @@ const MAX_EPOCH: u64 = 1 << 62;
 #[derive(Debug)]
 pub struct LineageCheck {
     lineage: String,
-    /// Locked while an epoch is being started.
-    last_unadopted_raise: Mutex<Option<Instant>>,
 }
 
 /// Lists the edges that reject this database's log, whichever replica they connect to.
@@ -40,7 +27,7 @@ pub async fn unrelated_edges(store: &Store) -> Result<Vec<UnrelatedEdge>, StoreE
 
 impl LineageCheck {
     pub(super) fn new(edge_pepper: &[u8; 32]) -> Self {
-        Self { lineage: log_lineage(edge_pepper), last_unadopted_raise: Mutex::new(None) }
+        Self { lineage: log_lineage(edge_pepper) }
     }
 
     /// Returns this log's lineage, as edges know it.
@@ -68,8 +55,11 @@ impl LineageCheck {
         }
         let store = &records.store;
         let is_adopted = store.in_time(store.is_epoch_adopted(epoch)).await?;
-        if (is_adopted || !followed.in_use) && self.exceed_epoch(records, epoch, is_adopted).await?
-        {
+        // The edge cannot prove its epoch, so only the operator's adoption lets it start a new one.
+        if is_adopted {
+            exceed_epoch(records, epoch).await?;
+        }
+        if is_adopted || (!followed.in_use && records.log.head().epoch > epoch) {
             store.remove_unrelated_edge(&edge.node).await?;
             return Ok(true);
         }
@@ -96,36 +86,20 @@ impl LineageCheck {
         let store = &records.store;
         Ok(!followed.in_use || store.in_time(store.has_any_file()).await?)
     }
+}
 
-    /// Ensures that the log's epoch is above `epoch`, because edges never move to a lower one. Returns false if a limit
-    /// prevents that.
-    async fn exceed_epoch(
-        &self,
-        records: &Records,
-        epoch: u64,
-        is_adopted: bool,
-    ) -> Result<bool, Refusal> {
-        let Records { store, log, .. } = records;
-        let mut last_raise = self.last_unadopted_raise.lock().await;
-        if log.catch_up(Position { epoch: epoch + 1, seq: 0 }).await {
-            return Ok(true);
-        }
-        let is_limited = epoch > now_ms().saturating_add(MAX_CLOCK_SKEW_MS)
-            || last_raise.is_some_and(|at| at.elapsed() < MIN_UNADOPTED_RAISE_INTERVAL);
-        if is_limited && !is_adopted {
-            return Ok(false);
-        }
-        let head = store.in_time(store.raise_epoch_above(epoch)).await?;
-        if !is_adopted {
-            *last_raise = Some(Instant::now());
-        }
-        tracing::warn!(
-            epoch = head.epoch,
-            edge_epoch = epoch,
-            "started a new log epoch, so that edges of an unrelated event log can follow this one"
-        );
-        // The database is already at `head`, so this only loads the new epoch.
-        log.raise_beyond(head).await?;
-        Ok(true)
+/// Ensures that the log's epoch is above `epoch`, because edges never move to a lower one.
+async fn exceed_epoch(Records { store, log, .. }: &Records, epoch: u64) -> Result<(), Refusal> {
+    if log.catch_up(Position { epoch: epoch + 1, seq: 0 }).await {
+        return Ok(());
     }
+    let head = store.in_time(store.raise_epoch_above(epoch)).await?;
+    tracing::warn!(
+        epoch = head.epoch,
+        edge_epoch = epoch,
+        "started a new log epoch for adopted edges"
+    );
+    // The database is already at `head`, so this only loads the new epoch.
+    log.raise_beyond(head).await?;
+    Ok(())
 }

@@ -109,9 +109,8 @@ async fn edges_ignore_an_empty_replacement_and_keep_their_disks_after_the_restor
     let viewer = first_failure(fleet.edge(0, "/"));
     let recovery = Box::pin(async {
         fleet.stop_control_plane().await;
-        // Restoring first gives the replacement the higher epoch.
-        Box::pin(commands::restore(&backup, &store)).await.unwrap();
         Box::pin(run_empty_replacement(&mut fleet, data.path())).await;
+        Box::pin(commands::restore(&backup, &store)).await.unwrap();
         fleet.start_control_plane().await;
     });
     tokio::select! {
