@@ -23,6 +23,7 @@ use sqlx::Connection as _;
 pub use self::{
     restoration::Restoration,
     snapshot::{Snapshot, SnapshotSource},
+    staged::adopt_shared_spool,
 };
 use super::disk::{self, Scratch, file_error, folder_of, run_blocking};
 pub use super::disk::{inherit_owner, remove_abandoned_scratch, set_aside};

@@ -27,6 +27,14 @@ pub(super) struct StagedSpool {
     staging: Scratch,
 }
 
+/// Makes `uploads.spool_dir` the spool of a restored PostgreSQL database. On a new host, the directory is empty.
+pub async fn adopt_shared_spool(restored: &Store, directory: &Path) -> Result<(), StoreError> {
+    // There is no database file, so new files get the owner of the directory.
+    let spool = StagedSpool::create(&directory.join(IDENTITY_FILE), Some(directory), None)?;
+    let identity = spool.adopt(restored).await?;
+    spool.install(identity.as_deref(), &[])
+}
+
 impl StagedSpool {
     /// Stages entries on the spool's own file system or, for a dry run, in `elsewhere`.
     pub(super) fn create(
@@ -76,7 +84,8 @@ impl StagedSpool {
             .unwrap_or_else(|| new_identity(&lineage));
         let path = std::path::absolute(&self.directory).map_err(file_error(&self.directory))?;
         sqlx::query(
-            "INSERT OR REPLACE INTO spool_directory (one, id, path, bytes) VALUES (1, $1, $2, 0)",
+            "INSERT INTO spool_directory (one, id, path, bytes) VALUES (1, $1, $2, 0) \
+             ON CONFLICT (one) DO UPDATE SET id = $1, path = $2, bytes = 0",
         )
         .bind(id.clone())
         .bind(path.display().to_string())
