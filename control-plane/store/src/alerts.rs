@@ -2,6 +2,7 @@
 
 mod channels;
 mod deliveries;
+pub mod master_keys;
 mod metrics;
 pub mod model;
 mod notices;

@@ -64,6 +64,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0048_repacking"
     "0049_backups"
     "0050_log_lineage"
+    "0051_master_key_problems"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.
