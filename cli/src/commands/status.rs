@@ -15,7 +15,7 @@ use crate::{
     text::{self, NOTHING},
 };
 
-/// Differs from REST: a missing `committee` is null, not omitted.
+/// Differs from REST: a missing `committee` or `backups` is null, not omitted.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Document<'a> {
@@ -27,6 +27,7 @@ struct Document<'a> {
     committee: Option<json::Committee>,
     checks_by_proof: u64,
     checks_by_id: u64,
+    backups: Option<json::BackupStatus>,
 }
 
 pub(super) async fn show(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
@@ -43,6 +44,7 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Command
             committee: status.committee.clone().map(Into::into),
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
+            backups: status.backups.clone().map(Into::into),
         })?;
         return Ok(CommandOutcome::Done);
     }
@@ -59,6 +61,9 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Command
         status.nodes_live.to_string().into(),
     ]);
     output.table(&table)?;
+    if let Some(backups) = &status.backups {
+        output.remark(&format!("Backups: {}", backups.summary))?;
+    }
     for line in status.committee.iter().flat_map(known).chain(proved(&status)) {
         output.remark(&line)?;
     }

@@ -220,6 +220,7 @@ async fn status_is_that_of_the_control_plane() {
     let url = control_plane.url();
     let expected = format!(
         "{:<w$}  VERSION  LOG POSITION  OLDEST SEQ  LIVE EDGES\n{url}  0.1.0    1:42          7           3\n\
+         Backups: catalog 5 s old\n\
          Walrus committee: 101 storage nodes in epoch 34, updated 5 min ago; 2 skipped\n\
          75 % of 4 blob verifications used hashes from storage nodes\n",
         "CONTROL PLANE",
@@ -234,6 +235,7 @@ async fn status_is_that_of_the_control_plane() {
     let document = json!({
         "endpoint": url, "version": "0.1.0", "head": "1:42", "floorSeq": 7, "nodesLive": 3,
         "committee": committee, "checksByProof": 3, "checksById": 1,
+        "backups": {"state": "ok", "summary": "catalog 5 s old", "catalogAt": "1970-01-01T00:00:01.000Z", "snapshotAt": null},
     });
     assert_eq!(shell.run("status --json").await.json(), document);
     // Without a scheme, as most servers write their addresses.

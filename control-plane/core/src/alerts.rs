@@ -15,6 +15,7 @@ mod notify;
 pub mod ops;
 mod outbox;
 mod readings;
+mod recovery;
 mod renewals;
 mod rule;
 mod sources;

@@ -4,9 +4,11 @@
 //! No check changes state or spends money, and none affects the health score of an origin.
 
 mod aggregators;
+mod backups;
 mod certificates;
 mod check;
 mod encryption;
+mod event_log;
 mod fleet;
 mod full_nodes;
 pub mod ops;
@@ -18,16 +20,18 @@ mod self_tests;
 mod storage_nodes;
 mod wallets;
 
+use std::path::PathBuf;
+
 use tokio::{sync::Semaphore, time::Instant};
 use wcdn_config::Config;
 use wcdn_daemon::tls::Certificates;
-use wcdn_proto::{BlobId, pb::admin::v1::Check};
+use wcdn_proto::{BlobId, NodeId, pb::admin::v1::Check};
 use wcdn_store::Store;
 use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
-    committee::CommitteeTracker, fleet::Nodes, master_key::MasterKey, origins::Monitor,
-    refusal::Refusal, renewal::RenewalPlanner, secrets::ServerTls,
+    backups::BackupMonitor, committee::CommitteeTracker, fleet::Nodes, master_key::MasterKey,
+    origins::Monitor, refusal::Refusal, renewal::RenewalPlanner, secrets::ServerTls,
     walrus_sites::full_nodes::FullNodePool,
 };
 
@@ -37,6 +41,10 @@ const MAX_CONCURRENT_RUNS: usize = 2;
 /// Settings and clients that only the checks need.
 #[derive(Debug)]
 pub struct Doctor {
+    pub(crate) backups: BackupMonitor,
+    /// The name of this control plane.
+    node: NodeId,
+    sqlite_path: PathBuf,
     runs: Semaphore,
     /// Requests the edges' public URLs, which may be private addresses.
     http: HttpClient,
@@ -61,6 +69,9 @@ impl Doctor {
     pub fn new(config: &Config, tls: Option<&ServerTls>, full_nodes: Option<FullNodePool>) -> Self {
         let connect_timeout = public_urls::TIMEOUT;
         Self {
+            backups: BackupMonitor::new(&config.backup),
+            node: config.gossip.node.clone(),
+            sqlite_path: config.store.path.clone(),
             runs: Semaphore::new(MAX_CONCURRENT_RUNS),
             http: HttpClient::new(HttpOptions { connect_timeout, ..HttpOptions::default() }),
             certificates: tls.map(|tls| tls.certificates.clone()),
@@ -94,7 +105,13 @@ impl Doctor {
             Box::pin(full_nodes::check(self.full_nodes.as_ref())),
             Box::pin(renewals::check(planner, store, health)),
         );
+        let (event_log, master_keys, backups) = tokio::join!(
+            Box::pin(event_log::check(store)),
+            Box::pin(encryption::check_replicas(&self.node, master_key, store)),
+            Box::pin(backups::check(&self.backups, store, &self.sqlite_path)),
+        );
         let mut checks = fleet::check_nodes(&statuses, &stopped);
+        checks.push(event_log);
         checks.extend(edges.skipped);
         checks.extend(fleet::check_versions(&statuses));
         checks.extend(regions.skipped);
@@ -119,7 +136,8 @@ impl Doctor {
         ));
         checks.extend(fleet::check_open_proxy(&edges.tested));
         checks.extend(quilts);
-        checks.extend(Box::pin(encryption::check(master_key, store)).await);
+        checks.extend(master_keys);
+        checks.push(backups);
         Ok(checks)
     }
 }

@@ -9,6 +9,7 @@
 //! - `secrets`: keys and certificates in files
 //! - `metrics`: Prometheus metrics
 //! - `jobs`: leader election for singleton jobs
+//! - `backups`: the age and health of automatic backups
 //! - `analytics`: live traffic, and compaction of stored analytics
 //! - `webhooks`: webhook delivery and outbound HTTP
 //! - `log`: the event log's writer, and bulk jobs
@@ -52,6 +53,7 @@ pub mod analytics;
 pub mod audit;
 pub mod auth;
 pub mod background;
+pub mod backups;
 pub mod committee;
 pub mod doctor;
 pub mod domains;

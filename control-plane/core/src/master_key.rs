@@ -2,6 +2,8 @@
 //!
 //! A missing or wrong key does not stop the control plane, because everything unencrypted still works.
 
+pub mod monitor;
+
 use std::{
     error::Error,
     path::Path,
@@ -135,6 +137,15 @@ impl MasterKey {
         let used = store.in_time(store.master_key_ids()).await?;
         self.0.is_wrong.store(!used.iter().all(|id| self.0.ids.contains(id)), Relaxed);
         self.check()
+    }
+
+    /// Returns why the key is unusable, if one is configured or needed. Unlike [`Self::verify`], this never stops uploads.
+    async fn find_problem(&self, store: &Store) -> Result<Option<String>, StoreError> {
+        let used = store.master_key_ids().await?;
+        let is_wrong = used.iter().any(|id| !self.0.ids.contains(id));
+        let is_missing = self.0.keys.is_empty()
+            && (self.0.is_configured || store.has_encrypted_vaults().await?);
+        Ok((is_wrong || is_missing).then(|| self.unavailable().message()))
     }
 
     /// Returns the error for data that these keys cannot open.

@@ -8,8 +8,10 @@ use wcdn_core::{
     alerts,
     alerts::{Alerting, MetricSources},
     analytics::LiveTrafficStats,
+    backups::{self, BackupMonitor},
     fleet::{Nodes, healing, healing::Cordons},
     jobs::Jobs,
+    master_key,
     metrics::Metrics,
     origins::Monitor,
     records::Records,
@@ -55,6 +57,11 @@ pub(super) async fn start(
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
     healing::start(&config.healing, healing_deps, sub_registry, jobs);
+    let store = &records.store;
+    let backup_monitor = BackupMonitor::new(&config.backup);
+    backups::metrics::export(backup_monitor.clone(), store.clone(), sub_registry, jobs);
+    master_key::monitor::start(&config.gossip.node, &records.master_key, store, sub_registry, jobs)
+        .await;
     let sources = MetricSources {
         store: records.store.clone(),
         nodes: Arc::clone(nodes),
@@ -66,6 +73,7 @@ pub(super) async fn start(
         max_frost: config.storing.max_frost_per_day,
         walrus_sites: deps.walrus_sites.clone(),
         planner: deps.planner.clone(),
+        backups: backup_monitor,
         has_chain: config.walrus.chain().is_some(),
     };
     let (records, sealer, outbound_client) =

@@ -1,5 +1,8 @@
 //! Two control planes on one database, and a database that fails over.
 
+#[path = "replicas/monitoring.rs"]
+mod monitoring;
+
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};

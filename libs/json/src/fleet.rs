@@ -7,7 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{analytics::NodeLoad, disk_cache::DiskCache, position, some};
+use crate::{analytics::NodeLoad, disk_cache::DiskCache, position, some, time};
 
 /// All known edges.
 #[derive(Debug, Serialize, ToSchema)]
@@ -74,6 +74,27 @@ pub struct Status {
     /// a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
     /// storage nodes.
     checks_by_id: u64,
+    /// Status of automatic backups. Omitted if the control plane is too old to report it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    backups: Option<BackupStatus>,
+}
+
+/// Status of automatic backups.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupStatus {
+    /// "off" without a destination, "pending" before the first backup, "ok", or "failing" after an error, while a backup
+    /// is overdue, or while the recovery file is missing or outdated.
+    #[schema(example = "ok")]
+    state: String,
+    /// Human-readable line with the age of the last backup and any problems.
+    summary: String,
+    /// Time up to which the backed-up catalog of files has every change. Null if there is no catalog.
+    #[schema(format = DateTime)]
+    catalog_at: Option<String>,
+    /// Time of the last verified snapshot of the database. Null if there is none, as with PostgreSQL.
+    #[schema(format = DateTime)]
+    snapshot_at: Option<String>,
 }
 
 /// Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content.
@@ -138,6 +159,18 @@ impl From<admin::GetStatusResponse> for Status {
             committee: status.committee.map(Committee::from),
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
+            backups: status.backups.map(BackupStatus::from),
+        }
+    }
+}
+
+impl From<admin::BackupStatus> for BackupStatus {
+    fn from(status: admin::BackupStatus) -> Self {
+        Self {
+            state: status.state,
+            summary: status.summary,
+            catalog_at: time(status.catalog_at_ms),
+            snapshot_at: time(status.snapshot_at_ms),
         }
     }
 }

@@ -1,5 +1,8 @@
 //! `wcdn doctor` passes on a healthy deployment, and names the cause of each injected fault.
 
+#[path = "doctor/recovery.rs"]
+mod recovery;
+
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -99,7 +102,7 @@ async fn a_healthy_deployment_passes_with_warnings_about_its_setup_and_pays_noth
     let before = stored().await;
     let report = doctor(&fleet, &[]).await;
     assert_eq!(report.exit_code, 0, "{report:#?}");
-    assert_eq!(report.problems(), ["alert-channels", "exposure"], "{report:#?}");
+    assert_eq!(report.problems(), ["alert-channels", "exposure", "backups"], "{report:#?}");
     report.assert("warn", "alert-channels", "", "nobody is notified");
     report.assert("pass", "wallet", "", "SUI are spendable");
     report.assert("warn", "exposure", "", "anyone can fetch any blob on Walrus");
@@ -121,7 +124,7 @@ async fn a_healthy_deployment_passes_with_warnings_about_its_setup_and_pays_noth
 }
 
 #[tokio::test]
-async fn edges_that_serve_only_their_own_content_pass_every_check() {
+async fn edges_that_serve_only_their_own_content_get_no_exposure_warning() {
     let (fleet, _) = start(|topology| topology.edge.content.only = Some(Only::Names)).await;
     let settings = json!({"url": "http://127.0.0.1:9/alerts"});
     let channel = json!({"name": "ops", "kind": "webhook", "settings": settings});
@@ -131,7 +134,7 @@ async fn edges_that_serve_only_their_own_content_pass_every_check() {
         .await;
     assert!(created.status.is_success(), "{created:?}");
     let report = doctor(&fleet, &[]).await;
-    assert_eq!(report.problems(), [""; 0], "{report:#?}");
+    assert_eq!(report.problems(), ["backups"], "{report:#?}");
 }
 
 #[tokio::test]

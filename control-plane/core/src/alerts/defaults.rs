@@ -9,13 +9,14 @@ use super::{
     metrics::{AlertMetric, GroupBy},
     rule::{DetectionMethod, MetricCondition, Rule, RuleCondition},
 };
+use crate::fleet::lineage;
 
 const MINUTE_SECS: u64 = 60;
 const HOUR_SECS: u64 = 3_600;
 
 /// Returns all built-in rules.
 pub(crate) fn built_in_rules() -> Vec<Rule> {
-    [operation_rules(), data_loss_rules()].concat()
+    [operation_rules(), data_loss_rules(), recovery_rules()].concat()
 }
 
 fn operation_rules() -> Vec<Rule> {
@@ -260,6 +261,51 @@ fn data_loss_rules() -> Vec<Rule> {
     ]
 }
 
+/// Returns the rules about losing the database or the master key.
+fn recovery_rules() -> Vec<Rule> {
+    vec![
+        build_rule(
+            "backup-overdue",
+            Critical,
+            // After downtime or a recovery, the last backup is old until the job catches up.
+            threshold_above(AlertMetric::BackupOverdue, GroupBy::Ungrouped, 0.0, 5 * MINUTE_SECS),
+            "Recent changes would be lost with the database. Run `wcdn doctor` to see the last error. If there is none, \
+             check that backup.destination responds, then restart the control plane.",
+        ),
+        build_rule(
+            "backup-failing",
+            Warning,
+            threshold_above(AlertMetric::BackupFailing, GroupBy::Ungrouped, 0.0, 15 * MINUTE_SECS),
+            "Check backup.destination, its credentials, and the control plane's free disk space. WCDN retries automatically.",
+        ),
+        build_rule(
+            "recovery-file-needed",
+            Critical,
+            threshold_above(
+                AlertMetric::RecoveryFileNeeded,
+                GroupBy::Ungrouped,
+                0.0,
+                30 * MINUTE_SECS,
+            ),
+            "Run `wcdn-control-plane recovery-file FILE` on the control plane, and keep the file off that server. \
+             After a key rotation, add `--from OLD_FILE`.",
+        ),
+        build_rule(
+            "event-log-unrelated",
+            Critical,
+            threshold_above(AlertMetric::NodesUnrelated, GroupBy::Ungrouped, 0.0, 0),
+            lineage::REMEDY,
+        ),
+        build_rule(
+            "master-key-unavailable",
+            Critical,
+            threshold_above(AlertMetric::MasterKeysUnavailable, GroupBy::ControlPlane, 0.0, 0),
+            "This control plane cannot read or write encrypted files. Restore the file in encryption.master_key_file, \
+             and restart it. Edges use the other control planes in the meantime.",
+        ),
+    ]
+}
+
 fn build_rule(name: &str, severity: Severity, condition: RuleCondition, note: &str) -> Rule {
     let (name, note) = (name.to_owned(), note.to_owned());
     Rule { name, condition, severity, channels: Vec::new(), enabled: true, note }
@@ -333,7 +379,7 @@ mod tests {
     #[test]
     fn default_rules_are_valid_and_include_a_remedy() {
         let rules = built_in_rules();
-        assert!((10..=35).contains(&rules.len()));
+        assert!((10..=40).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());
         for rule in rules {

@@ -20,6 +20,7 @@ pub enum GroupBy {
     Budget,
     /// WAL or SUI.
     Coin,
+    ControlPlane,
 }
 
 /// The unit of a metric's values.
@@ -95,6 +96,8 @@ figures! {
         "Edges that were lost in the last hour and have not reconnected";
     NodesUnconfirmed = "nodes_unconfirmed", Count [Region Node] "out-of-sync edges",
         "Edges that are not in sync with the event log and may serve purged or blocked content";
+    NodesUnrelated = "nodes_unrelated", Count [] "edges that reject the event log",
+        "Edges that reject this control plane's event log, because they follow that of an unrelated database";
     ReceiptsOpen = "receipts_open", Count [] "pending receipts",
         "Changes that an edge has not applied yet, or whose receipt could not be saved";
     OriginsHealthy = "origins_healthy", Percent [] "healthy origins",
@@ -128,6 +131,14 @@ figures! {
         "Wallets in storing.wallets whose balance cannot be read from the Sui full node";
     EpochStale = "epoch_stale", Count [] "stale Walrus epoch",
         "Whether the Walrus epoch has not been confirmed for a day, or is unknown although there are files to renew";
+    BackupOverdue = "backup_overdue", Count [] "overdue backup",
+        "Whether the last snapshot or catalog backup is too old for its configured interval";
+    BackupFailing = "backup_failing", Count [] "failing backup",
+        "Whether the last attempt to write a backup or to delete old ones failed";
+    RecoveryFileNeeded = "recovery_file_needed", Count [] "missing or outdated recovery file",
+        "Whether backups have a destination, but the recovery file is missing or outdated";
+    MasterKeysUnavailable = "master_keys_unavailable", Count [ControlPlane] "control planes without the master key",
+        "Control planes whose master key is missing or wrong";
     WalrusSitesExpiring = "walrus_sites_expiring", Count [Site] "expiring Walrus Sites",
         "Walrus Sites on the allow list or with a custom domain that expire within 14 days or have expired";
     VisitedWalrusSitesExpiring = "visited_walrus_sites_expiring", Count [] "expiring Walrus Sites that viewers requested",
@@ -179,6 +190,10 @@ impl AlertMetric {
                 | Self::BudgetShortfalls
                 | Self::WalletShortfalls
                 | Self::EpochStale
+                | Self::BackupOverdue
+                | Self::BackupFailing
+                | Self::RecoveryFileNeeded
+                | Self::MasterKeysUnavailable
         )
     }
 
@@ -220,6 +235,7 @@ impl GroupBy {
             Self::Cap => "cap",
             Self::Budget => "budget",
             Self::Coin => "coin",
+            Self::ControlPlane => "control_plane",
         }
     }
 }

@@ -25,10 +25,11 @@ use super::{
     job::log_store_error,
     metrics::{AlertMetric, GroupBy},
     readings::{MetricReadings, percent},
-    renewals,
+    recovery, renewals,
 };
 use crate::{
     analytics::LiveTrafficStats,
+    backups::BackupMonitor,
     fleet::{
         Nodes,
         healing::Cordons,
@@ -55,6 +56,7 @@ pub struct MetricSources {
     pub max_frost: u64,
     pub walrus_sites: WalrusSites,
     pub planner: RenewalPlanner,
+    pub backups: BackupMonitor,
     /// Whether a Sui full node is configured to report the epoch.
     pub has_chain: bool,
 }
@@ -90,6 +92,9 @@ impl MetricSources {
             renewals::read_losses(&self.store, &mut readings).await,
             renewals::read_blocked_uploads(&self.store, &mut readings).await,
             renewals::read_outlook(&self.planner, self.has_chain, &mut readings).await,
+            recovery::read_backups(&self.backups, &self.store, &mut readings).await,
+            recovery::read_unrelated_edges(&self.store, &mut readings).await,
+            recovery::read_master_keys(&self.store, &mut readings).await,
         ];
         for error in results.into_iter().filter_map(Result::err) {
             log_store_error("metrics", &error);

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
+use wcdn_store::StoreError;
 
 /// Names listed in one message before the rest are only counted.
 const MAX_LISTED_NAMES: usize = 5;
@@ -29,6 +30,14 @@ impl CheckBuilder {
 
     pub(super) fn fail(self, message: impl Into<String>, next_step: impl Into<String>) -> Check {
         self.result(CheckStatus::Fail, message, next_step)
+    }
+
+    /// Warns that the check could not read its data.
+    pub(super) fn database_error(self, error: &StoreError) -> Check {
+        self.warn(
+            format!("cannot run this check: {error}"),
+            "Check the database, and run `wcdn doctor` again.",
+        )
     }
 
     pub(super) fn result(

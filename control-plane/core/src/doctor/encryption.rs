@@ -1,6 +1,9 @@
 //! Checks that the master key can unwrap the key of every encrypted version.
 
-use wcdn_proto::pb::admin::v1::Check;
+use wcdn_proto::{
+    NodeId,
+    pb::admin::v1::{Check, CheckStatus},
+};
 use wcdn_store::{Store, StoreError};
 
 use super::check::{CheckBuilder, format_count};
@@ -8,11 +11,43 @@ use crate::master_key::{MasterKey, MasterKeyStatus};
 
 const CHECK_NAME: &str = "master-key";
 
-/// The control plane keeps no record of backups, so this is a reminder and not a warning.
-const BACKUP_REMINDER: &str = "back up the master key and the database separately, because losing either loses every encrypted file";
+/// The control plane cannot know where a copy is kept, so this is a reminder and not a warning.
+const BACKUP_REMINDER: &str =
+    "backups omit the master key, so keep the recovery file or a copy of the key off this server";
+
+const RESTORE_KEY: &str = "Restore the master key from the recovery file or another copy, set encryption.master_key_file, \
+    and restart the control plane.";
+
+/// Checks this control plane, whose name is `node`, and adds a failure for every other one that reports a problem.
+pub(super) async fn check_replicas(
+    node: &NodeId,
+    master_key: &MasterKey,
+    store: &Store,
+) -> Vec<Check> {
+    let (mut own, problems) = tokio::join!(
+        Box::pin(check(master_key, store)),
+        store.in_time(store.master_key_problems())
+    );
+    let mut problems = match problems {
+        Ok(problems) => problems,
+        Err(error) => {
+            let unknown =
+                CheckBuilder::new(CHECK_NAME, "other control planes").database_error(&error);
+            return own.into_iter().chain([unknown]).collect();
+        }
+    };
+    if let Some(own) = own.as_mut().filter(|own| own.status() == CheckStatus::Fail) {
+        own.subject = node.to_string();
+        problems.remove(node.as_str());
+    }
+    let fail = |(node, problem): (String, String)| {
+        CheckBuilder::new(CHECK_NAME, node).fail(problem, RESTORE_KEY)
+    };
+    problems.into_iter().map(fail).chain(own).collect()
+}
 
 /// Returns `None` for a deployment that has no master key and does not need one.
-pub(super) async fn check(master_key: &MasterKey, store: &Store) -> Option<Check> {
+async fn check(master_key: &MasterKey, store: &Store) -> Option<Check> {
     let (status, is_needed) = match store.in_time(read_usage(master_key, store)).await {
         Ok(usage) => usage,
         Err(error) => {
@@ -47,10 +82,7 @@ fn evaluate(problem: Option<String>, status: &MasterKeyStatus) -> Check {
         format_count(usize::try_from(count).unwrap_or(usize::MAX), "encrypted version")
     };
     if let Some(problem) = problem.filter(|_| status.current + status.previous == 0) {
-        check.fail(
-            problem,
-            "Restore the master key from its backup, set encryption.master_key_file, and restart the control plane.",
-        )
+        check.fail(problem, RESTORE_KEY)
     } else if status.unreadable > 0 {
         check.fail(
             format!("no configured master key can decrypt {}", versions(status.unreadable)),
@@ -72,14 +104,12 @@ fn evaluate(problem: Option<String>, status: &MasterKeyStatus) -> Check {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::pb::admin::v1::CheckStatus;
-
     use super::*;
 
     #[test]
     fn unreadable_keys_fail_and_a_rotation_warns() {
         for (previous, unreadable, expected, text) in [
-            (0, 0, CheckStatus::Pass, "back up the master key and the database"),
+            (0, 0, CheckStatus::Pass, "keep the recovery file"),
             (2, 0, CheckStatus::Warn, "2 encrypted versions remaining"),
             (2, 1, CheckStatus::Fail, "1 encrypted version"),
         ] {

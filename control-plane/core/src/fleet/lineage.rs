@@ -11,6 +11,10 @@ use crate::{records::Records, refusal::Refusal};
 /// The highest epoch that can be adopted. Higher ones could exhaust the range of epochs.
 const MAX_EPOCH: u64 = 1 << 62;
 
+/// The next step for an operator whose edges reject the log.
+pub(crate) const REMEDY: &str = "The control plane may have started with an empty or wrong database. Stop it, and run \
+    `wcdn-control-plane recover`. To discard the edges' sites and names instead, run `wcdn-control-plane adopt-edges`.";
+
 /// The check of whether a registering edge follows this control plane's log.
 #[derive(Debug)]
 pub struct LineageCheck {
@@ -23,6 +27,23 @@ pub struct LineageCheck {
 /// Database errors.
 pub async fn unrelated_edges(store: &Store) -> Result<Vec<UnrelatedEdge>, StoreError> {
     store.in_time(store.unrelated_edges()).await
+}
+
+/// Returns one line that says which edges reject the log and why, or `None` if there are none.
+pub(crate) fn describe(edges: &[UnrelatedEdge]) -> Option<String> {
+    const MAX_NAMES: usize = 5;
+    let names =
+        Vec::from_iter(edges.iter().take(MAX_NAMES).map(|edge| edge.node.as_str())).join(", ");
+    let subject = match edges.len() {
+        0 => return None,
+        1 => format!("edge {names} rejects"),
+        2..=MAX_NAMES => format!("edges {names} reject"),
+        count => format!("edges {names} and {} more reject", count - MAX_NAMES),
+    };
+    Some(format!(
+        "{subject} this control plane's event log, which comes from an unrelated database; \
+         deploys, purges and blocks do not apply there"
+    ))
 }
 
 impl LineageCheck {

@@ -19,8 +19,8 @@ use super::{
     tracker::{NodeStatus, State},
 };
 use crate::{
-    analytics::LiveTrafficStats, auth::Caller, committee::CommitteeTracker, ops::parse,
-    purge::ops::urls::UrlContext, records::Records, refusal::Refusal,
+    analytics::LiveTrafficStats, auth::Caller, committee::CommitteeTracker, doctor::Doctor,
+    ops::parse, purge::ops::urls::UrlContext, records::Records, refusal::Refusal,
 };
 
 /// How long a node may take to say what it holds.
@@ -182,10 +182,12 @@ pub async fn status(
     records: &Records,
     nodes: &Nodes,
     committees: &CommitteeTracker,
+    doctor: &Doctor,
     _: &Caller,
     _: admin::GetStatusRequest,
 ) -> Result<admin::GetStatusResponse, Refusal> {
     let pruned = records.store.pruned().await?;
+    let backups = doctor.backups.read(&records.store).await?;
     let known = nodes.tracker.lock().nodes(Instant::now());
     let live = known.iter().filter(|node| node.state == State::Live).count();
     let checks = nodes.verification.sum();
@@ -197,5 +199,6 @@ pub async fn status(
         committee: committees.status(),
         checks_by_proof: checks.by_proof,
         checks_by_id: checks.by_id,
+        backups: Some(backups.to_wire()),
     })
 }

@@ -1,0 +1,137 @@
+//! The alert metrics about losing the database or the master key.
+
+use wcdn_store::{Store, StoreError};
+
+use super::{
+    metrics::{AlertMetric, GroupBy},
+    readings::MetricReadings,
+};
+use crate::{
+    backups::{BackupMonitor, RecoveryFileProblem},
+    fleet::lineage,
+};
+
+pub(super) async fn read_backups(
+    monitor: &BackupMonitor,
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let health = monitor.read(store).await?;
+    let summary = format!("backups: {}", health.summary());
+    readings.set_count(
+        AlertMetric::BackupOverdue,
+        u64::from(health.is_overdue()),
+        Some(summary.clone()),
+    );
+    readings.set_count(AlertMetric::BackupFailing, u64::from(health.is_failing()), Some(summary));
+    let problem = health.recovery_file.as_ref().map(RecoveryFileProblem::describe);
+    readings.set_count(AlertMetric::RecoveryFileNeeded, u64::from(problem.is_some()), problem);
+    Ok(())
+}
+
+pub(super) async fn read_unrelated_edges(
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let edges = lineage::unrelated_edges(store).await?;
+    readings.set_count(AlertMetric::NodesUnrelated, edges.len() as u64, lineage::describe(&edges));
+    Ok(())
+}
+
+pub(super) async fn read_master_keys(
+    store: &Store,
+    readings: &mut MetricReadings,
+) -> Result<(), StoreError> {
+    let mut problems = store.in_time(store.master_key_problems()).await?;
+    for (node, problem) in &mut problems {
+        *problem = format!("{node}: {problem}");
+    }
+    readings.set_problems(AlertMetric::MasterKeysUnavailable, GroupBy::ControlPlane, problems);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashMap;
+
+    use wcdn_config::Backup;
+    use wcdn_store::alerts::model::AlertChanges;
+
+    use super::{
+        super::{
+            defaults::built_in_rules,
+            evaluator::{AlertEvaluator, EvaluationInput},
+        },
+        *,
+    };
+    use crate::testing::{Backend, StoreExt as _};
+
+    struct Harness {
+        store: Store,
+        config: Backup,
+        evaluator: AlertEvaluator,
+    }
+
+    impl Harness {
+        fn new(store: &Store) -> Self {
+            Self {
+                store: store.clone(),
+                config: Backup::default(),
+                evaluator: AlertEvaluator::default(),
+            }
+        }
+
+        /// Evaluates the built-in rules at this time.
+        async fn at(&mut self, minute: u64) -> AlertChanges {
+            let mut readings = MetricReadings::default();
+            let monitor = BackupMonitor::new(&self.config);
+            read_backups(&monitor, &self.store, &mut readings).await.unwrap();
+            read_master_keys(&self.store, &mut readings).await.unwrap();
+            let mut result = self.evaluator.evaluate(&EvaluationInput {
+                rules: &built_in_rules(),
+                channels: &[],
+                silences: &[],
+                readings: &readings,
+                trends: &HashMap::new(),
+                baselines: &HashMap::new(),
+                audit_matches: &HashMap::new(),
+                now_ms: minute * 60_000,
+            });
+            let changes = std::mem::take(&mut result.changes);
+            self.evaluator.commit(result);
+            changes
+        }
+    }
+
+    #[tokio::test]
+    async fn backup_alerts_need_a_destination_and_have_grace_periods() {
+        let (_fresh, store) = Box::pin(Backend::Sqlite.store()).await;
+        let mut alerts = Harness::new(&store);
+        assert!(alerts.at(0).await.is_empty());
+        assert!(alerts.at(100).await.is_empty());
+
+        alerts.config.destination = "/backup".parse().ok();
+        assert!(alerts.at(100).await.fired.is_empty());
+        assert!(alerts.at(129).await.fired.is_empty());
+        assert_eq!(alerts.at(130).await.fired[0].rule, "recovery-file-needed");
+
+        store.record_recovery_file("age1", &[]).await.unwrap();
+        store.run("UPDATE backup_state SET catalog_at_ms = 1, catalog_problem = 'timeout'").await;
+        assert!(alerts.at(200).await.fired.is_empty());
+        let overdue = alerts.at(205).await.fired.remove(0);
+        assert_eq!(overdue.rule, "backup-overdue");
+        assert!(overdue.summary.ends_with("last error: timeout"), "{overdue:?}");
+        assert_eq!(alerts.at(215).await.fired[0].rule, "backup-failing");
+    }
+
+    #[tokio::test]
+    async fn the_master_key_alert_resolves_when_its_replica_is_gone() {
+        let (_fresh, store) = Box::pin(Backend::Sqlite.store()).await;
+        let mut alerts = Harness::new(&store);
+        store.record_master_key_problem("second", "no key").await.unwrap();
+        assert_eq!(alerts.at(1).await.fired[0].summary, "second: no key");
+        store.run("UPDATE master_key_problems SET seen_at_ms = 0").await;
+        assert!(alerts.at(2).await.resolved.is_empty());
+        assert_eq!(alerts.at(3).await.resolved.len(), 1);
+    }
+}
