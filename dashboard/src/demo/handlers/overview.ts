@@ -24,6 +24,12 @@ export const handlers: MockHandlers = {
     nodesLive: 13,
     checksByProof: 1_204_811,
     checksById: 5_120,
+    backups: {
+      state: "ok",
+      summary: "catalog 12 s old; snapshot 24 min old",
+      catalogAt: new Date(NOW - 12_000).toISOString(),
+      snapshotAt: new Date(NOW - 24 * MINUTE_MS).toISOString(),
+    },
     committee: { epoch: 29, nodes: 103, leftOut: 2, ageMs: 41_000, problem: "" },
   }),
   getTraffic: ({ from, until, region, node }) => {

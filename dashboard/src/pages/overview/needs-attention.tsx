@@ -12,6 +12,7 @@ import { buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { BackupStatusLine } from "./backups";
 import { words } from "./words";
 
 interface AttentionItem {
@@ -103,6 +104,7 @@ export const NeedsAttentionPanel = memo(function NeedsAttentionPanel({ nodes, or
           </li>
         ))}
       </ul>
+      <BackupStatusLine />
     </Panel>
   );
 });

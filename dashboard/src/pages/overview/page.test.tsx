@@ -31,7 +31,17 @@ describe("the Overview page", () => {
     await screen.findByText("33.1684 WAL");
     await screen.findByText(/talks is suspended/);
     expect(screen.getByRole("button", { name: "Deploy folder" })).toBeTruthy();
-    expect(screen.queryByText(/^(Regions|Needs attention|Recent events)$/)).toBeNull();
+    expect(screen.queryByText(/^(Regions|Needs attention|Recent events|Backups)$/)).toBeNull();
+  });
+
+  it.each([
+    ["ok", "catalog 12 s old", undefined],
+    ["off", "off, because backup.destination is not set", "text-warn"],
+    ["failing", "catalog 3 h old (overdue); last error: timeout", "text-destructive"],
+  ])("shows an operator that backups are %s", async (state, summary, color) => {
+    await visitPage("/", { getStatus: () => ({ backups: { state, summary } }) as never });
+    await screen.findByText(summary);
+    expect(screen.getByText("Backups").className.match(/text-(warn|destructive)/)?.[0]).toBe(color);
   });
 
   it("offers a new tenant a first step instead of empty charts", async () => {

@@ -51,6 +51,7 @@ export const words = selectTranslation({
     liveTraffic: "Last second",
     hitShare: "hit rate",
     needsAttention: "Needs attention",
+    backups: "Backups",
     noIssues: "No problems with edges or origins.",
     isUnreachable: (node: string) => `Edge ${node} is unreachable`,
     unreachableDetail: (since: string) => `This edge may still serve content purged after ${since}`,
