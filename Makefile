@@ -105,7 +105,7 @@ fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 WCDN_MODEL_SEEDS=$${WCDN_MODEL_SEEDS:-500} \
 	$(RELEASE_COMPILE) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-crypto -p wcdn-gossip -p wcdn-daemon -p wcdn-disk -p wcdn-node \
-		-p wcdn-control-plane-config -p wcdn-control-plane-store -p wcdn-control-plane-core -p wcdn-control-plane-grpc -p wcdn-control-plane-rest -p wcdn-control-plane-s3
+		-p wcdn-control-plane-config -p wcdn-control-plane-store -p wcdn-control-plane-core -p wcdn-control-plane-grpc -p wcdn-control-plane-rest -p wcdn-control-plane-s3 -p wcdn-control-plane-backup
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(RELEASE_COMPILE) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 	@WCDN_API_FUZZ_EXAMPLES=$${WCDN_API_FUZZ_EXAMPLES:-8} $(TEST) clients openapi::a_fuzzer

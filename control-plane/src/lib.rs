@@ -3,6 +3,7 @@
 //! - `config`: configuration keys, defaults and validation
 //! - `store`: the data model and SQL
 //! - `core`: operations and background jobs
+//! - `backup`: automatic backups and recovery
 //! - `grpc`, `rest`: the API servers
 //! - `ui`: the embedded dashboard and guides
 //!

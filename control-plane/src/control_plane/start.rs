@@ -126,6 +126,8 @@ async fn start_components(
     let addresses = Addresses::from_listeners(&listeners, s3_listener.as_ref())?;
     let location = Location::of(&config.store)?;
     let lock = location.lock().await?;
+    uploads::spool::reject_new_database(&config.uploads, &location)
+        .map_err(system_error("with a new database"))?;
     let store = open_with_retry(&location, &shutdown).await?;
     let open_spool = Box::pin(Spool::open(&config.uploads, &location, &store));
     let spool = open_spool.await.map_err(system_error("the spool"))?;
@@ -198,6 +200,7 @@ async fn start_components(
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
     let master_key = MasterKey::open(&config, secrets.key_transport, &store).await?;
     master_key.start_rotation(&store, &jobs);
+    wcdn_backup::job::start(&config, &store, &master_key, &jobs);
     let records = Records { store, log, audit: Arc::new(audit), master_key };
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
     let streams = StreamFactory::new(

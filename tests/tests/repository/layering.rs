@@ -29,7 +29,11 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("control-plane-grpc", &["control-plane-core"]),
     ("control-plane-rest", &["control-plane-grpc", "json"]),
     ("control-plane-s3", &["control-plane-core"]),
-    ("control-plane", &["control-plane-rest", "control-plane-s3", "control-plane-ui"]),
+    ("control-plane-backup", &["control-plane-core"]),
+    (
+        "control-plane",
+        &["control-plane-backup", "control-plane-rest", "control-plane-s3", "control-plane-ui"],
+    ),
     ("dev", &["node", "control-plane"]),
     ("fuzz", &["node", "control-plane"]),
     ("tests", &["dev", "wcdn"]),

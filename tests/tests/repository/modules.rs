@@ -30,7 +30,7 @@ const CRATES: [&str; 14] = [
 
 /// Crates that are checked file by file. In the store, one transaction spans several features, and the API's router and its
 /// handlers use each other's folders, so only their files can be ordered.
-const LAYERS: [&str; 7] = [
+const LAYERS: [&str; 8] = [
     "control-plane",
     "control-plane/config",
     "control-plane/store",
@@ -38,6 +38,7 @@ const LAYERS: [&str; 7] = [
     "control-plane/grpc",
     "control-plane/rest",
     "control-plane/s3",
+    "control-plane/backup",
 ];
 
 /// The modules that each module names.

@@ -1,0 +1,242 @@
+//! The background job that writes backups. No request waits for it, so a failing destination blocks nothing.
+
+use std::{sync::Arc, time::Duration};
+
+use age::x25519::Recipient;
+use anyhow::{Context as _, Result};
+use object_store::{ObjectStoreExt as _, PutPayload};
+use tokio::{
+    sync::Notify,
+    task::spawn_blocking,
+    time::{Instant, MissedTickBehavior, interval, sleep},
+};
+use wcdn_config::{BackupDestination, Config};
+use wcdn_core::{jobs::Jobs, master_key::MasterKey};
+use wcdn_daemon::with_causes;
+use wcdn_proto::Span;
+use wcdn_store::{
+    Store,
+    backups::{BackupState, KeyFingerprint},
+    jobs::FencingToken,
+    now_ms,
+};
+
+use crate::{
+    catalog,
+    destination::{self, Access},
+    keys::{MASTER_KEY, read_configured},
+    repository::{CATALOG, Repository},
+    retention::{Retention, remove_partial_files},
+    snapshot,
+};
+
+/// The pause after a snapshot, as a multiple of its duration, and its limit. It bounds the load from frequent deploys.
+const PAUSE_FACTOR: u32 = 4;
+const MAX_PAUSE: Duration = Duration::from_secs(600);
+
+/// Time without a backup attempt after which no other control plane is assumed to have a destination.
+const ABANDONED_AFTER_MS: u64 = 3_600_000;
+
+struct BackupJob {
+    config: Config,
+    destination: BackupDestination,
+    store: Store,
+    /// The keys that this control plane has loaded.
+    keys: Vec<KeyFingerprint>,
+    /// Signals the end of each catalog round, which may have requested a snapshot.
+    round_ended: Notify,
+}
+
+/// Starts backups if a destination is configured, and otherwise stops capturing changes for them.
+pub fn start(config: &Config, store: &Store, master_key: &MasterKey, jobs: &Jobs) {
+    let Some(destination) = config.backup.destination.clone() else {
+        return jobs.spawn(disable(store.clone()));
+    };
+    let mut keys =
+        Vec::from_iter(read_configured(config).into_iter().flatten().map(|key| key.fingerprint()));
+    // A wrong master key encrypts nothing, and has its own alert.
+    keys.retain(|key| key.name != MASTER_KEY || master_key.check().is_ok());
+    let job = Arc::new(BackupJob {
+        config: config.clone(),
+        destination,
+        store: store.clone(),
+        keys,
+        round_ended: Notify::new(),
+    });
+    jobs.spawn(Arc::clone(&job).track_keys());
+    jobs.run_as_singleton("backup", move |fence| {
+        let job = Arc::clone(&job);
+        async move {
+            tokio::join!(Box::pin(job.write_catalog(fence)), Box::pin(job.write_snapshots(fence)));
+        }
+    });
+}
+
+async fn disable(store: Store) {
+    loop {
+        let state = store.retry_forever("read backup state", || store.backup_state()).await;
+        if state.destination.is_none() {
+            return;
+        }
+        if !store.is_shared() || now_ms().saturating_sub(state.attempted_at_ms) > ABANDONED_AFTER_MS
+        {
+            tracing::warn!("backups have stopped, because backup.destination is no longer set");
+            return store.retry_forever("disable backups", || store.disable_backups()).await;
+        }
+        sleep(Duration::from_secs(60)).await;
+    }
+}
+
+impl BackupJob {
+    /// Records that backups need this control plane's keys, which shows when the recovery file is outdated.
+    async fn track_keys(self: Arc<Self>) {
+        let backup = &self.config.backup;
+        loop {
+            let until_ms = now_ms().saturating_add(millis(backup.retention));
+            let record = || self.store.record_needed_keys(&self.keys, until_ms);
+            self.store.retry_forever("record keys for backups", record).await;
+            sleep(3 * backup.catalog_interval.duration()).await;
+        }
+    }
+
+    async fn write_catalog(&self, fence: FencingToken) {
+        let mut ticks = interval(self.config.backup.catalog_interval.duration());
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            if let Err(error) = Box::pin(self.run_catalog_round(fence)).await {
+                let problem = describe(&error);
+                tracing::warn!(problem, "cannot back up the catalog; will retry");
+                let record = || self.store.record_catalog_result(fence, Err(&problem));
+                self.store.retry_forever("record backup failure", record).await;
+            }
+            self.round_ended.notify_one();
+        }
+    }
+
+    async fn run_catalog_round(&self, fence: FencingToken) -> Result<()> {
+        let store = &self.store;
+        if let Some(initial) = &self.config.backup.initial_recipient
+            && self.state().await?.recipient.is_none()
+        {
+            parse_recipient(initial).context("backup.initial_recipient is invalid")?;
+            store.record_recovery_file(initial, &self.keys).await?;
+        }
+        store.enable_backups(fence, &self.destination.to_string()).await?;
+        let state = self.state().await?;
+        let Some(recipient) = &state.recipient else { return Ok(()) };
+        let started_ms = now_ms();
+        let has_failed = !state.catalog_problem.is_empty();
+        // An empty segment proves that the destination works, and that nothing has changed.
+        let needs_proof =
+            has_failed || state.catalog_at_ms == 0 || self.is_interval_over(state.saved_segment);
+        if needs_proof || store.in_time(store.has_catalog_changes()).await? {
+            let id = store.start_segment(fence).await?;
+            let repository = self.connect().await?;
+            if has_failed {
+                // The backlog of an outage is too large to read for every attempt.
+                repository
+                    .objects
+                    .put(&repository.path(CATALOG, "probe"), PutPayload::new())
+                    .await?;
+            }
+            catalog::save(&self.config, store, id, &repository, &parse_recipient(recipient)?)
+                .await?;
+            store.finish_segment(fence, id).await?;
+        }
+        Ok(store.record_catalog_result(fence, Ok(started_ms)).await?)
+    }
+
+    /// Takes snapshots and applies retention. PostgreSQL only needs the latter.
+    async fn write_snapshots(&self, fence: FencingToken) {
+        let mut pruned_at_ms = 0;
+        loop {
+            self.round_ended.notified().await;
+            let started = Instant::now();
+            if let Err(error) = Box::pin(self.run_snapshot_round(fence, &mut pruned_at_ms)).await {
+                let problem = describe(&error);
+                tracing::warn!(problem, "a scheduled backup failed; will retry");
+                let record = || self.store.record_snapshot_problem(fence, &problem);
+                self.store.retry_forever("record backup failure", record).await;
+            }
+            sleep((started.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        }
+    }
+
+    async fn run_snapshot_round(&self, fence: FencingToken, pruned_at_ms: &mut u64) -> Result<()> {
+        let store = &self.store;
+        let state = self.state().await?;
+        let Some(recipient) = &state.recipient else { return Ok(()) };
+        let is_due = !store.is_shared() && self.is_snapshot_due(&state).await?;
+        // Nothing is deleted while new backups cannot be written.
+        let may_prune = state.catalog_problem.is_empty() && self.is_interval_over(*pruned_at_ms);
+        if !is_due && !may_prune {
+            return Ok(());
+        }
+        let repository = self.connect().await?;
+        if is_due {
+            let id =
+                snapshot::save(&self.config.store.path, &repository, &parse_recipient(recipient)?)
+                    .await?;
+            store.record_snapshot(fence, id.at_ms, id.epoch).await?;
+            tracing::info!(
+                lineage = repository.lineage,
+                took_ms = now_ms().saturating_sub(id.at_ms),
+                "a snapshot was stored and verified"
+            );
+        }
+        *pruned_at_ms = now_ms();
+        self.prune(&repository).await.context("cannot delete old backups")?;
+        Ok(store.record_snapshot_problem(fence, "").await?)
+    }
+
+    async fn is_snapshot_due(&self, state: &BackupState) -> Result<bool> {
+        let is_restored =
+            self.store.in_time(self.store.head()).await?.epoch != state.snapshot_epoch;
+        let is_requested =
+            state.snapshot_at_ms <= state.snapshot_requested_ms.max(state.enabled_at_ms);
+        Ok(is_restored || is_requested || self.is_interval_over(state.snapshot_at_ms))
+    }
+
+    fn is_interval_over(&self, since_ms: u64) -> bool {
+        // The clock may have been set back.
+        now_ms().abs_diff(since_ms) >= millis(self.config.backup.snapshot_interval)
+    }
+
+    async fn prune(&self, repository: &Repository) -> Result<()> {
+        let period_ms = millis(self.config.backup.retention);
+        let retention =
+            Retention { now_ms: now_ms(), period_ms, takes_snapshots: !self.store.is_shared() };
+        retention.prune(repository).await?;
+        if let BackupDestination::Directory(root) = &self.destination {
+            let folder = root.join(&repository.lineage);
+            spawn_blocking(move || remove_partial_files(&folder)).await??;
+        }
+        Ok(())
+    }
+
+    async fn state(&self) -> Result<BackupState> {
+        Ok(self.store.in_time(self.store.backup_state()).await?)
+    }
+
+    async fn connect(&self) -> Result<Repository> {
+        let credentials = self.config.backup.credentials_file.as_deref();
+        Ok(Repository {
+            objects: destination::connect(&self.destination, credentials, Access::Write).await?,
+            lineage: self.store.in_time(self.store.lineage_id()).await?,
+        })
+    }
+}
+
+fn parse_recipient(text: &str) -> Result<Recipient> {
+    text.parse().ok().context("expected an age public key, which starts with age1")
+}
+
+/// Returns one bounded line. An S3 error includes the body of the response.
+fn describe(error: &anyhow::Error) -> String {
+    with_causes(&**error).replace(char::is_control, " ").chars().take(600).collect()
+}
+
+fn millis(span: Span) -> u64 {
+    u64::try_from(span.duration().as_millis()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,256 @@
+//! Recovery from a backup destination and a recovery file.
+//!
+//! Everything is prepared in a scratch database or an open transaction. Only the last steps change anything, and they can be repeated.
+
+mod key_plan;
+mod report;
+mod select;
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, Result, bail};
+use futures_util::{StreamExt as _, stream};
+use wcdn_config::{BackupDestination, Config};
+use wcdn_store::{
+    Location, Store,
+    db::backup::{Restoration, adopt_shared_spool},
+};
+
+pub use self::report::Report;
+use self::{key_plan::KeyPlan, report::time};
+use crate::{
+    catalog,
+    destination::{self, Access},
+    plan::Chain,
+    recovery_file::RecoveryFile,
+    repository::{Listing, Repository, SPOOL, SnapshotId, spool_name},
+    transfer::{Unreadable, download},
+};
+
+/// Number of objects that are downloaded at once.
+const CONCURRENT_DOWNLOADS: usize = 8;
+
+pub struct Request {
+    pub destination: BackupDestination,
+    pub recovery_file: RecoveryFile,
+    pub lineage: Option<String>,
+    /// Backups that started after this Unix time in milliseconds are ignored.
+    pub until_ms: Option<u64>,
+    pub is_dry_run: bool,
+}
+
+struct Recovery<'a> {
+    config: &'a Config,
+    request: &'a Request,
+    repository: Repository,
+    listing: Listing,
+    report: Report,
+}
+
+/// Restores the database and the key files, or only checks that it could.
+pub async fn run(config: &Config, request: &Request) -> Result<Report> {
+    let location = Location::of(&config.store)?;
+    let credentials = config.backup.credentials_file.as_deref();
+    let objects = destination::connect(&request.destination, credentials, Access::Read).await?;
+    let postgres = if location.is_shared() { Some(Store::open(&location).await?) } else { None };
+    let own_lineage = match &postgres {
+        Some(store) => Some(store.lineage_id().await?),
+        None => None,
+    };
+    let (repository, listing) =
+        select::lineage(&objects, request.lineage.as_deref(), own_lineage.as_deref())
+            .await
+            .with_context(|| format!("cannot recover from {}", request.destination))?;
+    // Edges ignore a log whose epoch is lower than one that they have seen.
+    let epochs = listing
+        .segments
+        .iter()
+        .map(|id| id.epoch)
+        .chain(listing.snapshots.iter().map(|id| id.epoch));
+    let least_epoch = epochs.max().unwrap_or(0).saturating_add(1);
+    let listing = select::until(listing, request.until_ms.unwrap_or(u64::MAX))?;
+    let report = Report {
+        is_dry_run: request.is_dry_run,
+        lineage: repository.lineage.clone(),
+        ..Report::default()
+    };
+
+    let mut recovery = Recovery { config, request, repository, listing, report };
+    match postgres {
+        Some(store) => Box::pin(recovery.recover_postgres(store, least_epoch)).await?,
+        None => Box::pin(recovery.recover_sqlite(least_epoch)).await?,
+    }
+    Ok(recovery.report)
+}
+
+impl Recovery<'_> {
+    async fn recover_sqlite(&mut self, least_epoch: u64) -> Result<()> {
+        let (restoration, snapshot) = self.download_snapshot().await?;
+        let store = restoration.open().await?;
+        self.report.snapshot_at_ms = Some(snapshot.at_ms);
+        self.report.complete_until_ms = snapshot.at_ms;
+        self.apply_catalog(&store, Chain::after_snapshot(snapshot, &self.listing)).await?;
+        self.download_spool(&restoration).await?;
+        self.report.differences = restoration.compare(&store).await?;
+        self.restore_keys(&store).await?;
+        if self.request.is_dry_run {
+            store.close().await;
+        } else {
+            self.report.replaced = restoration.commit(store, least_epoch).await?;
+        }
+        Ok(())
+    }
+
+    async fn recover_postgres(&mut self, store: Store, least_epoch: u64) -> Result<()> {
+        // A drill against the live database may have nothing to apply, but must still prove the key.
+        let newest = *self.listing.segments.last().context("the backup has no catalog")?;
+        let identity = &self.request.recovery_file.identity;
+        if let Err(cause @ Unreadable::WrongKey) =
+            catalog::load(self.config, newest, &self.repository, identity).await?
+        {
+            bail!("the catalog of {} {cause}", time(newest.number));
+        }
+        let is_own = store.lineage_id().await? == self.repository.lineage;
+        let base = if is_own { store.backup_state().await?.started_segment } else { 0 };
+        self.report.complete_until_ms = base;
+        self.apply_catalog(&store, Chain::after(base, &self.listing.segments)).await?;
+        if let Some(folder) = &self.config.uploads.spool_dir {
+            self.report
+                .catalog
+                .pending
+                .retain(|version| !folder.join(&version.spool_entry).exists());
+        }
+        self.restore_keys(&store).await?;
+        if !self.request.is_dry_run {
+            store.raise_epoch(least_epoch).await?;
+            if let Some(folder) = &self.config.uploads.spool_dir {
+                adopt_shared_spool(&store, folder).await?;
+            }
+        }
+        store.close().await;
+        Ok(())
+    }
+
+    /// Downloads the newest snapshot that is not damaged.
+    async fn download_snapshot(&mut self) -> Result<(Restoration, SnapshotId)> {
+        let database = &self.config.store.path;
+        let spool_dir = self.config.uploads.spool_dir.as_deref();
+        while let Some(id) = self.listing.snapshots.pop() {
+            let restoration = match self.request.is_dry_run {
+                true => Restoration::rehearse(database, spool_dir).await?,
+                false => Restoration::begin(database, spool_dir).await?,
+            };
+            let path = self.repository.database_path(id);
+            let file = restoration.create_file()?;
+            match download(
+                &self.repository.objects,
+                &path,
+                file,
+                &self.request.recovery_file.identity,
+            )
+            .await?
+            {
+                Ok(()) => return Ok((restoration, id)),
+                Err(cause @ Unreadable::WrongKey) => bail!(
+                    "the snapshot of {} {cause}; use that file, or pass an earlier time with --at",
+                    time(id.at_ms)
+                ),
+                Err(cause) => self
+                    .report
+                    .problems
+                    .push(format!("The snapshot of {} {cause}.", time(id.at_ms))),
+            }
+        }
+        if self.report.problems.is_empty() {
+            bail!(
+                "the backup has no snapshot; if it is from PostgreSQL, run pg_restore first and set store.url"
+            );
+        }
+        bail!("no snapshot can be read. {}", self.report.problems.join(" "))
+    }
+
+    async fn apply_catalog(&mut self, store: &Store, chain: Chain) -> Result<()> {
+        let Self { config, request, repository, report, .. } = self;
+        report.other_history_ms = chain.other_history_ms;
+        for gap in &chain.gaps {
+            let since =
+                if gap.start == 0 { String::new() } else { format!(" from {}", time(gap.start)) };
+            report
+                .problems
+                .push(format!("The catalog lacks the changes{since} until {}.", time(gap.end)));
+        }
+        let mut applier = store.apply_catalog().await?;
+        let load = async |id| {
+            (id, catalog::load(config, id, repository, &request.recovery_file.identity).await)
+        };
+        let mut segments = stream::iter(chain.segments.clone())
+            .map(|id| Box::pin(load(id)))
+            .buffered(CONCURRENT_DOWNLOADS);
+        while let Some((id, loaded)) = segments.next().await {
+            match loaded? {
+                Ok(segment) => {
+                    catalog::apply(segment, &mut applier).await?;
+                    report.segments += 1;
+                    report.complete_until_ms = report.complete_until_ms.max(id.number);
+                }
+                Err(cause) => report.problems.push(format!(
+                    "The catalog segment with the changes from {} until {} {cause}.",
+                    time(id.previous),
+                    time(id.number)
+                )),
+            }
+        }
+        report.catalog = applier.finish().await?;
+        // With SQLite, this is still the scratch database.
+        if !request.is_dry_run || !store.is_shared() {
+            applier.commit(chain.segments.last().map(|id| id.number)).await?;
+        }
+        Ok(())
+    }
+
+    /// Downloads the bytes of pending versions. Those that have none stay in the report.
+    async fn download_spool(&mut self, restoration: &Restoration) -> Result<()> {
+        let Self { request, repository, report, .. } = self;
+        let identity = &request.recovery_file.identity;
+        let recipient = identity.to_public();
+        let stored = repository.names(SPOOL).await?;
+        let pending = &mut report.catalog.pending;
+        let count = pending.len();
+        pending.retain(|version| !restoration.has_spool_entry(&version.spool_entry));
+        let mut available =
+            BTreeSet::from_iter(pending.iter().map(|version| version.spool_entry.clone()));
+        available.retain(|entry| stored.contains(&spool_name(entry, &recipient)));
+
+        let load = async |entry: String| {
+            let path = repository.path(SPOOL, &spool_name(&entry, &recipient));
+            let file = restoration.create_spool_entry(&entry)?;
+            anyhow::Ok((download(&repository.objects, &path, file, identity).await?, entry))
+        };
+        let mut downloads = stream::iter(available.clone())
+            .map(|entry| Box::pin(load(entry)))
+            .buffer_unordered(CONCURRENT_DOWNLOADS);
+        while let Some(result) = downloads.next().await {
+            if let (Err(cause), entry) = result? {
+                report.problems.push(format!("The pending upload {entry} {cause}."));
+                available.remove(&entry);
+            }
+        }
+        pending.retain(|version| !available.contains(&version.spool_entry));
+        report.restored_pending = count - pending.len();
+        Ok(())
+    }
+
+    async fn restore_keys(&mut self, store: &Store) -> Result<()> {
+        let recovery_file = &self.request.recovery_file;
+        let unsaved = store.keys_missing_from_recovery_file().await?;
+        let plan =
+            KeyPlan::new(self.config, recovery_file, unsaved, &self.report.catalog.sample_keys);
+        plan.check(&mut self.report);
+        if !self.request.is_dry_run {
+            plan.write_files(&mut self.report)?;
+            plan.master_key().rewrap_all(store).await?;
+            recovery_file.register(store).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,141 @@
+//! Putting the keys of the recovery file in place.
+
+use std::{
+    fs::File,
+    io::Write as _,
+    path::{self, Path, PathBuf},
+};
+
+use anyhow::{Context as _, Result};
+use tempfile::NamedTempFile;
+use wcdn_config::Config;
+use wcdn_core::master_key::MasterKey;
+use wcdn_store::{
+    backups::KeyFingerprint,
+    create_folder,
+    db::backup::{inherit_owner, set_aside},
+    files::model::WrappedKey,
+};
+
+use super::report::Report;
+use crate::{
+    keys::{KeyFiles, MASTER_KEY, NamedKey, key_files},
+    recovery_file::RecoveryFile,
+};
+
+/// The keys of the recovered deployment.
+pub(super) struct KeyPlan {
+    /// Every key at hand. The first of each name is the current one.
+    keys: Vec<NamedKey>,
+    /// The keys that the backup needs, but that the recovery file lacks.
+    unsaved: Vec<KeyFingerprint>,
+    writes: Vec<(PathBuf, NamedKey)>,
+    /// The settings that the operator must add.
+    advice: Vec<String>,
+}
+
+impl KeyPlan {
+    /// Decides which files to write. `unsaved` is the database's record, and `samples` has a key for each master key in use.
+    pub(super) fn new(
+        config: &Config,
+        recovery_file: &RecoveryFile,
+        mut unsaved: Vec<KeyFingerprint>,
+        samples: &[WrappedKey],
+    ) -> Self {
+        for sample in samples {
+            let master =
+                KeyFingerprint { name: MASTER_KEY.to_owned(), id: sample.master_key_id.clone() };
+            if !unsaved.contains(&master) {
+                unsaved.push(master);
+            }
+        }
+        unsaved.retain(|needed| recovery_file.keys.iter().all(|key| key.fingerprint() != *needed));
+        let mut plan = Self { keys: Vec::new(), unsaved, writes: Vec::new(), advice: Vec::new() };
+        for files in key_files(config) {
+            let fallback = config.store.path.with_file_name(files.name);
+            if files.current.is_none() && recovery_file.keys_named(files.name).next().is_some() {
+                plan.advice.push(format!(
+                    "Set {} to {} before you start the control plane.",
+                    files.setting,
+                    fallback.display()
+                ));
+            }
+            plan.add_file(&files, files.current.unwrap_or(&fallback), recovery_file);
+            if let Some(previous) = files.previous {
+                plan.add_file(&files, previous, recovery_file);
+            }
+        }
+        plan.keys.extend(recovery_file.keys.iter().cloned());
+        plan
+    }
+
+    /// Keeps a file that has one of the deployment's keys, and otherwise assigns it the newest key that is left.
+    fn add_file(&mut self, files: &KeyFiles<'_>, path: &Path, recovery_file: &RecoveryFile) {
+        let is_own = |key: &NamedKey| {
+            recovery_file.keys.contains(key) || self.unsaved.contains(&key.fingerprint())
+        };
+        if let Some(key) = files.read(path).ok().filter(is_own) {
+            self.keys.push(key);
+        } else if let Some(key) =
+            recovery_file.keys_named(files.name).find(|key| !self.keys.contains(key))
+        {
+            self.keys.push(key.clone());
+            self.writes.push((path.to_owned(), key.clone()));
+        }
+    }
+
+    pub(super) fn master_key(&self) -> MasterKey {
+        let keys = self.keys.iter().filter(|key| key.name == MASTER_KEY);
+        MasterKey::for_recovery(keys.map(|key| key.key.clone()).collect())
+    }
+
+    /// Unwraps the sample keys, and reports the keys that are missing.
+    pub(super) fn check(&self, report: &mut Report) {
+        for KeyFingerprint { name, id } in &self.unsaved {
+            report.problems.push(format!(
+                "The recovery file lacks the {name} with ID {id}. Use a newer file, or update it with `recovery-file --from`."
+            ));
+        }
+        let master_key = self.master_key();
+        for sample in &report.catalog.sample_keys {
+            match master_key.unwrap_key(sample) {
+                Ok(_) => report.unwrapped_keys += 1,
+                Err(_) => report.problems.push(format!(
+                    "The files that use master key {} cannot be decrypted.",
+                    sample.master_key_id
+                )),
+            }
+        }
+        report.key_files = self.writes.iter().map(|(path, _)| path.clone()).collect();
+        report.advice.clone_from(&self.advice);
+    }
+
+    pub(super) fn write_files(&self, report: &mut Report) -> Result<()> {
+        for (path, key) in &self.writes {
+            let replaced = write_key(path, key).with_context(|| {
+                format!("cannot write {}; if it is read-only, give it the recovery file's {} and run this again", path.display(), key.name)
+            })?;
+            report.replaced_keys.extend(replaced);
+        }
+        if !report.replaced_keys.is_empty() {
+            let advice = "Edges that use the replaced keys need the recovered cluster.key, and the output of \
+                `wcdn-control-plane issuer-key` in gossip.issuer_keys.";
+            report.advice.push(advice.to_owned());
+        }
+        Ok(())
+    }
+}
+
+/// Returns the new name of the file that was there.
+fn write_key(path: &Path, key: &NamedKey) -> Result<Option<PathBuf>> {
+    create_folder(path)?;
+    let folder = path::absolute(path)?.with_file_name("");
+    let mut file = NamedTempFile::new_in(&folder)?;
+    writeln!(file, "{}", key.expose_hex())?;
+    inherit_owner(file.path(), path)?;
+    file.as_file().sync_all()?;
+    let replaced = path.exists().then(|| set_aside(path)).transpose()?;
+    file.persist(path)?;
+    File::open(folder)?.sync_all()?;
+    Ok(replaced)
+}

@@ -1,0 +1,140 @@
+//! The report of a recovery or a drill.
+
+use std::{fmt, path::PathBuf};
+
+use jiff::Timestamp;
+use wcdn_store::catalog::{apply::AppliedCatalog, record::NoticeKind};
+
+/// The result of a recovery. `Display` formats it for a terminal.
+#[derive(Default)]
+pub struct Report {
+    pub(super) is_dry_run: bool,
+    pub(super) lineage: String,
+    pub(super) snapshot_at_ms: Option<u64>,
+    pub(super) segments: usize,
+    pub(super) complete_until_ms: u64,
+    pub(super) other_history_ms: Option<u64>,
+    /// Its `pending` has only the versions whose bytes are not in the backup.
+    pub(super) catalog: AppliedCatalog,
+    pub(super) restored_pending: usize,
+    pub(super) unwrapped_keys: usize,
+    pub(super) key_files: Vec<PathBuf>,
+    pub(super) replaced_keys: Vec<PathBuf>,
+    pub(super) replaced: Option<PathBuf>,
+    /// The protections and files that only the existing database has.
+    pub(super) differences: Vec<String>,
+    /// Faults of the backup or of the recovery file.
+    pub(super) problems: Vec<String>,
+    pub(super) advice: Vec<String>,
+}
+
+impl Report {
+    /// Returns whether a part of the backup is missing or cannot be read.
+    pub fn has_problems(&self) -> bool {
+        !self.problems.is_empty()
+    }
+
+    fn write_summary(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let verb = if self.is_dry_run { "Would recover" } else { "Recovered" };
+        writeln!(f, "{verb} lineage {}, up to {}.", self.lineage, time(self.complete_until_ms))?;
+        let mut row = |label: &str, value: &dyn fmt::Display| writeln!(f, "  {label:<17} {value}");
+        if let Some(at_ms) = self.snapshot_at_ms {
+            row("snapshot", &format!("{}; the integrity check passed", time(at_ms)))?;
+            row("pending uploads", &self.restored_pending)?;
+        }
+        row("catalog segments", &self.segments)?;
+        row("vaults", &self.catalog.vaults)?;
+        row("files", &self.catalog.files)?;
+        match self.catalog.sample_keys.len() {
+            0 => row("encryption", &"no file uses the master key")?,
+            used => row(
+                "encryption",
+                &format!("unwrapped a file key for {} of {used} master keys", self.unwrapped_keys),
+            )?,
+        }
+        for path in &self.key_files {
+            row("key file", &path.display())?;
+        }
+        for path in self.replaced.iter().chain(&self.replaced_keys) {
+            row("set aside", &path.display())?;
+        }
+        Ok(())
+    }
+
+    fn restrictions(&self) -> Vec<String> {
+        let vaults = self.catalog.restricted_vaults.iter().map(|name| {
+            format!("Vault {name:?} was created or opened later. Open it with `wcdn vaults update VAULT --access`.")
+        });
+        let sites = self.catalog.restricted_sites.iter().map(|name| {
+            format!("Site {name:?} keeps a password that was removed later. Check its live deploy before you remove it.")
+        });
+        vaults.chain(sites).collect()
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_summary(f)?;
+        let mut lost = Vec::new();
+        let mut dropped = Vec::new();
+        for (kind, name) in &self.catalog.unrestored {
+            match kind {
+                NoticeKind::Deployed => lost.push(format!(
+                    "The last deploy or rollback of site {name:?}. Deploy it again."
+                )),
+                NoticeKind::DomainAdded => lost.push(format!("Domain {name:?}. Add it again.")),
+                NoticeKind::KeyCreated => lost.push(format!("API key {name:?}. Create it again.")),
+                NoticeKind::DeployedPasswords => dropped
+                    .push(format!("The Basic-Auth rules of the last deploy of site {name:?}.")),
+                NoticeKind::KeyChanged => dropped
+                    .push(format!("API key {name:?} has its earlier secret and permissions.")),
+                NoticeKind::KeyRevoked => {
+                    dropped.push(format!("API key {name:?} was revoked, and may be valid again."))
+                }
+                NoticeKind::HookDeleted => {
+                    dropped.push(format!("Purge hook {name:?} was deleted, and may work again."))
+                }
+                NoticeKind::Suspended => dropped.push(format!("The suspension of {name:?}.")),
+            }
+        }
+        let pending = Vec::from_iter(
+            self.catalog.pending.iter().map(|version| format!("{:?}", version.path)),
+        );
+        let mut advice = self.advice.clone();
+        advice.extend(self.other_history_ms.map(|at_ms| {
+            format!("Another copy of this database wrote backups until {}. They were not used; --at selects an earlier state.", time(at_ms))
+        }));
+        for (title, lines) in [
+            ("Problems with the backup", &self.problems),
+            ("Dropped protections", &dropped),
+            ("Lost", &lost),
+            (
+                "Pending uploads that are lost, unless the control plane finds them on Walrus",
+                &pending,
+            ),
+            ("More restricted than before", &self.restrictions()),
+            ("Compared with the existing database", &self.differences),
+            ("Notes", &advice),
+        ] {
+            if !lines.is_empty() {
+                writeln!(f, "\n{title}:\n  {}", lines.join("\n  "))?;
+            }
+        }
+        let copy = if self.snapshot_at_ms.is_some() { "snapshot" } else { "dump" };
+        writeln!(f, "\nAny change after {} is not in the backup.", time(self.complete_until_ms))?;
+        writeln!(
+            f,
+            "Deploys, API keys, webhooks, alerts, analytics and the audit log come from the {copy}."
+        )?;
+        f.write_str(match self.is_dry_run {
+            true => "This was a dry run; nothing was changed.",
+            false => "Next, start the control plane and run `wcdn doctor`.",
+        })
+    }
+}
+
+/// Formats Unix milliseconds as RFC 3339, in whole seconds.
+pub(super) fn time(unix_ms: u64) -> String {
+    let second = i64::try_from(unix_ms / 1_000).unwrap_or(i64::MAX);
+    Timestamp::from_second(second).unwrap_or(Timestamp::MAX).to_string()
+}
