@@ -17,9 +17,11 @@ use wcdn_daemon::{
     supervisor::Supervisor,
 };
 use wcdn_proto::{Scope, Scopes};
+use wcdn_store::{Location, db::backup};
 
 mod allocator;
 mod init;
+mod recovery;
 
 /// The file name that means standard input or output.
 const STDIO: &str = "-";
@@ -68,7 +70,29 @@ enum Command {
         #[arg(long = "scope", value_name = "SCOPE")]
         scopes: Vec<Scope>,
     },
-    /// Back up the SQLite store. The control plane may be running. Key files and pending uploads are not included.
+    /// Create the recovery file, which opens automatic backups and holds the deployment's keys.
+    ///
+    /// Backups start once it exists. After a key rotation, update it with --from. The control plane may be running.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml recovery-file wcdn-recovery.txt\n  \
+        wcdn-control-plane --config wcdn.toml recovery-file new.txt --from wcdn-recovery.txt"
+    )]
+    RecoveryFile(recovery::RecoveryFileArgs),
+    /// Recover the database, pending uploads and key files from automatic backups.
+    ///
+    /// Stop the control plane first. With PostgreSQL, run it after pg_restore. An existing SQLite database or key file
+    /// is set aside, not deleted. If the command is interrupted, run it again.
+    #[command(
+        after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml recover --recovery-file wcdn-recovery.txt --dry-run\n  \
+        wcdn-control-plane --config wcdn.toml recover --recovery-file wcdn-recovery.txt --from /mnt/backups"
+    )]
+    Recover(recovery::RecoverArgs),
+    /// Make edges follow this database, although they hold the sites and names of another.
+    ///
+    /// The edges stop serving those sites and names. Use it only to start over; otherwise, recover the original database.
+    #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml adopt-edges")]
+    AdoptEdges,
+    /// Copy the SQLite database and its pending uploads to one file. The control plane may be running. Key files are not included.
     #[command(
         after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml backup backup.db\n  \
         wcdn-control-plane --config wcdn.toml backup - | gzip > backup.db.gz"
@@ -77,8 +101,8 @@ enum Command {
         /// The file to create, or - for standard output.
         file: PathBuf,
     },
-    /// Replace the SQLite file with a backup. Stop the control plane first. This starts a new log epoch, so edges
-    /// refetch their cached content. Do not copy a backup into place by hand, because edges may not notice it.
+    /// Replace the SQLite database with a file from `backup`, and set the old one aside. Stop the control plane first.
+    /// Do not copy a backup into place by hand, because edges may not notice it.
     #[command(
         after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml restore backup.db\n  \
         gunzip < backup.db.gz | wcdn-control-plane --config wcdn.toml restore -"
@@ -106,9 +130,9 @@ enum Command {
     },
     /// Start a new log epoch after a PostgreSQL restore or a failover that lost data.
     ///
-    /// Run this after pg_restore, or after promoting a standby that was lagging. Edges stop trusting their cached
-    /// content. Running control planes switch to the new log epoch automatically. Uploads that are missing from
-    /// uploads.spool_dir are marked as failed.
+    /// Run this after promoting a standby that was lagging, or after pg_restore if there are no automatic backups to
+    /// `recover` from. Running control planes switch to the new log epoch automatically. Uploads that are missing from
+    /// uploads.spool_dir are marked as failed, unless they may be on Walrus.
     #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml raise-epoch")]
     RaiseEpoch {
         /// Minimum value for the new log epoch. If this host's clock is behind, pass a value greater than the
@@ -120,7 +144,7 @@ enum Command {
     #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml issuer-key")]
     IssuerKey,
     /// Wait for SIGTERM without opening the store. This keeps a container running, so that you can run
-    /// `restore` in it.
+    /// `recover` or `restore` in it.
     #[command(after_help = "Examples:\n  wcdn-control-plane --config wcdn.toml idle")]
     Idle,
 }
@@ -196,20 +220,10 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
             commands::backup(store, &file).await.map_err(Failure::other)?;
             println!("copied {} to {}", store.path.display(), file.display());
         }
-        Command::Restore { file } => {
-            let (replaced, source) = if file == Path::new(STDIO) {
-                refuse_terminal(&io::stdin(), "standard input", "restore - < FILE")?;
-                let restoring = commands::restore_from(io::stdin(), store);
-                (interruptible(restoring, &signals).await?, "standard input".to_owned())
-            } else {
-                let replaced = commands::restore(&file, store).await.map_err(Failure::other)?;
-                (replaced, file.display().to_string())
-            };
-            println!("restored {} from {source}", store.path.display());
-            if let Some(replaced) = replaced {
-                println!("the previous store was moved to {}", replaced.display());
-            }
-        }
+        Command::Restore { file } => restore(&file, config, &signals).await?,
+        Command::RecoveryFile(args) => recovery::write_recovery_file(args, config).await?,
+        Command::Recover(args) => recovery::recover(args, config, &signals).await?,
+        Command::AdoptEdges => recovery::adopt_edges(config).await?,
         Command::Migrate { to, password_file } => {
             let invalid = |error| Failure::other(io::Error::other(format!("--to: {error}")));
             let to = to.parse::<settings::StoreUrl>().map_err(invalid)?;
@@ -231,6 +245,33 @@ async fn perform(command: Command, config: &Config, signals: Signals) -> Result<
                 }
             }
         }
+    }
+    Ok(())
+}
+
+async fn restore(file: &Path, config: &Config, signals: &Signals) -> Result<(), Failure> {
+    let location = Location::of(&config.store).map_err(Failure::other)?;
+    let database = location.file().map_err(Failure::other)?;
+    let spool_dir = config.uploads.spool_dir.as_deref();
+    let (restored, source) = if file == Path::new(STDIO) {
+        refuse_terminal(&io::stdin(), "standard input", "restore - < FILE")?;
+        let restoring = backup::restore_from(io::stdin(), database, spool_dir);
+        (interruptible(restoring, signals).await?, "standard input".to_owned())
+    } else {
+        let restored = backup::restore(file, database, spool_dir).await.map_err(Failure::other)?;
+        (restored, file.display().to_string())
+    };
+    println!("restored {} from {source}", database.display());
+    if let Some(replaced) = restored.replaced {
+        println!("the previous store was moved to {}", replaced.display());
+    }
+    if !restored.dropped.is_empty() {
+        println!("review before you start:\n  {}", restored.dropped.join("\n  "));
+    }
+    if config.backup.destination.is_some() {
+        println!(
+            "automatic backups may have newer files; check with `recover --dry-run` before you start the control plane"
+        );
     }
     Ok(())
 }
