@@ -3,6 +3,8 @@
 //! Each file appears atomically, and keys are written before configuration. A second run therefore completes an
 //! interrupted one, and a key that is missing next to a configuration file was lost.
 
+mod backups;
+
 use std::{
     fs::{self, File, Permissions},
     io::{self, Write as _},
@@ -13,6 +15,7 @@ use std::{
 use anyhow::{Context as _, Result, ensure};
 use data_encoding::HEXLOWER;
 use tempfile::NamedTempFile;
+use wcdn_backup::{keys::NamedKey, recovery_file::RecoveryFile};
 use wcdn_config::{Config, is_host_name};
 use wcdn_daemon::secret::Key;
 use wcdn_gossip::frame::SigningKey;
@@ -59,6 +62,8 @@ pub(crate) struct InitArgs {
     /// Directory to write to. The systemd units read only the default one.
     #[arg(long, default_value = SYSTEM_DIR, value_parser = parse_dir)]
     dir: PathBuf,
+    #[command(flatten)]
+    backups: backups::BackupArgs,
 }
 
 /// Validates the flags and the existing files, and then creates the missing files.
@@ -66,12 +71,27 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     let dir = args.dir.as_path();
     let is_system = dir == Path::new(SYSTEM_DIR);
     let group = is_system.then(find_group).transpose()?;
-    let key = |name: &'static str| read_or_generate(&dir.join(name)).map(|bytes| (name, bytes));
+    if is_system {
+        args.backups.check_for_service()?;
+    }
+    let has_keys = dir.join("cluster.key").exists();
+    let saved = args.backups.read_recovery_file(has_keys)?;
+    let key = |name: &'static str| choose_key(dir, name, saved.as_ref()).map(|bytes| (name, bytes));
     let signing = key("signing.key")?;
     let keys = [key("cluster.key")?, signing, key("master.key")?, key(PUBLISHER_SECRET)?];
     let issuer_key = SigningKey::from_seed(&signing.1).public().to_string();
-    let configs = TEMPLATES.map(|(name, text)| (dir.join(name), args.render(text, &issuer_key)));
-    let [(_, control_plane), ..] = &configs;
+    let mut configs =
+        TEMPLATES.map(|(name, text)| (dir.join(name), args.render(text, &issuer_key)));
+    let [(config_path, control_plane), ..] = &mut configs;
+    // After a complete run, the recovery file may have been moved off the server.
+    let recipient =
+        saved.as_ref().map(RecoveryFile::recipient).or_else(|| configured_recipient(config_path));
+    let new_file_path = args.backups.recovery_path().filter(|_| recipient.is_none());
+    let new_file = generate_recovery_file(&keys);
+    if args.backups.recovery_path().is_some() {
+        *control_plane +=
+            &args.backups.render(dir, &recipient.unwrap_or_else(|| new_file.recipient()));
+    }
     let config: Config = toml::from_str(control_plane)?;
     config.check()?;
 
@@ -92,7 +112,8 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
     for (name, _) in keys.iter().filter(|(name, _)| is_installed && *name != PUBLISHER_SECRET) {
         let path = dir.join(name);
         ensure!(
-            path.exists(),
+            path.exists()
+                || saved.as_ref().is_some_and(|file| file.keys_named(name).next().is_some()),
             "this server is already configured, but {} is missing; restore it from a backup, because a new key \
              would not match the existing data",
             path.display()
@@ -122,10 +143,15 @@ pub(crate) fn run(args: &InitArgs) -> Result<()> {
             .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o640)))
             .with_context(|| format!("cannot let the group {GROUP} read {}", path.display()))?;
     }
+    if let Some(path) = new_file_path {
+        new_file.write(path)?;
+        println!("created {}", path.display());
+    }
+    args.backups.prepare_destination(dir, group)?;
     for (path, text) in &configs {
         create(dir, path, text, 0o644)?;
     }
-    args.print_next_steps(&config);
+    args.print_next_steps(&config, saved.is_some() && !has_keys);
     Ok(())
 }
 
@@ -157,7 +183,7 @@ impl InitArgs {
             .replace("{dir}", &self.dir.to_string_lossy())
     }
 
-    fn print_next_steps(&self, config: &Config) {
+    fn print_next_steps(&self, config: &Config, is_replacement: bool) {
         let Self { network, host, dir, .. } = self;
         let (funding, exchange) = if network == "testnet" {
             (
@@ -169,7 +195,7 @@ impl InitArgs {
         };
         println!(
             "\nNext steps:\n\
-             1. Back up {}. Encrypted files cannot be read without master.key.\n\
+             1. {}\n\
              2. Point {host} at this server, and open TCP ports 80 and 443.\n   \
              Sites cannot use this name or its subdomains.\n\
              3. With walrus installed in /usr/local/bin, start the services:\n     \
@@ -178,7 +204,7 @@ impl InitArgs {
              wcdn-publisher wallets\n{exchange}\
              5. Log in:\n     \
              wcdn login http://{} --api-key-file {}",
-            dir.display(),
+            self.backups.next_step(dir, is_replacement),
             config.listen.http,
             config.store.path.with_file_name("first.key").display(),
         );
@@ -190,8 +216,33 @@ impl InitArgs {
     }
 }
 
-fn read_or_generate(path: &Path) -> Result<[u8; 32]> {
-    Ok(if path.exists() { *Key::read(path)?.expose() } else { rand::random() })
+/// Returns the key from its file, or else from the recovery file, or else a new one.
+fn choose_key(dir: &Path, name: &str, recovery_file: Option<&RecoveryFile>) -> Result<[u8; 32]> {
+    let path = dir.join(name);
+    let saved = recovery_file.and_then(|file| file.keys_named(name).next());
+    if !path.exists() {
+        return Ok(saved.map_or_else(rand::random, |saved| *saved.key.expose()));
+    }
+    let key = Key::read(&path)?;
+    ensure!(
+        saved.is_none_or(|saved| saved.key == key),
+        "{} differs from the key in the recovery file, so nothing was changed; to replace that file's server, stop the services, move {} \
+         and their state directories in /var/lib/private away, and run init again",
+        path.display(),
+        dir.display()
+    );
+    Ok(*key.expose())
+}
+
+fn generate_recovery_file(keys: &[(&str, [u8; 32])]) -> RecoveryFile {
+    let keys = keys.iter().filter(|(name, _)| *name != PUBLISHER_SECRET);
+    RecoveryFile::generate(
+        keys.map(|&(name, bytes)| NamedKey { name: name.to_owned(), key: bytes.into() }).collect(),
+    )
+}
+
+fn configured_recipient(path: &Path) -> Option<String> {
+    toml::from_str::<Config>(&fs::read_to_string(path).ok()?).ok()?.backup.initial_recipient
 }
 
 /// Creates a file in `dir` atomically, unless it exists.

@@ -1,0 +1,154 @@
+//! The part of `init` that sets up backups, or takes the keys of a lost server from its recovery file.
+
+use std::{
+    fs::{self, OpenOptions, Permissions},
+    os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _, chown},
+    path::{Path, PathBuf},
+};
+
+use anyhow::{Context as _, Result, ensure};
+use wcdn_backup::recovery_file::RecoveryFile;
+use wcdn_config::BackupDestination;
+
+const DEFAULT_RECOVERY_FILE: &str = "wcdn-recovery.txt";
+const CREDENTIALS_FILE: &str = "backup.credentials";
+const DROP_IN_DIR: &str = "/etc/systemd/system/wcdn-control-plane.service.d";
+
+/// Directories that the service's sandbox hides.
+const HIDDEN_DIRS: [&str; 4] = ["/home", "/root", "/tmp", "/var/tmp"];
+
+#[derive(Debug, clap::Args)]
+pub(super) struct BackupArgs {
+    /// Where to store automatic backups: an absolute directory, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`.
+    #[arg(long, value_name = "DESTINATION")]
+    backup_to: Option<BackupDestination>,
+    /// The recovery file to create. If it exists, the server gets its keys, as a replacement needs before `recover`.
+    /// Default with --backup-to: wcdn-recovery.txt.
+    #[arg(long, value_name = "FILE")]
+    recovery_file: Option<PathBuf>,
+}
+
+impl BackupArgs {
+    /// Returns the path of the recovery file, if backups are wanted.
+    pub(super) fn recovery_path(&self) -> Option<&Path> {
+        let default = self.backup_to.as_ref().map(|_| Path::new(DEFAULT_RECOVERY_FILE));
+        self.recovery_file.as_deref().or(default)
+    }
+
+    /// Reads the recovery file if it exists. `has_keys` is true if this run repeats an earlier one.
+    pub(super) fn read_recovery_file(&self, has_keys: bool) -> Result<Option<RecoveryFile>> {
+        let Some(path) =
+            self.recovery_path().filter(|path| path.exists() || *path == Path::new("-"))
+        else {
+            return Ok(None);
+        };
+        ensure!(
+            has_keys || self.recovery_file.is_some(),
+            "{DEFAULT_RECOVERY_FILE} already exists, so nothing was changed; pass it with --recovery-file to replace its server, or \
+             pass another name for a new server"
+        );
+        RecoveryFile::read(path).map(Some)
+    }
+
+    /// Rejects a directory that the systemd unit cannot use.
+    pub(super) fn check_for_service(&self) -> Result<()> {
+        if let Some(BackupDestination::Directory(path)) = &self.backup_to {
+            let is_plain =
+                !path.to_string_lossy().contains(|c: char| c.is_control() || "\"\\%".contains(c));
+            ensure!(
+                is_plain,
+                "--backup-to must not contain quotes, backslashes, % or control characters"
+            );
+            ensure!(
+                !HIDDEN_DIRS.iter().any(|hidden| path.starts_with(hidden)),
+                "the service cannot write to {}; use a directory on another disk, such as /mnt/backups/wcdn",
+                path.display()
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the `[backup]` section of the configuration.
+    pub(super) fn render(&self, dir: &Path, recipient: &str) -> String {
+        let mut settings = toml::Table::new();
+        settings.insert("initial_recipient".to_owned(), recipient.into());
+        if let Some(destination) = &self.backup_to {
+            settings.insert("destination".to_owned(), destination.to_string().into());
+        }
+        if let Some(path) = self.credentials_path(dir) {
+            settings.insert("credentials_file".to_owned(), path.display().to_string().into());
+        }
+        format!("\n[backup]\n{settings}")
+    }
+
+    /// Creates the credentials file or the directory, and gives the service's `group` access to it.
+    pub(super) fn prepare_destination(&self, dir: &Path, group: Option<u32>) -> Result<()> {
+        let share = |path: &Path, mode| {
+            chown(path, None, group)?;
+            fs::set_permissions(path, Permissions::from_mode(mode))
+        };
+        if let Some(path) = self.credentials_path(dir) {
+            let created = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
+            created
+                .and_then(|_| share(&path, 0o640))
+                .with_context(|| format!("cannot create {}", path.display()))?;
+        }
+        if let (Some(BackupDestination::Directory(path)), Some(_)) = (&self.backup_to, group) {
+            let allow_writes = || {
+                create_public_directory(path)?;
+                // A directory with other contents keeps its permissions.
+                if path.read_dir()?.next().is_none() {
+                    share(path, 0o2770)?;
+                } else {
+                    println!(
+                        "kept    {0}; if the service cannot write to it, run: chown -R wcdn-control-plane: {0}",
+                        path.display()
+                    );
+                }
+                create_public_directory(Path::new(DROP_IN_DIR))?;
+                let unit = format!("[Service]\nReadWritePaths=\"-{}\"\n", path.display());
+                fs::write(Path::new(DROP_IN_DIR).join("backup.conf"), unit)
+            };
+            allow_writes()
+                .with_context(|| format!("cannot let the service write to {}", path.display()))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the first of the next steps.
+    pub(super) fn next_step(&self, dir: &Path, is_replacement: bool) -> String {
+        let mut lines = Vec::new();
+        lines.extend(self.credentials_path(dir).map(|path| {
+            format!(
+                "Put the lines AWS_ACCESS_KEY_ID=ID and AWS_SECRET_ACCESS_KEY=SECRET in {}.",
+                path.display()
+            )
+        }));
+        lines.push(match self.recovery_path() {
+            Some(path) if is_replacement => format!(
+                "Recover the database:\n     wcdn-control-plane --config {}/control-plane.toml recover --recovery-file {}",
+                dir.display(),
+                path.display()
+            ),
+            Some(path) => format!("Move {} off this server, and keep it secret. Backups cannot be opened without it.", path.display()),
+            None => format!("Back up {}. Encrypted files cannot be read without master.key.", dir.display()),
+        });
+        if self.backup_to.is_none() {
+            lines.push("Warning: the database has no backups, so losing this disk loses every file. See docs/operations/backup.md.".to_owned());
+        }
+        lines.join("\n   ")
+    }
+
+    fn credentials_path(&self, dir: &Path) -> Option<PathBuf> {
+        matches!(self.backup_to, Some(BackupDestination::S3(_))).then(|| dir.join(CREDENTIALS_FILE))
+    }
+}
+
+/// Creates a directory and its parents, which the service can traverse whatever the umask is.
+fn create_public_directory(path: &Path) -> std::io::Result<()> {
+    let missing = Vec::from_iter(path.ancestors().take_while(|folder| !folder.exists()));
+    fs::create_dir_all(path)?;
+    missing
+        .into_iter()
+        .try_for_each(|folder| fs::set_permissions(folder, Permissions::from_mode(0o755)))
+}
