@@ -80,9 +80,10 @@ impl fmt::Display for Report {
         for (kind, name) in &self.catalog.unrestored {
             match kind {
                 NoticeKind::Deployed => lost.push(format!(
-                    "The last deploy or rollback of site {name:?}. Deploy it again."
+                    "The last deploy or rollback of site {name:?}. Deploy it again; an earlier deploy may lack deleted files."
                 )),
                 NoticeKind::DomainAdded => lost.push(format!("Domain {name:?}. Add it again.")),
+                NoticeKind::DomainRemoved => dropped.push(format!("Domain {name:?} was removed, and may serve its site again.")),
                 NoticeKind::KeyCreated => lost.push(format!("API key {name:?}. Create it again.")),
                 NoticeKind::DeployedPasswords => dropped
                     .push(format!("The Basic-Auth rules of the last deploy of site {name:?}.")),
@@ -124,11 +125,11 @@ impl fmt::Display for Report {
         writeln!(f, "\nAny change after {} is not in the backup.", time(self.complete_until_ms))?;
         writeln!(
             f,
-            "Deploys, API keys, webhooks, alerts, analytics and the audit log come from the {copy}."
+            "Deploys, API keys, S3 folder markers, webhooks, alerts, analytics and the audit log come from the {copy}."
         )?;
         f.write_str(match self.is_dry_run {
             true => "This was a dry run; nothing was changed.",
-            false => "Next, start the control plane and run `wcdn doctor`.",
+            false => "Next, start the control plane and run `wcdn doctor`. If its event-log check fails, run `adopt-edges`.",
         })
     }
 }

@@ -91,6 +91,12 @@ impl CatalogApplier {
             Record::DeletedBlock(id) => replace::<BlockRow, _>(tx, "content", &[id.0], &[]).await?,
             Record::Pin(row) => replace(tx, "content", &[row.content.0.to_vec()], &[row]).await?,
             Record::DeletedPin(id) => replace::<PinRow, _>(tx, "content", &[id.0], &[]).await?,
+            Record::FinishedJob(id) => {
+                sqlx::query("DELETE FROM bulk_jobs WHERE id = $1")
+                    .bind(id)
+                    .execute(&mut **tx)
+                    .await?;
+            }
             Record::Notice(notice) => {
                 if !has_change(tx, &notice).await? {
                     self.unrestored.insert((notice.kind, notice.subject));

@@ -21,6 +21,7 @@ pub(crate) async fn read_vault(tx: &mut Tx, id: &str) -> Result<Option<VaultReco
     Ok(Some(VaultRecord {
         settings,
         members: select(tx, "vault", &ids).await?,
+        invitations: select(tx, "vault", &ids).await?,
         secrets: select(tx, "vault", &ids).await?,
         sealed_copies: select(tx, "vault", &ids).await?,
         site: site.map(|(name, password_hash, previews_only)| SiteAccess {

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::{
     column::Binary,
     rows::{
-        BlobRow, BlockRow, FileRow, MemberRow, PinRow, SealedCopyRow, VaultRow, VaultSecretRow,
-        VersionRow,
+        BlobRow, BlockRow, FileRow, InvitationRow, MemberRow, PinRow, SealedCopyRow, VaultRow,
+        VaultSecretRow, VersionRow,
     },
 };
 
@@ -27,6 +27,8 @@ pub enum Record {
     DeletedBlock(Binary),
     Pin(PinRow),
     DeletedPin(Binary),
+    /// The ID of a bulk purge or deletion that has ended, and must not resume in a restored database.
+    FinishedJob(String),
     Notice(Notice),
 }
 
@@ -49,6 +51,7 @@ pub struct Header {
 pub struct VaultRecord {
     pub settings: VaultRow,
     pub members: Vec<MemberRow>,
+    pub invitations: Vec<InvitationRow>,
     /// The keys of client-side encryption, which only members can open.
     pub secrets: Vec<VaultSecretRow>,
     pub sealed_copies: Vec<SealedCopyRow>,
@@ -96,6 +99,7 @@ pub enum NoticeKind {
     /// A deploy with `Basic-Auth` rules went live.
     DeployedPasswords,
     DomainAdded,
+    DomainRemoved,
     KeyCreated,
     /// An API key was rotated, or its permissions were changed.
     KeyChanged,

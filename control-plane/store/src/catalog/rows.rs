@@ -89,6 +89,20 @@ table_rows! {
         consent: i64,
     }
 
+    struct InvitationRow in "invitations" {
+        id: String,
+        hash: Binary,
+        vault: String,
+        role: i64,
+        until_ms: i64,
+        expires_at_ms: i64,
+        uses: i64,
+        accepted_by: String,
+        recipient: String,
+        created_at_ms: i64,
+        created_by: String,
+    }
+
     struct VaultSecretRow in "vault_secrets" {
         vault: String,
         number: i64,

@@ -3,6 +3,8 @@
 //! A segment *claims* the changes that are committed when it starts, and deletes only those when it is saved. A copy of the database
 //! therefore has all changes that the segments up to its `started_segment` claimed, and every later segment is newer than the copy.
 
+use std::collections::BTreeSet;
+
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{
@@ -32,6 +34,8 @@ pub struct SegmentReader {
     kinds: Vec<String>,
     /// The last subject of the current kind that was read.
     after: String,
+    /// The IDs of the vaults that have a record in this segment.
+    vaults: BTreeSet<String>,
 }
 
 impl Store {
@@ -46,8 +50,8 @@ impl Store {
         self.transaction(fence, |mut tx| async {
             let (started, saved, epoch): (i64, i64, i64) = sqlx::query_as(
                 "UPDATE backup_state SET started_segment = CASE WHEN started_segment < $1 THEN $1 ELSE started_segment + 1 END, \
-                 snapshot_requested_ms = COALESCE((SELECT MAX(at_ms) FROM catalog_changes WHERE claimed = 0 \
-                 AND kind NOT IN ('file', 'vault', 'deleted_vault', 'pin')), snapshot_requested_ms) \
+                 snapshot_requested_ms = CASE WHEN EXISTS (SELECT 1 FROM catalog_changes WHERE claimed = 0 \
+                 AND kind NOT IN ('file', 'vault', 'deleted_vault', 'pin', 'finished_job')) THEN $1 ELSE snapshot_requested_ms END \
                  RETURNING started_segment, saved_segment, (SELECT epoch FROM head)",
             )
             .bind(sql(now_ms()))
@@ -69,7 +73,7 @@ impl Store {
         let mut kinds: Vec<String> = list.fetch_all(&mut *tx).await?;
         // A vault is created before its files, and deleted after them.
         kinds.sort_by_key(|kind| (kind == "vault", kind == "file"));
-        Ok(SegmentReader { tx, kinds, after: String::new() })
+        Ok(SegmentReader { tx, kinds, after: String::new(), vaults: BTreeSet::new() })
     }
 
     /// Records that a segment is at the destination, and deletes the claimed changes.
@@ -118,11 +122,17 @@ impl SegmentReader {
 
     async fn file_records(&mut self, ids: Vec<String>) -> Result<Vec<Record>, StoreError> {
         let mut files = read_files(&mut self.tx, &ids).await?;
+        let mut records = Vec::new();
+        // With its vault's settings, a file keeps its protection even if an earlier segment is lost.
+        for file in files.values() {
+            records.extend(self.record("vault", file.entry.vault.clone(), 0).await?);
+        }
         let to_record = |id: String| match files.remove(&id) {
             Some(file) => Record::File(Box::new(file)),
             None => Record::DeletedFile(id),
         };
-        Ok(ids.into_iter().map(to_record).collect())
+        records.extend(ids.into_iter().map(to_record));
+        Ok(records)
     }
 
     async fn record(
@@ -134,11 +144,13 @@ impl SegmentReader {
         let tx = &mut self.tx;
         let content = || HEXLOWER_PERMISSIVE.decode(subject.as_bytes()).map_err(|_| CORRUPT_CHANGE);
         Ok(match kind {
+            "vault" if !self.vaults.insert(subject.clone()) => None,
             "vault" => read_vault(tx, &subject).await?.map(|vault| Record::Vault(Box::new(vault))),
             // Applying a catalog replaces the row of a vault that still exists.
             "deleted_vault" => {
                 read_vault(tx, &subject).await?.is_none().then_some(Record::DeletedVault(subject))
             }
+            "finished_job" => Some(Record::FinishedJob(subject)),
             "block" => {
                 let row = select(tx, "content", &[content()?]).await?.pop();
                 Some(row.map_or(Record::DeletedBlock(Binary(content()?)), Record::Block))

@@ -23,7 +23,7 @@ on_both!(
     access_is_restricted_but_never_widened,
     a_change_during_a_segment_is_also_in_the_next_one,
     blocks_are_restored_and_revocations_are_reported,
-    files_survive_the_loss_of_their_vault_record,
+    a_vault_comes_with_its_files_and_follows_later_changes,
 );
 
 async fn capture(store: &Store) -> FencingToken {
@@ -163,7 +163,7 @@ async fn a_change_during_a_segment_is_also_in_the_next_one(on: Backend) {
     store.finish_segment(fence, saved).await.unwrap();
     let records = segment(&store, fence).await;
     assert!(
-        matches!(&records[..], [Record::File(file)] if file.versions.len() == 2),
+        matches!(&records[..], [Record::Vault(_), Record::File(file)] if file.versions.len() == 2),
         "{records:?}"
     );
 
@@ -191,13 +191,28 @@ async fn blocks_are_restored_and_revocations_are_reported(on: Backend) {
     assert!(texts(&copy, "SELECT reason FROM blocks").await.is_empty());
 }
 
-async fn files_survive_the_loss_of_their_vault_record(on: Backend) {
+async fn a_vault_comes_with_its_files_and_follows_later_changes(on: Backend) {
     let (_first, source) = on.store().await;
     let (_second, copy) = on.store().await;
     let vault = add_vault(&source, "photos").await;
     let fence = capture(&source).await;
     let file = add_file(&source, &vault, "a", 1).await;
     let applied = apply(&copy, segment(&source, fence).await).await;
-    assert!(applied.pending[0].path.starts_with("recovered-"), "{applied:?}");
+    assert_eq!(applied.pending[0].path, "photos/a");
     assert!(copy.file(&file).await.unwrap().is_some());
+
+    for store in [&source, &copy] {
+        store
+            .run("INSERT INTO bulk_jobs VALUES ('job', '', '', '', CAST('' AS BLOB), '', 0)")
+            .await;
+        store.run("INSERT INTO invitations SELECT 'inv', CAST('' AS BLOB), id, 1, 0, 0, 1, '', '', 0, '' FROM vaults").await;
+    }
+    source.run("DELETE FROM bulk_jobs").await;
+    source.run("DELETE FROM invitations").await;
+    source.run("UPDATE vaults SET name = 'images', revision = 2").await;
+    apply(&copy, segment(&source, fence).await).await;
+    assert!(
+        texts(&copy, "SELECT id FROM bulk_jobs UNION SELECT id FROM invitations").await.is_empty()
+    );
+    assert_eq!(texts(&copy, "SELECT name FROM reserved_names").await, ["photos"]);
 }

@@ -10,7 +10,7 @@ use wcdn_proto::Name;
 use super::routes;
 use crate::{ROWS, StoreError, Tx, base32, db::statement::Statement};
 
-pub(super) fn new_tag() -> String {
+pub(crate) fn new_tag() -> String {
     base32::encode(&rand::random::<[u8; 10]>())
 }
 

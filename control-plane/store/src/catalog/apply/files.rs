@@ -14,7 +14,7 @@ use crate::{
     now_ms, number,
     purge::bulk::model::MAX_FILES_PER_BATCH,
     sql,
-    vaults::{adjust_file_and_byte_counts, model::VaultAccessPolicy},
+    vaults::adjust_file_and_byte_counts,
 };
 
 /// Records of one segment, by file ID. `None` stands for a deleted file.
@@ -73,29 +73,12 @@ async fn add_usage(tx: &mut Tx, files: &[FileRecord]) -> Result<(), StoreError> 
         }
     }
     for (vault, (count, bytes)) in by_vault {
-        ensure_vault(tx, vault).await?;
         adjust_file_and_byte_counts(tx, vault, count, bytes).await?;
     }
     for (key, bytes) in by_key {
         // The quota admitted these uploads when they were made.
         add_upload_usage(tx, key, number(bytes)).await?;
     }
-    Ok(())
-}
-
-/// Creates a private vault for files whose vault record is in a missing segment.
-async fn ensure_vault(tx: &mut Tx, id: &str) -> Result<(), StoreError> {
-    sqlx::query(
-        "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, created_at_ms, \
-         created_by, revision, files, bytes, access) VALUES ($1, $2, $2, '', '', 0, 0, 0, 0, $3, 'recovery', 1, 0, 0, $4) \
-         ON CONFLICT DO NOTHING",
-    )
-    .bind(id)
-    .bind(id.replace("vlt_", "recovered-"))
-    .bind(sql(now_ms()))
-    .bind(VaultAccessPolicy::Private.to_number())
-    .execute(&mut **tx)
-    .await?;
     Ok(())
 }
 

@@ -11,7 +11,9 @@ use crate::{
         rows::VaultRow,
     },
     files::tags,
+    now_ms,
     sites::{self, protection},
+    sql,
     vaults::{self, model::VaultAccessPolicy},
 };
 
@@ -37,7 +39,7 @@ pub(super) async fn save(
     record: VaultRecord,
     earlier: Option<RestoredVault>,
 ) -> Result<RestoredVault, StoreError> {
-    let VaultRecord { mut settings, members, secrets, sealed_copies, site } = record;
+    let VaultRecord { mut settings, members, invitations, secrets, sealed_copies, site } = record;
     let ids = [settings.id.clone()];
     let existing = select::<VaultRow, _>(tx, "id", &ids).await?.pop();
     let existing = existing.unwrap_or(VaultRow {
@@ -52,19 +54,53 @@ pub(super) async fn save(
     settings.files = existing.files;
     settings.bytes = existing.bytes;
 
-    // The record of the vault that had this name follows in the same segment.
-    let rename = sqlx::query(
-        "UPDATE vaults SET name = REPLACE(id, 'vlt_', 'recovered-'), folded = REPLACE(id, 'vlt_', 'recovered-') \
-         WHERE name = $1 AND id <> $2",
-    );
-    rename.bind(&name).bind(&settings.id).execute(&mut **tx).await?;
+    claim_names(tx, &settings, site.as_ref()).await?;
     tags::replace_tags(tx, &settings.id, &tags::decode(&settings.tags)).await?;
     replace(tx, "id", &ids, &[settings]).await?;
     replace(tx, "vault", &ids, &members).await?;
+    replace(tx, "vault", &ids, &invitations).await?;
     replace(tx, "vault", &ids, &secrets).await?;
     replace(tx, "vault", &ids, &sealed_copies).await?;
     let restricted_site = Box::pin(restrict_site(tx, &ids[0], site)).await?;
     Ok(RestoredVault { name, min_access, recorded_access, restricted_site })
+}
+
+/// Frees the vault's name, and keeps other tenants from taking its former name, or the name of a site that is not restored.
+async fn claim_names(
+    tx: &mut Tx,
+    vault: &VaultRow,
+    site: Option<&SiteAccess>,
+) -> Result<(), StoreError> {
+    let now = sql(now_ms());
+    // The record of the vault that had this name follows in the same segment.
+    let free = sqlx::query(
+        "UPDATE vaults SET name = REPLACE(id, 'vlt_', 'recovered-'), folded = REPLACE(id, 'vlt_', 'recovered-') \
+         WHERE name = $1 AND id <> $2",
+    );
+    free.bind(&vault.name).bind(&vault.id).execute(&mut **tx).await?;
+    sqlx::query("DELETE FROM reserved_names WHERE name = $1")
+        .bind(&vault.name)
+        .execute(&mut **tx)
+        .await?;
+    let reserve = sqlx::query(
+        "INSERT INTO reserved_names (name, owner, vault, operator_max_bytes, reserved_at_ms) \
+         SELECT name, owner, id, operator_max_bytes, $3 FROM vaults WHERE name <> $1 AND id = $2 ON CONFLICT DO NOTHING",
+    );
+    reserve.bind(&vault.name).bind(&vault.id).bind(now).execute(&mut **tx).await?;
+    if let Some(site) = site {
+        let reserve = sqlx::query(
+            "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, deployed_at_ms, \
+             reserved_at_ms) VALUES ($1, '', $2, '', $4, $4, 0, 0, 0, $3) ON CONFLICT DO NOTHING",
+        );
+        reserve
+            .bind(&site.name)
+            .bind(&vault.owner)
+            .bind(now)
+            .bind(sites::invalidate::new_tag())
+            .execute(&mut **tx)
+            .await?;
+    }
+    Ok(())
 }
 
 /// Applies a password or a deletion to the vault's site. Returns the site's name if it stays better protected than recorded.
