@@ -44,6 +44,10 @@ impl Chain {
         chain
     }
 
+    pub(crate) fn last_number(&self) -> Option<u64> {
+        self.segments.last().map(|id| id.number)
+    }
+
     /// Like [`Self::after`], but omits the segments of other copies that have snapshots of their own.
     pub(crate) fn after_snapshot(snapshot: SnapshotId, listing: &Listing) -> Self {
         let later_copies =

@@ -13,6 +13,8 @@ use futures_util::{StreamExt as _, stream};
 use wcdn_config::{BackupDestination, Config};
 use wcdn_store::{
     Location, Store,
+    backups::BackupState,
+    catalog::apply::CatalogApplier,
     db::backup::{Restoration, adopt_shared_spool},
 };
 
@@ -89,20 +91,23 @@ impl Recovery<'_> {
         let store = restoration.open().await?;
         self.report.snapshot_at_ms = Some(snapshot.at_ms);
         self.report.complete_until_ms = snapshot.at_ms;
-        self.apply_catalog(&store, Chain::after_snapshot(snapshot, &self.listing)).await?;
+        let chain = Chain::after_snapshot(snapshot, &self.listing);
+        // This changes only the scratch database.
+        self.apply_catalog(&store, &chain).await?.commit(chain.last_number()).await?;
         self.download_spool(&restoration).await?;
         self.report.differences = restoration.compare(&store).await?;
-        self.restore_keys(&store).await?;
+        let keys = self.plan_keys(&store).await?;
         if self.request.is_dry_run {
             store.close().await;
-        } else {
-            self.report.replaced = restoration.commit(store, least_epoch).await?;
+            return Ok(());
         }
+        self.use_keys(&store, &keys).await?;
+        keys.write_files(&mut self.report)?;
+        self.report.replaced = restoration.commit(store, least_epoch).await?;
         Ok(())
     }
 
     async fn recover_postgres(&mut self, store: Store, least_epoch: u64) -> Result<()> {
-        // A drill against the live database may have nothing to apply, but must still prove the key.
         let newest = *self.listing.segments.last().context("the backup has no catalog")?;
         let identity = &self.request.recovery_file.identity;
         if let Err(cause @ Unreadable::WrongKey) =
@@ -111,24 +116,49 @@ impl Recovery<'_> {
             bail!("the catalog of {} {cause}", time(newest.number));
         }
         let is_own = store.lineage_id().await? == self.repository.lineage;
-        let base = if is_own { store.backup_state().await?.started_segment } else { 0 };
-        self.report.complete_until_ms = base;
-        self.apply_catalog(&store, Chain::after(base, &self.listing.segments)).await?;
-        if let Some(folder) = &self.config.uploads.spool_dir {
+        let state = if is_own { store.backup_state().await? } else { BackupState::default() };
+        self.report.complete_until_ms = state.started_segment;
+        let chain = Chain::after(state.started_segment, &self.listing.segments);
+        let applier = self.apply_catalog(&store, &chain).await?;
+        let spool_dir = self.config.uploads.spool_dir.as_deref();
+        if let Some(folder) = spool_dir {
             self.report
                 .catalog
                 .pending
                 .retain(|version| !folder.join(&version.spool_entry).exists());
         }
-        self.restore_keys(&store).await?;
-        if !self.request.is_dry_run {
-            store.raise_epoch(least_epoch).await?;
-            if let Some(folder) = &self.config.uploads.spool_dir {
-                adopt_shared_spool(&store, folder).await?;
-            }
+        let keys = self.plan_keys(&store).await?;
+        if self.request.is_dry_run {
+            drop(applier);
+            return self.verify_earlier_segments(&state).await;
         }
+        if chain.segments.is_empty()
+            && let Some(at_ms) = Chain::after(0, &self.listing.segments).other_history_ms
+        {
+            self.report.problems.push(format!(
+                "A control plane ran on a restored database that lacked the changes until {0}. To get them, run pg_restore \
+                 again, and then this command with --at {0}.",
+                time(at_ms)
+            ));
+        }
+        // These steps can fail. After the commit, a second run would have no segments to report on.
+        keys.write_files(&mut self.report)?;
+        if let Some(folder) = spool_dir {
+            adopt_shared_spool(&store, folder).await?;
+        }
+        applier.commit(chain.last_number()).await?;
+        self.use_keys(&store, &keys).await?;
+        store.raise_epoch(least_epoch).await?;
         store.close().await;
         Ok(())
+    }
+
+    /// Checks the segments that this database already has. A drill runs against the live database, but a dump needs them.
+    async fn verify_earlier_segments(&mut self, state: &BackupState) -> Result<()> {
+        let mut segments = self.listing.segments.clone();
+        segments.retain(|id| (state.enabled_at_ms..=state.started_segment).contains(&id.number));
+        let chain = Chain::after(segments.first().map_or(0, |oldest| oldest.previous), &segments);
+        self.read_chain(&chain, None).await
     }
 
     /// Downloads the newest snapshot that is not damaged.
@@ -169,9 +199,22 @@ impl Recovery<'_> {
         bail!("no snapshot can be read. {}", self.report.problems.join(" "))
     }
 
-    async fn apply_catalog(&mut self, store: &Store, chain: Chain) -> Result<()> {
+    /// Applies the segments, and returns the open transaction.
+    async fn apply_catalog(&mut self, store: &Store, chain: &Chain) -> Result<CatalogApplier> {
+        let mut applier = store.apply_catalog().await?;
+        self.read_chain(chain, Some(&mut applier)).await?;
+        self.report.other_history_ms = chain.other_history_ms;
+        self.report.catalog = applier.finish().await?;
+        Ok(applier)
+    }
+
+    /// Downloads the segments in order, and reports those that are missing or damaged.
+    async fn read_chain(
+        &mut self,
+        chain: &Chain,
+        mut applier: Option<&mut CatalogApplier>,
+    ) -> Result<()> {
         let Self { config, request, repository, report, .. } = self;
-        report.other_history_ms = chain.other_history_ms;
         for gap in &chain.gaps {
             let since =
                 if gap.start == 0 { String::new() } else { format!(" from {}", time(gap.start)) };
@@ -179,7 +222,6 @@ impl Recovery<'_> {
                 .problems
                 .push(format!("The catalog lacks the changes{since} until {}.", time(gap.end)));
         }
-        let mut applier = store.apply_catalog().await?;
         let load = async |id| {
             (id, catalog::load(config, id, repository, &request.recovery_file.identity).await)
         };
@@ -189,7 +231,9 @@ impl Recovery<'_> {
         while let Some((id, loaded)) = segments.next().await {
             match loaded? {
                 Ok(segment) => {
-                    catalog::apply(segment, &mut applier).await?;
+                    if let Some(applier) = &mut applier {
+                        catalog::apply(segment, applier).await?;
+                    }
                     report.segments += 1;
                     report.complete_until_ms = report.complete_until_ms.max(id.number);
                 }
@@ -199,11 +243,6 @@ impl Recovery<'_> {
                     time(id.number)
                 )),
             }
-        }
-        report.catalog = applier.finish().await?;
-        // With SQLite, this is still the scratch database.
-        if !request.is_dry_run || !store.is_shared() {
-            applier.commit(chain.segments.last().map(|id| id.number)).await?;
         }
         Ok(())
     }
@@ -216,7 +255,10 @@ impl Recovery<'_> {
         let stored = repository.names(SPOOL).await?;
         let pending = &mut report.catalog.pending;
         let count = pending.len();
-        pending.retain(|version| !restoration.has_spool_entry(&version.spool_entry));
+        // A drill tests the backup, so it ignores this host's spool.
+        if !request.is_dry_run {
+            pending.retain(|version| !restoration.has_spool_entry(&version.spool_entry));
+        }
         let mut available =
             BTreeSet::from_iter(pending.iter().map(|version| version.spool_entry.clone()));
         available.retain(|entry| stored.contains(&spool_name(entry, &recipient)));
@@ -240,17 +282,17 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    async fn restore_keys(&mut self, store: &Store) -> Result<()> {
-        let recovery_file = &self.request.recovery_file;
+    async fn plan_keys(&mut self, store: &Store) -> Result<KeyPlan> {
         let unsaved = store.keys_missing_from_recovery_file().await?;
-        let plan =
-            KeyPlan::new(self.config, recovery_file, unsaved, &self.report.catalog.sample_keys);
+        let samples = &self.report.catalog.sample_keys;
+        let plan = KeyPlan::new(self.config, &self.request.recovery_file, unsaved, samples);
         plan.check(&mut self.report);
-        if !self.request.is_dry_run {
-            plan.write_files(&mut self.report)?;
-            plan.master_key().rewrap_all(store).await?;
-            recovery_file.register(store).await?;
-        }
-        Ok(())
+        Ok(plan)
+    }
+
+    /// Moves the database to the current master key, and its future backups to this recovery file.
+    async fn use_keys(&self, store: &Store, keys: &KeyPlan) -> Result<()> {
+        keys.master_key().rewrap_all(store).await?;
+        self.request.recovery_file.register(store).await
     }
 }

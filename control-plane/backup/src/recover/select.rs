@@ -37,7 +37,7 @@ pub(super) async fn lineage(
         }
         (Some(lineage), _) => format!("it has no lineage {lineage:?}; choose one of these:"),
         (None, Some(lineage)) => format!(
-            "it has no backups of this PostgreSQL database, whose lineage is {lineage}; run pg_restore first. It has these lineages:"
+            "it has no backups of this PostgreSQL database, whose lineage is {lineage}; create it again, and run pg_restore first. It has these lineages:"
         ),
     };
     for (repository, listing) in &found {
