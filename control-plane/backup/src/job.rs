@@ -15,7 +15,7 @@ use wcdn_core::{jobs::Jobs, master_key::MasterKey};
 use wcdn_daemon::with_causes;
 use wcdn_proto::Span;
 use wcdn_store::{
-    Store,
+    Store, StoreError,
     backups::{BackupState, KeyFingerprint},
     jobs::FencingToken,
     now_ms,
@@ -48,14 +48,26 @@ struct BackupJob {
 }
 
 /// Starts backups if a destination is configured, and otherwise stops capturing changes for them.
-pub fn start(config: &Config, store: &Store, master_key: &MasterKey, jobs: &Jobs) {
-    let Some(destination) = config.backup.destination.clone() else {
-        return jobs.spawn(disable(store.clone()));
-    };
+pub async fn start(
+    config: &Config,
+    store: &Store,
+    master_key: &MasterKey,
+    jobs: &Jobs,
+) -> Result<(), StoreError> {
     let mut keys =
         Vec::from_iter(read_configured(config).into_iter().flatten().map(|key| key.fingerprint()));
     // A wrong master key encrypts nothing, and has its own alert.
     keys.retain(|key| key.name != MASTER_KEY || master_key.check().is_ok());
+    // This happens even without a destination, because the file has the keys of the first start.
+    if let Some(initial) = &config.backup.initial_recipient
+        && store.backup_state().await?.recipient.is_none()
+    {
+        store.record_recovery_file(initial, &keys).await?;
+    }
+    let Some(destination) = config.backup.destination.clone() else {
+        jobs.spawn(disable(store.clone()));
+        return Ok(());
+    };
     let job = Arc::new(BackupJob {
         config: config.clone(),
         destination,
@@ -70,6 +82,7 @@ pub fn start(config: &Config, store: &Store, master_key: &MasterKey, jobs: &Jobs
             tokio::join!(Box::pin(job.write_catalog(fence)), Box::pin(job.write_snapshots(fence)));
         }
     });
+    Ok(())
 }
 
 async fn disable(store: Store) {
@@ -116,12 +129,6 @@ impl BackupJob {
 
     async fn run_catalog_round(&self, fence: FencingToken) -> Result<()> {
         let store = &self.store;
-        if let Some(initial) = &self.config.backup.initial_recipient
-            && self.state().await?.recipient.is_none()
-        {
-            parse_recipient(initial).context("backup.initial_recipient is invalid")?;
-            store.record_recovery_file(initial, &self.keys).await?;
-        }
         store.enable_backups(fence, &self.destination.to_string()).await?;
         let state = self.state().await?;
         let Some(recipient) = &state.recipient else { return Ok(()) };
@@ -229,7 +236,9 @@ impl BackupJob {
 }
 
 fn parse_recipient(text: &str) -> Result<Recipient> {
-    text.parse().ok().context("expected an age public key, which starts with age1")
+    text.parse().ok().context(
+        "backup.initial_recipient was not an age public key; run `recovery-file --replace`",
+    )
 }
 
 /// Returns one bounded line. An S3 error includes the body of the response.

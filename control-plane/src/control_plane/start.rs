@@ -200,7 +200,7 @@ async fn start_components(
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
     let master_key = MasterKey::open(&config, secrets.key_transport, &store).await?;
     master_key.start_rotation(&store, &jobs);
-    wcdn_backup::job::start(&config, &store, &master_key, &jobs);
+    Box::pin(wcdn_backup::job::start(&config, &store, &master_key, &jobs)).await?;
     let records = Records { store, log, audit: Arc::new(audit), master_key };
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
     let streams = StreamFactory::new(
