@@ -20,6 +20,8 @@ use crate::{
     signal::Signal,
 };
 
+const LOG_FILE: &str = "control-plane.log";
+
 /// Where one of a [`Fleet`](crate::Fleet) keeps and serves everything: the process takes the place of
 /// the part of the fleet, and knows what that knew.
 #[derive(Debug, Clone)]
@@ -113,12 +115,39 @@ impl Seat {
     /// # Panics
     /// When it does not.
     pub async fn start(&self) -> ControlPlaneProcess {
-        let told = self.data.join("control-plane.log");
-        wcdn_failure_report::add_log(&told);
-        let log = File::options().create(true).append(true).open(&told);
-        let log = log.expect("the folder is ours");
+        let ControlPlaneProcess { mut child } = self.spawn();
+        let log = self.data.join(LOG_FILE);
+        let (client, ready) = (Client::default(), format!("http://{}/readyz", self.admin));
+        eventually("the control plane is ready", || {
+            let ended = child.try_wait().expect("it can be asked");
+            assert!(ended.is_none(), "{}", std::fs::read_to_string(&log).unwrap_or_default());
+            let (client, ready) = (&client, &ready);
+            async move {
+                let answer = client.request(Method::GET, ready).response().await;
+                answer.is_ok_and(|answer| answer.status() == StatusCode::OK)
+            }
+        })
+        .await;
+        ControlPlaneProcess { child }
+    }
+
+    /// Starts a process without waiting until it is ready.
+    ///
+    /// # Panics
+    /// If the program cannot be run.
+    pub fn spawn(&self) -> ControlPlaneProcess {
+        let path = self.data.join(LOG_FILE);
+        wcdn_failure_report::add_log(&path);
+        let log = File::options().create(true).append(true).open(&path);
+        let log = log.expect("the data directory is writable");
+        let child = self.command().stdout(Stdio::null()).stderr(log).spawn();
+        ControlPlaneProcess { child: child.expect("the control plane starts") }
+    }
+
+    /// Builds a command with this control plane's configuration. Without a subcommand, it runs the server.
+    pub fn command(&self) -> Command {
         let home = self.data.join("control-plane");
-        let mut command = self.command();
+        let mut command = Command::new(program("wcdn-control-plane"));
         command
             .env("WCDN_LISTEN__GRPC", self.grpc.to_string())
             .env("WCDN_LISTEN__HTTP", self.http.to_string())
@@ -140,26 +169,7 @@ impl Seat {
             .env("WCDN_RECEIPTS__LOST_AFTER", "60s")
             .envs(self.variables.iter().cloned())
             .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(log)
             .kill_on_drop(true);
-        let mut child = command.spawn().expect("it starts");
-        let (client, ready) = (Client::default(), format!("http://{}/readyz", self.admin));
-        eventually("the control plane is ready", || {
-            let ended = child.try_wait().expect("it can be asked");
-            assert!(ended.is_none(), "{}", std::fs::read_to_string(&told).unwrap_or_default());
-            let (client, ready) = (&client, &ready);
-            async move {
-                let answer = client.request(Method::GET, ready).response().await;
-                answer.is_ok_and(|answer| answer.status() == StatusCode::OK)
-            }
-        })
-        .await;
-        ControlPlaneProcess { child }
-    }
-
-    fn command(&self) -> Command {
-        let mut command = Command::new(program("wcdn-control-plane"));
         if let Some(clock) = &self.clock {
             // It looks into the file each time, and leaves alone the clocks that timers run by. Its
             // own program would be between us and the process.
@@ -196,7 +206,15 @@ impl ControlPlaneProcess {
     /// # Panics
     /// If it has exited.
     pub fn signal(&self, signal: Signal) {
-        signal.send(self.child.id().expect("the process is running"));
+        signal.send(self.pid());
+    }
+
+    /// Returns the process ID.
+    ///
+    /// # Panics
+    /// If the process has exited.
+    pub fn pid(&self) -> u32 {
+        self.child.id().expect("the process is running")
     }
 
     /// The most memory that it ever had. Bytes.
@@ -204,7 +222,7 @@ impl ControlPlaneProcess {
     /// # Panics
     /// When it has ended.
     pub fn peak_memory(&self) -> u64 {
-        peak_memory(self.child.id().expect("it runs"))
+        peak_memory(self.pid())
     }
 }
 

@@ -17,6 +17,7 @@
 //! - [`wire`]: HTTP/1.1 by hand, likewise
 //! - [`nghttp2`]: the HTTP/2 of others
 //! - [`nginx`]: a caching proxy in front of an aggregator
+//! - [`garage`]: an S3-compatible store
 //! - [`redbot`]: a linter of HTTP
 //! - [`browser`]: a browser at the dashboard
 //! - [`buf`]: a linter of `.proto` files
@@ -28,6 +29,7 @@
 //! - [`slack`]: a webhook of Slack
 //! - [`script`]: an origin that says whatever a test makes it say
 //! - [`control_plane`]: the control plane as a process, which can be killed, and live in another time
+//! - [`backups`]: a control plane process with automatic backups
 //! - [`storm`]: purges without a pause, whatever befalls the control plane
 //! - [`relay`]: a way over TCP that can be cut
 //! - [`far`]: a system whose nodes are far from each other, and may be cut off
@@ -42,6 +44,7 @@
 //! - [`eventually`]: the only waiting there is
 
 pub mod acme;
+pub mod backups;
 pub mod browser;
 pub mod buf;
 pub mod client;
@@ -52,6 +55,7 @@ pub mod far;
 mod fleet;
 pub mod forged;
 pub mod frames;
+pub mod garage;
 pub mod grpc_peer;
 pub mod helm;
 pub mod images;

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
+#[path = "clients/backups.rs"]
+mod backups;
 #[path = "clients/dashboard.rs"]
 mod dashboard;
 #[path = "clients/dashboard_images.rs"]

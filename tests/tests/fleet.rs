@@ -17,6 +17,8 @@ mod analytics;
 mod apart;
 #[path = "fleet/attributes.rs"]
 mod attributes;
+#[path = "fleet/backups.rs"]
+mod backups;
 #[path = "fleet/bad_input.rs"]
 mod bad_input;
 #[path = "fleet/block.rs"]

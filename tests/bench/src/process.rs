@@ -43,20 +43,12 @@ impl Process {
 
     /// Waits until the process has used less than a tenth of a core for one second.
     pub(crate) fn wait_until_idle(&self) -> anyhow::Result<()> {
-        for _ in 0..600 {
-            let cpu = Stopwatch::start(self.pid());
-            pause(Duration::from_secs(1));
-            if cpu.seconds()? < 0.1 {
-                return Ok(());
-            }
-        }
-        bail!("process {} is still busy after 10 minutes", self.pid())
+        wait_until_idle(self.pid())
     }
 
     /// Takes the memory that it has now for the most that it ever had.
     pub(crate) fn forget_peak(&self) -> anyhow::Result<()> {
-        let file = format!("/proc/{}/clear_refs", self.pid());
-        fs::write(&file, "5").with_context(|| format!("cannot write {file}"))
+        forget_peak(self.pid())
     }
 
     /// Its memory in MiB: `VmRSS:` now, `VmHWM:` the most there ever was.
@@ -78,6 +70,24 @@ impl Drop for Process {
         }
         let _reaped = self.0.wait().is_ok();
     }
+}
+
+/// Like [`Process::wait_until_idle`], for any process.
+pub(crate) fn wait_until_idle(pid: u32) -> anyhow::Result<()> {
+    for _ in 0..600 {
+        let cpu = Stopwatch::start(pid);
+        pause(Duration::from_secs(1));
+        if cpu.seconds()? < 0.1 {
+            return Ok(());
+        }
+    }
+    bail!("process {pid} is still busy after 10 minutes")
+}
+
+/// Resets the peak memory of a process to its current memory.
+pub(crate) fn forget_peak(pid: u32) -> anyhow::Result<()> {
+    let file = format!("/proc/{pid}/clear_refs");
+    fs::write(&file, "5").with_context(|| format!("cannot write {file}"))
 }
 
 /// The memory of a process in MiB, as [`Process::resident`] has it.

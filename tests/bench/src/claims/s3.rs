@@ -1,7 +1,6 @@
 //! The S3 API compared with Garage: small PUTs, listing, and a large multipart upload. Both servers sync every write.
 
 pub(super) mod client;
-mod garage;
 
 use std::{
     sync::atomic::{AtomicU32, Ordering::Relaxed},
@@ -17,14 +16,18 @@ use tokio::{
     runtime::{Builder, Runtime},
     time::{Instant, sleep, timeout},
 };
-use wcdn_tests::{bytes, client::Client};
-
-use self::{
-    client::{S3Client, element},
-    garage::Garage,
+use wcdn_tests::{
+    bytes,
+    client::Client,
+    garage::{ACCESS_KEY_ID, Garage, SECRET_ACCESS_KEY},
 };
+
+use self::client::{S3Client, element};
 use super::uploads::plane::{KEY, Plane};
-use crate::figures::{Figures, Rounds, Unit};
+use crate::{
+    figures::{Figures, Rounds, Unit},
+    process::wait_until_idle,
+};
 
 const CONCURRENT_PUTS: u32 = 32;
 const OBJECT_SIZE: usize = 10 << 10;
@@ -73,6 +76,12 @@ pub(super) async fn create_bucket(api: &str, key: &str, port: u16) -> anyhow::Re
     Ok(client)
 }
 
+fn start_garage(runtime: &Runtime, syncs: bool) -> anyhow::Result<(Garage, S3Client)> {
+    let server = runtime.block_on(Garage::start(syncs))?;
+    let client = S3Client::new(server.port, ACCESS_KEY_ID, SECRET_ACCESS_KEY);
+    Ok((server, client))
+}
+
 /// Waits until the control plane has published everything, so that its background work does not slow Garage down.
 async fn until_published(plane: &Plane) -> anyhow::Result<()> {
     let waiting = async {
@@ -106,15 +115,16 @@ async fn put_objects(
 }
 
 fn small_puts(runtime: &Runtime, rounds: u32, count: u32) -> anyhow::Result<Figures> {
-    let (garage, (plane, wcdn)) = (Garage::start()?, start_wcdn(runtime)?);
+    let (server, garage) = start_garage(runtime, true)?;
+    let (plane, wcdn) = start_wcdn(runtime)?;
     let mut rates = [Rounds::default(), Rounds::default()];
     for round in 0..rounds {
         // Both servers deduplicate, so every object has different content.
         let bodies: Vec<_> =
             (0..count).map(|n| bytes(u64::from(round * count + n) + 1, OBJECT_SIZE)).collect();
         let object = |n: u32| (format!("{round}/{n}"), bodies[n as usize].clone());
-        rates[0].0.push(runtime.block_on(put_objects(&garage.client, count, object))?);
-        garage.process.wait_until_idle()?;
+        rates[0].0.push(runtime.block_on(put_objects(&garage, count, object))?);
+        wait_until_idle(server.pid())?;
         rates[1].0.push(runtime.block_on(put_objects(&wcdn, count, object))?);
         runtime.block_on(until_published(&plane))?;
     }
@@ -128,9 +138,9 @@ fn multipart(runtime: &Runtime, rounds: u32, parts: u32) -> anyhow::Result<Figur
     let bodies: Vec<_> = (1..=parts).map(|n| bytes(u64::from(n), PART_SIZE)).collect();
     for _ in 0..rounds {
         // New servers have neither the same content nor background work from the previous round.
-        let garage = Garage::start()?;
-        rates[0].0.push(mebibytes as f64 / runtime.block_on(upload(&garage.client, &bodies))?);
-        drop(garage);
+        let (server, garage) = start_garage(runtime, true)?;
+        rates[0].0.push(mebibytes as f64 / runtime.block_on(upload(&garage, &bodies))?);
+        drop(server);
         let (plane, wcdn) = start_wcdn(runtime)?;
         rates[1].0.push(mebibytes as f64 / runtime.block_on(upload(&wcdn, &bodies))?);
         peak_memory = peak_memory.max(plane.process.resident("VmHWM:")?);
@@ -163,24 +173,24 @@ fn listing(runtime: &Runtime, rounds: u32, keys: u32) -> anyhow::Result<Figures>
     let key = |n: u32| format!("{:04}/{n:07}.png", n / 1_000);
     let object = |n: u32| (key(n), Bytes::from_static(b"x"));
     // With syncing, filling Garage's bucket would take most of an hour.
-    let garage = Garage::start()?.restart(false)?;
-    runtime.block_on(put_objects(&garage.client, keys, object))?;
-    garage.process.wait_until_idle()?;
-    let garage = garage.restart(true)?;
+    let (mut server, garage) = start_garage(runtime, false)?;
+    runtime.block_on(put_objects(&garage, keys, object))?;
+    wait_until_idle(server.pid())?;
+    runtime.block_on(server.restart(true))?;
     let (plane, wcdn) = start_wcdn(runtime)?;
     runtime.block_on(async {
         put_objects(&wcdn, 1, object).await?;
         until_published(&plane).await?;
         duplicate_object(&plane, keys).await
     })?;
-    garage.process.wait_until_idle()?;
+    wait_until_idle(server.pid())?;
     plane.process.wait_until_idle()?;
     let mut rates = [Rounds::default(), Rounds::default()];
     for round in 0..rounds {
         // Pages start all over the bucket.
         let start =
             |page: u32| (round * PAGES_PER_ROUND + page + 1) * 7_919 * 13 % (keys - PAGE_SIZE);
-        for (client, rates) in [&garage.client, &wcdn].into_iter().zip(&mut rates) {
+        for (client, rates) in [&garage, &wcdn].into_iter().zip(&mut rates) {
             let started = Instant::now();
             for after in (0..PAGES_PER_ROUND).map(start) {
                 let query = [("list-type", "2"), ("start-after", &*key(after))];

@@ -6,10 +6,11 @@ use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use wcdn_tests::client::{Client, Reply};
-
-pub(crate) const BUCKET: &str = "objects";
-pub(super) const REGION: &str = "auto";
+pub(crate) use wcdn_tests::garage::BUCKET;
+use wcdn_tests::{
+    client::{Client, Reply},
+    garage::REGION,
+};
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 const SIGNED_HEADERS: &str = "host;x-amz-content-sha256;x-amz-date";

@@ -1,0 +1,163 @@
+//! The files and vaults that a recovery restores, on both databases.
+
+use std::{ffi::OsStr, fs, os::unix::fs::MetadataExt as _};
+
+use http::Method;
+use serde_json::{Value, json};
+use wcdn_postgres::Postgres;
+use wcdn_store::now_ms;
+use wcdn_tests::backups::{DRILL, Deployment, RECOVER, content_of};
+
+use super::{assert_mentions, file_names, read_keys, snapshots, start};
+
+/// The files that keep their names. The snapshot or the dump has only the old ones.
+const UNCHANGED: [&str; 7] = [
+    "batched/new.txt",
+    "batched/old.txt",
+    "later/new.txt",
+    "pending/old.txt",
+    "photos/new.txt",
+    "secret/new.txt",
+    "secret/old.txt",
+];
+
+/// The IDs of the files that change after the snapshot or the dump.
+struct OldFiles {
+    renamed: String,
+    moved: String,
+    deleted: String,
+}
+
+async fn store_old_files(deployment: &Deployment) -> OldFiles {
+    deployment.upload("pending/old.txt").await;
+    deployment.store("secret/old.txt").await;
+    deployment.store("batched/old.txt").await;
+    OldFiles {
+        renamed: deployment.store("photos/draft.txt").await,
+        moved: deployment.store("photos/moved.txt").await,
+        deleted: deployment.store("photos/deleted.txt").await,
+    }
+}
+
+/// Makes changes that only the catalog records.
+async fn change_files(deployment: &Deployment, old: &OldFiles) {
+    deployment.api().has_vault(json!({"name": "later", "access": "public"})).await;
+    for file in UNCHANGED.into_iter().filter(|file| file.ends_with("new.txt")) {
+        deployment.store(file).await;
+    }
+    for (method, id, body) in [
+        (Method::PATCH, &old.renamed, json!({"name": "final.txt", "metadata": {"by": "ann"}})),
+        (Method::PATCH, &old.moved, json!({"vault": "later"})),
+        (Method::DELETE, &old.deleted, Value::Null),
+    ] {
+        deployment.call(method, &format!("/files/{id}"), body).await;
+    }
+    deployment.upload("pending/lost.txt").await;
+    deployment.wait_until_backed_up().await;
+}
+
+/// Recovers a destroyed control plane, and checks every file. The edge has none of them in its cache.
+async fn assert_recovers(deployment: &mut Deployment, old: &OldFiles) {
+    let report = deployment.run(RECOVER, 0).await;
+    assert_mentions(&report, &["vaults 5 files 10 ", "Vault \"later\"", "\"pending/lost.txt\""]);
+    assert!(!report.contains("Problems") && !report.contains("pending/old.txt"), "{report}");
+    deployment.start().await;
+
+    let mut names = file_names(deployment).await;
+    names.retain(|name| !UNCHANGED.contains(&name.as_str()));
+    assert_eq!(names, ["later/moved.txt", "pending/lost.txt", "photos/final.txt"]);
+    deployment.assert_served(&UNCHANGED).await;
+    assert_eq!(deployment.read("photos/final.txt").await, content_of("photos/draft.txt"));
+    assert_eq!(deployment.read("later/moved.txt").await, content_of("photos/moved.txt"));
+    assert_eq!(deployment.api().file(&old.renamed).await["metadata"]["by"], "ann");
+    for (file, status) in [
+        ("photos/new.txt", 200),
+        ("photos/deleted.txt", 404),
+        ("secret/new.txt", 403),
+        // A vault that only the catalog has is private.
+        ("later/new.txt", 403),
+    ] {
+        let reply = deployment.fleet.get(&format!("/cdn/n/{file}")).await;
+        assert_eq!(reply.status.as_u16(), status, "{file}");
+    }
+}
+
+/// Runs a drill beside the running control plane.
+async fn assert_drill_changes_nothing(deployment: &Deployment) {
+    let observe = async || {
+        let inode = fs::metadata(deployment.seat.store()).ok().map(|file| file.ino());
+        (
+            inode,
+            deployment.operator().head().await.epoch,
+            read_keys(deployment),
+            file_names(deployment).await,
+        )
+    };
+    let before = observe().await;
+    let local_files = deployment.files_in("control-plane");
+    let objects = deployment.files_in("backups");
+
+    let report = deployment.run(DRILL, 0).await;
+    assert_mentions(&report, &["Would recover", "files 10 ", "a file key for 1 of 1 master keys"]);
+    assert_eq!(observe().await, before);
+    // The control plane may delete a published spool entry meanwhile.
+    assert!(deployment.files_in("control-plane").is_subset(&local_files));
+    assert_eq!(deployment.files_in("backups"), objects);
+    assert_eq!(
+        deployment.call(Method::GET, "/vaults/later", Value::Null).await["access"],
+        "public"
+    );
+}
+
+#[tokio::test]
+async fn sqlite_is_recovered_into_an_empty_directory_with_the_changes_after_its_snapshot() {
+    let mut deployment = start(|_| {}).await;
+    let old = store_old_files(&deployment).await;
+    deployment.enable_backups().await;
+    let first = snapshots(&deployment);
+    change_files(&deployment, &old).await;
+    assert_drill_changes_nothing(&deployment).await;
+
+    let keys = read_keys(&deployment);
+    deployment.destroy().await;
+    assert_eq!(snapshots(&deployment), first, "only the catalog has the changes");
+    let destroyed_ms = now_ms();
+    assert_recovers(&mut deployment, &old).await;
+    assert_eq!(read_keys(&deployment), keys);
+
+    // Backups continue in the same lineage, for the same recovery file.
+    deployment.wait_for_snapshot(destroyed_ms).await;
+    deployment.store("secret/afterwards.txt").await;
+    deployment.wait_until_backed_up().await;
+    assert_mentions(&deployment.run(DRILL, 0).await, &["files 11 "]);
+}
+
+#[tokio::test]
+async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
+    let mut postgres = Postgres::temporary().await.unwrap();
+    postgres.start(&[("fsync", "off")]).await.unwrap();
+    postgres.create_database("wcdn").await.unwrap();
+    let url = postgres.url("wcdn");
+    let mut deployment =
+        start(|topology| topology.control.store.url = Some(url.parse().unwrap())).await;
+    let old = store_old_files(&deployment).await;
+    deployment.enable_backups().await;
+    let dump = postgres.write("wcdn.dump", b"").unwrap();
+    let dump = dump.to_str().unwrap();
+    postgres.program("pg_dump", &["-Fc", "-f", dump, "wcdn"].map(OsStr::new)).await.unwrap();
+    change_files(&deployment, &old).await;
+    assert_drill_changes_nothing(&deployment).await;
+
+    let keys = read_keys(&deployment);
+    let epoch = deployment.operator().head().await.epoch;
+    deployment.destroy().await;
+    postgres.execute("postgres", "DROP DATABASE wcdn WITH (FORCE)").await.unwrap();
+    postgres.create_database("wcdn").await.unwrap();
+    postgres.program("pg_restore", &["-d", "wcdn", dump].map(OsStr::new)).await.unwrap();
+    // A drill that committed the catalog would leave nothing for the recovery to report.
+    assert_mentions(&deployment.run(DRILL, 0).await, &["Vault \"later\""]);
+    assert_recovers(&mut deployment, &old).await;
+    assert_eq!(read_keys(&deployment), keys);
+    assert!(deployment.operator().head().await.epoch > epoch);
+    assert!(snapshots(&deployment).is_empty());
+}
