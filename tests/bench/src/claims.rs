@@ -1,6 +1,7 @@
 //! What is promised of speed in good weather and bad, one scenario for each promise.
 
 pub(crate) mod audit;
+pub(crate) mod backups;
 pub(crate) mod cold;
 pub(crate) mod disk;
 pub(crate) mod encryption;

@@ -26,7 +26,7 @@ use tokio::time::Instant;
 use wcdn_proto::ByteSize;
 
 use crate::{
-    claims::{Claim, mainnet, scale},
+    claims::{Claim, backups, mainnet, scale},
     figures::Figures,
     hits::{Plan, row::Row},
     report::Report,
@@ -61,6 +61,7 @@ struct Args {
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Target::ALL)]
     targets: Vec<Target>,
     /// Files in the larger store of `scale` and `forecast`, a multiple of 50,000 [default: 5,000,000, or 50,000 with --quick].
+    /// Also the files of `backups` [default: 1,000,000, or 20,000 with --quick].
     #[arg(long, value_name = "COUNT")]
     files: Option<u32>,
     /// Blob sizes of the `cold-reads` scenario [default: 10KiB,1MiB,15MiB,20MiB,60MiB,200MiB; the first four with --quick].
@@ -160,6 +161,8 @@ enum Scenario {
     S3,
     /// One tenant's latency while another saturates each shared resource, and the cost of listing large deploys.
     Fairness,
+    /// Latency and memory during a snapshot of one million files on SQLite, and the time to recover them.
+    Backups,
     /// The renewal forecast for five million files on PostgreSQL, and the time and memory that planning needs.
     Forecast,
     /// Pages of five million files on PostgreSQL, and purges during another tenant's bulk operations.
@@ -179,6 +182,10 @@ impl Scenario {
             Self::Hits => return hits(args),
             Self::Scale => return scale::measure(files),
             Self::Forecast => return scale::forecast::measure(files),
+            Self::Backups => {
+                let default = if args.quick { backups::QUICK_FILES } else { backups::FILES };
+                return backups::measure(args.files.unwrap_or(default), args.quick);
+            }
             Self::ColdReads => {
                 let all = &mainnet::reads::SIZES[..];
                 let default = if args.quick { &all[..4] } else { all };
