@@ -179,7 +179,7 @@ pub async fn raise_epoch(store: &config::Store, least: u64) -> Result<Position, 
     let location = Location::of(store)?;
     let _claim = location.lock().await?;
     let store = Store::open(&location).await?;
-    let raised = store.raise_epoch(least).await;
+    let raised = store.raise_epoch_after_rollback(least).await;
     store.close().await;
     Ok(raised?)
 }

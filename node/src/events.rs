@@ -5,6 +5,7 @@
 //! - [`redis`]: what was removed goes from the region's Redis too, in its own time
 
 pub mod apply;
+mod earlier_purges;
 mod old_names;
 pub mod outcome;
 pub mod redis;

@@ -40,6 +40,8 @@ async fn a_dump_that_was_brought_back_begins_a_higher_epoch() {
     let (code, told, _) = said(&home, &url, &["raise-epoch", "--least", &least]).await;
     assert!(code == 0 && told.contains(&least), "{code} {told}");
     assert_eq!(server.execute("wcdn", head).await.unwrap(), least);
+    let recorded = format!("SELECT COUNT(*) FROM earlier_purges WHERE for_epoch = {least}");
+    assert_eq!(server.execute("wcdn", &recorded).await.unwrap(), "0", "edges discard their disks");
     let keys = server.execute("wcdn", "SELECT name FROM api_keys").await.unwrap();
     assert_eq!(keys, "ci");
     assert_eq!(server.execute("wcdn", "SELECT COUNT(*) FROM frames").await.unwrap(), "0");

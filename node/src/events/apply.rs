@@ -17,6 +17,7 @@ use wcdn_gossip::seam::Sink;
 use wcdn_types::{BlobId, Change, ContentId, Events, Position, Purge};
 
 use super::{
+    earlier_purges::EarlierPurges,
     outcome::{Dropped, Outcomes, Removal},
     redis::RedisRemovals,
 };
@@ -39,6 +40,7 @@ pub struct Applier {
     /// Held by whoever makes something true, to the end.
     turn: Mutex<()>,
     unkept: Mutex<Unkept>,
+    earlier_purges: Mutex<EarlierPurges>,
 }
 
 /// Applied events that wait for the next journal write.
@@ -94,7 +96,18 @@ impl Applier {
     ) -> Self {
         let log = Arc::clone(cache.log());
         let (turn, unkept) = (Mutex::default(), Mutex::default());
-        Self { log, cache, fills, redis, disk, names: None, outcomes, turn, unkept }
+        Self {
+            log,
+            cache,
+            fills,
+            redis,
+            disk,
+            names: None,
+            outcomes,
+            turn,
+            unkept,
+            earlier_purges: Mutex::default(),
+        }
     }
 
     /// The same, and to what is known of names.
@@ -156,11 +169,13 @@ impl Applier {
         if let Some(disk) = self.cache.disk()
             && at.epoch > self.log.removed.epoch()
             && self.log.lineage.contains(applied)
-            && earlier_purges_end.is_some_and(|end| applied >= end)
+            && earlier_purges_end.is_some_and(|end| self.earlier_purges.lock().covers(applied, end))
         {
             // The disk has dropped everything that this edge removed, even if the new log lost those events.
             disk.carry_over(applied.epoch, at.epoch);
         }
+        *self.earlier_purges.lock() =
+            EarlierPurges { for_epoch: at.epoch, end: earlier_purges_end };
         match &snapshot.removals {
             Some(removals) => {
                 self.log.removed.merge(removals);

@@ -36,8 +36,9 @@ pub(super) async fn record(tx: &mut Tx, head: Position, new_epoch: u64) -> Resul
         }
         end.seq = number(first_seq).saturating_sub(1);
     }
-    // One recovery can start several epochs before an edge connects.
-    if end.seq == 0 {
+    // One recovery can start several epochs before an edge connects. Edges are probably in an epoch that has events,
+    // and its start implies all earlier purges.
+    if head.seq == 0 {
         end = load(tx, head.epoch).await?.unwrap_or(end);
     }
     sqlx::query("DELETE FROM earlier_purges").execute(&mut **tx).await?;

@@ -133,6 +133,13 @@ impl Store {
         self.begin_anew(tx, end, least, Positions::Unique).await
     }
 
+    /// Like [`Self::raise_epoch`], for a database that may have accepted writes since it was rolled back. Positions are then
+    /// ambiguous, so edges also discard their disk caches.
+    pub async fn raise_epoch_after_rollback(&self, least: u64) -> Result<Position, StoreError> {
+        let (tx, end) = self.lock_log().await?;
+        self.begin_anew(tx, end, least, Positions::Reused).await
+    }
+
     /// Starts an epoch above that of an unrelated log, unless the current one is. Returns the head.
     pub async fn raise_epoch_above(&self, epoch: u64) -> Result<Position, StoreError> {
         let (tx, end) = self.lock_log().await?;
@@ -269,12 +276,22 @@ mod tests {
     async fn a_new_epoch_records_the_last_purge_unless_positions_were_reused(on: Backend) {
         let (_fresh, store) = on.store().await;
         let purge = append(&store, Action::ForcedPurge(Purge::All)).await;
+        append(&store, Action::Barrier).await;
         for _ in 0..2 {
-            let before = append(&store, Action::Barrier).await;
+            let before = store.head().await.unwrap();
             let head = store.raise_epoch_above(before.epoch).await.unwrap();
             assert_eq!(store.raise_epoch_above(before.epoch).await.unwrap(), head);
             assert_eq!(store.fold().await.unwrap().earlier_purges_end, Some(purge));
         }
+        let used = append(&store, Action::Barrier).await;
+        store.raise_epoch(0).await.unwrap();
+        assert_eq!(
+            store.fold().await.unwrap().earlier_purges_end,
+            Some(Position { seq: 0, ..used })
+        );
+
+        store.raise_epoch_after_rollback(0).await.unwrap();
+        assert_eq!(store.fold().await.unwrap().earlier_purges_end, None);
         let lost = Position { seq: 9, ..store.head().await.unwrap() };
         store.raise_if_replaced(lost).await.unwrap();
         assert_eq!(store.fold().await.unwrap().earlier_purges_end, None);

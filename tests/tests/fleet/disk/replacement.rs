@@ -136,7 +136,7 @@ async fn edges_ignore_an_empty_replacement_and_keep_their_disks_after_the_restor
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_edge_that_missed_a_purge_of_the_restored_log_discards_its_disk() {
-    let (mut fleet, store, _data) = Box::pin(start(1)).await;
+    let (mut fleet, store, data) = Box::pin(start(1)).await;
     let id = fleet.held_everywhere(0..1).await[0];
     fleet.wait_until_written(0, 1).await;
     // Without the signing key, the edge applies no events.
@@ -146,7 +146,9 @@ async fn an_edge_that_missed_a_purge_of_the_restored_log_discards_its_disk() {
     Box::pin(restart).await.unwrap();
     fleet.operator().begin_purge(&[id]).await;
     fleet.stop_control_plane().await;
-    Box::pin(commands::raise_epoch(&store, 0)).await.unwrap();
+    let backup = data.path().join("backup.db");
+    Box::pin(commands::backup(&store, &backup)).await.unwrap();
+    Box::pin(commands::restore(&backup, &store)).await.unwrap();
     let restart = fleet.cluster.restart_edge(0, |config| config.gossip.issuer_keys = trusted);
     Box::pin(restart).await.unwrap();
     fleet.start_control_plane().await;
