@@ -213,7 +213,7 @@ impl Task {
         match refusal {
             _ if wanted.is_begun => Ok(opened),
             Refusal::Absent { absence, token, age } => {
-                let token = token.min(log.positions.known());
+                let Some(token) = self.local_token(token) else { return Ok(opened) };
                 self.shared.cache.refuse(id, negative::Refusal::new(absence, token, age));
                 match absence {
                     UnavailableReason::NotFound => Err(FillError::NotFound.into()),
@@ -225,14 +225,19 @@ impl Task {
         }
     }
 
+    /// Limits a peer's token to the known position, so that a stolen cluster key cannot create entries that no purge removes.
+    ///
+    /// Returns `None` for a higher epoch, whose log may lack purges that this edge has confirmed.
+    fn local_token(&self, token: Position) -> Option<Position> {
+        let known = self.shared.cache.log().positions.known();
+        (token.epoch <= known.epoch).then_some(token.min(known))
+    }
+
     /// Takes the token of bytes that a peer has; `false` if they are too old to be served, or older than
     /// those that are here.
-    ///
-    /// It may know more of the log than this node. Then its bytes count as no newer than what this node
-    /// knows: whoever stole the cluster's key could else make bytes that no removal reaches.
     pub(super) fn adopt(&self, token: Position) -> bool {
         let log = self.shared.cache.log();
-        let token = token.min(log.positions.known());
+        let Some(token) = self.local_token(token) else { return false };
         log.admits(&self.fill.key.id, token, Tier::Peer)
             && token >= *self.adopted.get_or_init(|| token)
     }

@@ -172,6 +172,11 @@ async fn refusals_that_are_none_of_ours_send_us_to_origins() {
         Refusal::Slow,
         Refusal::Malformed,
         Refusal::Withheld,
+        Refusal::Absent {
+            absence: UnavailableReason::NotFound,
+            token: at(2, 0),
+            age: Duration::ZERO,
+        },
     ] {
         let peer = FakePeer::start(&TaskTracker::new(), move |_: &_| Reply::Refused(refusal)).await;
         let (scene, _) = Scene::new(&id, body.clone(), peer.address).await;
@@ -276,11 +281,25 @@ async fn a_peer_is_asked_for_nothing_older_than_a_removal_and_not_believed_to_be
 }
 
 #[tokio::test]
+async fn a_peer_in_a_higher_epoch_cannot_undo_a_purge_and_is_not_ejected() {
+    let (id, body) = blob(11, 1_000);
+    let bytes = body.clone();
+    let answer = move |_: &_| {
+        Reply::Found(Found { token: at(2, 0), ..found(&bytes) }, rest(&bytes, 0), None)
+    };
+    let peer = FakePeer::start(&TaskTracker::new(), answer).await;
+    let (scene, _origin) = Scene::new(&id, body, peer.address).await;
+    scene.purge(id, at(1, 5));
+    assert_eq!(scene.get(id).await.unwrap().source, Source::Walrus);
+    assert!(scene.asks_peers(id));
+}
+
+#[tokio::test]
 async fn a_peer_that_knows_more_of_the_log_counts_as_if_it_knew_no_more() {
     let (id, body) = blob(11, 1_000);
     let bytes = body.clone();
     let answer = move |_: &_| {
-        let found = Found { token: at(9, 9), ..found(&bytes) };
+        let found = Found { token: at(1, 9), ..found(&bytes) };
         Reply::Found(found, rest(&bytes, 0), vouched(&KEY, &id, &bytes))
     };
     let peer = FakePeer::start(&TaskTracker::new(), answer).await;
