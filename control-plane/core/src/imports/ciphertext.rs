@@ -1,8 +1,8 @@
-//! Checks that imported ciphertext comes with its key.
+//! Checks that imported ciphertext comes with its key, or is labeled as ciphertext.
 
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use wcdn_crypto::content::{ContentKey, HEADER_LEN, ciphertext_len};
 use wcdn_proto::ContentId;
 use wcdn_site::media_type::MediaType;
@@ -10,43 +10,40 @@ use wcdn_store::{files::media_type::for_name, members::model::is_sealed};
 use wcdn_walrus::{Aggregator, BlobResponse};
 
 use super::{Importer, linking::ExistingWalrusContent};
-use crate::{refusal::Refusal, uploads::UploadSpec};
+use crate::refusal::Refusal;
 
-/// Total timeout for reading the first bytes of a listed file.
+pub(super) const AGE_MEDIA_TYPE: &str = "application/vnd.age";
+
+/// Total timeout for reading the first bytes of a file without a key.
 const SNIFF_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Timeout for each of the two edges that may return a verified header. With the presence check, it fits in one call.
 const EDGE_TIMEOUT: Duration = Duration::from_secs(8);
 
-impl Importer {
-    /// Rejects a listed file whose content is ciphertext, unless the list presents it as such.
-    ///
-    /// The size in an exported list identifies server-side encryption exactly. Otherwise the first bytes decide, if a source returns
-    /// them in time.
-    pub(super) async fn check_not_ciphertext(
-        &self,
-        spec: &UploadSpec,
-        found: ExistingWalrusContent,
-    ) -> Result<(), Refusal> {
-        let is_ciphertext = spec.size.map(ciphertext_len) == Some(found.bytes)
-            || (found.bytes >= ciphertext_len(0)
-                && claims_plain_format(&spec.media_type, spec.name.as_str())
-                && timeout(SNIFF_TIMEOUT, self.is_age_file(found.content)).await.unwrap_or(false));
-        if !is_ciphertext {
-            return Ok(());
-        }
-        let problem = "is encrypted, and a list has no keys; move encrypted files with `wcdn vaults export --catalog`, \
-                       or import the ciphertext itself under a name that ends in .age, without a size";
-        Err(Refusal::invalid("content", problem))
+/// Rejects content whose length is the encrypted length of the listed size, which identifies server-side encryption.
+pub(super) fn check_listed_size(size: Option<u64>, length: u64) -> Result<(), Refusal> {
+    if size.map(ciphertext_len) != Some(length) {
+        return Ok(());
     }
+    let problem = "is encrypted, and a list has no keys; move encrypted files with `wcdn vaults export --catalog`, \
+                   or omit the size to import the ciphertext itself";
+    Err(Refusal::invalid("content", problem))
+}
 
-    async fn is_age_file(&self, content: ContentId) -> bool {
-        for source in self.0.sources.endpoints_to_probe() {
-            if let Some((header, _)) = Box::pin(read_header(&source, content)).await {
-                return is_sealed(&header);
-            }
+impl Importer {
+    /// Returns whether the content is an age file that would be served as another format. False if no source responds.
+    ///
+    /// The user may have encrypted it and hold the key, so this is no reason to reject it.
+    pub(super) async fn is_mislabeled_age_file(
+        &self,
+        declared: &str,
+        name: &str,
+        found: ExistingWalrusContent,
+    ) -> bool {
+        if found.bytes < ciphertext_len(0) || !claims_plain_format(declared, name) {
+            return false;
         }
-        false
+        is_age_file(&self.0.sources.endpoints_to_probe(), found.content).await
     }
 
     /// Verifies that `key` encrypted the content, and that its plaintext has `size` bytes.
@@ -70,6 +67,20 @@ impl Importer {
         }
         Err(Refusal::NoSource { id: content })
     }
+}
+
+/// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the others.
+async fn is_age_file(sources: &[Aggregator], content: ContentId) -> bool {
+    let deadline = Instant::now() + SNIFF_TIMEOUT;
+    for (index, source) in sources.iter().enumerate() {
+        let sources_left = u32::try_from(sources.len() - index).unwrap_or(u32::MAX);
+        let share = deadline.saturating_duration_since(Instant::now()) / sources_left;
+        if let Ok(Some((header, _))) = timeout(share, Box::pin(read_header(source, content))).await
+        {
+            return is_sealed(&header);
+        }
+    }
+    false
 }
 
 /// Returns whether a file would be served as a specific format other than age.
@@ -115,7 +126,29 @@ async fn read_header(source: &Aggregator, content: ContentId) -> Option<(Vec<u8>
 
 #[cfg(test)]
 mod tests {
+    use axum::Router;
+    use tokio::net::TcpListener;
+    use wcdn_proto::{BlobId, QuiltPatchId};
+    use wcdn_walrus::{HttpClient, HttpOptions};
+
     use super::*;
+
+    #[tokio::test]
+    async fn an_unresponsive_source_does_not_hide_an_age_file() {
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let working = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let http = HttpClient::new(HttpOptions::default());
+        let sources = [&silent, &working].map(|listener| {
+            let url = format!("http://{}", listener.local_addr().unwrap());
+            Aggregator::new(http.clone(), url.parse().unwrap())
+        });
+        let patch = QuiltPatchId::new(BlobId::from_bytes([7; 32]), 1, 2).unwrap();
+        let router = Router::new().fallback(|| async { "age-encryption.org/v1\n-> ".repeat(40) });
+        tokio::select! {
+            _ = axum::serve(working, router).into_future() => unreachable!("the server never stops"),
+            is_age = is_age_file(&sources, ContentId::Patch(patch)) => assert!(is_age),
+        }
+    }
 
     #[test]
     fn only_a_specific_type_other_than_age_is_a_claim_about_the_content() {

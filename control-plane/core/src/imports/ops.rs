@@ -16,7 +16,7 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-use super::{ExistingWalrusContent, Importer};
+use super::{ExistingWalrusContent, Importer, ciphertext};
 use crate::{
     auth::{Caller, Operation},
     ops::{page::PageBuilder, parse},
@@ -168,7 +168,7 @@ async fn found(
 ) -> Result<(UploadSpec, ExistingWalrusContent), Refusal> {
     let content = file.content_id.parse::<ContentId>();
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
-    let head = UploadSpec {
+    let mut head = UploadSpec {
         vault,
         name: parse::file_name(&file.name)?,
         tags: parse::tags(file.tags)?,
@@ -185,7 +185,10 @@ async fn found(
     };
     let linkable = importing.resolve_content(&head.vault, content).await?;
     check_size(caller, linkable.bytes)?;
-    importing.check_not_ciphertext(&head, linkable).await?;
+    ciphertext::check_listed_size(head.size, linkable.bytes)?;
+    if importing.is_mislabeled_age_file(&head.media_type, head.name.as_str(), linkable).await {
+        ciphertext::AGE_MEDIA_TYPE.clone_into(&mut head.media_type);
+    }
     Ok((head, linkable))
 }
 

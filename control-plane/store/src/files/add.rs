@@ -51,14 +51,29 @@ impl Store {
         self.add_alone(&to_put(new, Source::Linked(*link)), fence).await
     }
 
-    /// Like [`Self::add_version_from_link`], with the S3 details that the version had in another deployment.
-    pub async fn add_version_from_catalog(
+    /// Links all of a file's versions in order, or none. Each has the S3 details that it had in another deployment.
+    pub async fn add_versions_from_catalog(
         &self,
-        new: NewVersion,
-        link: LinkedContent,
-        write: Option<ObjectWrite>,
-    ) -> AddResult {
-        self.add_alone(&Put { new, write, source: Source::Linked(link) }, None).await
+        versions: Vec<(NewVersion, LinkedContent, Option<ObjectWrite>)>,
+    ) -> Result<Result<(), FileRefused>, StoreError> {
+        let puts = Vec::from_iter(versions.into_iter().map(|(new, link, write)| Put {
+            new,
+            write,
+            source: Source::Linked(link),
+        }));
+        self.transaction(None, |mut tx| async {
+            for put in &puts {
+                // The quota check needs the vault's size after the previous version.
+                let Some(vault) = vaults::load_and_lock(&mut tx, &put.new.vault).await? else {
+                    return Ok(Rollback(Err(FileRefused::NoVault)));
+                };
+                if let Err(refused) = to_added(Box::pin(write_one(&mut tx, &vault, put)).await?)? {
+                    return Ok(Rollback(Err(refused)));
+                }
+            }
+            Ok(Commit(tx, Ok(())))
+        })
+        .await
     }
 
     async fn add_alone(&self, put: &Put, fence: Option<FencingToken>) -> AddResult {

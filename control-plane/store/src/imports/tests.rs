@@ -11,7 +11,7 @@ use super::{
 use crate::{
     db::query_plan::explain,
     files::{
-        delete,
+        FileRefused, delete,
         log_change::{FileDeletion, Selector},
         model::{FileId, FileName, NewVersion, ReceivedBlob},
     },
@@ -30,6 +30,7 @@ on_both!(
     second_import_request_returns_the_running_import,
     file_on_walrus_is_certified_and_can_be_uploaded_later,
     linked_file_cannot_purge_another_owners_quilt,
+    a_catalog_file_that_exceeds_the_quota_adds_no_version,
 );
 
 struct Scene {
@@ -308,6 +309,28 @@ async fn linked_file_cannot_purge_another_owners_quilt(on: Backend) {
     );
     assert!(removed(of_ben).await.is_empty(), "something of ann's lies there, too");
     assert_eq!(removed(of_ann).await, [quilt]);
+}
+
+async fn a_catalog_file_that_exceeds_the_quota_adds_no_version(on: Backend) {
+    let scene = scene(on).await;
+    let store = &scene.store;
+    let mut small = vault("small", "ann");
+    small.settings.max_bytes = 25;
+    store.add_vault(&small, &Author::internal("test")).await.unwrap().unwrap();
+    let version = |n: u8| {
+        let content = ContentId::Blob(BlobId::from_bytes([n; 32]));
+        let link = LinkedContent { content, end_epoch: 0 };
+        let mut new = NewVersion { vault: small.id.clone(), ..scene.version("a.txt", link.id()) };
+        new.blob.length = 10;
+        (new, link, None)
+    };
+    let added = store.add_versions_from_catalog(vec![version(1), version(2), version(3)]).await;
+    assert!(matches!(added, Ok(Err(FileRefused::VaultQuotaExceeded { .. }))));
+    assert_eq!(store.vault("small").await.unwrap().unwrap().files, 0);
+
+    store.add_versions_from_catalog(vec![version(1), version(2)]).await.unwrap().unwrap();
+    let after = store.vault("small").await.unwrap().unwrap();
+    assert_eq!((after.files, after.bytes), (1, 20));
 }
 
 /// Whoever changes something waits for it.

@@ -11,7 +11,10 @@ use wcdn_proto::{ContentId, pb::admin::v1 as admin};
 use wcdn_store::{
     base32,
     catalog::record::FileRecord,
-    files::model::{Encryption, NewVersion, ReceivedBlob},
+    files::{
+        media_type::for_name,
+        model::{Encryption, NewVersion, ReceivedBlob},
+    },
     imports::model::LinkedContent,
     s3::model::{ObjectWrite, WriteConditions},
     vaults::model::Vault,
@@ -21,7 +24,7 @@ use self::input::{Catalog, CatalogFile, CatalogVersion};
 use super::check_size;
 use crate::{
     auth::{Caller, Operation},
-    imports::{ExistingWalrusContent, Importer},
+    imports::{ExistingWalrusContent, Importer, ciphertext::AGE_MEDIA_TYPE},
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
@@ -159,8 +162,8 @@ impl CatalogImport<'_> {
         if self.is_blocked(version.content) {
             return Err(Refusal::ContentBlocked);
         }
-        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost } =
-            Box::pin(self.importer.resolve_content(self.vault, version.content)).await?;
+        let found = Box::pin(self.importer.resolve_content(self.vault, version.content)).await?;
+        let ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost } = found;
         if bytes != version.length {
             let problem =
                 format!("expects {} bytes in {content}, but Walrus has {bytes}", version.length);
@@ -171,12 +174,22 @@ impl CatalogImport<'_> {
         let link = LinkedContent { content, end_epoch };
         let mut details = version.details.clone();
         details.attributes.tags.clone_from(&file.tags);
+        let name = file.key.name().as_str();
+        let served = for_name(&version.media_type, name);
+        let mut media_type = version.media_type.clone();
+        if encryption.is_none() && self.importer.is_mislabeled_age_file(&served, name, found).await
+        {
+            AGE_MEDIA_TYPE.clone_into(&mut media_type);
+            if let Some(header) = details.attributes.headers.get_mut("content-type") {
+                AGE_MEDIA_TYPE.clone_into(header);
+            }
+        }
         let new = NewVersion {
             vault: self.vault.id.clone(),
             name: file.key.name().clone(),
             tags: file.tags.clone(),
             metadata: file.metadata.clone(),
-            media_type: version.media_type.clone(),
+            media_type,
             headers: details.attributes.headers.clone(),
             remaining_files: None,
             blob: ReceivedBlob {
@@ -236,12 +249,13 @@ impl CatalogImport<'_> {
         let renewed =
             plan.versions.last().filter(|it| it.renewal_cost_frost > 0 && it.new.blob.length > 0);
         let renewal = renewed.map(|it| (it.link.content.blob().to_string(), it.renewal_cost_frost));
-        for VerifiedVersion { new, write, link, .. } in plan.versions {
-            if !self.request.dry_run {
-                Box::pin(self.records.store.add_version_from_catalog(new, link, write)).await??;
-            }
-            result.versions_added += 1;
+        let versions =
+            Vec::from_iter(plan.versions.into_iter().map(|it| (it.new, it.link, it.write)));
+        let count = u32::try_from(versions.len()).unwrap_or(u32::MAX);
+        if !self.request.dry_run && count > 0 {
+            Box::pin(self.records.store.add_versions_from_catalog(versions)).await??;
         }
+        result.versions_added = count;
         (result.renewal_blob_id, result.renewal_cost_frost) = renewal.unwrap_or_default();
         Ok(())
     }

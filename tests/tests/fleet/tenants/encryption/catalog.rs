@@ -229,8 +229,20 @@ async fn a_list_does_not_import_ciphertext_as_the_file(ann: &Account) {
 
     let blob = text(&file(ann, "safe/blob.pdf").await["blobId"]);
     ann.cli.write("list.csv", format!("name,id\nown.pdf,{blob}\nown.pdf.age,{blob}\n"));
-    ann.assert_fails(import, "1 of 2 files could not be imported").await;
+    ann.run(import).await;
+    assert_eq!(file(ann, "listed/own.pdf").await["contentType"], "application/vnd.age");
     assert_eq!(file(ann, "listed/own.pdf.age").await["blobId"], blob);
+
+    // Earlier releases kept the claimed type, so a catalog can have it without a key.
+    let catalog = text(&ann.post("/vaults/listed/export", json!({})).await["catalog"]);
+    assert!(catalog.contains("application/vnd.age"));
+    let catalog = catalog.replace("application/vnd.age", "application/pdf");
+    ann.post(
+        "/imports/catalog",
+        json!({"vault": "keyless", "catalog": catalog, "createVault": true}),
+    )
+    .await;
+    assert_eq!(file(ann, "keyless/own.pdf").await["contentType"], "application/vnd.age");
 }
 
 async fn the_new_deployment_renews(walrus: &Fleet, new: &mut Provider) {
