@@ -46,7 +46,7 @@ edge_addresses() { getent ahosts "$EDGE_NODES" | cut -d ' ' -f 1 | sort -u; }
 explain_unrelated_log() {
   echo "The control plane may have started with an empty or wrong database. Edges keep serving what they have."
   echo "Set controlPlane.maintenance=true in its region, and run wcdn-control-plane recover."
-  echo "To discard the edges' sites and names instead, run wcdn-control-plane adopt-edges."
+  echo "If you have already recovered the database, or to discard the edges' sites and names, run wcdn-control-plane adopt-edges."
 }
 
 # edge_accepts_log ADDRESS: fails if the edge reports that it rejects the control plane's event log.

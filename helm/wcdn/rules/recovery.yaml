@@ -37,7 +37,7 @@ groups:
           summary: "Edges in {{ $labels.region }} reject the control plane's event log, which comes from an unrelated database"
           description: >-
             The control plane may have started with an empty or wrong database. Stop it, and run `wcdn-control-plane recover`.
-            To discard the edges' sites and names instead, run `wcdn-control-plane adopt-edges`.
+            If you have already recovered the database, or to discard the edges' sites and names, run `wcdn-control-plane adopt-edges`.
           runbook: docs/operations/troubleshooting.md#edges-reject-the-event-log
       - alert: WcdnMasterKeyUnavailable
         expr: wcdn_control_master_key_unavailable == 1

@@ -132,7 +132,13 @@ async fn an_unrelated_log_in_this_region_or_another_fails_the_test_with_the_reme
         script.env("EDGE_NODES", "127.0.0.1").env("ADMIN_PORT", url.rsplit_once(':').unwrap().1);
         script.env("API", &url).env("API_KEY", "/dev/null");
         let log = told(block_in_place(|| script.output().unwrap()));
-        for text in ["FAIL  edges accept the event log", cause, "recover", "adopt-edges"] {
+        for text in [
+            "FAIL  edges accept the event log",
+            cause,
+            "plane recover",
+            "already recovered",
+            "adopt-edges",
+        ] {
             assert!(log.contains(text), "no {text:?} in {log}");
         }
     }

@@ -13,7 +13,8 @@ const MAX_EPOCH: u64 = 1 << 62;
 
 /// The next step for an operator whose edges reject the log.
 pub(crate) const REMEDY: &str = "The control plane may have started with an empty or wrong database. Stop it, and run \
-    `wcdn-control-plane recover`. To discard the edges' sites and names instead, run `wcdn-control-plane adopt-edges`.";
+    `wcdn-control-plane recover`. If you have already recovered the database, or to discard the edges' sites and names, run \
+    `wcdn-control-plane adopt-edges`.";
 
 /// The check of whether a registering edge follows this control plane's log.
 #[derive(Debug)]
