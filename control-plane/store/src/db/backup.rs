@@ -6,6 +6,7 @@ mod compare;
 mod embed;
 mod install;
 mod pinned;
+mod recipient;
 mod restoration;
 mod snapshot;
 mod sqlite;
@@ -18,6 +19,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use futures_util::FutureExt as _;
 use sqlx::Connection as _;
 
 pub use self::{
@@ -34,7 +36,7 @@ use crate::{StoreError, create_folder};
 pub struct Restored {
     /// The new path of the previous database, if there was one.
     pub replaced: Option<PathBuf>,
-    /// One sentence for each protection that the restore dropped, and for the files that it lost.
+    /// One sentence for each protection that the restore dropped, and for the files that it lost. A notice about the recovery file may follow.
     pub dropped: Vec<String>,
 }
 
@@ -85,7 +87,7 @@ pub async fn restore(
     let mut source = sqlite::connect(sqlite::options(from)).await?;
     sqlite::copy_into(&mut source, &restoration.path()).await?;
     source.close().await?;
-    Box::pin(finish_restore(restoration)).await
+    Box::pin(finish_restore(restoration, store)).await
 }
 
 /// Like [`restore`], but reads the backup from a stream.
@@ -98,12 +100,13 @@ pub async fn restore_from(
     let mut file = restoration.create_file()?;
     let copy = move || io::copy(&mut input, &mut file).map_err(file_error(Path::new("the backup")));
     run_blocking(copy).await?;
-    Box::pin(finish_restore(restoration)).await
+    Box::pin(finish_restore(restoration, store)).await
 }
 
-async fn finish_restore(restoration: Restoration) -> Result<Restored, StoreError> {
+async fn finish_restore(restoration: Restoration, store: &Path) -> Result<Restored, StoreError> {
     let restored = restoration.open().await?;
-    let dropped = restoration.compare(&restored).await?;
+    let mut dropped = restoration.compare(&restored).await?;
+    dropped.extend(recipient::carry_over(store, &restored).boxed().await?);
     Ok(Restored { replaced: restoration.commit(restored, 0).await?, dropped })
 }
 

@@ -131,16 +131,24 @@ pub(super) async fn describe_losses(
     losses
 }
 
-async fn run_checks(
+/// Attaches the restored database as `copy`, and returns whether it has the same lineage.
+pub(super) async fn attach_and_check_lineage(
     connection: &mut SqliteConnection,
     restored: &Path,
-) -> Result<Vec<String>, StoreError> {
+) -> Result<bool, StoreError> {
     sqlite::attach_copy(connection, restored).await?;
     // A database generates its secrets once, so only copies of it share one.
     let shared =
         sqlx::query("SELECT 1 FROM main.secrets o JOIN copy.secrets n USING (name, value)");
+    Ok(shared.fetch_optional(connection).await?.is_some())
+}
+
+async fn run_checks(
+    connection: &mut SqliteConnection,
+    restored: &Path,
+) -> Result<Vec<String>, StoreError> {
     let mut losses = Vec::new();
-    if shared.fetch_optional(&mut *connection).await?.is_none() {
+    if !attach_and_check_lineage(connection, restored).await? {
         return Ok(losses);
     }
     let mut is_complete = true;

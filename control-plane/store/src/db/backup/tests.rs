@@ -10,6 +10,7 @@ use wcdn_proto::{BlobId, Scopes};
 use super::*;
 use crate::{
     Location, Store,
+    backups::KeyFingerprint,
     db::{
         disk::beside,
         spool_files::{IDENTITY_FILE, list_entries, new_identity, spool_directory},
@@ -220,4 +221,30 @@ async fn restored_files_get_the_owner_of_the_database_or_of_its_directory() {
     let before = owner(&path);
     restore(&copy, &path, None).await.unwrap();
     assert_eq!(owner(&path), before);
+}
+
+#[tokio::test]
+async fn a_replaced_recovery_file_does_not_return_unnoticed() {
+    let key = |id: &str| KeyFingerprint { name: "master.key".to_owned(), id: id.to_owned() };
+    let (fresh, store) = store_with_pending_file().await;
+    store.record_recovery_file("age1exposed", &[key("old")]).await.unwrap();
+    let copy = back_up(&fresh).await;
+    store.record_recovery_file("age1new", &[key("new")]).await.unwrap();
+    store.record_needed_keys(&[key("old"), key("new")], crate::now_ms() + 3_600_000).await.unwrap();
+    store.close().await;
+    let (other, unrelated) = Backend::Sqlite.store().await;
+    unrelated.record_recovery_file("age1unrelated", &[]).await.unwrap();
+    unrelated.close().await;
+
+    for (path, recipient, missing) in [
+        (fresh.path(), "age1new", vec![key("old")]),
+        (other.path(), "age1exposed", vec![]),
+        (fresh.folder.path().join("missing.db"), "age1exposed", vec![]),
+    ] {
+        let report = restore(&copy, &path, None).await.unwrap().dropped.concat();
+        assert!(report.contains(&format!("public key {recipient:?}")), "{report}");
+        let restored = open(&path).await;
+        assert_eq!(restored.backup_state().await.unwrap().recipient.as_deref(), Some(recipient));
+        assert_eq!(restored.keys_missing_from_recovery_file().await.unwrap(), missing);
+    }
 }
