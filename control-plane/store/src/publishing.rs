@@ -13,6 +13,7 @@ pub mod due;
 pub mod epoch;
 pub mod expiry;
 pub(crate) mod former_patches;
+pub(crate) mod live_version;
 pub mod lost;
 pub mod mixed;
 pub mod pending;

@@ -10,8 +10,10 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft, detail::NAMED},
     },
-    db::{row::from_row, statement::Statement},
-    now_ms, number, sql,
+    db::{row::from_row, statement::Statement, states::with_states},
+    now_ms, number,
+    publishing::live_version::is_live_version,
+    sql,
     webhooks::model::AffectedFile,
 };
 
@@ -93,7 +95,7 @@ fn acknowledgement_draft(losses: &[ExpiryLoss], author: &Author) -> AuditDraft {
 /// Records the expiry of these rows of `blobs`, and marks those that were meant to renew as recoverable.
 pub(super) async fn record_expiry(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<(), StoreError> {
     let (lost, ended): (Vec<_>, Vec<_>) =
-        current_files(tx, keys).await?.into_iter().partition(|file| file.renews != 0);
+        live_versions(tx, keys).await?.into_iter().partition(|file| file.renews != 0);
     let recoverable = Vec::from_iter(BTreeSet::from_iter(lost.iter().map(|it| it.blob.clone())));
     for keys in recoverable.chunks(ROWS) {
         let mut update = Statement::new(tx, "UPDATE blobs SET recoverable = 1 WHERE id IN ");
@@ -110,18 +112,23 @@ pub(super) async fn record_expiry(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<(), S
     Ok(())
 }
 
-async fn current_files(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>, StoreError> {
+async fn live_versions(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>, StoreError> {
     let mut files = Vec::new();
     for keys in keys.chunks(ROWS) {
         let mut select = Statement::new(
             tx,
             "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, v.renews \
              FROM versions r CROSS JOIN files f CROSS JOIN vaults v WHERE f.id = r.file \
-             AND f.current = r.number AND f.trashed_at_ms = 0 AND v.id = f.vault AND r.blob IN ",
+             AND f.trashed_at_ms = 0 AND v.id = f.vault AND (SELECT ",
         );
+        select.push(with_states!(is_live_version!()));
+        select.push(" FROM blobs b WHERE b.id = r.blob) AND r.blob IN ");
         select.list(keys.iter().cloned());
         files.extend(select.build_as::<ExpiredFile>().fetch_all(&mut **tx).await?);
     }
+    // If several epochs ended at once, a file can match more than once. Its name served the latest version.
+    files.sort_by(|a, b| a.file.cmp(&b.file).then(b.number.cmp(&a.number)));
+    files.dedup_by(|a, b| a.file == b.file);
     Ok(files)
 }
 

@@ -13,8 +13,11 @@ use super::blob::{Audience, Holder, RenewalProblem, StoredBlob, StoredLength};
 use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement, states::with_states},
+    files::served::is_served_by_id,
     number,
-    publishing::{CORRUPT_BLOB_ERROR, RequestedEpochs, content_id_upper_bound},
+    publishing::{
+        CORRUPT_BLOB_ERROR, RequestedEpochs, content_id_upper_bound, live_version::is_live_version,
+    },
 };
 
 /// Rows of `blobs` in one page. A page is longer if it would otherwise end inside a quilt.
@@ -32,7 +35,7 @@ pub enum Cohort {
     Certified(u32),
 }
 
-/// The files whose current version is in a range of blobs.
+/// The files whose live version (see `is_live_version!`) is in a range of blobs.
 pub struct ExpiryPage {
     rows: Vec<Row>,
     /// The last blob of the range, even if no file uses it. `None` after the last page.
@@ -134,7 +137,7 @@ impl Store {
         Ok(ExpiryPage { rows, last })
     }
 
-    /// Reads one quilt of a cohort, unless none of its files is current.
+    /// Reads one quilt of a cohort, unless it holds no live version.
     pub async fn stored_quilt(
         &self,
         cohort: Cohort,
@@ -156,13 +159,17 @@ impl Store {
     ) -> Result<Vec<(Cohort, BlobId)>, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         // The CASE keeps the planner from starting with an index of all blobs.
-        let rows: Vec<(i64, Vec<u8>)> = sqlx::query_as(with_states!(
+        let rows: Vec<(i64, Vec<u8>)> = sqlx::query_as(with_states!(concat!(
             "SELECT b.end_epoch, b.content FROM (SELECT s.id, s.current FROM files s \
              WHERE s.vault = $1 AND s.trashed_at_ms = 0 ORDER BY s.name LIMIT $2) f \
-             CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND r.number = f.current \
+             CROSS JOIN versions r CROSS JOIN blobs b WHERE r.file = f.id AND r.number = \
+             (SELECT s.number FROM versions s CROSS JOIN blobs b \
+             WHERE s.file = f.id AND s.number <= f.current AND b.id = s.blob AND ",
+            is_served_by_id!(),
+            " ORDER BY s.number DESC LIMIT 1) \
              AND b.id = r.blob AND CASE WHEN b.state = {blob.certified} AND b.end_epoch > $3 \
              AND LENGTH(b.content) > 32 THEN 1 ELSE 0 END = 1"
-        ))
+        )))
         .bind(vault)
         .bind(MAX_SEARCHED_FILES)
         .bind(i64::from(end_epoch))
@@ -329,9 +336,9 @@ pub(super) fn file_counts_statement(
          AND EXISTS (SELECT 1 FROM sites t CROSS JOIN deploy_files d WHERE t.vault = f.vault \
          AND d.name = f.name AND d.deploy = t.live) THEN 1 ELSE 0 END) AS BIGINT) AS is_live_site \
          FROM blobs b CROSS JOIN versions r CROSS JOIN files f CROSS JOIN vaults v \
-         WHERE r.blob = b.id AND f.id = r.file AND f.current = r.number \
-         AND v.id = f.vault AND ",
+         WHERE r.blob = b.id AND f.id = r.file AND v.id = f.vault AND ",
     );
+    select.push(with_states!(is_live_version!())).push(" AND ");
     select.push(cohort.condition()).push(" AND b.end_epoch = ").bind(i64::from(cohort.end_epoch()));
     select.push(" AND b.content > ").bind(start.to_vec());
     select.push(" AND b.content < ").bind(content_id_upper_bound(last));

@@ -16,6 +16,7 @@ on_both!(
     a_page_ends_after_a_whole_quilt_and_skips_no_blob,
     only_current_files_of_vaults_that_do_not_renew_count_as_expiring,
     a_page_reads_only_its_own_blobs,
+    the_version_that_a_name_falls_back_to_is_renewed_and_reported,
 );
 
 const CERTIFY: &str = "UPDATE blobs SET state = 3, spool = '', end_epoch = 40, certified_at_ms = 5";
@@ -135,4 +136,36 @@ async fn a_page_reads_only_its_own_blobs(on: Backend) {
         let select = file_counts_statement(&tx, Cohort::Certified(epoch), &start, &last);
         query_plan::explain(&mut tx, select).await.assert_reads_at_most(200, &epoch);
     }
+}
+
+async fn the_version_that_a_name_falls_back_to_is_renewed_and_reported(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let vault = add_vault(&store, "on").await;
+    store.run("UPDATE vaults SET renews = 1").await;
+    add_file(&store, &vault, "a", 1).await;
+    store.run(CERTIFY).await;
+    store.run("UPDATE blobs SET end_epoch = 41").await;
+    add_file(&store, &vault, "a", 2).await;
+    store.run("UPDATE blobs SET state = 3, spool = '', end_epoch = 40 WHERE state = 1").await;
+    add_file(&store, &vault, "a", 3).await;
+    let renewals = async || {
+        let mut ids = Vec::new();
+        for cohort in store.list_cohorts().await.unwrap() {
+            let page = store.expiry_page(cohort, None, 10).await.unwrap();
+            ids.extend(page.renewals(26).iter().map(|it| it.id));
+        }
+        ids
+    };
+    assert_eq!(renewals().await, [blob(2)], "the current version is pending");
+    store.run("UPDATE blobs SET state = 4, spool = '' WHERE state = 1").await;
+    assert_eq!(renewals().await, [blob(2)], "the current version is lost");
+
+    let fence =
+        store.take_job("storing", "test", std::time::Duration::ZERO).await.unwrap().unwrap();
+    assert_eq!(store.expire_blobs(fence, 41).await.unwrap(), 2);
+    assert_eq!(store.expiry_losses().await.unwrap()[0].files, 1);
+    assert_eq!(renewals().await, [blob(2)], "the served version is recoverable");
+
+    store.run("UPDATE blobs SET state = 3, end_epoch = 50 WHERE state = 4").await;
+    assert_eq!(renewals().await, [blob(3)]);
 }
