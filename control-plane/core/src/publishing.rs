@@ -30,7 +30,7 @@ mod tusky;
 mod worker;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
@@ -40,7 +40,7 @@ use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use tokio::{
     sync::{Mutex as AsyncMutex, Notify},
-    time::sleep,
+    time::{Instant, sleep},
 };
 use wcdn_config as config;
 use wcdn_config::Config;
@@ -143,6 +143,8 @@ struct PublishingLeader {
     queues: [JobQueue; 2],
     /// The uploads and quilts that workers are processing.
     in_flight: Mutex<BTreeSet<BlobKey>>,
+    /// When each planned quilt began to wait for a lost member. Upload times cannot be used: after a restore, they are old.
+    held_quilts: Mutex<BTreeMap<BlobId, Instant>>,
     /// Held while a quilt is unpacked, which needs several times its size in memory.
     unpack_lock: AsyncMutex<()>,
     preloads: PreloadQueues,
@@ -262,6 +264,7 @@ impl PublishingLeader {
             fence,
             queues,
             in_flight: Mutex::default(),
+            held_quilts: Mutex::default(),
             unpack_lock: AsyncMutex::default(),
             preloads: PreloadQueues::default(),
             tusky_state: TuskyEndpointState::default(),

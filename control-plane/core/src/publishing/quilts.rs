@@ -78,6 +78,7 @@ impl PublishingLeader {
             return;
         }
         let Some((parts, quilt)) = self.assemble_quilt(&mut files).await else { return };
+        self.held_quilts.lock().remove(&id);
         let payer = &files[0].vault;
         if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
             return self.publish_quilt(&files, parts, quilt).await;
@@ -135,7 +136,7 @@ impl PublishingLeader {
     }
 
     /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
-    /// without it. Lost files that cannot be recovered now are removed from `files`.
+    /// without it. Lost files that cannot be recovered now are removed from `files`, and a planned quilt may wait for them.
     async fn assemble_quilt(
         &self,
         files: &mut Vec<PendingBlob>,
@@ -152,8 +153,12 @@ impl PublishingLeader {
                         return None;
                     }
                     if self.is_lost(file).await {
+                        let count = files.len();
                         let unread = files.split_off(parts.len());
                         files.extend(Box::pin(self.recover_lost_uploads(unread)).await);
+                        if Box::pin(self.hold_planned_quilt(files, count)).await {
+                            return None;
+                        }
                         continue;
                     }
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");

@@ -6,6 +6,7 @@ use http::Method;
 use serde_json::json;
 use wcdn_control_plane::commands;
 use wcdn_postgres::Postgres;
+use wcdn_proto::Span;
 use wcdn_tests::{
     Fleet, bytes,
     uploader::{Uploader, fault, quick_retries},
@@ -19,6 +20,16 @@ async fn close_batch(uploader: &Uploader) {
 
 #[tokio::test]
 async fn files_certified_after_the_backup_return_without_another_purchase() {
+    restore_without_purchase(false).await;
+}
+
+#[tokio::test]
+async fn a_paid_quilt_waits_for_its_lost_file_during_an_aggregator_outage() {
+    restore_without_purchase(true).await;
+}
+
+/// Restores a backup whose pending files were certified later. With an outage, one batched file keeps its bytes.
+async fn restore_without_purchase(has_outage: bool) {
     let data = tempfile::tempdir().unwrap();
     let mut fleet = Fleet::single(|topology| {
         quick_retries(topology);
@@ -50,10 +61,22 @@ async fn files_certified_after_the_backup_return_without_another_purchase() {
 
     fleet.stop_control_plane().await;
     commands::restore(&copy, &store).await.unwrap();
-    // As with a catalog, or the backup of an older version.
-    fs::remove_dir_all(store.path.with_extension("db.spool")).unwrap();
+    let spool = store.path.with_extension("db.spool");
+    if has_outage {
+        let mut entries = fs::read_dir(spool).unwrap().map(|entry| entry.unwrap().path());
+        let lost = entries.find(|path| fs::read(path).is_ok_and(|it| it == bytes(1, 5_000)));
+        fs::remove_file(lost.unwrap()).unwrap();
+        fleet.fault_all(json!({"status": 503})).await;
+    } else {
+        // As with a catalog, or the backup of an older version.
+        fs::remove_dir_all(spool).unwrap();
+    }
     fleet.start_control_plane().await;
     let uploader = Uploader::of(&fleet);
+    if has_outage {
+        uploader.is_told(&files[2], "another file of this batch").await;
+        fleet.fault_all(json!({})).await;
+    }
     for (file, id) in files.iter().zip(ids) {
         assert_eq!(uploader.sees(file, "certified", 0).await["blobId"], id);
     }
@@ -61,11 +84,13 @@ async fn files_certified_after_the_backup_return_without_another_purchase() {
 }
 
 #[tokio::test]
-async fn an_aggregator_outage_fails_no_file_and_blocks_no_batch() {
+async fn an_aggregator_outage_fails_no_file_and_holds_a_batch_for_a_limited_time() {
     let mut postgres = Postgres::temporary().await.unwrap();
     postgres.listen(&[("fsync", "off")]).await.unwrap();
     let fleet = Fleet::single(|topology| {
         quick_retries(topology);
+        // The batch is held for 3.6 seconds.
+        topology.control.storing.retry_after = Span::millis(5);
         topology.control.store.url = Some(postgres.url("postgres").parse().unwrap());
     })
     .await;

@@ -4,7 +4,7 @@
 //! the spool again. Publishing then continues as usual, and the publisher reports the blob's term and that it is already certified.
 
 use futures_util::future::join_all;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use wcdn_proto::ContentId;
 use wcdn_store::{now_ms, publishing::pending::PendingBlob};
 use wcdn_walrus::{Aggregator, AggregatorError};
@@ -20,6 +20,12 @@ const ABSENCE_QUORUM: usize = 2;
 
 /// Delay after an inconclusive search, as a multiple of `storing.retry_after`.
 const RETRY_FACTOR: u32 = 12;
+
+/// Longest wait of a planned quilt for its lost members, as a multiple of `storing.retry_after`. One hour by default.
+const HOLD_FACTOR: u32 = 720;
+
+/// The problem of a file whose planned quilt waits for a lost member.
+const HELD_MESSAGE: &str = "another file of this batch is missing from the spool; waiting for aggregators to report whether it is on Walrus";
 
 /// The result of looking for an upload on Walrus.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,6 +93,40 @@ impl PublishingLeader {
         available
     }
 
+    /// Postpones the `available` members of a planned quilt of `count` files while the others may still be found, and returns whether
+    /// it did. The quilt may be paid for already, and one with fewer files would be a new purchase.
+    pub(in crate::publishing) async fn hold_planned_quilt(
+        &self,
+        available: &[PendingBlob],
+        count: usize,
+    ) -> bool {
+        let Some(quilt) = available.first().and_then(|file| file.quilt) else { return false };
+        let store = self.store();
+        let members = || store.pending_blobs_in_quilt(&quilt);
+        // A member that is absent from Walrus has failed, so the quilt changes in any case.
+        if available.len() == count
+            || store.retry_forever("pending blobs in quilt", members).await.len() < count
+        {
+            return false;
+        }
+        let since = *self.held_quilts.lock().entry(quilt).or_insert_with(Instant::now);
+        if since.elapsed() >= self.shared.config.retry_after.duration().saturating_mul(HOLD_FACTOR)
+        {
+            tracing::warn!(%quilt, "the search for a quilt's lost files has no result yet; storing its other files in a new quilt");
+            return false;
+        }
+        let ids = Vec::from_iter(available.iter().map(|file| file.id));
+        let next_at_ms = self.next_search_at_ms();
+        let postpone = || store.postpone_blobs(self.fence, &ids, HELD_MESSAGE, false, next_at_ms);
+        store.retry_forever("postpone planned quilt", postpone).await;
+        true
+    }
+
+    fn next_search_at_ms(&self) -> u64 {
+        let delay = self.shared.config.retry_after.duration().saturating_mul(RETRY_FACTOR);
+        now_ms().saturating_add(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX))
+    }
+
     /// Updates an upload's row. Returns the upload if it has a spool entry again.
     async fn record_search(&self, blob: &PendingBlob, result: Search) -> Option<PendingBlob> {
         let store = self.store();
@@ -105,9 +145,7 @@ impl PublishingLeader {
                 store.retry_forever("fail lost upload", fail).await;
             }
             Search::Inconclusive => {
-                let delay = self.shared.config.retry_after.duration().saturating_mul(RETRY_FACTOR);
-                let next_at_ms =
-                    now_ms().saturating_add(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
+                let next_at_ms = self.next_search_at_ms();
                 let postpone = || store.postpone_lost_upload(self.fence, &blob.spool, next_at_ms);
                 store.retry_forever("postpone lost upload", postpone).await;
             }
