@@ -88,6 +88,9 @@ macro_rules! select {
         select!("f.tags, f.metadata", $rest)
     };
     ($tags_and_metadata:literal, $rest:literal) => {
+        $crate::files::select!($tags_and_metadata, "r.number = f.current", $rest)
+    };
+    ($tags_and_metadata:literal, $is_live:expr, $rest:literal) => {
         $crate::db::states::with_states!(concat!(
             "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, ",
             $tags_and_metadata,
@@ -101,10 +104,12 @@ macro_rules! select {
              CASE WHEN b.state = {blob.received} AND b.problem <> '' AND b.spool <> '' \
              THEN b.next_at_ms ELSE 0 END AS next_try_at_ms, CASE WHEN b.state = {blob.received} \
              AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator \
-             ELSE 0 END AS needs_operator, CASE WHEN v.renews = 1 AND r.number = f.current \
-             AND f.trashed_at_ms = 0 AND b.state IN ({blob.certified}, {blob.expired}) \
-             THEN b.renewal_problem ELSE '' END AS renewal_problem, CASE WHEN v.renews = 1 \
-             AND r.number = f.current AND f.trashed_at_ms = 0 AND b.state = {blob.expired} \
+             ELSE 0 END AS needs_operator, CASE WHEN v.renews = 1 AND ",
+            $is_live,
+            " AND f.trashed_at_ms = 0 AND b.state IN ({blob.certified}, {blob.expired}) \
+             THEN b.renewal_problem ELSE '' END AS renewal_problem, CASE WHEN v.renews = 1 AND ",
+            $is_live,
+            " AND f.trashed_at_ms = 0 AND b.state = {blob.expired} \
              THEN b.recoverable ELSE 0 END AS is_recovering, b.served FROM files f JOIN vaults v ON v.id = f.vault \
              JOIN versions r ON r.file = f.id ",
             $rest
@@ -263,6 +268,7 @@ impl Store {
         let rows: Vec<Row> = sqlx::query_as(select!(
             // A version needs neither, and every row would repeat them.
             "'' AS tags, '' AS metadata",
+            crate::publishing::live_version::is_live_version!(),
             "JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND r.number < $2 \
              ORDER BY r.number DESC LIMIT $3"
         ))

@@ -1,6 +1,6 @@
 //! Content whose last copy may be in the caches of edges, so that a purge must not erase it.
 //!
-//! A row of `blobs` is at risk if the current version of a file in a renewing vault uses it, and it is recoverable or its end epoch has
+//! A row of `blobs` is at risk if the live version of a file in a renewing vault uses it, and it is recoverable or its end epoch has
 //! passed by the estimate. The estimate counts because no row is marked as expired while the epoch cannot be confirmed.
 
 #[cfg(test)]
@@ -18,12 +18,12 @@ use crate::{
         HAS_FILE_OPEN_SQL, disable_jit,
     },
     now_ms,
-    publishing::{content_id_upper_bound, epoch::saved_clock},
+    publishing::{content_id_upper_bound, epoch::saved_clock, live_version::is_live_version},
 };
 
-/// SQL that is true if the version `r` is the current one of the file `f`, and its vault `v` renews.
+/// SQL that is true if the version `r` is the live one of the file `f`, and its vault `v` renews.
 const IS_RENEWING_FILE_SQL: &str =
-    " AND f.current = r.number AND f.trashed_at_ms = 0 AND v.renews <> 0";
+    with_states!(concat!(" AND f.trashed_at_ms = 0 AND v.renews <> 0 AND ", is_live_version!()));
 
 /// Finds the content at risk within one transaction. While nothing has expired, it costs two queries for all of its purges.
 #[derive(Debug, Default)]
@@ -124,7 +124,7 @@ pub(crate) fn at_risk_statement(tx: &Tx, ids: &[BlobId], epoch: u32) -> Statemen
     select
 }
 
-/// Starts a statement that selects the renewing vaults whose current files use the rows `b`.
+/// Starts a statement that selects the renewing vaults whose live versions use the rows `b`.
 fn select_renewing_vault(tx: &Tx) -> Statement {
     let mut select = Statement::new(
         tx,

@@ -77,6 +77,9 @@ async fn purges_spare_only_the_current_files_of_renewing_vaults(on: Backend) {
     certify_all(&store).await;
     expire_all(&store).await;
     add_file(&store, &renewing, "overwritten", 5).await;
+    // The name serves the first version until its successor is stored.
+    assert_eq!(apply(&store, Action::Purge(ids(&[1]))).await, Ok((Vec::new(), 1)));
+    store.run("UPDATE blobs SET state = 3, spool = '', end_epoch = 20 WHERE state = 1").await;
     store.run("UPDATE files SET trashed_at_ms = 1 WHERE folded = 'trashed'").await;
 
     let blobs = Vec::from_iter((1..=4).map(blob));
