@@ -717,6 +717,17 @@ export interface Operations {
     body: Api.NewImport;
   }; gives: Api.Import };
   /**
+   * Import files from a catalog
+   *
+   * Adds the files of an exported catalog to a vault, with their encryption keys. No content is stored again, so both
+   * deployments must use the same Walrus network. Repeating a request changes nothing.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  importCatalog: { takes: {
+    body: Api.CatalogImport;
+  }; gives: Api.CatalogImportResults };
+  /**
    * Import files that are already on Walrus
    *
    * Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
@@ -1565,6 +1576,21 @@ export interface Operations {
     force?: boolean;
   }; gives: Api.Emptied };
   /**
+   * Export a vault's catalog
+   *
+   * Returns one page of the names, locations and encryption keys of a vault's files, which another deployment can import.
+   * Only an owner of the vault can export it, and each page is recorded in the audit log.
+   *
+   * Encrypt the catalog before you store it. Its keys cannot be revoked, and still work after the files are deleted.
+   *
+   * Requires an API key with the scope `files:write`.
+   */
+  exportCatalog: { takes: {
+    /** Vault ID or name. */
+    id: string;
+    body?: Api.CatalogPageRequest | null;
+  }; gives: Api.CatalogPage };
+  /**
    * Revoke a vault invitation
    *
    * Requires an API key with the scope `files:write`.
@@ -1922,6 +1948,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   deleteHook: ["DELETE", "/hooks/{id}", ["hooks:admin"]],
   listImports: ["GET", "/imports", ["files:read"]],
   beginImport: ["POST", "/imports", ["files:write"]],
+  importCatalog: ["POST", "/imports/catalog", ["files:write"]],
   importFiles: ["POST", "/imports/files", ["files:write"]],
   stopImport: ["DELETE", "/imports/{id}", ["files:write"]],
   getImport: ["GET", "/imports/{id}", ["files:read"]],
@@ -1990,6 +2017,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   getVault: ["GET", "/vaults/{id}", ["files:read"]],
   updateVault: ["PATCH", "/vaults/{id}", ["files:write"]],
   emptyVault: ["POST", "/vaults/{id}/empty", ["files:write"]],
+  exportCatalog: ["POST", "/vaults/{id}/export", ["files:write"]],
   deleteInvitation: ["DELETE", "/vaults/{id}/invitations", ["files:write"]],
   listInvitations: ["GET", "/vaults/{id}/invitations", ["files:write"]],
   createInvitation: ["POST", "/vaults/{id}/invitations", ["files:write"]],

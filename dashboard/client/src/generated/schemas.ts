@@ -138,6 +138,21 @@ export type AuditEntry = {
   target?: string | null;
 };
 
+/** Status of automatic backups. */
+export type BackupStatus = {
+  /** Time up to which the backed-up catalog of files has every change. Null if there is no catalog. */
+  catalogAt?: string | null;
+  /** Time of the last verified snapshot of the database. Null if there is none, as with PostgreSQL. */
+  snapshotAt?: string | null;
+  /**
+   * "off" without a destination, "pending" before the first backup, "ok", or "failing" after an error, while a backup
+   * is overdue, or while the recovery file is missing or outdated.
+   */
+  state: string;
+  /** Human-readable line with the age of the last backup and any problems. */
+  summary: string;
+};
+
 /** The cache status of a blob. */
 export type Blob = {
   blocked: boolean;
@@ -196,6 +211,72 @@ export type BudgetShortfall = {
   maxFrostPerDay: number;
   /** The owner that has the budget. Null for the deployment's budget. */
   owner?: string | null;
+};
+
+/** The result of importing one file of a catalog. */
+export type CatalogFileResult = {
+  /** Error code, if the file's current version was not added. */
+  code?: string | null;
+  name: string;
+  problem?: string | null;
+  /** ID of the blob that is renewed right after the import. Null if no purchase is due. */
+  renewalBlobId?: string | null;
+  /** Estimated cost of that renewal in FROST (1 WAL is 10⁹ FROST). It is paid once for all files in the blob. */
+  renewalCostFrost: number;
+  /** Number of versions that were added, or would be in a dry run. 0 if the vault already had the file. */
+  versionsAdded: number;
+  /** Descriptions of the earlier versions that were skipped. */
+  warnings: string[];
+};
+
+/** A request to import a part of a catalog. */
+export type CatalogImport = {
+  /** Accept a vault whose access setting is less strict than that of the exported vault. */
+  allowWiderAccess?: boolean;
+  /** The first two lines of a catalog, followed by any of its other lines. At most 50 file versions and 4 MiB. */
+  catalog: string;
+  /** Create the vault if it does not exist. It is private, and has the exported vault's storage settings. */
+  createVault?: boolean;
+  /** Check the files and their keys without changing anything. */
+  dryRun?: boolean;
+  /** Add new versions to a file that exists with other content. By default, the import of that file fails. */
+  overwrite?: boolean;
+  /** ID or name of the destination vault. */
+  vault: string;
+};
+
+/** The result of importing a part of a catalog. */
+export type CatalogImportResults = {
+  results: CatalogFileResult[];
+  /** Whether the vault was created, or would be in a dry run. */
+  vaultCreated: boolean;
+  /** Warnings about the vault's settings. */
+  warnings: string[];
+};
+
+/** One page of a vault's catalog. */
+export type CatalogPage = {
+  /**
+   * JSON lines. The first page starts with the header and the vault, and every other line is a file. The text is
+   * secret, because it is enough to decrypt the files.
+   */
+  catalog: string;
+  /** Number of files in `catalog`. */
+  files: number;
+  /** Number of files on this page whose current version is omitted, because it is not stored on Walrus. */
+  incompleteFiles: number;
+  /** Value to send as `cursor` to get the next page. Null on the last page. It is as secret as `catalog`. */
+  next?: string | null;
+  /** Descriptions of everything that the page omits. */
+  warnings: string[];
+};
+
+/** The page of a catalog to export. */
+export type CatalogPageRequest = {
+  /** The `next` value of the previous page. Omit it for the first page. */
+  cursor?: string | null;
+  /** Maximum number of files. The default and the maximum are 500. */
+  limit?: number | null;
 };
 
 /** An origin's health check results for one 15-minute interval. */
@@ -1099,6 +1180,8 @@ export type ListedFile = {
   blobId: string;
   contentType?: string | null;
   name: string;
+  /** Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected. */
+  size?: number | null;
   tags?: string[];
 };
 
@@ -2271,6 +2354,7 @@ export type StateChange = {
 
 /** The status of the control plane. */
 export type Status = {
+  backups?: BackupStatus | null;
   /**
    * Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
    * a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus

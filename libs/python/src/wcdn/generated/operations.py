@@ -1000,6 +1000,17 @@ class Operations(BaseClient):
         result: api.Import = self._call("POST", "/imports", body=body)
         return result
 
+    def import_catalog(self, body: api.CatalogImport) -> api.CatalogImportResults:
+        """Import files from a catalog
+
+        Adds the files of an exported catalog to a vault, with their encryption keys. No content is stored again, so both
+        deployments must use the same Walrus network. Repeating a request changes nothing.
+
+        Requires an API key with the scope `files:write`.
+        """
+        result: api.CatalogImportResults = self._call("POST", "/imports/catalog", body=body)
+        return result
+
     def import_files(self, body: api.LinkList) -> api.ListedResults:
         """Import files that are already on Walrus
 
@@ -2039,6 +2050,29 @@ class Operations(BaseClient):
             "POST",
             f"/vaults/{quote_segment(id)}/empty",
             query={"force": force},
+        )
+        return result
+
+    def export_catalog(
+        self,
+        id: str,
+        body: api.CatalogPageRequest | None = None,
+    ) -> api.CatalogPage:
+        """Export a vault's catalog
+
+        Returns one page of the names, locations and encryption keys of a vault's files, which another deployment can import.
+        Only an owner of the vault can export it, and each page is recorded in the audit log.
+
+        Encrypt the catalog before you store it. Its keys cannot be revoked, and still work after the files are deleted.
+
+        Requires an API key with the scope `files:write`.
+
+        - `id`: Vault ID or name.
+        """
+        result: api.CatalogPage = self._call(
+            "POST",
+            f"/vaults/{quote_segment(id)}/export",
+            body=body,
         )
         return result
 

@@ -150,6 +150,21 @@ AuditEntry = TypedDict(
 """An audit log entry."""
 
 
+class BackupStatus(TypedDict):
+    """Status of automatic backups."""
+
+    catalogAt: NotRequired[str | None]
+    """Time up to which the backed-up catalog of files has every change. Null if there is no catalog."""
+    snapshotAt: NotRequired[str | None]
+    """Time of the last verified snapshot of the database. Null if there is none, as with PostgreSQL."""
+    state: str
+    """ "off" without a destination, "pending" before the first backup, "ok", or "failing" after an error, while a backup
+    is overdue, or while the recovery file is missing or outdated.
+    """
+    summary: str
+    """Human-readable line with the age of the last backup and any problems."""
+
+
 class Blob(TypedDict):
     """The cache status of a blob."""
 
@@ -211,6 +226,76 @@ class BudgetShortfall(TypedDict):
     """The current budget, in FROST."""
     owner: NotRequired[str | None]
     """The owner that has the budget. Null for the deployment's budget."""
+
+
+class CatalogFileResult(TypedDict):
+    """The result of importing one file of a catalog."""
+
+    code: NotRequired[str | None]
+    """Error code, if the file's current version was not added."""
+    name: str
+    problem: NotRequired[str | None]
+    renewalBlobId: NotRequired[str | None]
+    """ID of the blob that is renewed right after the import. Null if no purchase is due."""
+    renewalCostFrost: int
+    """Estimated cost of that renewal in FROST (1 WAL is 10⁹ FROST). It is paid once for all files in the blob."""
+    versionsAdded: int
+    """Number of versions that were added, or would be in a dry run. 0 if the vault already had the file."""
+    warnings: list[str]
+    """Descriptions of the earlier versions that were skipped."""
+
+
+class CatalogImport(TypedDict):
+    """A request to import a part of a catalog."""
+
+    allowWiderAccess: NotRequired[bool]
+    """Accept a vault whose access setting is less strict than that of the exported vault."""
+    catalog: str
+    """The first two lines of a catalog, followed by any of its other lines. At most 50 file versions and 4 MiB."""
+    createVault: NotRequired[bool]
+    """Create the vault if it does not exist. It is private, and has the exported vault's storage settings."""
+    dryRun: NotRequired[bool]
+    """Check the files and their keys without changing anything."""
+    overwrite: NotRequired[bool]
+    """Add new versions to a file that exists with other content. By default, the import of that file fails."""
+    vault: str
+    """ID or name of the destination vault."""
+
+
+class CatalogImportResults(TypedDict):
+    """The result of importing a part of a catalog."""
+
+    results: list[CatalogFileResult]
+    vaultCreated: bool
+    """Whether the vault was created, or would be in a dry run."""
+    warnings: list[str]
+    """Warnings about the vault's settings."""
+
+
+class CatalogPage(TypedDict):
+    """One page of a vault's catalog."""
+
+    catalog: str
+    """JSON lines. The first page starts with the header and the vault, and every other line is a file. The text is
+    secret, because it is enough to decrypt the files.
+    """
+    files: int
+    """Number of files in `catalog`."""
+    incompleteFiles: int
+    """Number of files on this page whose current version is omitted, because it is not stored on Walrus."""
+    next: NotRequired[str | None]
+    """Value to send as `cursor` to get the next page. Null on the last page. It is as secret as `catalog`."""
+    warnings: list[str]
+    """Descriptions of everything that the page omits."""
+
+
+class CatalogPageRequest(TypedDict):
+    """The page of a catalog to export."""
+
+    cursor: NotRequired[str | None]
+    """The `next` value of the previous page. Omit it for the first page."""
+    limit: NotRequired[int | None]
+    """Maximum number of files. The default and the maximum are 500."""
 
 
 Cell = TypedDict(
@@ -1318,6 +1403,8 @@ class ListedFile(TypedDict):
     """
     contentType: NotRequired[str | None]
     name: str
+    size: NotRequired[int | None]
+    """Size of the file in bytes, if known. Content that is an encrypted copy of a file of this size is rejected."""
     tags: NotRequired[list[str]]
 
 
@@ -2491,6 +2578,7 @@ StateChange = TypedDict(
 class Status(TypedDict):
     """The status of the control plane."""
 
+    backups: NotRequired[BackupStatus | None]
     checksById: int
     """Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
     a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
