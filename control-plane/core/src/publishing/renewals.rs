@@ -8,6 +8,7 @@ mod planning;
 mod progress;
 mod rebuild;
 mod repack;
+mod retry;
 mod round;
 mod task;
 
@@ -20,7 +21,10 @@ use tokio::time::{Instant, sleep};
 use wcdn_proto::Backoff;
 use wcdn_store::{StoreError, now_ms};
 
-use self::round::{MAX_ROUND_MS, Round};
+use self::{
+    retry::RetryGate,
+    round::{MAX_ROUND_MS, Round},
+};
 use super::{PAUSE_TO_SCAN_TIME_RATIO, PublishingLeader};
 use crate::{fleet::tracker::State, renewal::Outlook};
 
@@ -58,19 +62,22 @@ impl Conditions {
 impl PublishingLeader {
     /// Runs renewal rounds while the lease is held.
     pub(super) async fn run_renewal_loop(&self) {
-        // Blobs that failed before this time are retried at once.
         let mut improved_at_ms = now_ms();
         let mut failed_rounds = 0;
+        let mut unfinished_since_ms = None;
         loop {
             let started_ms = now_ms();
+            let pass_started_ms = unfinished_since_ms.take().unwrap_or(started_ms);
+            let retries = RetryGate { improved_at_ms, pass_started_ms };
             let mut conditions = self.conditions();
             let has_failed = match self.plan_renewals().await {
-                Some(outlook) => Box::pin(Round::new(self, &outlook, improved_at_ms).run()).await,
+                Some(outlook) => Box::pin(Round::new(self, &outlook, retries).run()).await,
                 None => false,
             };
             self.shared.metrics.renewal.record_round(started_ms);
             self.finished_rounds.fetch_add(1, Relaxed);
             let delay = if now_ms().abs_diff(started_ms) >= MAX_ROUND_MS {
+                unfinished_since_ms = Some(pass_started_ms);
                 Duration::ZERO
             } else if has_failed {
                 Backoff::new(FIRST_RETRY_DELAY, INTERVAL).delay(failed_rounds)

@@ -17,6 +17,7 @@ use super::{
     order::{Tier, sweep_order},
     planning::TaskPlanner,
     progress::Progress,
+    retry::{RetryGate, retry_at_ms},
     task::{DueBlob, Task},
 };
 use crate::{
@@ -29,8 +30,7 @@ pub(super) struct Round<'a> {
     leader: &'a PublishingLeader,
     outlook: &'a Outlook,
     started_ms: u64,
-    /// Blobs that failed before this time are retried, whatever their retry time.
-    improved_at_ms: u64,
+    retries: RetryGate,
     /// Admits blobs one at a time, in order of arrival.
     gate: AsyncMutex<()>,
     progress: Mutex<Progress<Task>>,
@@ -56,13 +56,7 @@ const BUDGET_PROBLEM: &str =
 const TOO_EXPENSIVE_PROBLEM: &str =
     "renewing the file costs more than the whole daily storage budget; see `wcdn usage`";
 
-/// Delay before a blob that every publisher rejected is downloaded again.
-const REJECTED_RETRY_MS: u64 = 6 * 3_600_000;
-
 const DAY_MS: u64 = 86_400_000;
-
-/// Maximum delay between two searches for an expired blob.
-const MAX_SEARCH_DELAY_MS: u64 = 7 * DAY_MS;
 
 /// Time after which a round ends and the next one starts, so that days of work cannot keep a more urgent blob waiting.
 pub(super) const MAX_ROUND_MS: u64 = 3_600_000;
@@ -71,13 +65,13 @@ impl<'a> Round<'a> {
     pub(super) fn new(
         leader: &'a PublishingLeader,
         outlook: &'a Outlook,
-        improved_at_ms: u64,
+        retries: RetryGate,
     ) -> Self {
         Self {
             leader,
             outlook,
             started_ms: now_ms(),
-            improved_at_ms,
+            retries,
             gate: AsyncMutex::new(()),
             progress: Mutex::new(Progress::new()),
             problems: Mutex::default(),
@@ -181,12 +175,9 @@ impl<'a> Round<'a> {
     }
 
     fn if_due(&self, cohort: Cohort, blob: StoredBlob) -> Option<DueBlob> {
-        let RenewalProblem { failed_at_ms, retry_at_ms, .. } = blob.problem;
-        let is_backing_off = failed_at_ms >= self.improved_at_ms && retry_at_ms > self.started_ms;
-        let was_tried = failed_at_ms >= self.started_ms;
         // An empty file is certified without a purchase, and so has no end.
         let is_empty = cohort == Cohort::Certified(0) && blob.id == self.leader.shared.empty_blob;
-        if is_backing_off || was_tried || is_empty {
+        if is_empty || self.retries.skips(&blob.problem, self.started_ms) {
             return None;
         }
         let urgency = self.urgency(cohort, blob.payers().next()?);
@@ -364,30 +355,10 @@ impl<'a> Round<'a> {
     fn record_error(&self, due: &DueBlob, error: &RenewalError) {
         let now_ms = now_ms();
         let message = error.to_string();
-        let failed_at_ms = due.blob.problem.failed_at_ms;
         let retry_at_ms = match error {
             RenewalError::Obsolete => return,
             RenewalError::Budget => return self.record_hold(due, &Hold::Budget),
-            // Each of these attempts counts against the budget, so one blob that always times out could use all of it.
-            RenewalError::MaybePaid(_) if failed_at_ms > 0 && !due.cohort.is_expired() => {
-                let left_ms = self.expiry_ms(due.cohort).saturating_sub(now_ms);
-                let doubled_ms = 2 * now_ms.saturating_sub(failed_at_ms);
-                now_ms + doubled_ms.min(REJECTED_RETRY_MS).min(left_ms / 4)
-            }
-            RenewalError::NoSource(_)
-            | RenewalError::AlreadyRepacked
-            | RenewalError::Publishers(_)
-            | RenewalError::MaybePaid(_) => 0,
-            RenewalError::Rejected(_) | RenewalError::Unrepackable(_) => now_ms + REJECTED_RETRY_MS,
-            // The longer it has been gone, the less likely it is that an edge turns up with it.
-            RenewalError::NotCached | RenewalError::PartlyCached => {
-                let gone_ms = now_ms.saturating_sub(self.expiry_ms(due.cohort));
-                // A salvage waits for the second search, while edges may evict the files.
-                let awaits_salvage = matches!(error, RenewalError::PartlyCached)
-                    && message != due.blob.problem.message;
-                let max_delay_ms = if awaits_salvage { MAX_ROUND_MS } else { MAX_SEARCH_DELAY_MS };
-                now_ms + (gone_ms / 4).min(max_delay_ms)
-            }
+            _ => retry_at_ms(error, &due.blob.problem, self.expiry_ms(due.cohort), now_ms),
         };
         self.progress.lock().record_blob_failure();
         tracing::warn!(blob = %due.blob.id, problem = message, "blob renewal failed; will retry");
