@@ -76,6 +76,19 @@ async fn a_permanent_blob_costs_nothing_and_a_deletable_one_is_bought_once_for_t
 }
 
 #[tokio::test]
+async fn a_deletable_blob_that_is_gone_before_its_renewal_is_marked_as_expired() {
+    let (mut fleet, mut uploader) = fleet(|_| {}).await;
+    let blob = store(&fleet, 1, "epochs=1").await;
+    let simulator = fleet.cluster.standin().unwrap();
+    simulator.change_publisher_faults(|faults| faults.wallet_frost = Some(0));
+    uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;
+    let linked = link(&uploader, "photos", blob).await;
+    simulator.chain.change(|state| state.epoch += 2);
+    renew(&mut fleet, &mut uploader).await;
+    uploader.sees(linked["id"].as_str().unwrap(), "expired", 0).await;
+}
+
+#[tokio::test]
 async fn without_storage_nodes_the_cost_is_shown_and_the_full_term_is_bought_once() {
     let (mut fleet, mut uploader) = fleet(|topology| topology.control.walrus.proofs = false).await;
     uploader.has_vault(json!({"name": "photos", "epochs": 9, "renew": true})).await;

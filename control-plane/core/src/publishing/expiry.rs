@@ -42,7 +42,7 @@ impl PublishingLeader {
         }
     }
 
-    async fn mark_expired_blobs(&self, current_epoch: u32) {
+    pub(super) async fn mark_expired_blobs(&self, current_epoch: u32) {
         // This may take many transactions, each of them short.
         match self.store().expire_blobs(self.fence, current_epoch).await {
             Ok(0) => {}

@@ -5,6 +5,7 @@ use wcdn_store::{
     now_ms,
     publishing::expiry::{Cohort, Holder, StoredBlob, StoredLength},
 };
+use wcdn_walrus::BlobStatus;
 
 use crate::{
     publishing::{
@@ -152,10 +153,18 @@ impl PublishingLeader {
             }
             return !can_wait;
         };
-        let Some(end) = committees.guaranteed_end_epoch(status) else { return true };
+        // With an end, a blob that is gone expires like any other: it raises the alert, and purges spare its cached copies.
+        let ended = (status == BlobStatus::Nonexistent).then_some(epoch);
+        let Some(end) = committees.guaranteed_end_epoch(status).or(ended) else { return true };
         self.store()
             .retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
             .await;
+        if let Some(confirmed) = committees.confirmed_epoch().filter(|confirmed| end <= *confirmed)
+        {
+            // This starts another round, which searches the edges.
+            self.mark_expired_blobs(confirmed).await;
+            return false;
+        }
         end <= next_epoch
     }
 }
