@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{
     FileRefused, bump_revision,
     deployed::{self, SiteFile},
-    expired::{has_version_expired, is_recoverable},
+    expired::{has_version_expired, is_recoverable, may_version_have_expired},
     load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
@@ -145,7 +145,7 @@ impl Store {
             if existing.is_none() {
                 return Ok(Rollback(Err(FileRefused::NoVersion { number })));
             }
-            if has_version_expired(&mut tx, id, number).await? {
+            if may_version_have_expired(&mut tx, id, number).await? {
                 return Ok(Rollback(Err(FileRefused::Expired { number })));
             }
             sqlx::query("UPDATE files SET current = $1 WHERE id = $2")

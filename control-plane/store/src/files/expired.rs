@@ -1,7 +1,12 @@
 //! Whether the content of a version is gone from Walrus.
 
 use super::model::FileId;
-use crate::{StoreError, Tx, db::states::with_states, publishing::epoch::confirmed_epoch};
+use crate::{
+    StoreError, Tx,
+    db::states::with_states,
+    now_ms,
+    publishing::epoch::{confirmed_epoch, saved_clock},
+};
 
 /// Returns whether a version has expired, even if the expiry job has not marked it yet. One that is being stored again has not.
 pub(crate) async fn has_version_expired(
@@ -10,6 +15,20 @@ pub(crate) async fn has_version_expired(
     number: u32,
 ) -> Result<bool, StoreError> {
     let epoch = confirmed_epoch(tx).await?;
+    ends_by(tx, file, number, epoch).await
+}
+
+/// Like [`has_version_expired`], by the estimated epoch. A rollback must not stop the renewal of a working version on that risk.
+pub(super) async fn may_version_have_expired(
+    tx: &mut Tx,
+    file: &FileId,
+    number: u32,
+) -> Result<bool, StoreError> {
+    let epoch = saved_clock(tx).await?.map_or(0, |clock| clock.estimate(now_ms()));
+    ends_by(tx, file, number, epoch).await
+}
+
+async fn ends_by(tx: &mut Tx, file: &FileId, number: u32, epoch: u32) -> Result<bool, StoreError> {
     let select = sqlx::query(with_states!(
         "SELECT r.number FROM versions r JOIN blobs b ON b.id = r.blob WHERE r.file = $1 AND r.number = $2 \
          AND (b.state = {blob.expired} \
@@ -50,17 +69,20 @@ mod tests {
         store.run("UPDATE blobs SET state = 3, spool = '', end_epoch = 9").await;
         add_file(&store, &vault, "a", 2).await;
         let save_confirmed_epoch = async |confirmed_epoch| {
-            // The estimated epoch is far ahead, and has no effect.
+            // The estimated epoch is far ahead, and affects only rollbacks.
             let clock = EpochClock { confirmed_epoch, ..EpochClock::without_schedule(50, 1, 1) };
             store.save_epoch("test", &SavedEpoch { clock, committee: Vec::new() }).await.unwrap();
         };
 
-        save_confirmed_epoch(8).await;
         store.set_current_version(&file, 1, &by).await.unwrap().unwrap();
-        store.set_trashed(&file, true, &by).await.unwrap().unwrap();
+        save_confirmed_epoch(8).await;
+        let expired = FileRefused::Expired { number: 1 };
+        assert_eq!(store.set_current_version(&file, 1, &by).await.unwrap().unwrap_err(), expired);
+        for is_trashed in [true, false, true] {
+            store.set_trashed(&file, is_trashed, &by).await.unwrap().unwrap();
+        }
 
         save_confirmed_epoch(9).await;
-        let expired = FileRefused::Expired { number: 1 };
         assert_eq!(store.set_trashed(&file, false, &by).await.unwrap().unwrap_err(), expired);
         assert_eq!(store.set_current_version(&file, 1, &by).await.unwrap().unwrap_err(), expired);
 

@@ -190,7 +190,10 @@ pub async fn roll_back(
         ));
     }
     let progress = progress(records, sites, &site, &mut deploy).await?;
-    if !is_stored(&progress) && !is_servable(sites, &progress) {
+    // The estimated epoch counts here, because the live deploy still works.
+    let may_have_expired =
+        (1..=sites.committees.epoch().unwrap_or(0)).contains(&progress.end_epoch);
+    if may_have_expired || (!is_stored(&progress) && !is_servable(sites, &progress)) {
         return Err(Refusal::DeployExpired { deploy: deploy.id });
     }
     let (site, deploy) = switch(records, sites, caller, &site, &deploy, Some(&site.live)).await?;
