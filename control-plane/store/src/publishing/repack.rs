@@ -6,7 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
 
-use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, budget, content_id_upper_bound};
+use super::{
+    CORRUPT_BLOB_ERROR, blob_key::BlobKey, budget, content_id_upper_bound,
+    live_version::is_deployed_version,
+};
 use crate::{
     Commit, ROWS, Store, StoreError,
     db::{row::from_row, statement::Statement, states::with_states},
@@ -58,10 +61,10 @@ from_row! {
     }
 }
 
-/// SQL that is true if the version `r` of the file `f` in the vault `v` needs its row `b`. Use it inside `with_states!`.
+/// SQL that is true if the version `r` of the file `f` needs its row `b`. Use it inside `with_states!`.
 ///
 /// A row is needed for a current version, also in the trash; for the version that a name serves until its successor is stored; for
-/// the version that a retained deploy uses, as in `from_deploy_content!`; for an upload of the same bytes; and to rebuild a quilt that
+/// the version that a retained deploy uses; for an upload of the same bytes; and to rebuild a quilt that
 /// was already ordered, unless the row is blocked.
 macro_rules! is_needed {
     () => {
@@ -71,12 +74,9 @@ macro_rules! is_needed {
              OR r.number = (SELECT s.number FROM versions s CROSS JOIN blobs b \
              WHERE s.file = f.id AND s.number <= f.current AND b.id = s.blob AND ",
             is_served_by_id!(),
-            " ORDER BY s.number DESC LIMIT 1) \
-             OR EXISTS (SELECT 1 FROM deploy_files d CROSS JOIN deploys p WHERE d.name = f.name \
-             AND d.digest = COALESCE(r.plain_digest, b.digest) AND p.id = d.deploy AND p.vault = f.vault \
-             AND r.number = (SELECT MAX(s.number) FROM versions s CROSS JOIN blobs c \
-             WHERE s.file = f.id AND c.id = s.blob AND COALESCE(s.plain_digest, c.digest) = d.digest \
-             AND CASE WHEN s.key_id IS NULL THEN 1 - p.encrypted ELSE v.server_side_encryption END = 1)))"
+            " ORDER BY s.number DESC LIMIT 1) OR ",
+            is_deployed_version!(),
+            ")"
         )
     };
 }

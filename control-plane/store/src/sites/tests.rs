@@ -23,6 +23,7 @@ use crate::{
 };
 
 on_both!(
+    the_version_that_a_deploy_uses_is_renewed_after_an_overwrite,
     edges_get_the_assets_of_the_next_and_previous_deploy,
     retention_trashes_only_content_that_no_deploy_uses,
     deleting_a_file_invalidates_the_manifest,
@@ -234,4 +235,30 @@ async fn search_matches_the_name_and_verified_domains_within_the_scope(on: Backe
         assert_eq!(found.len(), count, "{text}");
         assert!(scene.store.list_sites(&other, text, "", 9).await.unwrap().is_empty(), "{text}");
     }
+}
+
+async fn the_version_that_a_deploy_uses_is_renewed_after_an_overwrite(on: Backend) {
+    let scene = Scene::new(on).await;
+    let (deploy, _) = scene.upload(&[("index.html", 1)]).await;
+    scene.publish(&deploy).await;
+    let store = &scene.store;
+    // A second version, with the bytes of another file, becomes the current one.
+    crate::testing::add_file(store, &scene.template.vault, "other", 2).await;
+    store
+        .run(
+            "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by) \
+        SELECT f.id, 2, b.id, '', 1, '' FROM files f, blobs b WHERE b.state = 1",
+        )
+        .await;
+    store
+        .run("UPDATE blobs SET state = 3, content = id, spool = '', end_epoch = 20 WHERE state = 1")
+        .await;
+    store.run("UPDATE files SET current = 2, latest = 2").await;
+    store.run("UPDATE vaults SET renews = 1").await;
+
+    let cohort = crate::publishing::expiry::Cohort::Certified(9);
+    let due = async || store.expiry_page(cohort, None, 10).await.unwrap().renewals(5).len();
+    assert_eq!(due().await, 1);
+    store.run("DELETE FROM deploy_files").await;
+    assert_eq!(due().await, 0);
 }
