@@ -126,8 +126,7 @@ impl Store {
         .await
     }
 
-    /// Begins a log of a higher epoch than this one's, and of `least` at least. Nothing was removed
-    /// in it yet: edges keep only their disk caches. What is withheld or pinned stays so.
+    /// Starts a higher log epoch, which is at least `least`. Edges keep only their disk caches. Blocks and pins remain.
     pub async fn raise_epoch(&self, least: u64) -> Result<Position, StoreError> {
         let (tx, end) = self.lock_log().await?;
         self.begin_anew(tx, end, least, Positions::Unique).await
