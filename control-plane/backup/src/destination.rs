@@ -54,7 +54,7 @@ fn open_directory(path: &Path, access: Access) -> Result<Arc<dyn ObjectStore>> {
     if access == Access::Write {
         DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     }
-    path.read_dir()?;
+    path.read_dir().context("check that it is mounted, and that a backup has been written")?;
     Ok(Arc::new(LocalFileSystem::new_with_prefix(path)?.with_fsync(true)))
 }
 

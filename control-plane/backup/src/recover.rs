@@ -59,10 +59,15 @@ pub async fn run(config: &Config, request: &Request) -> Result<Report> {
         Some(store) => Some(store.lineage_id().await?),
         None => None,
     };
-    let (repository, listing) =
-        select::lineage(&objects, request.lineage.as_deref(), own_lineage.as_deref())
-            .await
-            .with_context(|| format!("cannot recover from {}", request.destination))?;
+    let (repository, listing) = select::lineage(
+        &objects,
+        request.lineage.as_deref(),
+        own_lineage.as_deref(),
+        config,
+        &request.recovery_file.identity,
+    )
+    .await
+    .with_context(|| format!("cannot recover from {}", request.destination))?;
     // Edges ignore a log whose epoch is lower than one that they have seen.
     let epochs = listing
         .segments
@@ -182,7 +187,7 @@ impl Recovery<'_> {
             {
                 Ok(()) => return Ok((restoration, id)),
                 Err(cause @ Unreadable::WrongKey) => bail!(
-                    "the snapshot of {} {cause}; use that file, or pass an earlier time with --at",
+                    "the snapshot of {} {cause}; use that file or, if it replaced this one, pass an earlier time with --at",
                     time(id.at_ms)
                 ),
                 Err(cause) => self

@@ -53,7 +53,7 @@ impl Report {
             )?,
         }
         for path in &self.key_files {
-            row("key file", &path.display())?;
+            row(if self.is_dry_run { "key to restore" } else { "restored key" }, &path.display())?;
         }
         for path in self.replaced.iter().chain(&self.replaced_keys) {
             row("set aside", &path.display())?;
@@ -129,7 +129,7 @@ impl fmt::Display for Report {
         )?;
         f.write_str(match self.is_dry_run {
             true => "This was a dry run; nothing was changed.",
-            false => "Next, start the control plane and run `wcdn doctor`. If its event-log check fails, run `adopt-edges`.",
+            false => "Next, start the control plane and run `wcdn doctor`. If your files are back but edges reject the event log, run `adopt-edges`.",
         })
     }
 }

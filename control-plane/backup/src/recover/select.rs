@@ -2,17 +2,25 @@
 
 use std::sync::Arc;
 
+use age::x25519::Identity;
 use anyhow::{Result, bail, ensure};
 use object_store::ObjectStore;
+use wcdn_config::Config;
 
 use super::report::time;
-use crate::repository::{Listing, Repository};
+use crate::{
+    catalog,
+    repository::{Listing, Repository},
+    transfer::Unreadable,
+};
 
 /// Returns the `requested` lineage, or else that of the PostgreSQL `database`, or else the only one.
 pub(super) async fn lineage(
     objects: &Arc<dyn ObjectStore>,
     requested: Option<&str>,
     database: Option<&str>,
+    config: &Config,
+    identity: &Identity,
 ) -> Result<(Repository, Listing)> {
     let wanted = requested.or(database);
     let mut found = Vec::new();
@@ -28,7 +36,8 @@ pub(super) async fn lineage(
     }
     ensure!(
         !found.is_empty(),
-        "it has no backups; use the value of backup.destination on the original server"
+        "it has no backups; use the original server's backup.destination, not a folder inside it. The first backup \
+         starts within a minute of `recovery-file`"
     );
     let mut message = match (requested, database) {
         (None, None) if found.len() == 1 => return Ok(found.remove(0)),
@@ -42,6 +51,12 @@ pub(super) async fn lineage(
     };
     for (repository, listing) in &found {
         message.push_str(&describe(repository, listing).await);
+        if let Some(&newest) = listing.segments.last()
+            && let Ok(Err(Unreadable::WrongKey)) =
+                catalog::load(config, newest, repository, identity).await
+        {
+            message.push_str("; needs another recovery file");
+        }
     }
     bail!(message)
 }

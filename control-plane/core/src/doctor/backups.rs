@@ -32,7 +32,8 @@ pub(super) async fn check(monitor: &BackupMonitor, store: &Store, sqlite_path: &
         };
         check.fail(
             summary,
-            format!("Run `wcdn-control-plane recovery-file {arguments}` on the control plane, and keep the new file off this server."),
+            format!("Run `wcdn-control-plane recovery-file {arguments}` on the control plane, and keep the new file off this server. \
+                If this database replaces a lost one, run `wcdn-control-plane recover` instead."),
         )
     } else if health.is_failing() {
         check.fail(
