@@ -12,7 +12,7 @@ use crate::{
     },
     db::{row::from_row, statement::Statement, states::with_states},
     now_ms, number,
-    publishing::live_version::is_live_version,
+    publishing::live_version::{is_deployed_version, is_live_version},
     sql,
     webhooks::model::AffectedFile,
 };
@@ -34,6 +34,7 @@ from_row! {
         vault: String,
         vault_name: String,
         renews: i64,
+        deployed: i64,
     }
 }
 
@@ -94,14 +95,17 @@ fn acknowledgement_draft(losses: &[ExpiryLoss], author: &Author) -> AuditDraft {
 
 /// Records the expiry of these rows of `blobs`, and marks those that were meant to renew as recoverable.
 pub(super) async fn record_expiry(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<(), StoreError> {
-    let (lost, ended): (Vec<_>, Vec<_>) =
-        live_versions(tx, keys).await?.into_iter().partition(|file| file.renews != 0);
-    let recoverable = Vec::from_iter(BTreeSet::from_iter(lost.iter().map(|it| it.blob.clone())));
+    let mut versions = live_versions(tx, keys).await?;
+    let renewing = versions.iter().filter(|version| version.renews != 0);
+    let recoverable = Vec::from_iter(BTreeSet::from_iter(renewing.map(|it| it.blob.clone())));
     for keys in recoverable.chunks(ROWS) {
         let mut update = Statement::new(tx, "UPDATE blobs SET recoverable = 1 WHERE id IN ");
         update.list(keys.iter().cloned());
         update.build().execute(&mut **tx).await?;
     }
+    // Events and losses count each file once.
+    versions.dedup_by(|a, b| a.file == b.file);
+    let (lost, ended): (Vec<_>, Vec<_>) = versions.into_iter().partition(|file| file.renews != 0);
     add_losses(tx, &lost).await?;
     let drafts = Vec::from_iter(
         [audit_draft(&lost, true), audit_draft(&ended, false)].into_iter().flatten(),
@@ -117,8 +121,12 @@ async fn live_versions(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>
     for keys in keys.chunks(ROWS) {
         let mut select = Statement::new(
             tx,
-            "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, v.renews \
-             FROM versions r CROSS JOIN files f CROSS JOIN vaults v WHERE f.id = r.file \
+            "SELECT r.blob, r.file, r.number, v.id AS vault, v.name AS vault_name, v.renews, \
+             (SELECT COUNT(*) FROM blobs b WHERE b.id = r.blob AND ",
+        );
+        select.push(is_deployed_version!());
+        select.push(
+            ") AS deployed FROM versions r CROSS JOIN files f CROSS JOIN vaults v WHERE f.id = r.file \
              AND f.trashed_at_ms = 0 AND v.id = f.vault AND (SELECT ",
         );
         select.push(with_states!(is_live_version!()));
@@ -126,9 +134,10 @@ async fn live_versions(tx: &mut Tx, keys: &[Vec<u8>]) -> Result<Vec<ExpiredFile>
         select.list(keys.iter().cloned());
         files.extend(select.build_as::<ExpiredFile>().fetch_all(&mut **tx).await?);
     }
-    // If several epochs ended at once, a file can match more than once. Its name served the latest version.
+    // If several epochs ended at once, a file can match more than once. Its name served the latest version,
+    // but a deploy can serve an older one.
     files.sort_by(|a, b| a.file.cmp(&b.file).then(b.number.cmp(&a.number)));
-    files.dedup_by(|a, b| a.file == b.file);
+    files.dedup_by(|older, newer| older.file == newer.file && older.deployed == 0);
     Ok(files)
 }
 
