@@ -185,7 +185,11 @@ async fn measure_recovery(
 
 /// Returns the seconds that the check takes with SQLite's defaults. Fails unless the timed uploads were recovered too.
 async fn time_integrity_check(database: &Path, seeded_files: u32) -> anyhow::Result<f64> {
-    let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
+    let mut connection = SqliteConnectOptions::new()
+        .filename(database)
+        .disable_statement_logging()
+        .connect()
+        .await?;
     let started = Instant::now();
     let result: String =
         sqlx::query_scalar("PRAGMA integrity_check").fetch_one(&mut connection).await?;

@@ -14,7 +14,11 @@ const CID_DIGITS: &str = "replace(replace(replace(replace(lower(hex(randomblob(2
 
 /// Adds `count` files to the only vault, each with its own blob. The control plane must be stopped.
 pub(super) async fn add_files(database: &Path, count: u32) -> anyhow::Result<()> {
-    let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
+    let mut connection = SqliteConnectOptions::new()
+        .filename(database)
+        .disable_statement_logging()
+        .connect()
+        .await?;
     let indexes: Vec<(String, String)> = sqlx::query_as(
         "SELECT 'DROP INDEX ' || name || ';', sql || ';' FROM sqlite_master \
          WHERE type = 'index' AND sql IS NOT NULL AND tbl_name IN ('files', 'versions', 'blobs')",
