@@ -5,13 +5,16 @@
 //! - `identity`: the user's own key pair
 //! - `sealing`: resumable encryption of uploads
 //! - `vault`: a vault's keys
+//! - `catalog`: a vault's keys in an export
 
+mod catalog;
 mod identity;
 mod keys;
 mod sealing;
 mod vault;
 
 pub(crate) use self::{
+    catalog::EncryptedVaultRecord,
     identity::Identity,
     keys::{PrivateKey, PublicKey},
     sealing::{EncryptionSeed, FileEncryptor, Recipients},

@@ -19,7 +19,8 @@ pub(crate) struct ExportArgs {
     /// Download every file into this folder
     #[arg(long, value_name = "FOLDER")]
     pub(crate) to: Option<PathBuf>,
-    /// Write the vault's catalog, including its encryption keys, to this age file; for owners of the vault
+    /// Write the vault's catalog, including its encryption keys, to this age file; for owners of the vault. An existing
+    /// file is kept as FILE.1, or with the next unused number
     #[arg(long, value_name = "FILE", conflicts_with_all = ["list", "to"])]
     pub(crate) catalog: Option<PathBuf>,
     /// Public age key (age1…) that can decrypt the catalog; can be repeated. The default is your key from `wcdn vaults identity`

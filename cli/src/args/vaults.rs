@@ -44,7 +44,7 @@ pub(crate) enum VaultsGroup {
     /// The exported list has one row per file version, oldest first, with the current version last. `wcdn vaults import blobs`
     /// can import the list into this or another WCDN network. Files in the trash are not exported.
     ///
-    /// --catalog also includes metadata, headers and the keys of server-side encryption. `wcdn vaults import catalog` adds
+    /// --catalog also includes metadata, headers and the vault's encryption keys. `wcdn vaults import catalog` adds
     /// it to another deployment without storing the files again. The command reports the versions that are not on Walrus,
     /// and exits with 1 if one of them is current. Exported keys cannot be revoked.
     ///

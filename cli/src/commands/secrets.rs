@@ -186,7 +186,7 @@ pub(super) async fn fetch_members(
 }
 
 /// Registers the user's public key as a member, so that future keys are sealed to it. Returns the updated members.
-async fn register_identity(
+pub(super) async fn register_identity(
     client: &mut Client,
     vault: &str,
     identity: &Identity,

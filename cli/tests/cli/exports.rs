@@ -48,7 +48,7 @@ async fn unwritable_export_path_is_named_in_the_error() {
 }
 
 #[tokio::test]
-async fn an_incomplete_catalog_is_reported_and_a_failed_export_keeps_the_earlier_one() {
+async fn an_incomplete_catalog_is_reported_and_no_export_destroys_an_earlier_one() {
     let control_plane = ControlPlane::start().await;
     let shell = Shell::of(&control_plane);
     shell.run("vaults create photos -q").await.done();
@@ -62,4 +62,13 @@ async fn an_incomplete_catalog_is_reported_and_a_failed_export_keeps_the_earlier
     let error = shell.run("vaults export photos --catalog a.age --recipient ann").await.failed(2);
     assert!(error.starts_with("invalid --recipient"), "{error}");
     assert_eq!(std::fs::read(shell.path("a.age")).unwrap(), catalog);
+
+    for kept in ["a.age.1", "a.age.2"] {
+        let earlier = std::fs::read(shell.path("a.age")).unwrap();
+        let result = shell.run("vaults export photos --catalog a.age -q").await;
+        assert!(result.stderr.contains(&format!("a.age as {kept}")), "{}", result.stderr);
+        assert_eq!(std::fs::read(shell.path(kept)).unwrap(), earlier);
+        assert_ne!(std::fs::read(shell.path("a.age")).unwrap(), earlier);
+    }
+    assert_eq!(std::fs::read(shell.path("a.age.1")).unwrap(), catalog);
 }

@@ -142,7 +142,15 @@ async fn only_an_owner_exports_a_catalog_and_pending_files_are_reported() {
     assert!(str::from_utf8(&log).unwrap().contains("vault.export"));
 
     post(&stage, "/vaults", json!({"name": "sealed", "encrypted": true})).await;
-    assert_eq!(post(&stage, "/vaults/sealed/export", json!({})).await.status, 400);
+    let catalog = post(&stage, "/vaults/sealed/export", json!({})).await.json()["catalog"].take();
+    assert!(catalog.as_str().unwrap().contains("\"format\":2"));
+    post(&stage, "/vaults/sealed/members", json!({"key": "member", "role": "contributor"})).await;
+    let body = json!({"vault": "sealed", "catalog": catalog});
+    let request = stage.ask("POST", "/imports/catalog").json(&body);
+    assert_eq!(
+        request.header("x-api-key", member["key"].as_str().unwrap()).send().await.status,
+        403
+    );
     assert_eq!(post(&stage, "/vaults/docs/export", json!({"cursor": "AAAA"})).await.status, 400);
 }
 
@@ -155,7 +163,7 @@ async fn an_unusable_catalog_or_destination_is_rejected_before_anything_changes(
     let page = post(&stage, "/vaults/docs/export", json!({})).await.json();
     let catalog = page["catalog"].as_str().unwrap();
     for (vault, catalog, problem) in [
-        ("new", catalog.replace("\"format\":1", "\"format\":2"), "has format 2"),
+        ("new", catalog.replace("\"format\":1", "\"format\":3"), "has format 3"),
         ("new", catalog.replace("\"network\":\"", "\"network\":\"x"), "Walrus network"),
         ("new", catalog.replace("export_key", "other"), "is not a vault export"),
         ("new", format!("{catalog}{{\"file\":"), "invalid file record"),

@@ -1,6 +1,7 @@
 //! `wcdn vaults export --catalog`: encrypts the pages of a catalog into an age file as they arrive.
 
 use std::{
+    fs,
     io::{self, Write as _},
     path::Path,
 };
@@ -13,7 +14,7 @@ use wcdn_proto::pb::admin::v1::ExportCatalogRequest;
 use crate::{
     args::ExportArgs,
     client::{Admin, Client},
-    encryption::{Identity, PublicKey},
+    encryption::{EncryptedVaultRecord, Identity, PublicKey, unlock_with_identity},
     failure::{CatalogError, Failure},
     files,
     outcome::CommandOutcome,
@@ -41,9 +42,9 @@ pub(super) async fn export(
     if files::is_special(path) {
         return Err(CatalogError::NotAFile.into());
     }
-    let encryptor = new_encryptor(output, &args.recipients)?;
+    let recipients = parse_recipients(output, &args.recipients)?;
     let progress = Progress::new(output.is_quiet());
-    let writing = Box::pin(write_catalog(client, args.vault(), encryptor, path, &progress));
+    let writing = Box::pin(write_catalog(client, args.vault(), &recipients, path, &progress));
     // Dropping the future deletes the temporary file.
     let result = tokio::select! {
         result = writing => Some(result),
@@ -72,7 +73,7 @@ pub(super) async fn export(
     })
 }
 
-fn new_encryptor(output: &Output, recipients: &[String]) -> Result<Encryptor, Failure> {
+fn parse_recipients(output: &Output, recipients: &[String]) -> Result<Vec<PublicKey>, Failure> {
     let keys: Result<Vec<PublicKey>, _> = recipients.iter().map(|text| text.parse()).collect();
     let mut keys = keys.map_err(|_| CatalogError::InvalidRecipient)?;
     if keys.is_empty() {
@@ -85,26 +86,36 @@ fn new_encryptor(output: &Output, recipients: &[String]) -> Result<Encryptor, Fa
         }
         keys.push(identity.to_public_key());
     }
+    Ok(keys)
+}
+
+fn new_encryptor(keys: &[PublicKey]) -> Result<Encryptor, Failure> {
     let recipients = Vec::from_iter(keys.iter().map(PublicKey::to_age_recipient));
     let encryptor = Encryptor::with_recipients(recipients.iter().map(|it| it as &dyn Recipient));
     encryptor.map_err(|_| CatalogError::InvalidRecipient.into())
 }
 
-/// Writes the catalog. An existing file at `path` is replaced only when the new one is complete.
+/// Writes the catalog. An existing file at `path` is renamed only when the new one is complete.
 async fn write_catalog(
     client: &mut Client,
     vault: String,
-    encryptor: Encryptor,
+    recipients: &[PublicKey],
     path: &Path,
     progress: &Progress,
 ) -> Result<ExportSummary, Failure> {
     let file = NamedTempFile::new_in(path.with_file_name("."))?;
-    let mut writer = encryptor.wrap_output(file)?;
+    let mut writer = new_encryptor(recipients)?.wrap_output(file)?;
     let mut request = ExportCatalogRequest { vault, ..ExportCatalogRequest::default() };
     let mut summary = ExportSummary::default();
     loop {
         let rpc = async |admin: &mut Admin, request| admin.vaults.export_catalog(request).await;
-        let page = client.call(CALL_LABEL, request.clone(), rpc).await?;
+        let mut page = client.call(CALL_LABEL, request.clone(), rpc).await?;
+        if let Some(line) = page.catalog.lines().nth(1)
+            && let Some(record) = EncryptedVaultRecord::parse(line)
+        {
+            let keys = unlock_with_identity(client, &request.vault).await?.unwrap_or_default();
+            page.catalog = page.catalog.replacen(line, &record.seal(&keys, recipients), 1);
+        }
         writer.write_all(page.catalog.as_bytes())?;
         for warning in &page.warnings {
             print_warning(warning);
@@ -119,6 +130,29 @@ async fn write_catalog(
     }
     let file = writer.finish()?;
     file.as_file().sync_all()?;
+    progress.clear();
+    keep_existing(path)?;
     file.persist(path).map_err(io::Error::from)?;
     Ok(summary)
+}
+
+/// Renames an existing file to the first unused `PATH.N`, because it may hold the only copy of some keys.
+fn keep_existing(path: &Path) -> io::Result<()> {
+    if !path.try_exists()? {
+        return Ok(());
+    }
+    let mut number = 1_u64;
+    let kept = loop {
+        let mut name = path.as_os_str().to_owned();
+        name.push(format!(".{number}"));
+        // Creating the file reserves its name, also on file systems without hard links.
+        match fs::File::create_new(&name) {
+            Ok(_) => break name,
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
+            Err(error) => return Err(error),
+        }
+    };
+    fs::rename(path, &kept)?;
+    complain(&format!("kept the existing {} as {}", path.display(), Path::new(&kept).display()));
+    Ok(())
 }

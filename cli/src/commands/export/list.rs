@@ -128,7 +128,7 @@ impl ManifestWriter {
         if self.encrypted_rows > 0 {
             output::print_warning(&format!(
                 "the list has {} and no keys, so `wcdn vaults import blobs` rejects those rows; download the files \
-                 with --to, or export the keys of server-side encryption with --catalog",
+                 with --to, or export their keys with --catalog",
                 text::count(self.encrypted_rows, "encrypted version")
             ));
         }

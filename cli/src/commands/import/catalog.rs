@@ -11,7 +11,8 @@ use self::reader::CatalogReader;
 use crate::{
     args::ImportCatalogArgs,
     client::{Admin, Client},
-    encryption::{Identity, PrivateKey},
+    commands::secrets::{register_identity, upload_sealed_keys},
+    encryption::{EncryptedVaultRecord, Identity, PrivateKey},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain, print_warning},
@@ -62,6 +63,10 @@ impl CatalogImport {
         for warning in &first.warnings {
             print_warning(warning);
         }
+        let encrypted = reader.head().lines().find_map(EncryptedVaultRecord::parse);
+        if let Some(record) = encrypted.filter(|_| !self.args.dry_run) {
+            Box::pin(self.import_vault_keys(client, &record)).await?;
+        }
         let mut summary = ImportSummary {
             vault_created: first.vault_created,
             dry_run: self.args.dry_run,
@@ -86,6 +91,25 @@ impl CatalogImport {
                 Err(Failure::NotAll { failed, of: self.files, what: "files could not be imported" })
             }
         }
+    }
+
+    /// Seals the keys of an end-to-end encrypted vault to the user's identity.
+    async fn import_vault_keys(
+        &self,
+        client: &mut Client,
+        record: &EncryptedVaultRecord,
+    ) -> Result<(), Failure> {
+        let vault = &self.args.vault;
+        let keys = record.unseal(&self.keys);
+        if keys.is_empty() {
+            print_warning(&format!(
+                "only the exported vault's recovery code can decrypt the files; run `wcdn vaults recover {vault}`"
+            ));
+            return Ok(());
+        }
+        let identity = Identity::load_or_create()?;
+        register_identity(client, vault, &identity).await?;
+        upload_sealed_keys(client, vault, &keys, &identity.to_public_key()).await
     }
 
     async fn send(

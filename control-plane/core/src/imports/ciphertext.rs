@@ -13,6 +13,7 @@ use super::{Importer, linking::ExistingWalrusContent};
 use crate::refusal::Refusal;
 
 pub(super) const AGE_MEDIA_TYPE: &str = "application/vnd.age";
+pub(super) const OPAQUE_MEDIA_TYPE: &str = "application/octet-stream";
 
 /// Total timeout for reading the first bytes of a file without a key.
 const SNIFF_TIMEOUT: Duration = Duration::from_secs(4);
@@ -30,8 +31,18 @@ pub(super) fn check_listed_size(size: Option<u64>, length: u64) -> Result<(), Re
     Err(Refusal::invalid("content", problem))
 }
 
+/// Returns the type that replaces a listed one. If the content could not be read, only a listed size that equals its length
+/// rules out server-side encryption.
+pub(super) fn replacement_type(is_age: Option<bool>, size_matches: bool) -> Option<&'static str> {
+    match is_age {
+        Some(true) => Some(AGE_MEDIA_TYPE),
+        None if !size_matches => Some(OPAQUE_MEDIA_TYPE),
+        Some(false) | None => None,
+    }
+}
+
 impl Importer {
-    /// Returns whether the content is an age file that would be served as another format. False if no source responds.
+    /// Returns whether the content is an age file that would be served as another format. `None` if no source responds.
     ///
     /// The user may have encrypted it and hold the key, so this is no reason to reject it.
     pub(super) async fn is_mislabeled_age_file(
@@ -39,11 +50,27 @@ impl Importer {
         declared: &str,
         name: &str,
         found: ExistingWalrusContent,
-    ) -> bool {
+    ) -> Option<bool> {
         if found.bytes < ciphertext_len(0) || !claims_plain_format(declared, name) {
-            return false;
+            return Some(false);
         }
         is_age_file(&self.0.sources.endpoints_to_probe(), found.content).await
+    }
+
+    /// Checks that content for an end-to-end encrypted vault is an age file, as an upload does.
+    pub(super) async fn check_sealed(
+        &self,
+        vault: &str,
+        found: ExistingWalrusContent,
+    ) -> Result<(), Refusal> {
+        let id = found.content;
+        let sources = self.0.sources.endpoints_to_probe();
+        if found.bytes >= HEADER_LEN
+            && is_age_file(&sources, id).await.ok_or(Refusal::NoSource { id })?
+        {
+            return Ok(());
+        }
+        Err(Refusal::NotEncrypted { vault: vault.to_owned() })
     }
 
     /// Verifies that `key` encrypted the content, and that its plaintext has `size` bytes.
@@ -70,17 +97,17 @@ impl Importer {
 }
 
 /// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the others.
-async fn is_age_file(sources: &[Aggregator], content: ContentId) -> bool {
+async fn is_age_file(sources: &[Aggregator], content: ContentId) -> Option<bool> {
     let deadline = Instant::now() + SNIFF_TIMEOUT;
     for (index, source) in sources.iter().enumerate() {
         let sources_left = u32::try_from(sources.len() - index).unwrap_or(u32::MAX);
         let share = deadline.saturating_duration_since(Instant::now()) / sources_left;
         if let Ok(Some((header, _))) = timeout(share, Box::pin(read_header(source, content))).await
         {
-            return is_sealed(&header);
+            return Some(is_sealed(&header));
         }
     }
-    false
+    None
 }
 
 /// Returns whether a file would be served as a specific format other than age.
@@ -146,8 +173,19 @@ mod tests {
         let router = Router::new().fallback(|| async { "age-encryption.org/v1\n-> ".repeat(40) });
         tokio::select! {
             _ = axum::serve(working, router).into_future() => unreachable!("the server never stops"),
-            is_age = is_age_file(&sources, ContentId::Patch(patch)) => assert!(is_age),
+            is_age = is_age_file(&sources, ContentId::Patch(patch)) => assert_eq!(is_age, Some(true)),
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn after_a_timeout_only_a_matching_size_keeps_the_listed_type() {
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", silent.local_addr().unwrap());
+        let source = Aggregator::new(HttpClient::new(HttpOptions::default()), url.parse().unwrap());
+        let is_age = is_age_file(&[source], ContentId::Blob(BlobId::from_bytes([7; 32]))).await;
+        assert_eq!(replacement_type(is_age, false), Some(OPAQUE_MEDIA_TYPE));
+        assert_eq!(replacement_type(is_age, true), None);
+        assert_eq!(replacement_type(Some(false), false), None);
     }
 
     #[test]

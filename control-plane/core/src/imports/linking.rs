@@ -29,13 +29,12 @@ impl Importer {
     /// Looks up content that a vault is to link to.
     ///
     /// # Errors
-    /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
+    /// [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
     pub(crate) async fn resolve_content(
         &self,
         vault: &Vault,
         content: ContentId,
     ) -> Result<ExistingWalrusContent, Refusal> {
-        check_not_encrypted(vault)?;
         let (presence, (end_epoch, quilt_bytes)) = tokio::join!(
             self.0.sources.probe(&content),
             self.0.end_epoch_and_quilt_size(vault, content)
@@ -121,27 +120,36 @@ impl ImporterInner {
         bytes: u64,
     ) -> Result<File, Refusal> {
         check_not_encrypted(&spec.vault)?;
+        let media_type = match spec.is_type_final {
+            true => media_type::to_final_type(&spec.media_type),
+            false => media_type_from_declared(&spec.media_type, spec.name.as_str()),
+        };
         let version = NewVersion {
             vault: spec.vault.id.clone(),
             name: spec.name.clone(),
             tags: spec.tags.clone(),
             metadata: spec.metadata.clone(),
-            media_type: media_type_from_declared(&spec.media_type, spec.name.as_str()),
-            blob: ReceivedBlob {
-                id: link.id(),
-                length: bytes,
-                digest: [0; 32],
-                cid: None,
-                spool: String::new(),
-                epochs: spec.epochs,
-                chunk_hashes: Vec::new(),
-            },
+            media_type,
+            blob: linked_blob(&link, bytes, spec.epochs),
             author: spec.author.clone(),
             headers: Default::default(),
             remaining_files: None,
             encryption: None,
         };
         Ok(self.store.add_version_from_link(&version, &link, spec.fence).await??.file)
+    }
+}
+
+/// Describes linked content. Its bytes were not received, so it has no hashes and no spool entry.
+pub(super) fn linked_blob(link: &LinkedContent, length: u64, epochs: u32) -> ReceivedBlob {
+    ReceivedBlob {
+        id: link.id(),
+        length,
+        digest: [0; 32],
+        cid: None,
+        spool: String::new(),
+        epochs,
+        chunk_hashes: Vec::new(),
     }
 }
 

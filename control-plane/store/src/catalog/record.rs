@@ -10,7 +10,7 @@ use super::{
     },
 };
 
-/// The format version in [`Header`]. Adding a field does not change it.
+/// The format version in [`Header`]. Adding a field does not change it. Exports with end-to-end encryption use number 2.
 pub const FORMAT: u32 = 1;
 
 /// One line of a catalog. A record replaces all earlier ones about the same subject.

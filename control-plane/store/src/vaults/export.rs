@@ -1,12 +1,14 @@
 //! Reading a vault as catalog records for its owner. Only the columns that a tenant may see are copied.
 
+use std::collections::BTreeSet;
+
 use super::model::{Vault, VaultId};
 use crate::{
     Store, StoreError,
     catalog::{
         column::{Binary, TableRow as _},
         record::{FileRecord, VaultRecord, VersionRecord},
-        rows::{BlobRow, FileRow, VaultRow, VersionRow},
+        rows::{BlobRow, FileRow, SealedCopyRow, VaultRow, VaultSecretRow, VersionRow},
     },
     db::{row::from_row, statement::Statement},
     files::tags,
@@ -17,6 +19,9 @@ use crate::{
 
 /// Maximum number of versions of one file in an export, and of all files in one import request.
 pub const MAX_VERSIONS: usize = 50;
+
+/// The format of an export with end-to-end encryption. A reader of format 1 would import its ciphertext as plain files.
+pub const END_TO_END_FORMAT: u32 = 2;
 
 /// A file with its current and its latest versions. Their keys are still wrapped with the master key.
 pub struct ExportedFile {
@@ -60,6 +65,7 @@ impl Vault {
             epochs: source.epochs.into(),
             renews: source.renews.into(),
             batches: source.batches.into(),
+            encrypted: source.is_encrypted.into(),
             access: source.access.to_number(),
             max_age_s: source.max_age_s.into(),
             compress: source.compresses.into(),
@@ -71,6 +77,32 @@ impl Vault {
 }
 
 impl Store {
+    /// Reads a vault's settings and its end-to-end keys, oldest first. Each private key is sealed to the recovery code.
+    pub async fn vault_to_export(&self, vault: &Vault) -> Result<VaultRecord, StoreError> {
+        let mut record = vault.to_export_record();
+        let mut recovery_keys = BTreeSet::new();
+        for (secret, _) in self.secrets_for_recipient(&vault.id, "").await?.all.into_iter().rev() {
+            recovery_keys.insert(secret.recovery.clone());
+            record.secrets.push(VaultSecretRow {
+                number: secret.number.into(),
+                recipient: secret.recipient,
+                recovery: secret.recovery,
+                ..VaultSecretRow::default()
+            });
+        }
+        for recovery in recovery_keys {
+            for (secret, sealed) in self.secrets_for_recipient(&vault.id, &recovery).await?.all {
+                record.sealed_copies.extend(sealed.map(|sealed| SealedCopyRow {
+                    number: secret.number.into(),
+                    recipient: recovery.clone(),
+                    sealed: Binary(sealed),
+                    ..SealedCopyRow::default()
+                }));
+            }
+        }
+        Ok(record)
+    }
+
     /// Reads the first file outside the trash whose name sorts after `after`.
     pub async fn next_file_to_export(
         &self,

@@ -5,6 +5,7 @@
 
 mod destination;
 mod input;
+mod vault_keys;
 
 use futures_util::future::join_all;
 use wcdn_proto::{ContentId, pb::admin::v1 as admin};
@@ -13,7 +14,7 @@ use wcdn_store::{
     catalog::record::FileRecord,
     files::{
         media_type::for_name,
-        model::{Encryption, NewVersion, ReceivedBlob},
+        model::{Encryption, NewVersion},
     },
     imports::model::LinkedContent,
     s3::model::{ObjectWrite, WriteConditions},
@@ -24,7 +25,11 @@ use self::input::{Catalog, CatalogFile, CatalogVersion};
 use super::check_size;
 use crate::{
     auth::{Caller, Operation},
-    imports::{ExistingWalrusContent, Importer, ciphertext::AGE_MEDIA_TYPE},
+    imports::{
+        ExistingWalrusContent, Importer,
+        ciphertext::{AGE_MEDIA_TYPE, OPAQUE_MEDIA_TYPE},
+        linking::linked_blob,
+    },
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
@@ -70,12 +75,17 @@ pub async fn import(
     if catalog.has_keys() {
         records.master_key.verify(&records.store).await?;
     }
+    let source = &catalog.vault.settings;
     let vault_created = existing.is_none();
     let vault = match existing {
         Some(vault) => vault,
-        None => Box::pin(destination::create(records, caller, &request, &catalog.vault)).await?,
+        None => Box::pin(destination::create(records, caller, &request, source)).await?,
     };
-    let warnings = destination::check(records, &request, &catalog.vault, &vault).await?;
+    let warnings = destination::check(records, &request, source, &vault).await?;
+    if vault.settings.is_encrypted {
+        Box::pin(vault_keys::import(records, caller, &catalog.vault, &vault, request.dry_run))
+            .await?;
+    }
     let import = CatalogImport {
         records,
         importer,
@@ -177,7 +187,12 @@ impl CatalogImport<'_> {
         let name = file.key.name().as_str();
         let served = for_name(&version.media_type, name);
         let mut media_type = version.media_type.clone();
-        if encryption.is_none() && self.importer.is_mislabeled_age_file(&served, name, found).await
+        if self.vault.settings.is_encrypted {
+            Box::pin(self.importer.check_sealed(&self.vault.name, found)).await?;
+            OPAQUE_MEDIA_TYPE.clone_into(&mut media_type);
+            details.attributes.headers.remove("content-type");
+        } else if encryption.is_none()
+            && self.importer.is_mislabeled_age_file(&served, name, found).await == Some(true)
         {
             AGE_MEDIA_TYPE.clone_into(&mut media_type);
             if let Some(header) = details.attributes.headers.get_mut("content-type") {
@@ -192,15 +207,7 @@ impl CatalogImport<'_> {
             media_type,
             headers: details.attributes.headers.clone(),
             remaining_files: None,
-            blob: ReceivedBlob {
-                id: link.id(),
-                length: bytes,
-                digest: [0; 32],
-                cid: None,
-                spool: String::new(),
-                epochs: 0,
-                chunk_hashes: Vec::new(),
-            },
+            blob: linked_blob(&link, bytes, 0),
             author: self.caller.author(),
             encryption,
         };
@@ -221,6 +228,9 @@ impl CatalogImport<'_> {
         version: &CatalogVersion,
     ) -> Result<Option<Box<Encryption>>, Refusal> {
         let Some(claimed) = &version.encryption else { return Ok(None) };
+        if self.vault.settings.is_encrypted {
+            return Err(Refusal::NotEncrypted { vault: self.vault.name.clone() });
+        }
         let store = &self.records.store;
         if let Some(cid) = &claimed.cid
             && store.in_time(store.is_plaintext_blocked(cid)).await?
@@ -234,6 +244,7 @@ impl CatalogImport<'_> {
             key: self.records.master_key.wrap(key_id, &claimed.key)?,
             size: claimed.size,
             digest: claimed.digest,
+            // Blocks spread between copies with one CID, so a false CID could take down another tenant's file.
             cid: None,
             ciphertext_digest: None,
         })))

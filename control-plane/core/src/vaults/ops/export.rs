@@ -16,7 +16,7 @@ use wcdn_store::{
     files::model::WrappedKey,
     now_ms,
     vaults::{
-        export::{ExportedFile, MAX_VERSIONS},
+        export::{END_TO_END_FORMAT, ExportedFile, MAX_VERSIONS},
         model::Vault,
     },
 };
@@ -54,7 +54,7 @@ struct Page {
 /// Returns one page of the catalog, after its audit entry is committed. Every page is audited, because a client can start anywhere.
 ///
 /// # Errors
-/// The vault has end-to-end encryption, or the master key is unavailable.
+/// The master key is unavailable.
 pub async fn catalog(
     records: &Records,
     importer: &Importer,
@@ -63,11 +63,6 @@ pub async fn catalog(
 ) -> Result<admin::ExportCatalogResponse, Refusal> {
     let store = &records.store;
     let vault = find(records, caller, &request.vault).await?;
-    if vault.settings.is_encrypted {
-        let problem = "has end-to-end encryption, so the control plane has no keys to export; \
-                       download the files with `wcdn vaults export --to`";
-        return Err(Refusal::invalid("vault", problem));
-    }
     let mut cursor = Cursor::parse(&request.page_token).ok_or_else(invalid_page_token_error)?;
     let mut page = match request.page_token.is_empty() {
         true => Page::first(store, &vault, importer.network(), &cursor).await?,
@@ -145,13 +140,14 @@ impl Page {
             }
         }
         let header = Header {
-            format: FORMAT,
+            format: if vault.settings.is_encrypted { END_TO_END_FORMAT } else { FORMAT },
             created_at_ms: now_ms(),
             network: Some(network.to_owned()),
             export_key: Some(Binary(cursor.export_key.to_vec())),
         };
         Record::Catalog(header).write_line(&mut page.lines);
-        Record::Vault(Box::new(vault.to_export_record())).write_line(&mut page.lines);
+        let record = store.in_time(store.vault_to_export(vault)).await?;
+        Record::Vault(Box::new(record)).write_line(&mut page.lines);
         Ok(page)
     }
 

@@ -56,6 +56,7 @@ async fn a_vault_moves_to_another_deployment_without_a_purchase(database: Databa
     Box::pin(a_key_for_other_content_is_rejected(&old.ann)).await;
     Box::pin(a_list_does_not_import_ciphertext_as_the_file(&old.ann)).await;
     assert_eq!(old.purchases().await, bought);
+    Box::pin(an_end_to_end_encrypted_vault_moves(&old, &new)).await;
 
     old.fleet.stop_control_plane().await;
     Box::pin(the_new_deployment_renews(&old.fleet, &mut new)).await;
@@ -176,6 +177,40 @@ async fn export_and_import(old: &Account, new: &Account) {
             json!([imported, created, 0])
         );
     }
+}
+
+async fn an_end_to_end_encrypted_vault_moves(old: &Provider, new: &Provider) {
+    let create =
+        "vaults create sealed --encrypted --access private --no-batch --recovery-file code.txt";
+    let names = ["first.txt", "second.txt"];
+    old.ann.run(create).await;
+    for name in names {
+        old.ann.cli.write(name, name);
+        old.ann.run(&format!("upload {name} --vault sealed --wait")).await;
+        old.ann.run("vaults rotate sealed").await;
+    }
+    let bought = old.purchases().await;
+    let recipient = text(&new.ann.run_json("vaults identity").await["recipient"]);
+    old.ann
+        .run(&format!("vaults export sealed --catalog sealed.age --recipient {recipient}"))
+        .await;
+    new.ann.cli.write("sealed.age", fs::read(old.ann.cli.home.path().join("sealed.age")).unwrap());
+
+    let import = "vaults import catalog sealed.age --vault";
+    new.ann.run(create).await;
+    new.ann.assert_fails(&format!("{import} sealed"), "other encryption keys").await;
+    new.ann.assert_fails(&format!("{import} moved"), "no end-to-end encryption").await;
+    for (option, imported) in [("--dry-run", 2), ("", 2), ("", 0)] {
+        let result = new.ann.run_json(&format!("{import} arrived {option}")).await;
+        assert_eq!(result["imported"], imported);
+    }
+    new.fleet.operator().barrier().await;
+    for name in names {
+        assert_eq!(new.ann.cli.succeed(&format!("download arrived/{name} -o -")).await.0, name);
+        let signed = link(&new.ann.rest, json!({"vault": "arrived", "path": name})).await;
+        assert_eq!(new.fleet.get(&signed).await.header("content-type"), "application/octet-stream");
+    }
+    assert_eq!(old.purchases().await, bought);
 }
 
 async fn details_are_kept(old: &Account, new: &Account) {

@@ -28,6 +28,7 @@ pub(super) async fn create(
         renew: source.renews != 0,
         batch: source.batches != 0,
         max_age_s: u32::try_from(source.max_age_s).unwrap_or(u32::MAX),
+        encrypted: source.encrypted != 0,
         compress: source.compress != 0,
         server_side_encryption: source.server_side_encryption != 0,
         ..admin::CreateVaultRequest::default()
@@ -40,6 +41,7 @@ pub(super) async fn create(
         owner: ops::resolve_owner(caller, create.owner)?,
         access: VaultAccessPolicy::Private,
         epochs: create.epochs,
+        is_encrypted: create.encrypted,
         renews: create.renew,
         server_side_encryption: create.server_side_encryption,
         ..VaultSettings::default()
@@ -63,7 +65,13 @@ pub(super) async fn check(
     source: &VaultRow,
     vault: &Vault,
 ) -> Result<Vec<String>, Refusal> {
-    check_not_encrypted(vault)?;
+    if source.encrypted == 0 {
+        check_not_encrypted(vault)?;
+    } else if !vault.settings.is_encrypted {
+        let problem =
+            "has no end-to-end encryption, unlike the exported vault; import into a new vault";
+        return Err(Refusal::invalid("vault", problem));
+    }
     // A deploy finds its files by digest, and a catalog's digests are not verified.
     if records.store.in_time(records.store.is_site_vault(&vault.id)).await? {
         return Err(Refusal::invalid("vault", "holds a site's deploys; choose another vault"));

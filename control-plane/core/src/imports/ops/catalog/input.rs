@@ -13,12 +13,12 @@ use wcdn_proto::{ContentId, stored_headers::STORED_HEADERS};
 use wcdn_site::media_type::MediaType;
 use wcdn_store::{
     catalog::{
-        record::{FORMAT, FileRecord, Header, Record, VersionRecord},
-        rows::{VaultRow, VersionRow},
+        record::{FileRecord, Header, Record, VaultRecord, VersionRecord},
+        rows::VersionRow,
     },
     files::{media_type, model::MAX_TAGS},
     s3::model::{ObjectAttributes, ObjectChecksum, ObjectDetails, ObjectKey},
-    vaults::export::MAX_VERSIONS,
+    vaults::export::{END_TO_END_FORMAT, MAX_VERSIONS},
 };
 
 use crate::{ops::parse, refusal::Refusal};
@@ -37,7 +37,7 @@ const MAX_HASH_CHARS: usize = 64;
 pub(super) struct Catalog {
     /// Opens the wrapped keys.
     pub(super) sealer: Sealer,
-    pub(super) vault: VaultRow,
+    pub(super) vault: Box<VaultRecord>,
     pub(super) files: Vec<FileRecord>,
 }
 
@@ -106,7 +106,7 @@ impl Catalog {
             }
             files.push(*file);
         }
-        Ok(Self { sealer, vault: vault.settings, files })
+        Ok(Self { sealer, vault, files })
     }
 
     pub(super) fn has_keys(&self) -> bool {
@@ -115,9 +115,9 @@ impl Catalog {
 }
 
 fn check_header(header: &Header, network: &str) -> Result<Sealer, Refusal> {
-    if header.format > FORMAT {
+    if header.format > END_TO_END_FORMAT {
         return Err(invalid(&format!(
-            "has format {}, but this control plane reads only format {FORMAT}; the operator must upgrade it",
+            "has format {}, but this control plane reads formats up to {END_TO_END_FORMAT}; the operator must upgrade it",
             header.format
         )));
     }
@@ -276,6 +276,33 @@ mod tests {
         let record = json!({"entry": {"name": "a", "current": current}, "versions": versions});
         let record: FileRecord = serde_json::from_value(record).unwrap();
         CatalogFile::parse(&record, &export_sealer(&[1; 32]))
+    }
+
+    /// Users keep their exports, so the fixture must never change.
+    #[test]
+    fn a_stored_export_of_format_1_is_read_with_its_keys() {
+        let catalog = Catalog::parse(include_str!("format-1.jsonl"), "local").unwrap();
+        let vault = &catalog.vault.settings;
+        assert_eq!(
+            [vault.epochs, vault.renews, vault.access, vault.server_side_encryption],
+            [5, 1, 3, 1]
+        );
+        let file = CatalogFile::parse(&catalog.files[0], &catalog.sealer).unwrap();
+        assert_eq!(file.key.name().as_str(), "a.pdf");
+        assert_eq!(file.tags, ["tax"]);
+        assert_eq!(file.metadata["year"], "2026");
+
+        let [plain, encrypted] = &file.versions[..] else { panic!("expected two versions") };
+        assert_eq!((plain.content.to_vec(), plain.length), (vec![7; 32], 11));
+        assert_eq!(plain.media_type, "application/pdf");
+        assert_eq!(plain.details.etag, "0f".repeat(16));
+        assert_eq!(plain.details.attributes.headers["expires"], "0");
+        assert_eq!(plain.details.attributes.metadata["mtime"], "17");
+        assert!(matches!(encrypted.content, ContentId::Patch(_)));
+        let claimed = encrypted.encryption.as_ref().unwrap();
+        assert_eq!((encrypted.length, claimed.size, claimed.digest), (205, 5, [6; 32]));
+        assert!(claimed.cid.is_some());
+        assert!(claimed.key.expose_identity().contains("GFPYYSJZGFPYYSJZ"));
     }
 
     #[test]
