@@ -181,7 +181,7 @@ async fn export_and_import(old: &Account, new: &Account) {
 
 async fn an_end_to_end_encrypted_vault_moves(old: &Provider, new: &Provider) {
     let create =
-        "vaults create sealed --encrypted --access private --no-batch --recovery-file code.txt";
+        "vaults create sealed --encrypted --access private --batch=false --recovery-file code.txt";
     let names = ["first.txt", "second.txt"];
     old.ann.run(create).await;
     for name in names {
