@@ -81,6 +81,13 @@ const CHECKS: &[Check] = &[
         describe: |hook, _| format!("The deleted purge hook {hook:?} is valid again."),
     },
     Check {
+        select: "SELECT n.name, CASE WHEN o.id IS NULL THEN 'deleted' ELSE 'disabled' END \
+                 FROM copy.webhooks n LEFT JOIN main.webhooks o USING (id) WHERE n.enabled = 1 AND o.enabled IS NOT 1",
+        describe: |webhook, state| {
+            format!("The {state} webhook {webhook:?} receives events again.")
+        },
+    },
+    Check {
         select: "SELECT hex(content), cid FROM main.blocks WHERE content NOT IN (SELECT content FROM copy.blocks)",
         describe: |content, cid| {
             format!("The content {} is no longer blocked.", blocked_id(content, cid))
@@ -92,6 +99,25 @@ const CHECKS: &[Check] = &[
                  FROM main.tenant_limits o LEFT JOIN copy.tenant_limits n USING (vault, owner) \
                  WHERE o.suspended_at_ms > 0 AND COALESCE(n.suspended_at_ms, 0) = 0",
         describe: |kind, name| format!("The {kind} {name:?} is no longer suspended."),
+    },
+    // A limit of 0 means unlimited.
+    Check {
+        select: "SELECT CASE o.vault WHEN '' THEN 'owner' ELSE 'vault' END, CASE o.vault WHEN '' THEN o.owner \
+                 ELSE COALESCE((SELECT name FROM main.vaults WHERE id = o.vault), o.vault) END \
+                 FROM main.tenant_limits o LEFT JOIN copy.tenant_limits n USING (vault, owner) \
+                 WHERE (o.operator_cap > 0 AND COALESCE(n.operator_cap, 0) NOT BETWEEN 1 AND o.operator_cap) \
+                 OR (o.tenant_cap > 0 AND COALESCE(n.tenant_cap, 0) NOT BETWEEN 1 AND o.tenant_cap)",
+        describe: |kind, name| format!("The {kind} {name:?} has a higher traffic cap, or none."),
+    },
+    Check {
+        select: "SELECT o.owner, '' FROM main.tenant_limits o LEFT JOIN copy.tenant_limits n USING (vault, owner) \
+                 WHERE o.max_frost_per_day > 0 AND COALESCE(n.max_frost_per_day, 0) NOT BETWEEN 1 AND o.max_frost_per_day",
+        describe: |owner, _| format!("The owner {owner:?} has a higher daily budget, or none."),
+    },
+    Check {
+        select: "SELECT n.name, '' FROM main.vaults o JOIN copy.vaults n USING (id) \
+                 WHERE o.max_bytes > 0 AND n.max_bytes NOT BETWEEN 1 AND o.max_bytes",
+        describe: |vault, _| format!("The vault {vault:?} has a higher size limit, or none."),
     },
     Check {
         select: "SELECT COALESCE((SELECT name FROM copy.api_keys WHERE id = n.member), n.member), v.name \

@@ -158,9 +158,19 @@ async fn a_dry_run_lists_dropped_protections_and_changes_nothing() {
     store
         .run("INSERT INTO members SELECT v.id, k.id, 1, 0, '', 1, '', 1 FROM vaults v, api_keys k")
         .await;
+    for setup in [
+        "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, created_at_ms, created_by) \
+         VALUES ('a', 'leak', '', '', '', 1, 1, 1, ''), ('b', 'kept', '', '', '', 1, 1, 1, '')",
+        "INSERT INTO tenant_limits (vault, owner, operator_cap) VALUES ('', 'lowered', 9), ('', 'raised', 1)",
+    ] {
+        store.run(setup).await;
+    }
     let copy = back_up(&fresh).await;
     for change in [
-        "UPDATE vaults SET access = 3, server_side_encryption = 1, link_keys = '2 0'",
+        "DELETE FROM webhooks WHERE name = 'leak'",
+        "UPDATE tenant_limits SET operator_cap = 5",
+        "INSERT INTO tenant_limits (vault, owner, max_frost_per_day) VALUES ('', 'new', 1)",
+        "UPDATE vaults SET access = 3, server_side_encryption = 1, link_keys = '2 0', max_bytes = 99",
         "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, deployed_at_ms, \
          password_hash) VALUES ('shop', '', '', '', '', '', 0, 1, 1, 'hash')",
         "UPDATE api_keys SET revoked_at_ms = 1",
@@ -185,8 +195,12 @@ async fn a_dry_run_lists_dropped_protections_and_changes_nothing() {
         r#"The vault "bob" is lost, with its settings."#,
         r#"The site "shop" no longer has a password."#,
         r#"The revoked API key "ci" is valid again."#,
+        r#"The deleted webhook "leak" receives events again."#,
         block.as_str(),
         r#"The owner "two\nlines" is no longer suspended."#,
+        r#"The owner "lowered" has a higher traffic cap, or none."#,
+        r#"The owner "new" has a higher daily budget, or none."#,
+        r#"The vault "ann" has a higher size limit, or none."#,
         r#"The member "ci" has its earlier access to the vault "ann" again."#,
         "Files that are lost because the backup lacks them: 1.",
     ];
