@@ -8,7 +8,7 @@ mod select;
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use futures_util::{StreamExt as _, stream};
 use wcdn_config::{BackupDestination, Config};
 use wcdn_store::{
@@ -49,16 +49,22 @@ struct Recovery<'a> {
     report: Report,
 }
 
-/// Restores the database and the key files, or only checks that it could.
+/// Restores the database and the key files, or only checks that it could. Prints each phase to standard error.
 pub async fn run(config: &Config, request: &Request) -> Result<Report> {
     let location = Location::of(&config.store)?;
     let credentials = config.backup.credentials_file.as_deref();
     let objects = destination::connect(&request.destination, credentials, Access::Read).await?;
-    let postgres = if location.is_shared() { Some(Store::open(&location).await?) } else { None };
+    let postgres = Box::pin(Store::inspect_postgres(&location)).await?;
+    let is_empty = location.is_shared() && postgres.is_none();
+    ensure!(
+        !is_empty || request.is_dry_run || request.lineage.is_some(),
+        "the PostgreSQL database {location} is empty; run pg_restore first"
+    );
     let own_lineage = match &postgres {
         Some(store) => Some(store.lineage_id().await?),
         None => None,
     };
+    eprintln!("Listing the backups in {}...", request.destination);
     let (repository, listing) = select::lineage(
         &objects,
         request.lineage.as_deref(),
@@ -83,16 +89,35 @@ pub async fn run(config: &Config, request: &Request) -> Result<Report> {
     };
 
     let mut recovery = Recovery { config, request, repository, listing, report };
-    match postgres {
-        Some(store) => Box::pin(recovery.recover_postgres(store, least_epoch)).await?,
-        None => Box::pin(recovery.recover_sqlite(least_epoch)).await?,
+    if !location.is_shared() {
+        Box::pin(recovery.recover_sqlite(least_epoch)).await?;
+    } else if request.is_dry_run {
+        Box::pin(recovery.rehearse_postgres(postgres)).await?;
+    } else {
+        if let Some(store) = postgres {
+            ensure_stopped(&store).await?;
+            store.close().await;
+        }
+        Box::pin(recovery.recover_postgres(&location, least_epoch)).await?;
     }
     Ok(recovery.report)
+}
+
+async fn ensure_stopped(store: &Store) -> Result<()> {
+    eprintln!("Checking that no control plane is running...");
+    if let Some(node) = store.find_running_control_plane().await? {
+        bail!(
+            "the control plane {node:?} is using this database; stop every control plane (with Helm, set \
+             controlPlane.maintenance=true) and run this again, or pass --dry-run to test the backup"
+        );
+    }
+    Ok(())
 }
 
 impl Recovery<'_> {
     async fn recover_sqlite(&mut self, least_epoch: u64) -> Result<()> {
         let (restoration, snapshot) = self.download_snapshot().await?;
+        eprintln!("Checking the integrity of the snapshot...");
         let store = restoration.open().await?;
         self.report.snapshot_at_ms = Some(snapshot.at_ms);
         self.report.complete_until_ms = snapshot.at_ms;
@@ -100,43 +125,47 @@ impl Recovery<'_> {
         // This changes only the scratch database.
         self.apply_catalog(&store, &chain).await?.commit(chain.last_number()).await?;
         self.download_spool(&restoration).await?;
+        eprintln!("Comparing with the existing database, if any...");
         self.report.differences = restoration.compare(&store).await?;
         let keys = self.plan_keys(&store).await?;
         if self.request.is_dry_run {
             store.close().await;
             return Ok(());
         }
+        eprintln!("Installing the keys and the database...");
         self.use_keys(&store, &keys).await?;
         keys.write_files(&mut self.report)?;
         self.report.replaced = restoration.commit(store, least_epoch).await?;
         Ok(())
     }
 
-    async fn recover_postgres(&mut self, store: Store, least_epoch: u64) -> Result<()> {
-        let newest = *self.listing.segments.last().context("the backup has no catalog")?;
-        let identity = &self.request.recovery_file.identity;
-        if let Err(cause @ Unreadable::WrongKey) =
-            catalog::load(self.config, newest, &self.repository, identity).await?
-        {
-            bail!("the catalog of {} {cause}", time(newest.number));
+    /// Applies the catalog in a transaction that is rolled back. If that would need a migration or lock a live database, only
+    /// verifies the segments.
+    async fn rehearse_postgres(&mut self, store: Option<Store>) -> Result<()> {
+        self.check_catalog_key().await?;
+        let Some(store) = store else { return self.verify_only("is empty").await };
+        if !store.has_current_schema().await? {
+            return self.verify_only("has the schema of an earlier version").await;
         }
-        let is_own = store.lineage_id().await? == self.repository.lineage;
-        let state = if is_own { store.backup_state().await? } else { BackupState::default() };
+        let state = self.postgres_state(&store).await?;
+        let chain = Chain::after(state.started_segment, &self.listing.segments);
+        if !chain.segments.is_empty() && store.find_running_control_plane().await?.is_some() {
+            return self.verify_only("is in use").await;
+        }
+        self.report.complete_until_ms = state.started_segment;
+        drop(self.apply_to_postgres(&store, &chain).await?);
+        self.plan_keys(&store).await?;
+        self.verify_earlier_segments(&state).await
+    }
+
+    async fn recover_postgres(&mut self, location: &Location, least_epoch: u64) -> Result<()> {
+        self.check_catalog_key().await?;
+        let store = Store::open(location).await?;
+        let state = self.postgres_state(&store).await?;
         self.report.complete_until_ms = state.started_segment;
         let chain = Chain::after(state.started_segment, &self.listing.segments);
-        let applier = self.apply_catalog(&store, &chain).await?;
-        let spool_dir = self.config.uploads.spool_dir.as_deref();
-        if let Some(folder) = spool_dir {
-            self.report
-                .catalog
-                .pending
-                .retain(|version| !folder.join(&version.spool_entry).exists());
-        }
+        let applier = self.apply_to_postgres(&store, &chain).await?;
         let keys = self.plan_keys(&store).await?;
-        if self.request.is_dry_run {
-            drop(applier);
-            return self.verify_earlier_segments(&state).await;
-        }
         if chain.segments.is_empty()
             && let Some(at_ms) = Chain::after(0, &self.listing.segments).other_history_ms
         {
@@ -146,9 +175,10 @@ impl Recovery<'_> {
                 time(at_ms)
             ));
         }
+        eprintln!("Installing the keys and committing the changes...");
         // These steps can fail. After the commit, a second run would have no segments to report on.
         keys.write_files(&mut self.report)?;
-        if let Some(folder) = spool_dir {
+        if let Some(folder) = self.config.uploads.spool_dir.as_deref() {
             adopt_shared_spool(&store, folder).await?;
         }
         applier.commit(chain.last_number()).await?;
@@ -156,6 +186,41 @@ impl Recovery<'_> {
         store.raise_epoch(least_epoch).await?;
         store.close().await;
         Ok(())
+    }
+
+    /// Fails if the recovery file does not open the newest segment.
+    async fn check_catalog_key(&self) -> Result<()> {
+        let newest = *self.listing.segments.last().context("the backup has no catalog")?;
+        let identity = &self.request.recovery_file.identity;
+        if let Err(cause @ Unreadable::WrongKey) =
+            catalog::load(self.config, newest, &self.repository, identity).await?
+        {
+            bail!("the catalog of {} {cause}", time(newest.number));
+        }
+        Ok(())
+    }
+
+    /// Returns the database's progress in the selected lineage.
+    async fn postgres_state(&self, store: &Store) -> Result<BackupState> {
+        let is_own = store.lineage_id().await? == self.repository.lineage;
+        Ok(if is_own { store.backup_state().await? } else { BackupState::default() })
+    }
+
+    async fn apply_to_postgres(&mut self, store: &Store, chain: &Chain) -> Result<CatalogApplier> {
+        let applier = self.apply_catalog(store, chain).await?;
+        if let Some(folder) = &self.config.uploads.spool_dir {
+            let pending = &mut self.report.catalog.pending;
+            pending.retain(|version| !folder.join(&version.spool_entry).exists());
+        }
+        Ok(applier)
+    }
+
+    /// Checks every retained segment without using the database.
+    async fn verify_only(&mut self, reason: &'static str) -> Result<()> {
+        self.report.not_applied_reason = Some(reason);
+        let segments = &self.listing.segments;
+        let chain = Chain::after(segments.first().map_or(0, |oldest| oldest.previous), segments);
+        self.read_chain(&chain, None).await
     }
 
     /// Checks the segments that this database already has. A drill runs against the live database, but a dump needs them.
@@ -175,6 +240,7 @@ impl Recovery<'_> {
                 true => Restoration::rehearse(database, spool_dir).await?,
                 false => Restoration::begin(database, spool_dir).await?,
             };
+            eprintln!("Downloading the snapshot of {}...", time(id.at_ms));
             let path = self.repository.database_path(id);
             let file = restoration.create_file()?;
             match download(
@@ -220,6 +286,8 @@ impl Recovery<'_> {
         mut applier: Option<&mut CatalogApplier>,
     ) -> Result<()> {
         let Self { config, request, repository, report, .. } = self;
+        let verb = if applier.is_some() { "Applying" } else { "Verifying" };
+        eprintln!("{verb} catalog segments ({})...", chain.segments.len());
         for gap in &chain.gaps {
             let since =
                 if gap.start == 0 { String::new() } else { format!(" from {}", time(gap.start)) };
@@ -268,6 +336,7 @@ impl Recovery<'_> {
             BTreeSet::from_iter(pending.iter().map(|version| version.spool_entry.clone()));
         available.retain(|entry| stored.contains(&spool_name(entry, &recipient)));
 
+        eprintln!("Downloading pending uploads ({})...", available.len());
         let load = async |entry: String| {
             let path = repository.path(SPOOL, &spool_name(&entry, &recipient));
             let file = restoration.create_spool_entry(&entry)?;

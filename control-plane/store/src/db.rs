@@ -3,6 +3,7 @@
 pub mod backup;
 mod disk;
 pub(crate) mod id_limits;
+mod inspect;
 pub(crate) mod lineage;
 pub(crate) mod listen;
 pub(crate) mod location;

@@ -201,11 +201,19 @@ impl StoreError {
 impl Store {
     /// Connects to a store, or creates it, and brings its tables up to date.
     pub async fn open(location: &Location) -> Result<Self, StoreError> {
-        let Pools { writer, readers, edge_readers } = location.open().await?;
+        let pools = location.open().await?;
+        let store = Self::with_pools(location, pools).await?;
+        store.begin_log().await?;
+        Ok(store)
+    }
+
+    /// Builds a store without writing to the database.
+    async fn with_pools(location: &Location, pools: Pools) -> Result<Self, StoreError> {
+        let Pools { writer, readers, edge_readers } = pools;
         let (teller, traffic) = (rand::random(), Arc::default());
         to_postgres::reject_incomplete_migration(location, &writer).await?;
         let head_queries = LogHeadQueries::probe(location, &writer).await?;
-        let store = Self {
+        Ok(Self {
             location: location.clone(),
             teller,
             writer,
@@ -216,9 +224,7 @@ impl Store {
             head_queries,
             chaining: Arc::default(),
             puts: Arc::default(),
-        };
-        store.begin_log().await?;
-        Ok(store)
+        })
     }
 
     /// Gives a new store its epoch and its secrets, and one that was brought back a new epoch.

@@ -12,6 +12,8 @@ pub struct Report {
     pub(super) lineage: String,
     pub(super) snapshot_at_ms: Option<u64>,
     pub(super) segments: usize,
+    /// Why a dry run only verified the segments. It completes the sentence "the database ...".
+    pub(super) not_applied_reason: Option<&'static str>,
     pub(super) complete_until_ms: u64,
     pub(super) other_history_ms: Option<u64>,
     /// Its `pending` has only the versions whose bytes are not in the backup.
@@ -35,6 +37,17 @@ impl Report {
     }
 
     fn write_summary(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(reason) = self.not_applied_reason {
+            writeln!(
+                f,
+                "Verified catalog segments of lineage {}: {}.",
+                self.lineage, self.segments
+            )?;
+            return writeln!(
+                f,
+                "They were not applied and no file key was tested, because the database {reason}."
+            );
+        }
         let verb = if self.is_dry_run { "Would recover" } else { "Recovered" };
         writeln!(f, "{verb} lineage {}, up to {}.", self.lineage, time(self.complete_until_ms))?;
         let mut row = |label: &str, value: &dyn fmt::Display| writeln!(f, "  {label:<17} {value}");

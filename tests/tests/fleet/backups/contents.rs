@@ -151,13 +151,37 @@ async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
     let keys = read_keys(&deployment);
     let epoch = deployment.operator().head().await.epoch;
     deployment.destroy().await;
-    postgres.execute("postgres", "DROP DATABASE wcdn WITH (FORCE)").await.unwrap();
-    postgres.create_database("wcdn").await.unwrap();
-    postgres.program("pg_restore", &["-d", "wcdn", dump].map(OsStr::new)).await.unwrap();
+    let recreate = async || {
+        postgres.execute("postgres", "DROP DATABASE wcdn WITH (FORCE)").await.unwrap();
+        postgres.create_database("wcdn").await.unwrap();
+    };
+    let restore = ["-d", "wcdn", dump].map(OsStr::new);
+    recreate().await;
+    // pg_restore fails if either command creates a table.
+    assert_mentions(&deployment.run(DRILL, 0).await, &["Verified", "the database is empty"]);
+    assert_mentions(&deployment.run(RECOVER, 1).await, &["run pg_restore first"]);
+    postgres.program("pg_restore", &restore).await.unwrap();
     // A drill that committed the catalog would leave nothing for the recovery to report.
     assert_mentions(&deployment.run(DRILL, 0).await, &["Vault \"later\""]);
     assert_recovers(&mut deployment, &old).await;
     assert_eq!(read_keys(&deployment), keys);
     assert!(deployment.operator().head().await.epoch > epoch);
     assert!(snapshots(&deployment).is_empty());
+
+    // This time, a control plane starts between pg_restore and the recovery.
+    deployment.kill().await;
+    recreate().await;
+    postgres.program("pg_restore", &restore).await.unwrap();
+    postgres.execute("wcdn", "UPDATE jobs SET until_ms = 0").await.unwrap();
+    deployment.start().await;
+    deployment.api().has_vault(json!({"name": "early"})).await;
+    deployment.wait_until_backed_up().await;
+    assert_mentions(&deployment.run(RECOVER, 1).await, &["stop every control plane"]);
+    // Its leases have not expired yet.
+    deployment.kill().await;
+    assert_mentions(&deployment.run(RECOVER, 0).await, &["ran on a restored database", "--at"]);
+
+    // A drill that repeated this migration would fail.
+    postgres.execute("wcdn", "DELETE FROM _sqlx_migrations WHERE version = 51").await.unwrap();
+    assert_mentions(&deployment.run(DRILL, 0).await, &["the schema of an earlier version"]);
 }

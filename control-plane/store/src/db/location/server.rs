@@ -108,7 +108,7 @@ impl Server {
         Ok(())
     }
 
-    pub(super) fn pools(self: &Arc<Self>) -> Result<Pools, sqlx::Error> {
+    pub(crate) fn pools(self: &Arc<Self>) -> Result<Pools, sqlx::Error> {
         let writers = (self.max_connections / 4).max(2);
         let (host, _) = *self.primary.borrow();
         let options = self.options(host)?;
