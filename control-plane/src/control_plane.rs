@@ -10,7 +10,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_config::Limits;
+use wcdn_config::Config;
 use wcdn_core::services::Services;
 use wcdn_daemon::{drain, health::Health};
 use wcdn_gossip::frame::IssuerKey;
@@ -26,7 +26,7 @@ pub struct ControlPlane {
     first_key: Option<ApiKey>,
     issuer: IssuerKey,
     services: Arc<Services>,
-    limits: Limits,
+    config: Box<Config>,
     /// The gRPC port, and the REST port.
     serving: TaskTracker,
     /// Background tasks, and the admin port.
@@ -105,7 +105,7 @@ impl ControlPlane {
     /// written. The admin port answers to the end.
     pub async fn join(self) {
         self.refuse.cancelled().await;
-        let deadline = self.limits.drain_timeout.duration();
+        let deadline = self.config.limits.drain_timeout.duration();
         let calls = drain::finish(&self.serving, deadline).await;
         if calls.cut > 0 {
             tracing::warn!(after = ?deadline, "drain timeout reached; closing the remaining connections");
@@ -118,6 +118,7 @@ impl ControlPlane {
         self.close.cancel();
         drain::finish(&self.writing, deadline).await;
         drain::finish(&self.background, Duration::from_secs(1)).await;
+        Box::pin(wcdn_backup::job::write_last_segment(&self.config, &records.store)).await;
         drop(timeout(CLOSE, records.store.close()).await);
         tracing::info!("control plane stopped");
     }

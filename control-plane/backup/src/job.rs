@@ -8,7 +8,7 @@ use object_store::{ObjectStoreExt as _, PutPayload};
 use tokio::{
     sync::Notify,
     task::spawn_blocking,
-    time::{Instant, MissedTickBehavior, interval, sleep},
+    time::{Instant, MissedTickBehavior, interval, sleep, timeout},
 };
 use wcdn_config::{BackupDestination, Config};
 use wcdn_core::{jobs::Jobs, master_key::MasterKey};
@@ -36,6 +36,12 @@ const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 /// Time without a backup attempt after which no other control plane is assumed to have a destination.
 const ABANDONED_AFTER_MS: u64 = 3_600_000;
+
+/// The name of the job's lease.
+const JOB: &str = "backup";
+
+/// The longest time by which the last catalog segment delays a shutdown.
+const LAST_SEGMENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct BackupJob {
     config: Config,
@@ -76,13 +82,34 @@ pub async fn start(
         round_ended: Notify::new(),
     });
     jobs.spawn(Arc::clone(&job).track_keys());
-    jobs.run_as_singleton("backup", move |fence| {
+    jobs.run_as_singleton(JOB, move |fence| {
         let job = Arc::clone(&job);
         async move {
             tokio::join!(Box::pin(job.write_catalog(fence)), Box::pin(job.write_snapshots(fence)));
         }
     });
     Ok(())
+}
+
+/// Writes the remaining changes to the catalog during a shutdown. Call it after the background jobs have stopped.
+pub async fn write_last_segment(config: &Config, store: &Store) {
+    let Some(destination) = config.backup.destination.clone() else { return };
+    let job = BackupJob {
+        config: config.clone(),
+        destination,
+        store: store.clone(),
+        keys: Vec::new(),
+        round_ended: Notify::new(),
+    };
+    let problem = match timeout(LAST_SEGMENT_TIMEOUT, Box::pin(job.run_last_round())).await {
+        Ok(Ok(())) => return,
+        Ok(Err(error)) => describe(&error),
+        Err(_) => format!("timed out after {LAST_SEGMENT_TIMEOUT:?}"),
+    };
+    tracing::warn!(
+        problem,
+        "cannot back up the last changes; they stay in the database for the next backup"
+    );
 }
 
 async fn disable(store: Store) {
@@ -125,6 +152,23 @@ impl BackupJob {
             }
             self.round_ended.notify_one();
         }
+    }
+
+    async fn run_last_round(&self) -> Result<()> {
+        let store = &self.store;
+        // During a rollout, the other control planes may already use a new destination.
+        let state = self.state().await?;
+        let is_current = state.destination == Some(self.destination.to_string());
+        if !is_current || !store.in_time(store.has_catalog_changes()).await? {
+            return Ok(());
+        }
+        let holder = self.config.gossip.node.to_string();
+        // If another control plane has the lease, it writes the changes.
+        let Some(fence) = store.take_job(JOB, &holder, LAST_SEGMENT_TIMEOUT).await? else {
+            return Ok(());
+        };
+        Box::pin(self.run_catalog_round(fence)).await?;
+        Ok(store.leave_job(fence).await?)
     }
 
     async fn run_catalog_round(&self, fence: FencingToken) -> Result<()> {

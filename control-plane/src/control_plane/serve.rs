@@ -66,7 +66,7 @@ impl ControlPlane {
             let (services, stop_accepting) = (Arc::clone(&self.services), self.refuse.clone());
             let (app, tasks) = (wcdn_s3::router(Arc::clone(&services)), self.serving.clone());
             let per_client =
-                self.limits.max_connections_per_client.saturating_mul(S3_CONNECTIONS_FACTOR);
+                config.limits.max_connections_per_client.saturating_mul(S3_CONNECTIONS_FACTOR);
             let server = rest::serve_router(
                 services,
                 listener,
@@ -80,14 +80,14 @@ impl ControlPlane {
         }
         let protocol = config.listen.grpc_proxy_protocol;
         let proxies = Proxies::new(&Proxy { protocol, ..config.proxy.clone() });
-        let clients = ConnectionLimits::new(proxies, self.limits.max_connections_per_client)
+        let clients = ConnectionLimits::new(proxies, config.limits.max_connections_per_client)
             .with_metric(self.services.metrics.rejected_connections.clone());
         let port = grpc::Port { listener: sockets.grpc, tls, clients, liveness: config.liveness };
         let server = serve_grpc(Arc::clone(&self.services), port, self.refuse.clone());
         self.serving.spawn(health.needs("the gRPC port", server));
         let (stop_accepting, end_streams) =
             (self.refuse.clone(), self.services.lifecycle.end_streams.clone());
-        let delay = self.limits.drain_delay.duration();
+        let delay = config.limits.drain_delay.duration();
         health.ready();
         self.background.spawn(async move {
             shutdown.cancelled().await;

@@ -352,7 +352,7 @@ async fn start_components(
         first_key,
         issuer,
         services: Arc::new(services),
-        limits: config.limits.clone(),
+        config: Box::new(config.clone()),
         serving: TaskTracker::new(),
         background,
         writing: writer_tasks,

@@ -2,7 +2,12 @@
 
 use std::{collections::BTreeSet, fs, path::PathBuf, process::Stdio, time::Duration};
 
-use tokio::time::{interval, timeout};
+use serde_json::json;
+use tokio::{
+    net::TcpListener,
+    time::{interval, timeout},
+};
+use wcdn_store::now_ms;
 use wcdn_tests::backups::{DRILL, Deployment, RECOVER, content_of};
 
 use super::{assert_mentions, contains, file_names, read_keys, start};
@@ -66,6 +71,34 @@ async fn uploads_continue_while_the_destination_fails_and_the_catalog_catches_up
     deployment.destroy().await;
     let report = deployment.run(DRILL, 0).await;
     assert!(report.contains("files 2 ") && !report.contains("lost"), "{report}");
+}
+
+#[tokio::test]
+async fn a_shutdown_writes_the_last_changes_but_does_not_wait_for_a_hung_destination() {
+    let mut deployment = start(|topology| topology.regions = 0).await;
+    deployment.enable_backups().await;
+    deployment.kill().await;
+    // The only scheduled round is the one at startup.
+    deployment.seat.set("WCDN_BACKUP__CATALOG_INTERVAL", "1m");
+    let started_ms = now_ms();
+    let process = Box::pin(deployment.seat.start()).await;
+    deployment.wait_for("the first round ends", |state| state.catalog_at_ms > started_ms).await;
+    deployment.api().has_vault(json!({"name": "last"})).await;
+    process.stop().await;
+    assert_mentions(&deployment.run(DRILL, 0).await, &["vaults 5 "]);
+
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let bucket = format!("s3://backups/wcdn?endpoint=http://{}", silent.local_addr().unwrap());
+    let credentials = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+    fs::write(&credentials, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=secret\n").unwrap();
+    deployment.seat.set("WCDN_BACKUP__DESTINATION", &bucket);
+    deployment.seat.set("WCDN_BACKUP__CREDENTIALS_FILE", credentials.to_str().unwrap());
+    let process = Box::pin(deployment.seat.start()).await;
+    let _request = timeout(Duration::from_secs(60), silent.accept()).await.unwrap().unwrap();
+    deployment.api().has_vault(json!({"name": "unsaved"})).await;
+    process.stop().await;
+    let log = fs::read_to_string(deployment.path("control-plane.log")).unwrap();
+    assert_mentions(&log, &["cannot back up the last changes", "timed out after 2s"]);
 }
 
 #[tokio::test]
