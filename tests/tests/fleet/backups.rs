@@ -4,6 +4,8 @@
 mod contents;
 #[path = "backups/faults.rs"]
 mod faults;
+#[path = "backups/formats.rs"]
+mod formats;
 #[path = "backups/keys.rs"]
 mod keys;
 #[path = "backups/selection.rs"]
