@@ -31,18 +31,8 @@ pub(super) fn check_listed_size(size: Option<u64>, length: u64) -> Result<(), Re
     Err(Refusal::invalid("content", problem))
 }
 
-/// Returns the type that replaces a listed one. If the content could not be read, only a listed size that equals its length
-/// rules out server-side encryption.
-pub(super) fn replacement_type(is_age: Option<bool>, size_matches: bool) -> Option<&'static str> {
-    match is_age {
-        Some(true) => Some(AGE_MEDIA_TYPE),
-        None if !size_matches => Some(OPAQUE_MEDIA_TYPE),
-        Some(false) | None => None,
-    }
-}
-
 impl Importer {
-    /// Returns whether the content is an age file that would be served as another format. `None` if no source responds.
+    /// Returns whether the content is an age file that would be served as another format. False if no source responds.
     ///
     /// The user may have encrypted it and hold the key, so this is no reason to reject it.
     pub(super) async fn is_mislabeled_age_file(
@@ -50,11 +40,12 @@ impl Importer {
         declared: &str,
         name: &str,
         found: ExistingWalrusContent,
-    ) -> Option<bool> {
+    ) -> bool {
         if found.bytes < ciphertext_len(0) || !claims_plain_format(declared, name) {
-            return Some(false);
+            return false;
         }
-        is_age_file(&self.0.sources.endpoints_to_probe(), found.content).await
+        is_age_file(&self.0.sources.endpoints_to_probe(), found.content, SNIFF_TIMEOUT).await
+            == Some(true)
     }
 
     /// Checks that content for an end-to-end encrypted vault is an age file, as an upload does.
@@ -66,7 +57,7 @@ impl Importer {
         let id = found.content;
         let sources = self.0.sources.endpoints_to_probe();
         if found.bytes >= HEADER_LEN
-            && is_age_file(&sources, id).await.ok_or(Refusal::NoSource { id })?
+            && is_age_file(&sources, id, 2 * EDGE_TIMEOUT).await.ok_or(Refusal::NoSource { id })?
         {
             return Ok(());
         }
@@ -97,8 +88,8 @@ impl Importer {
 }
 
 /// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the others.
-async fn is_age_file(sources: &[Aggregator], content: ContentId) -> Option<bool> {
-    let deadline = Instant::now() + SNIFF_TIMEOUT;
+async fn is_age_file(sources: &[Aggregator], content: ContentId, limit: Duration) -> Option<bool> {
+    let deadline = Instant::now() + limit;
     for (index, source) in sources.iter().enumerate() {
         let sources_left = u32::try_from(sources.len() - index).unwrap_or(u32::MAX);
         let share = deadline.saturating_duration_since(Instant::now()) / sources_left;
@@ -173,19 +164,8 @@ mod tests {
         let router = Router::new().fallback(|| async { "age-encryption.org/v1\n-> ".repeat(40) });
         tokio::select! {
             _ = axum::serve(working, router).into_future() => unreachable!("the server never stops"),
-            is_age = is_age_file(&sources, ContentId::Patch(patch)) => assert_eq!(is_age, Some(true)),
+            is_age = is_age_file(&sources, ContentId::Patch(patch), SNIFF_TIMEOUT) => assert_eq!(is_age, Some(true)),
         }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn after_a_timeout_only_a_matching_size_keeps_the_listed_type() {
-        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", silent.local_addr().unwrap());
-        let source = Aggregator::new(HttpClient::new(HttpOptions::default()), url.parse().unwrap());
-        let is_age = is_age_file(&[source], ContentId::Blob(BlobId::from_bytes([7; 32]))).await;
-        assert_eq!(replacement_type(is_age, false), Some(OPAQUE_MEDIA_TYPE));
-        assert_eq!(replacement_type(is_age, true), None);
-        assert_eq!(replacement_type(Some(false), false), None);
     }
 
     #[test]

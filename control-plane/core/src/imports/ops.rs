@@ -187,11 +187,8 @@ async fn found(
     let linkable = importing.resolve_content(&head.vault, content).await?;
     check_size(caller, linkable.bytes)?;
     ciphertext::check_listed_size(head.size, linkable.bytes)?;
-    let is_age =
-        importing.is_mislabeled_age_file(&head.media_type, head.name.as_str(), linkable).await;
-    if let Some(media) = ciphertext::replacement_type(is_age, head.size == Some(linkable.bytes)) {
-        tracing::info!(%content, media, "replacing the type of listed content that may be encrypted");
-        media.clone_into(&mut head.media_type);
+    if importing.is_mislabeled_age_file(&head.media_type, head.name.as_str(), linkable).await {
+        ciphertext::AGE_MEDIA_TYPE.clone_into(&mut head.media_type);
         head.is_type_final = true;
     }
     Ok((head, linkable))

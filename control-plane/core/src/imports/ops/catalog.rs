@@ -192,7 +192,7 @@ impl CatalogImport<'_> {
             OPAQUE_MEDIA_TYPE.clone_into(&mut media_type);
             details.attributes.headers.remove("content-type");
         } else if encryption.is_none()
-            && self.importer.is_mislabeled_age_file(&served, name, found).await == Some(true)
+            && self.importer.is_mislabeled_age_file(&served, name, found).await
         {
             AGE_MEDIA_TYPE.clone_into(&mut media_type);
             if let Some(header) = details.attributes.headers.get_mut("content-type") {
