@@ -226,9 +226,13 @@ impl BackupJob {
         }
         let repository = self.connect().await?;
         if is_due {
-            let id =
-                snapshot::save(&self.config.store.path, &repository, &parse_recipient(recipient)?)
-                    .await?;
+            let id = snapshot::save(
+                &self.config.store.path,
+                &self.destination,
+                &repository,
+                &parse_recipient(recipient)?,
+            )
+            .await?;
             store.record_snapshot(fence, id.at_ms, id.epoch).await?;
             tracing::info!(
                 lineage = repository.lineage,

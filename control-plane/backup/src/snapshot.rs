@@ -8,8 +8,9 @@ use flate2::Compression;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use object_store::ObjectStoreExt as _;
 use tokio::{runtime::Handle, sync::Mutex};
+use wcdn_config::BackupDestination;
 use wcdn_store::{
-    db::backup::{Snapshot, SnapshotSource},
+    db::backup::{Snapshot, SnapshotSource, with_incremental_sync},
     now_ms,
 };
 
@@ -27,6 +28,7 @@ const SMALL_ENTRY_BYTES: u64 = 1 << 20;
 /// Takes a snapshot and stores it. The manifest is written last, after every part has been verified.
 pub(crate) async fn save(
     database: &Path,
+    destination: &BackupDestination,
     repository: &Repository,
     recipient: &Recipient,
 ) -> Result<SnapshotId> {
@@ -41,12 +43,25 @@ pub(crate) async fn save(
     let id = SnapshotId { at_ms, segment: snapshot.started_segment, epoch: snapshot.epoch };
 
     let path = repository.database_path(id);
-    upload(&repository.objects, &path, snapshot.open()?, recipient, Compression::fast()).await?;
+    let sending = Box::pin(upload(
+        &repository.objects,
+        &path,
+        snapshot.open()?,
+        recipient,
+        Compression::fast(),
+    ));
+    match destination {
+        BackupDestination::Directory(root) => {
+            // The directory may share the database's disk. The client writes to this name, and syncs only at the end.
+            let partial = root.join(format!("{path}#1"));
+            with_incremental_sync(&partial, sending).await??;
+        }
+        BackupDestination::S3(_) => sending.await?,
+    }
     let spool = save_spool(&snapshot, &stored, repository, recipient).await?;
     let manifest = serde_json::to_vec(&Manifest { files: snapshot.files, spool })?;
     repository.objects.put(&repository.manifest_path(id), manifest.into()).await?;
-    // Deleting a large file would block a request thread.
-    at_low_priority(move || drop(snapshot)).await?;
+    at_low_priority(move || snapshot.delete_gradually()).await?;
     Ok(id)
 }
 

@@ -5,6 +5,7 @@
 mod compare;
 mod embed;
 mod install;
+mod pacing;
 mod pinned;
 mod recipient;
 mod restoration;
@@ -23,6 +24,7 @@ use futures_util::FutureExt as _;
 use sqlx::Connection as _;
 
 pub use self::{
+    pacing::with_incremental_sync,
     restoration::Restoration,
     snapshot::{Snapshot, SnapshotSource},
     staged::adopt_shared_spool,

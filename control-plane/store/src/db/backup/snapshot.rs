@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    pacing::{shrink_gradually, with_incremental_sync},
     pinned::PinnedSpool,
     scratch_beside,
     sqlite::{self, SCRATCH_FILE, or_empty},
@@ -60,7 +61,7 @@ impl SnapshotSource {
         Ok(Self { store: store.to_owned(), connection: sqlite::connect(options).await? })
     }
 
-    /// Copies the database to a scratch file next to it, and checks the copy's integrity. The file is not synced.
+    /// Copies the database to a scratch file next to it, and checks the copy's integrity. The file is not durable.
     pub async fn take(self) -> Result<Snapshot, StoreError> {
         let store = self.store.clone();
         let scratch = run_blocking(move || scratch_beside(&store)).await?;
@@ -73,7 +74,7 @@ impl SnapshotSource {
     ) -> BoxFuture<'static, Result<Snapshot, StoreError>> {
         Box::pin(async move {
             let path = scratch.path().join(SCRATCH_FILE);
-            let spool = self.copy(&path).await?;
+            let spool = with_incremental_sync(&path, Box::pin(self.copy(&path))).await??;
             sqlite::attach_copy(&mut self.connection, &path).await?;
             self.check_copy().await?;
             let snapshot = Snapshot {
@@ -109,7 +110,7 @@ impl SnapshotSource {
 
     async fn check_copy(&mut self) -> Result<(), StoreError> {
         // In KiB. The check reads indexes in random order.
-        sqlx::query("PRAGMA copy.cache_size = -16384").execute(&mut self.connection).await?;
+        sqlx::query("PRAGMA copy.cache_size = -4096").execute(&mut self.connection).await?;
         let result = self.read_texts("PRAGMA copy.integrity_check(1)").await?.concat();
         if result == "ok" {
             return Ok(());
@@ -150,6 +151,12 @@ impl Snapshot {
     /// Opens one of [`Self::spool_entries`], even if it has left the spool since. Returns `None` if it was already lost.
     pub fn open_spool_entry(&self, name: &str) -> Result<Option<File>, StoreError> {
         self.spool.open(name)
+    }
+
+    /// Deletes the copy slowly enough not to delay commits. This blocks for several seconds per GiB.
+    pub fn delete_gradually(self) {
+        // Dropping the snapshot deletes whatever is left, and logs a failure.
+        drop(shrink_gradually(&self.path()));
     }
 
     pub(super) fn path(&self) -> PathBuf {
