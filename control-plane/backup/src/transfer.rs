@@ -13,7 +13,9 @@ use anyhow::{Context as _, Result, ensure};
 use bytes::{Buf as _, Bytes};
 use flate2::{Compression, read::MultiGzDecoder, write::GzEncoder};
 use futures_util::TryStreamExt as _;
-use object_store::{ObjectStore, ObjectStoreExt as _, buffered::BufWriter, path::Path};
+use object_store::{
+    GetResultPayload, ObjectStore, ObjectStoreExt as _, buffered::BufWriter, path::Path,
+};
 use tokio::{
     io::AsyncWriteExt as _,
     sync::{mpsc, oneshot},
@@ -127,11 +129,18 @@ pub(crate) async fn download(
 
 async fn read_digest(objects: &Arc<dyn ObjectStore>, path: &Path) -> Result<blake3::Hash> {
     let mut hasher = blake3::Hasher::new();
-    let mut chunks = objects.get(path).await?.into_stream();
-    while let Some(chunk) = chunks.try_next().await? {
-        hasher.update(&chunk);
+    match objects.get(path).await?.payload {
+        // The client would read a file with one blocking task for every 8 KiB, at the priority of requests.
+        GetResultPayload::File(file, _) => {
+            at_low_priority(move || Ok(hasher.update_reader(file)?.finalize())).await?
+        }
+        GetResultPayload::Stream(mut chunks) => {
+            while let Some(chunk) = chunks.try_next().await? {
+                hasher.update(&chunk);
+            }
+            Ok(hasher.finalize())
+        }
     }
-    Ok(hasher.finalize())
 }
 
 /// Returns the digest of the ciphertext.
