@@ -90,6 +90,19 @@ impl Client {
     fn from(source: Option<IpAddr>, protocol: Protocol, tls: ClientConfig) -> Self {
         let mut connector = HttpConnector::new();
         connector.set_local_address(source);
+        Self::with_connector(connector, protocol, tls)
+    }
+
+    /// Returns an HTTP/1.1 client whose unread responses stay in flight at the server.
+    ///
+    /// Linux otherwise grows the receive buffer of a busy connection, up to 32 MiB, and a large body can arrive whole.
+    pub fn with_small_receive_buffer() -> Self {
+        let mut connector = HttpConnector::new();
+        connector.set_recv_buffer_size(Some(256 << 10));
+        Self::with_connector(connector, Protocol::Http1, tls(&[], rustls::DEFAULT_VERSIONS))
+    }
+
+    fn with_connector(mut connector: HttpConnector, protocol: Protocol, tls: ClientConfig) -> Self {
         connector.enforce_http(false);
         let builder = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http();
         let connector = match protocol {

@@ -146,8 +146,9 @@ async fn responses_that_run_are_cut_by_a_block_and_by_nothing_else() {
         assert_eq!(fleet.client.get(&url(id)).await.body.len(), length);
     }
     let (http2, beside) = (Client::http2(), Client::http2());
-    let (first, second) = (begun(&fleet.client, &url(&id)).await, begun(&http2, &url(&id)).await);
-    let bystanders = (begun(&fleet.client, &url(&other)).await, begun(&beside, &url(&other)).await);
+    let http1 = Client::with_small_receive_buffer();
+    let (first, second) = (begun(&http1, &url(&id)).await, begun(&http2, &url(&id)).await);
+    let bystanders = (begun(&http1, &url(&other)).await, begun(&beside, &url(&other)).await);
     // A purge does not touch what runs.
     operator.purge(&[&other]).await;
     operator.block(&[id]).await;

@@ -259,7 +259,8 @@ async fn blocking_a_cid_aborts_its_in_flight_responses_from_walrus() {
     let file = uploader.upload_to("photos", "a", &Bytes::from(vec![7; LENGTH])).await;
     let cid = uploader.sees(&file, "certified", 3).await["cid"].as_str().unwrap().to_owned();
     let (url, http2) = (fleet.edge(0, &format!("/ipfs/{cid}")), Client::http2());
-    let (first, second) = (begun(&fleet.client, &url).await, begun(&http2, &url).await);
+    let http1 = Client::with_small_receive_buffer();
+    let (first, second) = (begun(&http1, &url).await, begun(&http2, &url).await);
     // From now on edges alone know that both are the same.
     let deleted = uploader.ask(Method::DELETE, &format!("/files/{file}"), "text/plain", "").await;
     assert_eq!(deleted.status, StatusCode::ACCEPTED, "{deleted:?}");
