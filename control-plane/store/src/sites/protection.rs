@@ -1,7 +1,7 @@
 //! Site passwords, and the vault settings that keep protected files private.
 
 use serde_json::json;
-use wcdn_proto::pb::admin::v1::SiteProtection;
+use wcdn_proto::{pb::admin::v1::SiteProtection, site::lookup_name};
 
 use super::{
     invalidate,
@@ -53,7 +53,23 @@ pub(crate) async fn save(tx: &mut Tx, site: &mut Site, author: &Author) -> Resul
         .bind(if site.previews_only { "" } else { site.live.as_str() })
         .execute(&mut **tx)
         .await?;
+    invalidate_protected_hosts(tx, site).await?;
     secure_vault(tx, site, author).await
+}
+
+/// Invalidates the host names of protected deploys, which do not resolve while the site has no password.
+///
+/// An edge caches that result without a vault ID, so the event for the vault does not reach it.
+async fn invalidate_protected_hosts(tx: &mut Tx, site: &Site) -> Result<(), StoreError> {
+    let select = sqlx::query_scalar(
+        "SELECT id FROM deploys WHERE vault = $1 AND protected = 1 AND remove_at_ms = 0",
+    );
+    let deploys: Vec<String> = select.bind(site.vault.id.as_str()).fetch_all(&mut **tx).await?;
+    for deploy in deploys {
+        let host = lookup_name(&format!("{deploy}--{}", site.name));
+        names::enqueue_vault(tx, &[host.as_str()]).await?;
+    }
+    Ok(())
 }
 
 /// Enables server-side encryption for the vault of a locked site, and makes its named URLs private.
