@@ -89,6 +89,12 @@ pub struct Record {
     /// subdomain of a Walrus Site.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<String>,
+    /// The ID of the vault that the URL names, or that holds the site.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vault: Option<String>,
+    /// The origin of the referring page, such as `https://example.com/`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub referrer: Option<String>,
     /// Such as `HTTP/1.1`.
     pub protocol: String,
     /// The status of the response.
@@ -185,6 +191,11 @@ impl Pending {
         self.record.site = Some(site.to_owned());
     }
 
+    /// Records the ID of the vault that the request is for.
+    pub(crate) fn set_vault(&mut self, vault: &str) {
+        self.record.vault = Some(vault.to_owned());
+    }
+
     /// Begins a record, if anything is logged.
     pub(crate) fn begin(
         log: &AccessLog,
@@ -197,8 +208,11 @@ impl Pending {
             return None;
         }
         let path = head.uri.path_and_query().map_or("", |path| path.as_str());
+        let referrer = head.headers.get(http::header::REFERER).and_then(|it| it.to_str().ok());
         let record = Record {
             site: None,
+            vault: None,
+            referrer: referrer.and_then(line::referrer_origin),
             time: SystemTime::now(),
             client,
             method: line::bounded(head.method.as_str(), 32),

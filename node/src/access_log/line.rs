@@ -29,10 +29,11 @@ fn clf(record: &Record) -> String {
     let cut = if *completed { "" } else { " cut" };
     let millis = std::time::Duration::from_micros(*micros).as_secs_f64() * 1e3;
     format!(
-        "{client} - - [{time}] \"{} {} {protocol}\" {status} {bytes} \"-\" \"{}\" \
+        "{client} - - [{time}] \"{} {} {protocol}\" {status} {bytes} \"{}\" \"{}\" \
          {millis:.1}ms {cache} {source} {request_id}{cut}",
         escaped(method),
         escaped(path),
+        escaped(record.referrer.as_deref().unwrap_or("-")),
         escaped(user_agent),
     )
 }
@@ -57,6 +58,16 @@ pub(crate) fn without_link(path: &str) -> Cow<'_, str> {
     let (link, behind) = link.split_at(link.find(['/', '?']).unwrap_or(link.len()));
     let numbers: String = link.chars().take_while(|c| c.is_ascii_digit() || *c == '~').collect();
     format!("/cdn/l/{numbers}*{behind}").into()
+}
+
+/// Reduces a referrer to its origin. Its credentials, path and query can hold secrets, such as a signed URL's token.
+pub(super) fn referrer_origin(url: &str) -> Option<String> {
+    let (scheme, rest) = url.split_once("://")?;
+    let authority = rest.split(['/', '?', '#']).next()?;
+    let host = authority.rsplit('@').next()?;
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte);
+    let is_origin = !host.is_empty() && scheme.bytes().chain(host.bytes()).all(is_plain);
+    is_origin.then(|| bounded(&format!("{scheme}://{host}/"), 300))
 }
 
 /// The beginning of a text, at most `most` bytes.

@@ -5,6 +5,8 @@ use super::*;
 fn record(path: &str, user_agent: &str, status: u16) -> Record {
     Record {
         site: None,
+        vault: None,
+        referrer: None,
         time: SystemTime::UNIX_EPOCH + Duration::from_micros(1_795_521_600_123_456),
         client: [127, 0, 0, 1].into(),
         method: "GET".into(),
@@ -71,6 +73,19 @@ fn nobody_is_let_in_by_a_link_that_was_logged() {
         ("", ""),
     ] {
         assert_eq!(without_link(path), logged);
+    }
+}
+
+#[test]
+fn only_the_origin_of_a_referrer_is_logged() {
+    for (url, logged) in [
+        ("https://a.example/cdn/l/1~1~f~secret/b", "https://a.example/"),
+        ("http://user:secret@a.example:8080?secret", "http://a.example:8080/"),
+        ("/cdn/l/1~1~f~secret/b?next=https://a.example", "-"),
+        ("https://a.example%2Fsecret", "-"),
+    ] {
+        let record = Record { referrer: line::referrer_origin(url), ..record("/", "curl/8", 200) };
+        assert!(Format::Clf.line(&record).contains(&format!(" 42 \"{logged}\" ")), "{url}");
     }
 }
 
