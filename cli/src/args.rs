@@ -274,10 +274,12 @@ pub(crate) enum Command {
     /// Show traffic: requests, bandwidth, hit rate, latency and top content
     ///
     /// Use at most one of the filters --region, --edge, --vault, --content and --key. Edges report their traffic every
-    /// ten seconds. Referrers, countries and status codes come from a sample of 1 in 64 requests.
+    /// ten seconds. Referrers, countries and status codes are estimated from a sample, and marked with "~". With --site or
+    /// --vault, the summary also lists the top failing paths and referrers.
     #[command(after_long_help = examples(&[
         "wcdn stats --from 7d --region eu-west",
         "wcdn stats --day yesterday --top name",
+        "wcdn stats --site blog --top failure",
         "wcdn stats --usage 2026-12 --csv > december.csv",
     ]) + help::STATS)]
     Stats(Box<StatsArgs>),

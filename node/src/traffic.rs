@@ -2,16 +2,19 @@
 //!
 //! - `contents`, `counts`: requests and bytes by content, named file and API key
 //! - `samples`: details recorded for a sample of requests
+//! - `details`, `breakdown`: each vault's traffic by referrer, country, status and failing path
 //! - `viewers`: estimate of unique viewers
 //! - `totals`: totals shared with the metrics, and their deltas
 //! - `sum`: merging of time intervals
 //! - `records`, `journal`, `spool`: queue of records that no control plane has stored yet
 //!
-//! Only IDs, status codes, host names, country codes and a sketch of client networks leave the node. Viewer addresses,
-//! paths and queries never do.
+//! Only IDs, status codes, host names, country codes, the paths of failed requests and a sketch of client networks leave
+//! the node. Viewer addresses, signatures and queries never do.
 
+mod breakdown;
 mod contents;
 mod counts;
+mod details;
 mod journal;
 mod records;
 mod samples;
@@ -23,6 +26,7 @@ mod viewers;
 use std::net::IpAddr;
 
 use http::{HeaderMap, HeaderName, StatusCode};
+use parking_lot::Mutex;
 use wcdn_types::{
     ContentId, KeyId,
     billing::NO_VAULT,
@@ -30,12 +34,16 @@ use wcdn_types::{
 };
 
 use self::{
-    contents::ContentCounters, counts::ShardedCounts, samples::RequestSampler,
+    breakdown::Breakdown,
+    contents::ContentCounters,
+    counts::ShardedCounts,
+    samples::{REQUESTS_PER_SAMPLE, RequestSampler},
     viewers::UniqueViewerCounter,
 };
 pub(crate) use self::{
     contents::{EntryTrafficCounters, IdWithCounters},
     counts::TrafficCount,
+    details::{ResponseDetails, ResponseSummary},
     spool::{ReportBatch, Spool},
     totals::{STATUS_CLASSES, TrafficTotals, latency_histogram_to_wire},
 };
@@ -52,6 +60,7 @@ pub(crate) struct TrafficCounters {
     generated: ShardedCounts<String>,
     keys: ShardedCounts<KeyId>,
     samples: RequestSampler,
+    breakdown: Mutex<Breakdown>,
     viewers: UniqueViewerCounter,
 }
 
@@ -94,20 +103,53 @@ impl TrafficCounters {
             generated: ShardedCounts::default(),
             keys: ShardedCounts::default(),
             samples: RequestSampler::new(country_header),
+            breakdown: Mutex::default(),
             viewers: UniqueViewerCounter::new(cluster_key),
         }
     }
 
     /// Records the start of a response. `previous_count` is the number of earlier responses of its kind, used for sampling.
+    /// Returns whether the response is sampled.
     pub(crate) fn record_response(
         &self,
         previous_count: u64,
         status: StatusCode,
         viewer: &ViewerInfo<'_>,
-    ) {
+    ) -> bool {
         self.viewers.observe(viewer.client);
-        if self.samples.should_sample(previous_count) {
+        let is_sampled = self.samples.should_sample(previous_count);
+        if is_sampled {
             self.samples.record(status, viewer);
+        }
+        is_sampled
+    }
+
+    /// Returns the details of a response, if it is counted in the breakdown. `failed_name` is the name that a failed
+    /// request had in `vault`. Such failures and large responses are always counted, and all others are sampled.
+    pub(crate) fn response_details(
+        &self,
+        response: ResponseSummary,
+        vault: &str,
+        failed_name: Option<&str>,
+        viewer: &ViewerInfo<'_>,
+    ) -> Option<ResponseDetails> {
+        let is_always_counted = failed_name.is_some() || response.is_large();
+        (is_always_counted || response.is_sampled).then(|| ResponseDetails {
+            vault: vault.to_owned(),
+            status: response.status,
+            referrer: samples::referrer_host(viewer.headers),
+            country: self.samples.country(viewer),
+            failed_path: failed_name.map(details::redacted_path),
+            weight: if is_always_counted { 1 } else { REQUESTS_PER_SAMPLE.into() },
+        })
+    }
+
+    /// Adds a response that has ended after `bytes` to the breakdown.
+    pub(crate) fn record_details(&self, details: ResponseDetails, bytes: u64) {
+        let entries = details.into_entries(bytes);
+        let mut breakdown = self.breakdown.lock();
+        for entry in entries {
+            breakdown.add(entry);
         }
     }
 
@@ -169,6 +211,10 @@ impl TrafficCounters {
         traffic.keys = keys.collect();
         traffic.viewers = self.viewers.take_sketch().pack();
         self.samples.drain_into(traffic);
+        let breakdown = std::mem::take(&mut *self.breakdown.lock());
+        traffic.breakdown = breakdown.into_entries().collect();
+        // An idle interval must stay empty, so that it is not saved.
+        traffic.has_breakdown = traffic.sampled > 0 || !traffic.breakdown.is_empty();
     }
 }
 
@@ -188,7 +234,9 @@ mod tests {
         headers.insert("x-country", "de".parse().unwrap());
         let client = IpAddr::from([203, 0, 113, 9]);
         let asker = ViewerInfo { client, headers: &headers, is_proxied: true };
-        (0..64).for_each(|before| counters.record_response(before, StatusCode::OK, &asker));
+        for before in 0..64 {
+            counters.record_response(before, StatusCode::OK, &asker);
+        }
         let [mut told, mut nothing] = [Traffic::default(), Traffic::default()];
         counters.drain_into(&mut told);
         let once = |name: &str| vec![Sampled { name: name.to_owned(), requests: 1 }];
@@ -198,6 +246,32 @@ mod tests {
         assert_eq!((told.sampled, told.viewers.len()), (64, 3_072));
         counters.drain_into(&mut nothing);
         assert_eq!(nothing, Traffic::default(), "all of it was taken");
+    }
+
+    #[test]
+    fn only_small_responses_are_scaled_up_from_the_sample() {
+        let counters = TrafficCounters::new(None, &[7; 32]);
+        let mut headers = HeaderMap::new();
+        headers.insert(REFERER, "https://shop.example/".parse().unwrap());
+        let client = IpAddr::from([203, 0, 113, 9]);
+        let viewer = ViewerInfo { client, headers: &headers, is_proxied: false };
+        for (length, recorded) in [(100, 2), (1 << 20, 128)] {
+            let mut count = 0;
+            for before in 0..128 {
+                let is_sampled = counters.record_response(before, StatusCode::OK, &viewer);
+                let response = ResponseSummary { status: StatusCode::OK, length, is_sampled };
+                if response.may_be_counted() {
+                    let details = counters.response_details(response, "vlt_1", None, &viewer);
+                    counters.record_details(details.unwrap(), length);
+                    count += 1;
+                }
+            }
+            assert_eq!(count, recorded);
+            let mut report = Traffic::default();
+            counters.drain_into(&mut report);
+            let entry = report.breakdown.iter().find(|it| it.name == "shop.example").unwrap();
+            assert_eq!((&*entry.vault, entry.requests, entry.bytes), ("vlt_1", 128, 128 * length));
+        }
     }
 
     #[test]

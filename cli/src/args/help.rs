@@ -360,7 +360,7 @@ JSON output:
   Metrics (in total, before and figures): {requests, memoryHits, redisHits, misses, redirects, clientErrors, serverErrors, bytes, \
   originBytes, p50Us, p95Us, p99Us, uploads, uploadBytes, apiCalls, viewers, diskHits}
   Default: {total, before, points: [{at, figures}], stepS, completeUntil}
-  With --top: {top: [{name, requests, bytes, file}]}
+  With --top: {top: [{name, requests, bytes, file, site, path, status, sampled}]}
   With --usage: {month, usages: [{owner, vault, requests, bytes, uploads, uploadBytes, costFrost, estimatedCostFrost, \
   storedBytes}], completeUntil}
   With --live, one line per second: {at, total, nodes: [{node, region, figures, load, diskCache}]}";

@@ -3,6 +3,6 @@ import { stringParamsValidator } from "@/format/search";
 import { SitesPage } from "@/pages/sites/page";
 
 export const Route = createFileRoute("/sites")({
-  validateSearch: stringParamsValidator("site", "tab", "measure", "by", "walrusSite"),
+  validateSearch: stringParamsValidator("site", "tab", "measure", "top", "by", "walrusSite"),
   component: SitesPage,
 });

@@ -21,7 +21,7 @@ use crate::{
     },
     event_log::guard::BlocklistGuard,
     names::{FileVersion as NamedFile, VaultSettings},
-    traffic::{EntryTrafficCounters, NamedRequestTarget, TrafficCount},
+    traffic::{EntryTrafficCounters, NamedRequestTarget, ResponseDetails, TrafficCount},
 };
 
 /// A body of known length.
@@ -82,6 +82,8 @@ pub(super) struct End {
     pub(super) log: Option<Box<Pending>>,
     /// The vault and the file that the URL names.
     pub(super) file: Option<(Arc<VaultSettings>, Arc<NamedFile>)>,
+    /// Present if the response is counted in the traffic breakdown.
+    pub(super) details: Option<Box<ResponseDetails>>,
     /// Whether no tenant pays, even one that stores the same content: a Walrus Site, or a control plane's read.
     pub(super) is_unbilled: bool,
     /// The API key that the request showed, where it is counted.
@@ -225,6 +227,11 @@ impl Drop for Body {
         end.count(tally(&self.bytes));
         if self.left > 0 {
             end.connection.metrics.responses_cut.inc();
+        }
+        if let Some(details) = end.details
+            && let Some(counters) = end.connection.metrics.traffic_counters()
+        {
+            counters.record_details(*details, end.sent.bytes);
         }
         if let Some(log) = end.log {
             log.ended(end.sent.bytes, self.left == 0);

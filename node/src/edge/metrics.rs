@@ -144,17 +144,17 @@ impl EdgeMetrics {
     }
 
     /// Records a response whose headers were ready after `elapsed`, and the viewer who requested it.
+    /// Returns whether the response is sampled.
     pub(crate) fn record_response(
         &self,
         source: ServedFrom,
         status: StatusCode,
         elapsed: Duration,
         viewer: &ViewerInfo<'_>,
-    ) {
+    ) -> bool {
         let previous_count = self.increment_response_counters(source, status, elapsed);
-        if let Some(counters) = self.traffic_counters() {
-            counters.record_response(previous_count, status, viewer);
-        }
+        self.traffic_counters()
+            .is_some_and(|counters| counters.record_response(previous_count, status, viewer))
     }
 
     /// Records a response, and returns the previous count for its source and status class.

@@ -9,6 +9,7 @@
 //! - `walrus`: Walrus Sites
 //! - `execute`: performs the lookups and fetches that routing asks for
 //! - `generated`: redirects and 404s
+//! - `attribution`: the vault of a response, for analytics and the access log
 //! - `pending`: files that are not on Walrus yet
 //! - `encrypted`: files with server-side encryption
 //! - `basic_auth`: passwords of protected sites
@@ -22,6 +23,7 @@
 //! its bytes took to fetch.
 
 mod access;
+mod attribution;
 mod basic_auth;
 mod encrypted;
 mod execute;
@@ -47,6 +49,7 @@ use wcdn_types::{ContentId, pb::edge::v1::FindNamesRequest};
 
 pub(super) use self::{
     access::AccessDenied,
+    attribution::{response_details, vault_of},
     execute::{fetch_and_respond, try_respond_from_cache},
     headers::{NamedHeaders, ResolvedFile},
     pending::stream_chunks,

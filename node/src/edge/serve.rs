@@ -39,7 +39,7 @@ use crate::{
     entry::quilt_index::CachedQuiltIndex,
     event_log::{Log, guard::BlocklistGuard},
     hosting::SiteHost,
-    traffic::ViewerInfo,
+    traffic::{ResponseSummary, ViewerInfo},
 };
 
 /// A request, as far as the answer depends on it.
@@ -309,13 +309,13 @@ fn listing(indexed: &Arc<CachedQuiltIndex>) -> Response<Body> {
 }
 
 /// Makes an error a response, adds what every response has, and notes that it began.
-fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgoing {
+fn finish(edge: &Edge, mut asked: Asked, result: Result<Reply, ServeError>) -> Outgoing {
     let Reply { mut response, mut hit, source, result, guard, file, varies_by_encoding } =
         result.unwrap_or_else(|error| failure(&asked, &error).into());
     let (elapsed, status) = (asked.began.elapsed(), response.status());
     let (client, headers) = (asked.client, &asked.headers);
     let asker = ViewerInfo { client, headers, is_proxied: asked.connection.is_proxy };
-    edge.metrics.record_response(source, status, elapsed, &asker);
+    let is_sampled = edge.metrics.record_response(source, status, elapsed, &asker);
     trace::answered(status, source.as_str());
     // What is the same for everybody is among what every hit says.
     if hit.is_none() || edge.cors.depends_on_origin() {
@@ -341,6 +341,17 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     if asked.is_head {
         *response.body_mut() = Body::empty();
     }
+    let served = file.as_ref().map(|(vault, _)| vault);
+    let summary = ResponseSummary { status, length: response.body().length(), is_sampled };
+    let details = match summary.may_be_counted() {
+        true => named::response_details(edge, &asked, served, summary, &asker),
+        false => None,
+    };
+    if asked.log.is_some()
+        && let Some(vault) = named::vault_of(edge, &asked, served)
+    {
+        asked.log.iter_mut().for_each(|log| log.set_vault(vault.id()));
+    }
     let is_unbilled =
         file.is_none() && (asked.site.is_some() || api_key::is_internal_read(edge, &asked.headers));
     let cache = result.map(CacheResult::as_str);
@@ -358,6 +369,7 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
         guard,
         log,
         file,
+        details,
         is_unbilled,
         key: asked.key,
         sent: Sent::default(),

@@ -1,4 +1,6 @@
 //! Details sampled from one in 64 requests: referrer, country and exact status code.
+//!
+//! Only older control planes read the counts that are kept here. Newer ones read the breakdown.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +31,7 @@ struct SampleCounts {
 pub(super) struct RequestCountsByLabel(BTreeMap<String, u64>);
 
 /// Sampling rate: one in this many requests of each kind.
-const REQUESTS_PER_SAMPLE: u32 = 64;
+pub(super) const REQUESTS_PER_SAMPLE: u32 = 64;
 
 /// Maximum distinct names. Further ones are counted under the empty name.
 const MAX_DISTINCT_LABELS: usize = 1_000;
@@ -54,11 +56,16 @@ impl RequestSampler {
         if let Some(host) = referrer_host(viewer.headers) {
             counts.referrers.add(&host, 1);
         }
-        // A client that connects directly could forge the header.
-        let header = self.country_header.as_ref().filter(|_| viewer.is_proxied);
-        if let Some(country) = header.and_then(|name| country_code(viewer.headers, name)) {
+        if let Some(country) = self.country(viewer) {
             counts.countries.add(&country, 1);
         }
+    }
+
+    /// Returns the viewer's country, if a trusted proxy sent it.
+    pub(super) fn country(&self, viewer: &ViewerInfo<'_>) -> Option<String> {
+        // A client that connects directly could forge the header.
+        let header = self.country_header.as_ref().filter(|_| viewer.is_proxied)?;
+        country_code(viewer.headers, header)
     }
 
     /// Moves the samples taken since the last call into `traffic`.
@@ -90,7 +97,7 @@ impl RequestCountsByLabel {
 }
 
 /// Returns the referrer's host. An IP address is omitted, because it may be the viewer's own.
-fn referrer_host(headers: &HeaderMap) -> Option<String> {
+pub(super) fn referrer_host(headers: &HeaderMap) -> Option<String> {
     let (_, rest) = headers.get(REFERER)?.to_str().ok()?.split_once("://")?;
     let authority = rest.split(['/', '?', '#']).next()?;
     let host = authority.rsplit('@').next()?.split(':').next()?;

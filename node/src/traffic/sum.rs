@@ -8,7 +8,10 @@ use wcdn_types::{
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, SourceTraffic, Traffic},
 };
 
-use super::{counts::TrafficCount, samples::RequestCountsByLabel, viewers::HyperLogLogSketch};
+use super::{
+    breakdown::Breakdown, counts::TrafficCount, samples::RequestCountsByLabel,
+    viewers::HyperLogLogSketch,
+};
 
 /// Merged traffic, from the start of the first interval to the end of the last.
 #[derive(Debug, Default)]
@@ -29,6 +32,8 @@ pub(super) struct TrafficSum {
     referrers: RequestCountsByLabel,
     countries: RequestCountsByLabel,
     statuses: RequestCountsByLabel,
+    breakdown: Breakdown,
+    has_breakdown: bool,
     viewers: HyperLogLogSketch,
 }
 
@@ -39,6 +44,9 @@ const MAX_DISTINCT_CONTENT_IDS: usize = 200_000;
 /// characters. Named files have shorter IDs, and use the slots that contents leave free.
 const CONTENTS_PER_RECORD: usize = 5_000;
 const API_KEYS_PER_RECORD: usize = 4_000;
+
+/// Number of content slots that the longest breakdown entry fills.
+const SLOTS_PER_BREAKDOWN_ENTRY: usize = 4;
 
 impl TrafficSum {
     pub(super) fn add(&mut self, other: Traffic) {
@@ -80,6 +88,10 @@ impl TrafficSum {
         ] {
             names.iter().for_each(|it| sums.add(&it.name, it.requests));
         }
+        for entry in other.breakdown {
+            self.breakdown.add(entry);
+        }
+        self.has_breakdown |= other.has_breakdown;
         self.viewers.merge(HyperLogLogSketch::unpack(&other.viewers));
     }
 
@@ -91,7 +103,7 @@ impl TrafficSum {
         *self.contents.entry(key).or_default() += count;
     }
 
-    /// Converts the sum to records. Contents, names and keys that do not fit in the first go into further records for
+    /// Converts the sum to records. List entries that do not fit in the first go into further records for
     /// the same interval.
     pub(super) fn into_records(self) -> Vec<Traffic> {
         let (from_ms, until_ms) = (self.from_ms.unwrap_or_default(), self.until_ms);
@@ -112,12 +124,26 @@ impl TrafficSum {
             requests: count.requests,
             bytes: count.bytes,
         });
+        let mut breakdown = self.breakdown.into_entries();
         let mut next = || {
             let contents: Vec<_> = contents.by_ref().take(CONTENTS_PER_RECORD).collect();
-            let names = names.by_ref().take(CONTENTS_PER_RECORD - contents.len()).collect();
+            let names: Vec<_> = names.by_ref().take(CONTENTS_PER_RECORD - contents.len()).collect();
             let keys = keys.by_ref().take(API_KEYS_PER_RECORD).collect();
             let has_vaults = self.has_vaults;
-            Traffic { from_ms, until_ms, contents, names, keys, has_vaults, ..Traffic::default() }
+            let free_slots = CONTENTS_PER_RECORD - contents.len() - names.len();
+            let breakdown =
+                breakdown.by_ref().take(free_slots / SLOTS_PER_BREAKDOWN_ENTRY).collect();
+            Traffic {
+                from_ms,
+                until_ms,
+                contents,
+                names,
+                keys,
+                has_vaults,
+                breakdown,
+                has_breakdown: self.has_breakdown,
+                ..Traffic::default()
+            }
         };
         let (head_classes, heads) = self.latency_buckets.into_iter().unzip();
         let sources = self.sources.into_iter();
@@ -139,7 +165,11 @@ impl TrafficSum {
         }];
         loop {
             let more = next();
-            if more.contents.is_empty() && more.names.is_empty() && more.keys.is_empty() {
+            if more.contents.is_empty()
+                && more.names.is_empty()
+                && more.keys.is_empty()
+                && more.breakdown.is_empty()
+            {
                 return records;
             }
             records.push(more);
@@ -154,7 +184,7 @@ fn add_to_counter(sum: &mut u64, other: u64) {
 #[cfg(test)]
 mod tests {
     use prost::Message as _;
-    use wcdn_types::pb::edge::v1::Sampled;
+    use wcdn_types::pb::edge::v1::{BreakdownEntry, Sampled};
 
     use super::*;
 
@@ -234,6 +264,25 @@ mod tests {
         assert_eq!(told(|record| record.keys.len()), 9_000);
         assert_eq!((records.len(), records[0].bytes, records[1].bytes), (8, 7, 0));
         assert!(records.iter().all(|record| record.has_vaults));
+    }
+
+    #[test]
+    fn a_large_breakdown_is_split_into_records_that_fit_in_messages() {
+        let entry = |n: u32| BreakdownEntry {
+            vault: format!("vlt_{n:0>24}"),
+            kind: 4,
+            name: "a".repeat(253),
+            status: 404,
+            requests: u64::MAX,
+            bytes: u64::MAX,
+        };
+        let mut sum = TrafficSum::default();
+        let breakdown = (0..4_000).map(entry).collect();
+        sum.add(Traffic { breakdown, has_breakdown: true, ..Traffic::default() });
+        let records = sum.into_records();
+        // Keys and sampled hosts can fill the other half of a message.
+        assert!(records.iter().all(|it| it.has_breakdown && it.encoded_len() < 500_000));
+        assert_eq!(records.iter().map(|it| it.breakdown.len()).sum::<usize>(), 4_000);
     }
 
     #[test]

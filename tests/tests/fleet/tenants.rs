@@ -37,6 +37,8 @@ mod moved_sites;
 mod network;
 #[path = "tenants/pending.rs"]
 mod pending;
+#[path = "tenants/rankings.rs"]
+mod rankings;
 #[path = "tenants/shares.rs"]
 mod shares;
 #[path = "tenants/takedowns.rs"]

@@ -161,7 +161,10 @@ const WORDS_OF: &[(&str, &str, &[&str])] = &[
     (
         "listTop",
         "kind",
-        &["content", "name", "vault", "key", "region", "node", "referrer", "country", "status"],
+        &[
+            "content", "name", "vault", "key", "region", "node", "referrer", "country", "status",
+            "failure",
+        ],
     ),
 ];
 

@@ -3,6 +3,7 @@
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useTrafficQuery } from "@/api/traffic";
 import { TIME_RANGES_MS, useViewFilter } from "@/api/view";
+import { VAULT_BREAKDOWNS } from "@/pages/analytics/filter";
 import { HeadlineMetricTiles } from "@/pages/analytics/key-metrics";
 import { MetricChart } from "@/pages/analytics/metric-chart";
 import { parseMetricName } from "@/pages/analytics/metrics";
@@ -13,7 +14,7 @@ import { words } from "./words";
 const MINUTE_MS = 60_000;
 
 export function SiteTraffic({ vault }: { vault: string }) {
-  const { measure, by } = useSearch({ from: "/sites" });
+  const { measure, top, by } = useSearch({ from: "/sites" });
   const navigate = useNavigate({ from: "/sites" });
   const { range } = useViewFilter();
   const query = useTrafficQuery({ vault });
@@ -34,8 +35,8 @@ export function SiteTraffic({ vault }: { vault: string }) {
             past={past}
           />
           <TopItemsPanel
-            kinds={["name"]}
-            kind="name"
+            kinds={["name", ...VAULT_BREAKDOWNS]}
+            kind={VAULT_BREAKDOWNS.find((kind) => kind === top) ?? "name"}
             by={by === "bytes" ? "bytes" : "requests"}
             onSelect={select}
             filter={{ from: from.toISOString(), vault }}
