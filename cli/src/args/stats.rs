@@ -80,6 +80,8 @@ pub(crate) enum TopKindArg {
     Country,
     /// Rank HTTP status codes, from a sample of requests
     Status,
+    /// Rank the paths of sites and vaults that returned a 4xx or 5xx status
+    Failure,
     /// Rank regions
     Region,
     /// Rank edges

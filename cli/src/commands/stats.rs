@@ -31,9 +31,9 @@ const USAGE_LABEL: &str = "monthly usage";
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Width of the sparkline in characters, and the length of each top list in a daily report.
+/// Width of the sparkline in characters, and the length of each top list below the summary.
 const SPARKLINE_WIDTH: usize = 60;
-const DAILY_TOP_LIMIT: u32 = 5;
+const SUMMARY_TOP_LIMIT: u32 = 5;
 
 /// Prints the report that the arguments select.
 pub(super) async fn run(
@@ -63,7 +63,7 @@ pub(super) async fn run(
     if let Some(arg) = args.top {
         let (kind, limit) = (top_list_kind_from_arg(arg), args.limit);
         let top = fetch_top_list(client, kind, time_range, &args.of, args.by_bytes, limit).await?;
-        tables::print_top_list(output, format, &top)?;
+        tables::print_top_list(output, format, kind, &top)?;
         return Ok(CommandOutcome::Done);
     }
     let filter = Some(traffic_filter(&args.of));
@@ -77,12 +77,42 @@ pub(super) async fn run(
     print_summary(output, &traffic)?;
     if args.day.is_some() {
         for kind in daily_report_top_list_kinds(&args.of).iter().copied() {
-            let top =
-                fetch_top_list(client, kind, time_range, &args.of, false, DAILY_TOP_LIMIT).await?;
-            tables::print_top_list(output, format, &top)?;
+            let top = fetch_top_list(client, kind, time_range, &args.of, false, SUMMARY_TOP_LIMIT)
+                .await?;
+            tables::print_top_list(output, format, kind, &top)?;
         }
     }
+    if args.of.vault.is_some() && !output.is_quiet() {
+        print_vault_top_lists(client, output, time_range, &args.of).await?;
+    }
     Ok(CommandOutcome::Done)
+}
+
+/// Prints the top failing paths and referrers of a site or vault.
+async fn print_vault_top_lists(
+    client: &mut Client,
+    output: &Output,
+    time_range: (u64, u64),
+    filter_args: &StatsFilterArgs,
+) -> Result<(), Failure> {
+    for (title, kind, by_bytes) in [
+        ("Top failing paths (--top failure)", TopKind::Failure, false),
+        ("Top referrers (--top referrer --by-bytes)", TopKind::Referrer, true),
+    ] {
+        match fetch_top_list(client, kind, time_range, filter_args, by_bytes, SUMMARY_TOP_LIMIT)
+            .await
+        {
+            Ok(top) if top.is_empty() => {}
+            Ok(top) => {
+                output.write("\n")?;
+                output.line(title)?;
+                tables::print_top_list(output, tables::ReportFormat::Table, kind, &top)?;
+            }
+            // An older control plane rejects these lists, and the summary must still succeed.
+            Err(_) => output.remark(&format!("{title}: not available from the control plane"))?,
+        }
+    }
+    Ok(())
 }
 
 async fn fetch_top_list(
@@ -125,6 +155,7 @@ fn top_list_kind_from_arg(arg: TopKindArg) -> TopKind {
         TopKindArg::Referrer => TopKind::Referrer,
         TopKindArg::Country => TopKind::Country,
         TopKindArg::Status => TopKind::Status,
+        TopKindArg::Failure => TopKind::Failure,
         TopKindArg::Region => TopKind::Region,
         TopKindArg::Node => TopKind::Node,
     }

@@ -15,9 +15,10 @@
 //! | days of vaults, 2 years | 730,000 | 0.15 | 110 MB |
 //! | top content of regions, by day for 2 years | 7,300 | 46 | 340 MB |
 //! | top content of vaults, by day for 90 days | 90,000 | up to 2 | 100 MB |
+//! | referrers and failing paths of vaults, by hour for 2 days and by day for 90 | 138,000 | 2, at most 35 | 280 MB |
 //! | content of recent hours | at most 500,000 before compaction | 0.2 | 100 MB |
 //!
-//! That is about 1 GB, or 1.5 GB if all requests use named URLs, because names take as much space as contents. Each
+//! That is about 1.4 GB, or 1.9 GB if all requests use named URLs, because names take as much space as contents. Each
 //! node reports every ten seconds. Up to 16 reports share one transaction: a few hundred counter rows, and at most
 //! 2,000 rows per region each for contents and names. Rows are written a thousand at a time: roughly 100,000 a second
 //! on SQLite, and 30,000 on PostgreSQL.
@@ -29,6 +30,7 @@ mod days;
 mod ingest;
 mod owners;
 mod rows;
+mod samples;
 mod tally;
 mod top_lists;
 pub(crate) mod usage;
@@ -42,7 +44,8 @@ pub use self::{
     ingest::{IntervalTraffic, NodeTrafficReport},
     owners::ContentAttribution,
     rows::{TrafficFilter, TrafficRow, sum_by_time},
-    tally::{BucketCounters, SampledCount},
+    samples::SampledCount,
+    tally::BucketCounters,
     top_lists::ContentTraffic,
     viewers::is_sketch,
 };

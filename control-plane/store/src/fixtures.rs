@@ -98,7 +98,13 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Interva
         latency_classes: vec![u32::try_from(latency::class(requests)).unwrap()],
         latency_counts: vec![requests],
         viewers: sketch(0..number),
-        samples: vec![SampledCount { kind: 5, name: "DE".to_owned(), requests }],
+        samples: vec![SampledCount {
+            kind: 5,
+            name: "DE".to_owned(),
+            requests,
+            bytes: 0,
+            status: 0,
+        }],
         ..BucketCounters::default()
     };
     let contents = contents.iter().map(taken).collect();
@@ -114,6 +120,7 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Interva
         has_vaults: true,
         names,
         keys,
+        vault_samples: Default::default(),
     }
 }
 

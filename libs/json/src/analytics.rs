@@ -99,7 +99,8 @@ pub struct TopEntry {
     requests: u64,
     /// Number of bytes sent for this item, or 0 if only the request count is known.
     bytes: u64,
-    /// When the ranked item is a blob, the name of one file stored in that blob, as "vault/path".
+    /// When the ranked item is a blob, the name of one file stored in that blob, as "vault/path". For a failure, the
+    /// requested file.
     file: Option<String>,
     /// Name of the site that the file belongs to, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,6 +110,13 @@ pub struct TopEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     path: Option<String>,
+    /// HTTP status of a failure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    status: Option<u32>,
+    /// Whether `requests` and `bytes` are estimated from a sample of requests. Omitted if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    sampled: bool,
 }
 
 /// Usage per vault for one month.
@@ -278,8 +286,19 @@ impl From<admin::GetTrafficResponse> for Traffic {
 }
 
 impl From<admin::Top> for TopEntry {
-    fn from(admin::Top { name, requests, bytes, file, site, path }: admin::Top) -> Self {
-        Self { name, requests, bytes, file: some(file), site: some(site), path: some(path) }
+    fn from(top: admin::Top) -> Self {
+        let admin::Top { name, requests, bytes, file, site, path, status, sampled } = top;
+        let status = (status > 0).then_some(status);
+        Self {
+            name,
+            requests,
+            bytes,
+            file: some(file),
+            site: some(site),
+            path: some(path),
+            status,
+            sampled,
+        }
     }
 }
 

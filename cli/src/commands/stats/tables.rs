@@ -5,7 +5,7 @@ use std::io;
 use serde::Serialize;
 use wcdn_json::analytics::{Figures, MonthlyUsage, TopEntry, Traffic, TrafficPoint};
 use wcdn_proto::{
-    pb::admin::v1::{self as admin, GetTrafficResponse, GetUsageResponse},
+    pb::admin::v1::{self as admin, GetTrafficResponse, GetUsageResponse, TopKind},
     written::escape_spreadsheet_formulas,
 };
 
@@ -66,6 +66,7 @@ pub(super) fn print_traffic(
 pub(super) fn print_top_list(
     output: &Output,
     format: ReportFormat,
+    kind: TopKind,
     entries: &[admin::Top],
 ) -> io::Result<()> {
     match format {
@@ -78,6 +79,11 @@ pub(super) fn print_top_list(
                 [vec![it.name.clone()], counts.to_vec(), vec![it.file.clone()]].concat()
             };
             write_csv(&["name", "requests", "bytes", "file"], entries.iter().map(line))
+        }
+        ReportFormat::Table if kind == TopKind::Failure => print_failures(output, entries),
+        // Scripts read the numbers of quiet output, so it has no marks.
+        ReportFormat::Table if !output.is_quiet() && entries.iter().any(|it| it.sampled) => {
+            print_estimates(output, entries)
         }
         ReportFormat::Table => {
             let mut table = Table::new(["REQUESTS", "BYTES", "NAME", "FILE"]);
@@ -95,6 +101,30 @@ pub(super) fn print_top_list(
             if entries.is_empty() { output.remark("no requests in this period") } else { Ok(()) }
         }
     }
+}
+
+fn print_failures(output: &Output, entries: &[admin::Top]) -> io::Result<()> {
+    if entries.is_empty() {
+        return output.remark("no failed requests in this period");
+    }
+    let mut table = Table::new(["REQUESTS", "STATUS", "PATH"]);
+    for it in entries {
+        let path =
+            if it.site.is_empty() { it.file.clone() } else { format!("{}{}", it.site, it.path) };
+        table.row([format_count(it.requests).into(), it.status.to_string().into(), path.into()]);
+    }
+    output.table(&table)
+}
+
+fn print_estimates(output: &Output, entries: &[admin::Top]) -> io::Result<()> {
+    let mut table = Table::new(["REQUESTS", "BYTES", "NAME"]);
+    for it in entries {
+        let requests = format!("~{}", format_count(it.requests));
+        let size = format!("~{}", bytes(it.bytes));
+        table.row([requests.into(), size.into(), (&it.name).into()]);
+    }
+    output.table(&table)?;
+    output.remark("~ estimated: responses under 1 MiB are sampled, 1 in 64")
 }
 
 /// Prints each vault's monthly usage.

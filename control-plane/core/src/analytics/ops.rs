@@ -2,6 +2,7 @@
 //!
 //! Submodules handle traffic reports from nodes, the time range and filter of a query, and top lists.
 
+mod breakdown;
 mod ingest;
 mod query;
 pub mod tops;

@@ -34,6 +34,8 @@ pub enum TrafficDimension {
     RegionNames = 7,
     /// The files most requested by name in a vault.
     VaultNames = 8,
+    /// A vault's referrers, countries, statuses and failing paths.
+    VaultSamples = 9,
 }
 
 /// A table with one row for each content or file of a recent hour.
@@ -103,7 +105,7 @@ impl BucketSize {
 }
 
 impl TrafficDimension {
-    pub(super) const ALL: [Self; 8] = [
+    pub(super) const ALL: [Self; 9] = [
         Self::Region,
         Self::Node,
         Self::Key,
@@ -112,6 +114,7 @@ impl TrafficDimension {
         Self::VaultContents,
         Self::RegionNames,
         Self::VaultNames,
+        Self::VaultSamples,
     ];
 
     /// The per-region top lists. In a recent hour, each of their entries has its own row.
@@ -126,7 +129,7 @@ impl TrafficDimension {
     pub fn bucket_sizes(self) -> &'static [BucketSize] {
         match self {
             Self::Region | Self::Node => &[BucketSize::Minute, BucketSize::Hour, BucketSize::Day],
-            Self::Key | Self::RegionContents | Self::RegionNames => {
+            Self::Key | Self::RegionContents | Self::RegionNames | Self::VaultSamples => {
                 &[BucketSize::Hour, BucketSize::Day]
             }
             Self::Vault => &[BucketSize::Hour, BucketSize::Day, BucketSize::Month],
@@ -145,7 +148,7 @@ impl TrafficDimension {
 
     /// Returns whether this is a top list of a vault.
     pub(super) fn is_vault_top_list(self) -> bool {
-        matches!(self, Self::VaultContents | Self::VaultNames)
+        matches!(self, Self::VaultContents | Self::VaultNames | Self::VaultSamples)
     }
 
     /// Returns the tables that hold this top list's uncompacted rows.

@@ -33,9 +33,7 @@ pub fn retention_ms(
         (BucketSize::Hour, TrafficDimension::Region | TrafficDimension::Node) => retention.hours,
         // These rows are either numerous (one per vault) or large.
         (BucketSize::Hour, _) => retention.minutes,
-        (BucketSize::Day, TrafficDimension::VaultContents | TrafficDimension::VaultNames) => {
-            retention.hours
-        }
+        (BucketSize::Day, _) if subject.is_vault_top_list() => retention.hours,
         (BucketSize::Day, _) => retention.days,
     };
     Some(u64::try_from(span.duration().as_millis()).unwrap_or(u64::MAX))

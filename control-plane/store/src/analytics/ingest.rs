@@ -11,6 +11,7 @@ use super::{
     contents::{self, RecentTraffic},
     owners::ContentAttribution,
     rows::PendingBucketIncrements,
+    samples::SampledCount,
     tally::BucketCounters,
     top_lists::ContentTraffic,
 };
@@ -50,6 +51,8 @@ pub struct IntervalTraffic {
     pub names: Vec<ContentTraffic>,
     /// Traffic per API key that viewers presented.
     pub keys: Vec<(KeyId, BucketCounters)>,
+    /// Referrers, countries, statuses and failing paths, by vault ID.
+    pub vault_samples: BTreeMap<String, Vec<SampledCount>>,
 }
 
 /// The acknowledgement of a node's report.
@@ -213,7 +216,9 @@ fn next_batch(queued: &mut Vec<QueuedReport>) -> Vec<QueuedReport> {
     let mut contents = 0;
     let fits = |it: &&QueuedReport| {
         let records = it.report.records.iter();
-        contents += records.map(|it| it.contents.len() + it.names.len()).sum::<usize>();
+        let samples = |it: &IntervalTraffic| it.vault_samples.values().map(Vec::len).sum::<usize>();
+        contents +=
+            records.map(|it| it.contents.len() + it.names.len() + samples(it)).sum::<usize>();
         contents <= MAX_CONTENT_ENTRIES_PER_BATCH
     };
     let count = queued.iter().take(MAX_BATCH_REPORTS).take_while(fits).count().max(1);
@@ -234,7 +239,7 @@ async fn ingest_report(
         return Ok(ReportAck { number: last, became_skewed: false });
     };
     let (region, node) = (report.region.as_str(), report.node.as_str());
-    for IntervalTraffic { at_ms, tally, contents, names, keys, .. } in &new {
+    for IntervalTraffic { at_ms, tally, contents, names, keys, vault_samples, .. } in &new {
         increments.add_activity(TrafficDimension::Region, (region, ""), *at_ms, tally);
         increments.add_activity(TrafficDimension::Node, (node, region), *at_ms, tally);
         for (key, tally) in keys {
@@ -243,6 +248,15 @@ async fn ingest_report(
         for (ContentAttribution { vault, owner, .. }, tally) in sum_by_vault(contents, attributions)
         {
             increments.add_activity(TrafficDimension::Vault, (vault, owner), *at_ms, &tally);
+        }
+        for (vault, samples) in vault_samples {
+            let tally = BucketCounters { samples: samples.clone(), ..BucketCounters::default() };
+            increments.add_activity(
+                TrafficDimension::VaultSamples,
+                (vault.as_str(), ""),
+                *at_ms,
+                &tally,
+            );
         }
         let place = (BucketSize::Hour.bucket_start(*at_ms), region);
         for traffic in contents.iter().filter(|traffic| !traffic.content.is_empty()) {
@@ -345,6 +359,7 @@ mod tests {
             has_vaults: true,
             names: Vec::new(),
             keys: Vec::new(),
+            vault_samples: BTreeMap::new(),
         };
         let (node, region) = ("a".parse().unwrap(), "eu".parse().unwrap());
         let told = NodeTrafficReport { node, region, series: 1, records: vec![record] };

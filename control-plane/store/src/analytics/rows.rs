@@ -8,6 +8,7 @@ use wcdn_proto::pb::admin::v1::Figures;
 
 use super::{
     buckets::{BucketKey, BucketSize, TrafficDimension},
+    samples::{self, TOP_SAMPLES_PER_VAULT},
     tally::BucketCounters,
 };
 use crate::{
@@ -77,7 +78,12 @@ impl PendingBucketIncrements {
     pub(super) async fn apply_to_store(self, tx: &mut Tx) -> Result<(), StoreError> {
         let (keys, increments): (Vec<BucketKey>, Vec<BucketCounters>) = self.0.into_iter().unzip();
         let mut sums: Vec<BucketCounters> = read_rows(tx, &keys).await?;
-        sums.iter_mut().zip(&increments).for_each(|(sum, increments)| sum.add(increments));
+        for ((key, sum), increment) in keys.iter().zip(&mut sums).zip(&increments) {
+            sum.add(increment);
+            if key.subject == TrafficDimension::VaultSamples {
+                samples::trim(&mut sum.samples, TOP_SAMPLES_PER_VAULT);
+            }
+        }
         upsert_rows(tx, &keys, &sums).await
     }
 }

@@ -1,7 +1,5 @@
 //! The stored counters of one time bucket. Any two can be merged.
 
-use std::{cmp::Reverse, collections::BTreeMap, mem};
-
 use wcdn_proto::{
     latency::{self, CLASSES},
     pb::admin::v1 as admin,
@@ -9,11 +7,9 @@ use wcdn_proto::{
 
 use super::{
     buckets::{BucketSize, TrafficDimension},
+    samples::{self, SampledCount, TOP_SAMPLES_PER_REGION},
     viewers,
 };
-
-/// Maximum number of sampled values kept per kind. It exceeds the number of countries with significant traffic.
-const MAX_SAMPLES_PER_KIND: usize = 200;
 
 /// The counters of one time bucket.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -68,18 +64,6 @@ pub struct BucketCounters {
     pub samples: Vec<SampledCount>,
 }
 
-/// The number of requests that share a value, estimated from a sample.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SampledCount {
-    /// The numeric value of a `TopKind`.
-    #[prost(int32, tag = "1")]
-    pub kind: i32,
-    #[prost(string, tag = "2")]
-    pub name: String,
-    #[prost(uint64, tag = "3")]
-    pub requests: u64,
-}
-
 impl BucketCounters {
     /// Merges other counters into these.
     pub fn add(&mut self, other: &Self) {
@@ -112,14 +96,16 @@ impl BucketCounters {
             self.viewers = viewers::merge_sketches(&self.viewers, &other.viewers);
         }
         if !other.samples.is_empty() {
-            self.add_samples(&other.samples);
+            self.samples = samples::merge(&self.samples, &other.samples);
+            samples::trim(&mut self.samples, TOP_SAMPLES_PER_REGION);
         }
     }
 
-    /// Returns the part that is stored for a subject. Sketches and samples are large, so only regions keep them.
+    /// Returns the part that is stored for a subject. Sketches and samples are large, so most subjects omit them.
     pub(super) fn counters_to_store(&self, step: BucketSize, subject: TrafficDimension) -> Self {
         let has_viewers = subject == TrafficDimension::Region;
-        let has_samples = has_viewers && step != BucketSize::Minute;
+        let has_samples = subject == TrafficDimension::VaultSamples
+            || (has_viewers && step != BucketSize::Minute);
         Self {
             viewers: if has_viewers { self.viewers.clone() } else { Vec::new() },
             samples: if has_samples { self.samples.clone() } else { Vec::new() },
@@ -169,24 +155,6 @@ impl BucketCounters {
         let nonzero = (0_u32..).zip(counts).filter(|(_, count)| *count > 0);
         (self.latency_classes, self.latency_counts) = nonzero.unzip();
     }
-
-    fn add_samples(&mut self, other: &[SampledCount]) {
-        let mut sums: BTreeMap<(i32, String), u64> = BTreeMap::new();
-        let all = mem::take(&mut self.samples).into_iter().chain(other.iter().cloned());
-        for SampledCount { kind, name, requests } in all {
-            let sum = sums.entry((kind, name)).or_default();
-            *sum = sum.saturating_add(requests);
-        }
-        let sample = |((kind, name), requests)| SampledCount { kind, name, requests };
-        self.samples = sums.into_iter().map(sample).collect();
-        self.samples.sort_by_key(|sample| (sample.kind, Reverse(sample.requests)));
-        let (mut last, mut rank) = (None, 0);
-        self.samples.retain(|sample| {
-            rank = if last == Some(sample.kind) { rank + 1 } else { 1 };
-            last = Some(sample.kind);
-            rank <= MAX_SAMPLES_PER_KIND
-        });
-    }
 }
 
 #[cfg(test)]
@@ -204,7 +172,13 @@ mod tests {
                 bytes: *micros,
                 latency_classes: vec![u32::try_from(latency::class(*micros)).unwrap()],
                 latency_counts: vec![1],
-                samples: vec![SampledCount { kind: 5, name: country.to_owned(), requests: 1 }],
+                samples: vec![SampledCount {
+                    kind: 5,
+                    name: country.to_owned(),
+                    requests: 1,
+                    bytes: *micros,
+                    status: 0,
+                }],
                 ..BucketCounters::default()
             });
         }
@@ -223,16 +197,5 @@ mod tests {
             prop_assert_eq!(parts.to_metrics(), whole.to_metrics());
             prop_assert_eq!(parts, whole);
         }
-    }
-
-    #[test]
-    fn samples_with_the_most_requests_are_kept() {
-        let sample =
-            |kind, n: u64| SampledCount { kind, name: format!("{n}.example"), requests: n };
-        let mut sum = BucketCounters::default();
-        let samples = (1..=300).map(|n| sample(4, n)).chain([sample(5, 1)]).collect();
-        sum.add(&BucketCounters { samples, ..BucketCounters::default() });
-        assert_eq!(sum.samples.len(), MAX_SAMPLES_PER_KIND + 1);
-        assert_eq!((sum.samples[0].requests, sum.samples[MAX_SAMPLES_PER_KIND].kind), (300, 5));
     }
 }

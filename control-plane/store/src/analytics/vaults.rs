@@ -3,11 +3,30 @@
 use std::collections::HashMap;
 
 use super::owners::ContentAttribution;
-use crate::{ROWS, Store, StoreError, db::statement::Statement};
+use crate::{
+    ROWS, Store, StoreError,
+    db::{row::from_row, statement::Statement},
+    files::served::pending_id,
+};
+
+/// Number of versions before and after a file's current one that are searched for a pending ID.
+const NEARBY_VERSIONS: i64 = 16;
+
+from_row! {
+    struct VersionRow {
+        id: Vec<u8>,
+        digest: Vec<u8>,
+        cid: String,
+        file: Vec<u8>,
+        vault: String,
+        vault_name: String,
+        owner: String,
+    }
+}
 
 impl Store {
     /// Returns the name and owner of each vault by its ID. A vault that was deleted after the request is found by its reserved name.
-    pub(super) async fn vault_owners(
+    pub async fn vault_owners(
         &self,
         vaults: &[Vec<u8>],
     ) -> Result<HashMap<Vec<u8>, ContentAttribution>, StoreError> {
@@ -55,6 +74,34 @@ impl Store {
                 select.build_as().fetch_all(&mut *connection).await?;
             found
                 .extend(rows.into_iter().map(|(id, content, vault)| (id.into(), (content, vault))));
+        }
+        Ok(found)
+    }
+
+    /// Returns these files by their vault ID and the content IDs under which edges served them before certification.
+    pub async fn files_by_pending_id(
+        &self,
+        files: &[Vec<u8>],
+    ) -> Result<HashMap<(String, Vec<u8>), ContentAttribution>, StoreError> {
+        let mut connection = self.readers.acquire().await?;
+        let mut found = HashMap::new();
+        for ids in files.chunks(ROWS) {
+            let mut select = Statement::new(
+                &connection,
+                "SELECT b.id, b.digest, b.cid, f.name AS file, f.vault, v.name AS vault_name, v.owner \
+                 FROM files f CROSS JOIN versions r CROSS JOIN blobs b CROSS JOIN vaults v \
+                 WHERE r.file = f.id AND b.id = r.blob AND v.id = f.vault AND f.id IN ",
+            );
+            select.list(ids.iter().map(|id| bytes_to_string(id)));
+            select.push(" AND r.number >= f.current - ").bind(NEARBY_VERSIONS);
+            select.push(" AND r.number <= f.current + ").bind(NEARBY_VERSIONS);
+            let rows: Vec<VersionRow> = select.build_as().fetch_all(&mut *connection).await?;
+            for VersionRow { id, digest, cid, file, vault, vault_name, owner } in rows {
+                let Some(pending) = pending_id(&id, &digest, &cid) else { continue };
+                let key = (vault.clone(), pending.id().to_vec());
+                let file = bytes_to_string(&file);
+                found.insert(key, ContentAttribution { vault, vault_name, owner, file });
+            }
         }
         Ok(found)
     }

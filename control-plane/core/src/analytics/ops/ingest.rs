@@ -1,5 +1,7 @@
 //! Validation and deduplicated ingestion of traffic reports from nodes.
 
+use std::collections::BTreeMap;
+
 use wcdn_proto::{
     ContentId, KeyId, NodeId, Region,
     latency::CLASSES,
@@ -91,6 +93,7 @@ fn parse_record(
         ("referrers", traffic.referrers.len(), MAX_NAMES_PER_RECORD),
         ("countries", traffic.countries.len(), MAX_NAMES_PER_RECORD),
         ("statuses", traffic.statuses.len(), MAX_NAMES_PER_RECORD),
+        ("breakdown", traffic.breakdown.len(), MAX_NAMES_PER_RECORD),
     ] {
         check_entry_limit(&format!("{field}.{name}"), count, max)?;
     }
@@ -103,6 +106,7 @@ fn parse_record(
         }
     };
     let tally = parse_traffic_counters(&traffic, &check_counts)?;
+    let vault_samples = samples_by_vault(&traffic);
     let mut contents = Vec::with_capacity(traffic.contents.len());
     for edge::ContentTraffic { content, requests, bytes, vault } in &traffic.contents {
         check_counts("contents", &[*requests, *bytes])?;
@@ -164,6 +168,7 @@ fn parse_record(
         has_vaults: traffic.has_vaults,
         names,
         keys,
+        vault_samples,
     })
 }
 
@@ -178,7 +183,7 @@ fn parse_traffic_counters(
         bytes: traffic.bytes,
         origin_bytes: traffic.origin_bytes,
         viewers: if is_sketch(viewers) { viewers.to_vec() } else { Vec::new() },
-        samples: extrapolate_sampled_counts(traffic),
+        samples: region_samples(traffic),
         ..BucketCounters::default()
     };
     for edge::SourceTraffic { source, responses } in &traffic.sources {
@@ -207,7 +212,42 @@ fn parse_traffic_counters(
     Ok(tally)
 }
 
-/// Scales sampled counts up to estimates for all requests.
+/// Returns the samples of all vaults together. Failing paths are stored only by vault.
+fn region_samples(traffic: &edge::Traffic) -> Vec<SampledCount> {
+    if !traffic.has_breakdown {
+        return extrapolate_sampled_counts(traffic);
+    }
+    let entries = traffic.breakdown.iter().filter(|it| it.kind() != edge::BreakdownKind::Failure);
+    entries.filter_map(parse_breakdown_entry).collect()
+}
+
+fn samples_by_vault(traffic: &edge::Traffic) -> BTreeMap<String, Vec<SampledCount>> {
+    let mut samples: BTreeMap<String, Vec<SampledCount>> = BTreeMap::new();
+    for entry in traffic.breakdown.iter().filter(|it| it.vault.parse::<VaultId>().is_ok()) {
+        samples.entry(entry.vault.clone()).or_default().extend(parse_breakdown_entry(entry));
+    }
+    samples
+}
+
+/// Converts an entry, unless its kind was added in a later version.
+fn parse_breakdown_entry(entry: &edge::BreakdownEntry) -> Option<SampledCount> {
+    let kind = match entry.kind() {
+        edge::BreakdownKind::Unspecified => return None,
+        edge::BreakdownKind::Referrer => TopKind::Referrer,
+        edge::BreakdownKind::Country => TopKind::Country,
+        edge::BreakdownKind::Status => TopKind::Status,
+        edge::BreakdownKind::Failure => TopKind::Failure,
+    };
+    Some(SampledCount {
+        kind: kind.into(),
+        name: entry.name.chars().take(MAX_NAME_CHARS).collect(),
+        requests: entry.requests,
+        bytes: entry.bytes,
+        status: entry.status,
+    })
+}
+
+/// Scales an older edge's sampled counts up to estimates for all requests.
 fn extrapolate_sampled_counts(traffic: &edge::Traffic) -> Vec<SampledCount> {
     let sample_rate = u64::from(traffic.sampled.max(1));
     let kinds = [
@@ -222,6 +262,7 @@ fn extrapolate_sampled_counts(traffic: &edge::Traffic) -> Vec<SampledCount> {
         kind: kind.into(),
         name: it.name.chars().take(MAX_NAME_CHARS).collect(),
         requests: it.requests.saturating_mul(sample_rate),
+        ..SampledCount::default()
     };
     named.map(sample).collect()
 }

@@ -1,10 +1,14 @@
 //! Top lists: the content, names, vaults and other subjects with the most traffic.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, HashMap},
+};
 
 use wcdn_config as config;
 use wcdn_proto::{
-    ContentId,
+    ContentId, KeyId,
+    billing::NO_VAULT,
     pb::admin::v1::{self as admin, TopKind},
 };
 use wcdn_store::{
@@ -16,7 +20,10 @@ use wcdn_store::{
     vaults::model::VaultScope,
 };
 
-use super::query::{BucketedTimeRange, QueryFilter, RetentionWindow};
+use super::{
+    breakdown,
+    query::{BucketedTimeRange, QueryFilter, RetentionWindow},
+};
 use crate::{auth::Caller, fleet::Nodes, records::Records, refusal::Refusal};
 
 /// Default and maximum number of entries.
@@ -53,13 +60,17 @@ pub async fn list(
     let query = TrafficFilter { subject, ..filter.to_query(range) };
     let limit =
         if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_LIMIT) } as usize;
+    if is_sampled(kind) || kind == TopKind::Failure {
+        let top = breakdown::rank(records, &query, kind, by_bytes, limit).await?;
+        return Ok(admin::ListTopResponse { top });
+    }
     let store = &records.store;
     let sums = if matches!(kind, TopKind::Content | TopKind::Name) {
         let mut traffic = store.in_time(store.top_contents(&query, by_bytes)).await?;
         traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
         if kind == TopKind::Content {
             traffic.truncate(limit);
-            let top = attach_files_to_content_ids(records, traffic, &filter.scope).await?;
+            let top = attach_files_to_content_ids(records, traffic, &query, by_bytes).await?;
             return with_site_paths(records, top, |entry| &entry.file).await;
         }
         traffic.truncate(MAX_FILE_NAME_LOOKUPS);
@@ -71,7 +82,7 @@ pub async fn list(
             (_, name) => TrafficFilter { name, ..query },
         };
         let rows = store.in_time(store.traffic_rows(&query)).await?;
-        if is_sampled(kind) { sum_samples(rows, kind) } else { sum_by_label(rows) }
+        sum_by_label(rows)
     };
     let top =
         |(name, (requests, bytes))| admin::Top { name, requests, bytes, ..Default::default() };
@@ -80,8 +91,26 @@ pub async fn list(
     top.truncate(limit);
     match kind {
         TopKind::Name => with_site_paths(records, top, |entry| &entry.name).await,
+        TopKind::Key => with_key_names(records, top).await,
         _ => Ok(admin::ListTopResponse { top }),
     }
+}
+
+/// Replaces key IDs with names. Stored rows have a key's name only if it also called the API.
+async fn with_key_names(
+    records: &Records,
+    mut top: Vec<admin::Top>,
+) -> Result<admin::ListTopResponse, Refusal> {
+    for entry in &mut top {
+        if entry.name.parse::<KeyId>().is_err() {
+            continue;
+        }
+        let key = records.store.in_time(records.store.key(&entry.name)).await?;
+        if let Some(key) = key {
+            entry.name = key.name;
+        }
+    }
+    Ok(admin::ListTopResponse { top })
 }
 
 /// Adds the site and the path to the entries for files of a site. `file` returns an entry's "vault/name".
@@ -124,17 +153,23 @@ fn dimension_for_kind(
         (TopKind::Vault, TrafficDimension::Region) if filter.name.is_none() => {
             TrafficDimension::Vault
         }
+        (kind, TrafficDimension::Vault) if is_sampled(kind) || kind == TopKind::Failure => {
+            TrafficDimension::VaultSamples
+        }
         _ if caller.key.settings.is_bound() => {
             return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
         }
         (TopKind::Key, TrafficDimension::Region) if filter.name.is_none() => TrafficDimension::Key,
+        (TopKind::Failure, TrafficDimension::Region) if filter.name.is_none() => {
+            TrafficDimension::VaultSamples
+        }
         (TopKind::Node, TrafficDimension::Region) => TrafficDimension::Node,
         (kind, TrafficDimension::Region) if is_sampled(kind) || kind == TopKind::Region => {
             TrafficDimension::Region
         }
         _ => {
-            let problem = "is not supported for this kind; content and name can be filtered by region or vault, and node \
-                and the sampled kinds by region";
+            let problem = "is not supported for this kind; content, name, referrer, country and status can be filtered \
+                by region or vault, failure by vault, and node by region";
             return Err(Refusal::invalid("filter", problem));
         }
     };
@@ -171,40 +206,61 @@ fn sum_by_label(rows: Vec<TrafficRow<BucketCounters>>) -> Vec<NamedTotals> {
     labels.into_iter().map(named).filter(|(_, (requests, _))| *requests > 0).collect()
 }
 
-fn sum_samples(rows: Vec<TrafficRow<BucketCounters>>, kind: TopKind) -> Vec<NamedTotals> {
-    let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    let samples = rows.into_iter().flat_map(|row| row.counters.samples);
-    for sample in samples.filter(|sample| sample.kind == i32::from(kind)) {
-        let (requests, _) = sums.entry(sample.name).or_default();
-        *requests = requests.saturating_add(sample.requests);
-    }
-    sums.into_iter().collect()
-}
-
 /// Adds to each content ID a file that has it, if the caller may see the file. The file is from the vault that served
 /// the content most.
 async fn attach_files_to_content_ids(
     records: &Records,
     traffic: Vec<ContentTraffic>,
-    scope: &VaultScope,
+    query: &TrafficFilter,
+    by_bytes: bool,
 ) -> Result<Vec<admin::Top>, Refusal> {
     let contents: Vec<Vec<u8>> = traffic.iter().map(|traffic| traffic.content.clone()).collect();
     let owners = records.store.in_time(records.store.content_owners(&contents)).await?;
     let mut top = Vec::with_capacity(traffic.len());
+    let mut pending = None;
     for ContentTraffic { content, requests, bytes, vault } in traffic {
-        let attribution = match owners.get(&content) {
+        let mut attribution = match owners.get(&content) {
             Some(attribution) if !vault.is_empty() && attribution.vault != vault => {
                 records.store.in_time(records.store.file_with_content(&vault, &content)).await?
             }
             attribution => attribution.cloned(),
         };
+        if attribution.is_none() && !vault.is_empty() && vault != NO_VAULT {
+            if pending.is_none() {
+                pending = Some(top_files_by_pending_id(records, query, by_bytes).await?);
+            }
+            attribution =
+                pending.as_mut().and_then(|files| files.remove(&(vault, content.clone())));
+        }
         let file = attribution
-            .and_then(|attribution| file_path_if_in_scope(scope, &attribution))
+            .and_then(|attribution| file_path_if_in_scope(&query.scope, &attribution))
             .unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
         top.push(admin::Top { name, requests, bytes, file, ..Default::default() });
     }
     Ok(top)
+}
+
+/// Returns the top files of a query for contents, by vault ID and pending ID.
+///
+/// A batched file has another ID while it is pending. That ID can be a hash that no index covers. It is only served by
+/// name, however, so its file is also in the ranking of names.
+async fn top_files_by_pending_id(
+    records: &Records,
+    contents: &TrafficFilter,
+    by_bytes: bool,
+) -> Result<HashMap<(String, Vec<u8>), ContentAttribution>, Refusal> {
+    let store = &records.store;
+    let subject = match contents.subject {
+        TrafficDimension::VaultContents => TrafficDimension::VaultNames,
+        _ => TrafficDimension::RegionNames,
+    };
+    let query = TrafficFilter { subject, ..contents.clone() };
+    let mut names = store.in_time(store.top_contents(&query, by_bytes)).await?;
+    names.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
+    names.truncate(MAX_FILE_NAME_LOOKUPS);
+    let files: Vec<Vec<u8>> = names.into_iter().map(|it| it.content).collect();
+    Ok(store.in_time(store.files_by_pending_id(&files)).await?)
 }
 
 /// Sums traffic by current file name, for files that the caller may see. Deleted files have no name and are skipped.

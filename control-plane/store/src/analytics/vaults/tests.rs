@@ -1,8 +1,8 @@
 use crate::{
     Store,
     analytics::{
-        BucketCounters, BucketSize, ContentTraffic, IntervalTraffic, TrafficDimension,
-        TrafficFilter,
+        BucketCounters, BucketSize, ContentTraffic, IntervalTraffic, SampledCount,
+        TrafficDimension, TrafficFilter,
     },
     audit::author::Author,
     fixtures::{record, told, turn},
@@ -15,6 +15,7 @@ on_both!(
     identical_bytes_are_billed_to_the_vault_in_the_url,
     requests_reported_by_an_older_edge_are_attributed_by_file,
     a_vault_that_was_deleted_before_the_report_is_still_billed,
+    each_vault_has_its_own_bounded_list_of_failing_paths,
 );
 
 const DAY_MS: u64 = 86_400_000;
@@ -117,4 +118,31 @@ async fn a_vault_that_was_deleted_before_the_report_is_still_billed(on: Backend)
     let contents = vec![taken(&[1; 32], 9, bob.as_str())];
     report(&store, IntervalTraffic { contents, ..record(1, now_ms(), &[]) }).await;
     assert_eq!(billed(&store, "bob").await, (9, 90));
+}
+
+async fn each_vault_has_its_own_bounded_list_of_failing_paths(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let failure = |n: u64| SampledCount {
+        kind: 10,
+        name: format!("/{n}"),
+        requests: n,
+        bytes: 0,
+        status: 404,
+    };
+    let mut traffic = record(1, now_ms(), &[]);
+    for (owner, paths) in [("ann", 1), ("bob", 1_000)] {
+        let vault = add_vault(&store, owner).await;
+        traffic.vault_samples.insert(vault.to_string(), (1..=paths).map(failure).collect());
+    }
+    report(&store, traffic).await;
+    for (owner, kept, top) in [("ann", 1, 1), ("bob", 60, 1_000)] {
+        let filter = TrafficFilter {
+            scope: VaultScope::Only { owners: vec![owner.to_owned()], vaults: Vec::new() },
+            ..TrafficFilter::all(TrafficDimension::VaultSamples, BucketSize::Day, 0, u64::MAX)
+        };
+        let rows = store.traffic_rows::<BucketCounters>(&filter).await.unwrap();
+        assert_eq!(rows.len(), 1);
+        assert_eq!(rows[0].counters.samples.len(), kept);
+        assert!(rows[0].counters.samples.contains(&failure(top)));
+    }
 }
