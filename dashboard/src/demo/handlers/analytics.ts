@@ -61,11 +61,28 @@ const TOP_ITEMS_BY_DIMENSION: Record<
   ],
 };
 
+const TOP_FAILURES: Top[] = [
+  {
+    name: "404 site-blog/old.css",
+    file: "site-blog/old.css",
+    site: "blog",
+    path: "/old.css",
+    status: 404,
+    requests: 1_900,
+    bytes: 380_000,
+  },
+  {
+    name: "403 media/draft.webm",
+    file: "media/draft.webm",
+    status: 403,
+    requests: 12,
+    bytes: 2_400,
+  },
+];
+
 export const handlers: MockHandlers = {
   listTop: ({ kind, limit = 20, format }) => {
-    const items =
-      kind === "content" ? mockTopContent() : (TOP_ITEMS_BY_DIMENSION[kind] ?? []).map(toTopItem);
-    const visible = items.slice(0, Number(limit));
+    const visible = mockTopItems(kind).slice(0, Number(limit));
     if (format !== "csv") return { items: visible };
     return [
       "name,requests,bytes",
@@ -73,6 +90,12 @@ export const handlers: MockHandlers = {
     ].join("\n");
   },
 };
+
+function mockTopItems(kind: string): Top[] {
+  if (kind === "content") return mockTopContent();
+  if (kind === "failure") return TOP_FAILURES;
+  return (TOP_ITEMS_BY_DIMENSION[kind] ?? []).map(toTopItem);
+}
 
 function mockTopContent(): Top[] {
   const id = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b";
@@ -84,6 +107,10 @@ function mockTopContent(): Top[] {
   }));
 }
 
-function toTopItem([name, requests, bytes = 0]: readonly [string, number, number?]): Top {
+function toTopItem([name, requests, bytes = requests * 85_000]: readonly [
+  string,
+  number,
+  number?,
+]): Top {
   return { name, requests, bytes };
 }

@@ -21,6 +21,7 @@ export const RANKING_DIMENSIONS = [
   "vault",
   "key",
   "node",
+  "failure",
   "referrer",
   "country",
   "status",
@@ -28,16 +29,19 @@ export const RANKING_DIMENSIONS = [
 
 export type RankingDimension = (typeof RANKING_DIMENSIONS)[number];
 
+/** Rankings that every site and vault has, besides those of its files. */
+export const VAULT_BREAKDOWNS = ["failure", "referrer", "country", "status"] as const;
+
 /** Returns the rankings available for a filter. `isRestricted` is set for a key restricted to some vaults. */
 export function availableRankings(
   dimension: FilterDimension | undefined,
   isRestricted: boolean,
 ): readonly RankingDimension[] {
-  if (dimension === "vault") return ["content", "name"];
+  if (dimension === "vault") return ["content", "name", ...VAULT_BREAKDOWNS];
   if (dimension === "region")
-    return RANKING_DIMENSIONS.filter((kind) => kind !== "vault" && kind !== "key");
+    return RANKING_DIMENSIONS.filter((kind) => !["vault", "key", "failure"].includes(kind));
   if (dimension !== undefined) return [];
-  return isRestricted ? ["content", "name", "vault"] : RANKING_DIMENSIONS;
+  return isRestricted ? ["content", "name", "vault", ...VAULT_BREAKDOWNS] : RANKING_DIMENSIONS;
 }
 
 export const isSampledDimension = (kind: RankingDimension) =>

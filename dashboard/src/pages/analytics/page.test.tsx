@@ -14,6 +14,19 @@ describe("the page of analytics", () => {
     expect(await screen.findByText("news.example.org")).toBeTruthy();
   });
 
+  it("shows a vault's failing paths with their status", async () => {
+    await visitPage("/analytics?vault=photos&top=failure");
+    const row = (await screen.findByText("blog/old.css")).closest("tr");
+    expect(row?.textContent).toContain("404");
+    expect(row?.textContent).not.toContain("~");
+  });
+
+  it("marks the bytes of a vault's referrers as estimates", async () => {
+    await visitPage("/analytics?vault=photos&top=referrer&by=bytes");
+    const row = (await screen.findByText("news.example.org")).closest("tr");
+    expect(row?.textContent).toMatch(/~[\d.]+\sGi?B/);
+  });
+
   it("shows the share of requests served from disk", async () => {
     await visitPage("/analytics");
     const meter = await screen.findByRole("meter", { name: "Disk" });

@@ -57,9 +57,11 @@ describe("what is counted", () => {
   });
 
   it("is ranked by what edges tell of it", () => {
-    expect(availableRankings("vault", false)).toEqual(["content", "name"]);
+    const breakdowns = ["failure", "referrer", "country", "status"];
+    expect(availableRankings("vault", false)).toEqual(["content", "name", ...breakdowns]);
+    expect(availableRankings("region", false)).not.toContain("failure");
     expect(availableRankings("region", false)).not.toContain("vault");
-    expect(availableRankings(undefined, true)).toEqual(["content", "name", "vault"]);
+    expect(availableRankings(undefined, true)).toEqual(["content", "name", "vault", ...breakdowns]);
   });
 });
 

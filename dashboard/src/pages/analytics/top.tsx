@@ -1,9 +1,9 @@
-/** Top requests by content, name, vault, key, node, referrer, country or status. */
+/** Top requests by content, name, vault, key, node, failing path, referrer, country or status. */
 
 import { Link } from "@tanstack/react-router";
 import type { Top as Item } from "@wcdn/client";
 import { FileSearch } from "lucide-react";
-import { useMemo } from "react";
+import { type ReactNode, useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { useListedVault } from "@/api/vault";
@@ -32,11 +32,12 @@ interface Props {
 }
 
 export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: Props) {
-  const params = { kind, by, ...filter };
+  const sortBy = kind === "failure" ? "requests" : by;
+  const params = { kind, by: sortBy, ...filter };
   const top = useApiQuery("listTop", { ...params, limit: 20 });
   const columns = useMemo(
-    () => rankingColumns(kind, requests, top.data?.items),
-    [kind, requests, top.data],
+    () => rankingColumns(kind, sortBy, requests, top.data?.items),
+    [kind, sortBy, requests, top.data],
   );
   return (
     <Panel
@@ -59,7 +60,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
             options={kinds.map((value) => [value, words.kinds[value]] as const)}
           />
         </div>
-        {!isSampledDimension(kind) && (
+        {kind !== "failure" && (
           <div className={kinds.length > 1 ? "sm:ml-auto" : undefined}>
             <SegmentedControl
               label={words.sortBy}
@@ -78,7 +79,9 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
         resourceName={words.topNoun}
         empty={({ items }) =>
           items.length === 0 && (
-            <PanelBody className="text-muted-foreground">{words.noRequests}</PanelBody>
+            <PanelBody className="text-muted-foreground">
+              {kind === "failure" ? words.noFailures : words.noRequests}
+            </PanelBody>
           )
         }
       >
@@ -92,9 +95,12 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
 
 function rankingColumns(
   kind: RankingDimension,
+  sortBy: Props["by"],
   requests: number | undefined,
   items: readonly Item[] | undefined,
 ): Column<Item>[] {
+  const marked = (value: ReactNode) =>
+    isSampledDimension(kind) ? <span className="whitespace-nowrap">~{value}</span> : value;
   const columns: Column<Item>[] = [
     {
       id: "name",
@@ -105,29 +111,33 @@ function rankingColumns(
       id: "requests",
       header: words.byRequests,
       isNumeric: true,
-      cell: (item) => <QuantityValue value={countQuantity(item.requests)} />,
+      cell: (item) => marked(<QuantityValue value={countQuantity(item.requests)} />),
     },
   ];
+  if (kind === "failure") {
+    return [
+      { id: "status", header: words.headers.status, cell: (item) => item.status },
+      ...columns,
+    ];
+  }
   if (requests) {
     columns.push({
       id: "share",
       header: words.share,
       isNumeric: true,
       hidePriority: 2,
-      cell: (item) => (
-        <QuantityValue value={percentQuantity(Math.min(1, item.requests / requests))} />
-      ),
+      cell: (item) =>
+        marked(<QuantityValue value={percentQuantity(Math.min(1, item.requests / requests))} />),
     });
   }
-  if (!isSampledDimension(kind)) {
-    columns.push({
-      id: "bytes",
-      header: words.dataTransfer,
-      isNumeric: true,
-      hidePriority: 2,
-      cell: (item) => <FormattedByteSize value={item.bytes} />,
-    });
-  }
+  columns.push({
+    id: "bytes",
+    header: words.dataTransfer,
+    isNumeric: true,
+    // A narrow screen keeps the column that the rows are sorted by.
+    ...(sortBy === "bytes" ? {} : { hidePriority: 2 }),
+    cell: (item) => marked(<FormattedByteSize value={item.bytes} />),
+  });
   return columns;
 }
 
@@ -149,6 +159,7 @@ function TopItemName({
   if (isSampledDimension(kind) || name === "") {
     return <UntrustedText text={name} placeholder={words.none} />;
   }
+  if (kind === "failure") return <UntrustedText truncate="lines" text={label} />;
   // The Files page hides the files of sites.
   if (kind === "name" && item.site) return <UntrustedText truncate="lines" text={label} />;
   if (kind === "name") {
