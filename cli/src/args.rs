@@ -90,7 +90,8 @@ impl Args {
     }
 
     fn parser() -> clap::Command {
-        overview::group_commands(Self::command().mut_subcommands(aliases::standardize_verbs))
+        let root = aliases::explain_site_option(Self::command());
+        overview::group_commands(root.mut_subcommands(aliases::standardize_verbs))
     }
 }
 
@@ -289,13 +290,9 @@ pub(crate) enum Command {
     /// key also sees the publishers' wallets, and the date until which renewals are funded.
     ///
     /// For each vault's usage in any month, use `wcdn stats --usage`.
-    #[command(after_long_help = examples(&["wcdn usage", "wcdn usage --owner shop"]) + tenants::USAGE_HELP)]
-    Usage {
-        /// Show only this tenant
-        #[arg(long, value_name = "OWNER", value_parser = clap::builder::NonEmptyStringValueParser::new())]
-        owner: Option<String>,
-    },
-    /// Tenants: suspend, resume, limit
+    #[command(after_long_help = examples(&["wcdn usage", "wcdn usage --owner shop", "wcdn usage --site blog"]) + tenants::USAGE_HELP)]
+    Usage(tenants::UsageArgs),
+    /// Tenants: list, suspend, resume, limit
     #[command(subcommand, after_long_help = examples(&["wcdn owners limit shop --traffic 2TiB"]) + tenants::CHANGE_HELP)]
     Owners(tenants::OwnersCommand),
     /// The audit log of who did what: list, export, verify

@@ -35,6 +35,7 @@ mod login;
 mod members;
 mod nodes;
 mod origins;
+mod owners;
 mod pins;
 mod preload;
 mod propagation;
@@ -42,6 +43,7 @@ mod purge;
 mod reserved_names;
 mod secrets;
 mod server_side_encryption;
+mod site_option;
 mod sites;
 mod stats;
 mod status;
@@ -94,11 +96,9 @@ pub(crate) async fn run(
         Command::Keys(args) => keys::run(&mut connect().await?, output, args).await,
         Command::Webhooks(args) => webhooks::run(&mut connect().await?, output, *args).await,
         Command::Stats(args) => stats::run(&mut connect().await?, output, *args).await,
-        Command::Usage { owner } => {
-            usage::show(&mut connect().await?, output, owner.unwrap_or_default()).await
-        }
+        Command::Usage(args) => Box::pin(usage::show(&mut connect().await?, output, args)).await,
         Command::Owners(command) => {
-            tenants::run_owners(&mut connect().await?, output, command).await
+            Box::pin(owners::run(&mut connect().await?, output, command)).await
         }
         Command::Audit(args) => Box::pin(audit_log(connect, output, *args)).await,
         Command::Status => status::show(&mut connect().await?, output).await,

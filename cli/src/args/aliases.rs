@@ -168,3 +168,15 @@ pub(super) fn standardize_verbs(mut command: Command) -> Command {
         standardize_verbs(child.aliases(synonyms.map(|&(_, synonym)| synonym)))
     })
 }
+
+/// Makes the commands that add files to a vault explain why they reject `--site`.
+pub(super) fn explain_site_option(command: Command) -> Command {
+    fn reject(_site: &str) -> Result<String, &'static str> {
+        Err("a site serves only its deploys; run `wcdn deploy DIR --site NAME`")
+    }
+    if !matches!(command.get_name(), "upload" | "blobs" | "catalog") {
+        return command.mut_subcommands(explain_site_option);
+    }
+    let site = Arg::new("site").long("site").value_name("NAME").value_parser(reject);
+    command.arg(site.help("Use `wcdn deploy` instead").hide(true))
+}

@@ -2,16 +2,19 @@
 
 use std::path::PathBuf;
 
-use clap::Args as ClapArgs;
+use clap::{Args as ClapArgs, builder::NonEmptyStringValueParser};
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ExportArgs {
     /// Name or ID of the vault to export
-    #[arg(value_name = "VAULT", required_unless_present = "vault")]
+    #[arg(value_name = "VAULT", required_unless_present_any = ["vault", "site"])]
     name: Option<String>,
     /// Alternative to the VAULT argument
     #[arg(long, value_name = "VAULT", conflicts_with = "name")]
-    vault: Option<String>,
+    pub(crate) vault: Option<String>,
+    /// Export this site's vault. To get the files of one deploy, use `wcdn sites download`
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["name", "vault"], value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) site: Option<String>,
     /// Write the list of file versions to this file, as CSV, or as JSON if the name ends in .json. Without --list,
     /// --to or --catalog, the list goes to standard output
     #[arg(long, value_name = "FILE")]
@@ -29,7 +32,7 @@ pub(crate) struct ExportArgs {
 }
 
 impl ExportArgs {
-    /// Returns the vault, which the parser requires in one of its two forms.
+    /// Returns the vault, from either of its two forms. Resolve `site` into `vault` first.
     pub(crate) fn vault(&self) -> String {
         self.name.as_ref().or(self.vault.as_ref()).cloned().unwrap_or_default()
     }

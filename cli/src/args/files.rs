@@ -22,6 +22,9 @@ pub(crate) struct FilesListArgs {
     /// List only files in this vault (name or ID)
     #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
+    /// List only files in this site's vault
+    #[arg(long, value_name = "NAME", conflicts_with = "vault", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) site: Option<String>,
     /// List only files whose names start with this text
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) prefix: Option<String>,
@@ -144,12 +147,15 @@ pub(crate) enum FilesCommand {
     },
     /// Retry failed uploads to Walrus, using the control plane's saved copy of each file
     #[command(override_usage = "wcdn files retry [OPTIONS] <FILE>...\n       \
-        wcdn files retry [OPTIONS] --vault <VAULT>")]
+        wcdn files retry [OPTIONS] <--vault <VAULT>|--site <NAME>>")]
     #[command(after_long_help = examples(&["wcdn files retry photos/cat.jpg", "wcdn files retry --vault photos"]))]
     Retry {
         /// File IDs or VAULT/NAME paths
-        #[arg(value_name = "FILE", required_unless_present = "vault", conflicts_with = "vault")]
+        #[arg(value_name = "FILE", required_unless_present_any = ["vault", "site"], conflicts_with_all = ["vault", "site"])]
         files: Vec<String>,
+        /// Retry every failed upload of this site
+        #[arg(long, value_name = "NAME", conflicts_with = "vault", value_parser = NonEmptyStringValueParser::new())]
+        site: Option<String>,
         /// Retry every failed upload in this vault
         #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
         vault: Option<String>,

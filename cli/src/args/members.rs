@@ -1,6 +1,9 @@
 //! Arguments of `wcdn vaults members` and `wcdn vaults invitations`.
 
-use clap::{Args as ClapArgs, Subcommand, ValueEnum};
+use clap::{
+    Args as ClapArgs, Subcommand, ValueEnum,
+    builder::{ArgPredicate, NonEmptyStringValueParser},
+};
 use wcdn_proto::pb::admin::v1::MemberRole;
 
 use super::help::examples;
@@ -93,10 +96,14 @@ pub(crate) enum InvitationsCommand {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct VaultOption {
-    /// Vault name or ID (required)
+    /// Vault name or ID (required, unless you pass --site)
     // Clap cannot require a global option. Parsing still fails without it, because the field is not an `Option`.
     #[arg(id = "--vault", long = "vault", global = true, required = false, value_name = "VAULT")]
+    #[arg(default_value_if("site", ArgPredicate::IsPresent, ""))]
     pub(crate) vault: String,
+    /// Use this site's vault
+    #[arg(long, global = true, value_name = "NAME", conflicts_with = "--vault", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) site: Option<String>,
 }
 
 /// The role and expiry of a vault membership.

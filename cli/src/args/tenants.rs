@@ -20,8 +20,33 @@ JSON output:
   problem}]}, or null if your API key is restricted
   LIMITS: {kind, name, owner, suspendedAt, reason, operatorCapBytes, tenantCapBytes, trafficBytes, budget, restriction, vaults}";
 
+const LIST_HELP: &str = "\
+JSON output:
+  {owners: [{name, sites, vaults, files, bytes}], limits: [LIMITS]}
+  `wcdn usage --help` lists the fields of LIMITS. Without the analytics:read scope, limits is null.";
+
+#[derive(Debug, ClapArgs)]
+#[group(multiple = false)]
+pub(crate) struct UsageArgs {
+    /// Show only this owner (tenant)
+    #[arg(long, value_name = "OWNER", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) owner: Option<String>,
+    /// Show only this vault (name or ID)
+    #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) vault: Option<String>,
+    /// Show only this site
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) site: Option<String>,
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum OwnersCommand {
+    /// List the owners that have sites, vaults or limits
+    ///
+    /// The number of vaults includes one for each site. With the analytics:read scope, a second table shows the owners'
+    /// suspensions, caps and budgets.
+    #[command(after_long_help = examples(&["wcdn owners list"]) + LIST_HELP)]
+    List,
     /// Make all sites and vaults of an owner return 451, including those that it creates later; for operators
     #[command(after_long_help = examples(&["wcdn owners suspend shop --reason 'unpaid invoice' --wait"]) + CHANGE_HELP)]
     Suspend {

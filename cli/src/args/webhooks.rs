@@ -36,7 +36,7 @@ pub(crate) enum WebhooksCommand {
     },
     /// Update a webhook. Settings that you omit are unchanged
     ///
-    /// --event and --vault each replace the webhook's current list.
+    /// --event replaces the webhook's list of events. --vault and --site replace its list of vaults.
     #[command(name = "update", alias = "set")]
     #[command(after_long_help = examples(&["wcdn webhooks update cms --event file.certified --enable"]))]
     Set {
@@ -54,7 +54,7 @@ pub(crate) enum WebhooksCommand {
         #[arg(long, conflicts_with = "events")]
         any_event: bool,
         /// Remove the --vault filter, so that events from all vaults are sent
-        #[arg(long, conflicts_with = "vaults")]
+        #[arg(long, conflicts_with_all = ["vaults", "sites"])]
         any_vault: bool,
         /// Enable the webhook, and resume its pending deliveries
         #[arg(long)]
@@ -112,6 +112,9 @@ pub(crate) enum WebhooksCommand {
         /// Event payload, as JSON
         #[arg(default_value = "{}")]
         data: String,
+        /// Name of the site that the event relates to
+        #[arg(long, value_name = "NAME", conflicts_with = "vault", value_parser = NonEmptyStringValueParser::new())]
+        site: Option<String>,
         /// Name or ID of the vault that the event relates to
         #[arg(long, value_name = "VAULT", value_parser = NonEmptyStringValueParser::new())]
         vault: Option<String>,
@@ -128,6 +131,9 @@ pub(crate) struct EventFilterArgs {
     /// Send only events from this vault (name or ID); can be repeated [default: all vaults]
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
+    /// Send only events from this site's vault; can be repeated, and combined with --vault
+    #[arg(long = "site", value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) sites: Vec<String>,
 }
 
 /// State of a webhook delivery.

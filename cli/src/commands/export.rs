@@ -15,7 +15,7 @@ use std::path::Path;
 use wcdn_proto::pb::admin::v1::{File, GetVaultRequest, ListFilesRequest, Vault};
 
 use self::{folder::ExportFolder, list::ManifestWriter};
-use super::files;
+use super::{files, site_option};
 use crate::{
     args::ExportArgs,
     client::{Admin, Client},
@@ -44,8 +44,11 @@ struct ExportCounts {
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
-    args: ExportArgs,
+    mut args: ExportArgs,
 ) -> Result<CommandOutcome, Failure> {
+    if let Some(vault) = site_option::vault_of(client, args.site.take()).await? {
+        args.vault = Some(vault);
+    }
     if let Some(path) = &args.catalog {
         return Box::pin(catalog::export(client, output, &args, path)).await;
     }

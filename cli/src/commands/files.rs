@@ -10,7 +10,7 @@ use wcdn_proto::pb::admin::v1::{
     UpdateFileResponse, UseVersionRequest, Version,
 };
 
-use super::{blocks, propagation, server_side_encryption, vaults};
+use super::{blocks, propagation, server_side_encryption, site_option, vaults};
 use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
@@ -86,7 +86,10 @@ pub(super) async fn run(
             batch::move_to_trash(client, output, files, force, &wait).await
         }
         C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
-        C::Retry { files, vault } => retry::run(client, output, files, vault).await,
+        C::Retry { files, vault, site } => {
+            let vault = site_option::vault_of(client, site).await?.or(vault);
+            retry::run(client, output, files, vault).await
+        }
         C::Rm { files, block, yes, force, wait } => {
             batch::remove_files(client, output, files, block, yes, force, &wait).await
         }
@@ -98,6 +101,7 @@ async fn list(
     output: &Output,
     args: FilesListArgs,
 ) -> Result<CommandOutcome, Failure> {
+    let vault = site_option::vault_of(client, args.site).await?.or(args.vault);
     let max_files = args.limit.map_or(usize::MAX, |limit| limit as usize);
     let expires_before = args
         .expires_within
@@ -113,7 +117,7 @@ async fn list(
         let req = ListFilesRequest {
             page_size: remaining.min(PAGE_SIZE),
             page_token,
-            vault: args.vault.clone().unwrap_or_default(),
+            vault: vault.clone().unwrap_or_default(),
             prefix: args.prefix.clone().unwrap_or_default(),
             query: args.search.clone().unwrap_or_default(),
             tag: args.tag.clone().unwrap_or_default(),

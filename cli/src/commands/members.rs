@@ -10,6 +10,7 @@ use wcdn_proto::pb::admin::v1::{
 use super::{
     confirm::confirm,
     secrets::{self, MEMBERS_LABEL},
+    site_option,
 };
 use crate::{
     args::{InvitationsArgs, InvitationsCommand, MembersArgs, MembersCommand, ShareArgs},
@@ -60,7 +61,7 @@ pub(super) async fn run(
     args: MembersArgs,
 ) -> Result<CommandOutcome, Failure> {
     use MembersCommand as C;
-    let vault = args.of.vault;
+    let vault = site_option::vault_of(client, args.of.site).await?.unwrap_or(args.of.vault);
     match args.command.unwrap_or(C::List) {
         C::List => list(client, output, &vault).await,
         C::Add { key, share, recipient } => {
@@ -77,7 +78,7 @@ pub(super) async fn run_invitations(
     args: InvitationsArgs,
 ) -> Result<CommandOutcome, Failure> {
     use InvitationsCommand as C;
-    let vault = args.of.vault;
+    let vault = site_option::vault_of(client, args.of.site).await?.unwrap_or(args.of.vault);
     match args.command.unwrap_or(C::List) {
         C::Create { share, expires, uses } => {
             let expires_at_ms = expires.map_or(0, Moment::unix_ms);

@@ -12,7 +12,7 @@ use super::{propagation, usage};
 use crate::{
     args::{
         WaitArgs,
-        tenants::{CapArgs, OwnersCommand, SuspendArgs},
+        tenants::{CapArgs, SuspendArgs},
     },
     client::{Admin, Client},
     failure::Failure,
@@ -39,24 +39,6 @@ impl Kind {
             Self::Vault => LimitSubject { vault: name, ..none },
             Self::Owner => LimitSubject { owner: name, ..none },
         })
-    }
-}
-
-pub(super) async fn run_owners(
-    client: &mut Client,
-    output: &Output,
-    command: OwnersCommand,
-) -> Result<CommandOutcome, Failure> {
-    match command {
-        OwnersCommand::Suspend { subject, args } => {
-            suspend(client, output, Kind::Owner, subject.name, args).await
-        }
-        OwnersCommand::Resume { subject, wait } => {
-            resume(client, output, Kind::Owner, subject.name, wait).await
-        }
-        OwnersCommand::Limit { subject, cap, budget } => {
-            limit(client, output, Kind::Owner, subject.name, cap, budget).await
-        }
     }
 }
 

@@ -7,7 +7,9 @@ use wcdn_proto::pb::admin::v1::{
     Budget, GetUsageSummaryRequest, GetUsageSummaryResponse, Limits, NextExpiry,
 };
 
+use super::site_option;
 use crate::{
+    args::tenants::UsageArgs,
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
@@ -19,9 +21,12 @@ use crate::{
 pub(super) async fn show(
     client: &mut Client,
     output: &Output,
-    owner: String,
+    args: UsageArgs,
 ) -> Result<CommandOutcome, Failure> {
-    let usage = fetch(client, owner).await?;
+    let usage = match site_option::vault_of(client, args.site).await?.or(args.vault) {
+        Some(vault) => fetch_for_vault(client, vault).await?,
+        None => fetch(client, args.owner.unwrap_or_default()).await?,
+    };
     if output.is_json() {
         output.document(&UsageSummary::from(usage))?;
         return Ok(CommandOutcome::Done);
@@ -62,8 +67,29 @@ pub(super) async fn fetch(
     client: &mut Client,
     owner: String,
 ) -> Result<GetUsageSummaryResponse, Failure> {
+    send(client, GetUsageSummaryRequest { owner, vault: String::new() }).await
+}
+
+async fn fetch_for_vault(
+    client: &mut Client,
+    vault: String,
+) -> Result<GetUsageSummaryResponse, Failure> {
+    let usage = send(client, GetUsageSummaryRequest { owner: String::new(), vault }).await?;
+    // An older control plane ignores the filter, and returns the totals of all vaults.
+    if usage.vault_id.is_empty() {
+        let told = "the control plane cannot filter usage by site or vault; \
+                    upgrade it, or run `wcdn stats --usage`";
+        return Err(Failure::Declined { told: told.to_owned() });
+    }
+    Ok(usage)
+}
+
+async fn send(
+    client: &mut Client,
+    request: GetUsageSummaryRequest,
+) -> Result<GetUsageSummaryResponse, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.tenants.get_usage_summary(request).await;
-    client.call("the usage summary", GetUsageSummaryRequest { owner }, rpc).await
+    client.call("the usage summary", request, rpc).await
 }
 
 pub(super) fn limits_table(all: &[Limits]) -> Table<7> {

@@ -9,6 +9,7 @@ use wcdn_proto::pb::admin::v1::{
     SendEventRequest, TestWebhookRequest, UpdateWebhookRequest, Webhook, WebhookEvents,
 };
 
+use super::site_option;
 use crate::{
     args::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
     client::{Admin, Client},
@@ -35,9 +36,15 @@ struct DeliveryListJson {
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
-    args: WebhooksArgs,
+    mut args: WebhooksArgs,
 ) -> Result<CommandOutcome, Failure> {
     use WebhooksCommand as C;
+    if let Some(C::Create { wanted, .. } | C::Set { wanted, .. }) = &mut args.command {
+        for site in std::mem::take(&mut wanted.sites) {
+            let vault = site_option::vault_of(client, Some(site)).await?;
+            wanted.vaults.extend(vault);
+        }
+    }
     match args.command {
         None | Some(C::List) => list(client, output).await,
         Some(C::Create { name, url, wanted: filters }) => {
@@ -102,9 +109,9 @@ pub(super) async fn run(
                 vec![client.present(DELIVERY_LABEL, response.delivery, "no delivery")?],
             )
         }
-        Some(C::Send { name, data, vault }) => {
+        Some(C::Send { name, data, site, vault }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.send_event(request).await;
-            let vault = vault.unwrap_or_default();
+            let vault = site_option::vault_of(client, site).await?.or(vault).unwrap_or_default();
             let request = SendEventRequest { name, data, vault };
             let webhooks = client.call("the event", request, rpc).await?.webhooks;
             match output.is_json() {

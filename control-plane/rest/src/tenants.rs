@@ -18,6 +18,10 @@ pub(crate) struct SummaryQuery {
     #[serde(default)]
     #[param(required = false)]
     owner: String,
+    /// Only cover this vault (name or ID). For a site, pass its `vaultId`.
+    #[serde(default)]
+    #[param(required = false)]
+    vault: String,
 }
 
 /// Suspend a site, a vault or an owner
@@ -68,8 +72,10 @@ pub(crate) async fn set_limits(call: ApiCall, body: Body) -> Result<Response, Pr
 #[utoipa::path(get, path = "/usage", tag = "tenants", operation_id = "getUsageSummary",
     params(SummaryQuery), responses((status = 200, body = UsageSummary)))]
 pub(crate) async fn summary(call: ApiCall) -> Result<Json<UsageSummary>, Problem> {
-    let (caller, SummaryQuery { owner }) = call.admit_asking(Operation::GetUsageSummary).await?;
-    Ok(Json(call.services.run(&caller, admin::GetUsageSummaryRequest { owner }).await?.into()))
+    let (caller, SummaryQuery { owner, vault }) =
+        call.admit_asking(Operation::GetUsageSummary).await?;
+    let request = admin::GetUsageSummaryRequest { owner, vault };
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 fn changed(limits: Option<admin::Limits>, change: Option<admin::Change>) -> Response {

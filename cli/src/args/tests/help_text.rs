@@ -128,3 +128,22 @@ fn former_names_parse_like_the_current_ones() {
         assert_eq!(parse(current), parse(former), "{line}");
     }
 }
+
+#[test]
+fn every_command_with_a_vault_option_has_a_site_option() {
+    for (path, command) in tree(&Args::parser(), Vec::new()) {
+        let has = |name: &str| command.get_arguments().any(|it| it.get_long() == Some(name));
+        assert!(!has("vault") || has("site"), "{path:?}");
+    }
+    let read = |line: &str| Args::read(arguments(line).into_iter().map(Into::into));
+    for command in
+        ["files retry", "usage", "vaults export", "vaults members", "vaults members list"]
+    {
+        read(&format!("wcdn {command} --site a")).unwrap();
+        assert!(read(&format!("wcdn {command} --site a --vault b")).is_err(), "{command}");
+    }
+    for command in ["upload", "vaults import blobs", "vaults import catalog"] {
+        let error = read(&format!("wcdn {command} x --site a")).unwrap_err().to_string();
+        assert!(error.contains("wcdn deploy DIR"), "{error}");
+    }
+}

@@ -188,3 +188,43 @@ async fn redirects_and_missing_pages_count_as_requests_to_their_site() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn owners_and_site_reports_cover_only_the_selected_and_visible_vaults() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let operator = &network.operator;
+    let ann = network.tenant("ann").await;
+    let bob = network.tenant("bob").await;
+    // The site's vault cannot get its usual name.
+    ann.rest.has_vault(json!({"name": "site-shop"})).await;
+    ann.store("site-shop", "unrelated", "12345").await;
+    ann.host("shop", &[("index.html", "1")]).await;
+    operator.run("sites limit shop --traffic 1MiB").await;
+    operator.run("owners limit eve --traffic 1MiB").await;
+
+    let listed = operator.run_json("owners list").await;
+    let owners = listed["owners"].as_array().unwrap();
+    let owner = |name: &str| owners.iter().find(|it| it["name"] == name).unwrap();
+    assert!(owner("ann")["sites"] == 1 && owner("ann")["vaults"] == 3, "{listed}");
+    assert!(owner("eve")["vaults"] == 0 && listed["limits"][0]["name"] == "eve", "{listed}");
+    let own = json!({"name": "bob", "sites": 0, "vaults": 1, "files": 0, "bytes": 0});
+    assert_eq!(bob.run_json("owners list").await, json!({"owners": [own], "limits": []}));
+
+    let total = owner("ann")["bytes"].as_u64().unwrap();
+    for account in [operator, &ann] {
+        let site = account.run_json("usage --site shop").await;
+        assert!(site["storedBytes"] == total - 5 && site["limits"][0]["name"] == "shop", "{site}");
+        let empty = account.run_json("usage --vault ann").await;
+        assert!(empty["expiries"] == json!([]) && empty["limits"] == json!([]), "{empty}");
+    }
+    bob.assert_fails("usage --site shop", "SITE_UNKNOWN").await;
+    bob.assert_fails("usage --vault ann", "VAULT_UNKNOWN").await;
+
+    let vault = text(&ann.get("/sites/shop").await["vaultId"]);
+    operator.run("vaults members create bob --site shop").await;
+    assert!(operator.run(&format!("vaults members list --vault {vault}")).await.contains("bob"));
+    for command in ["files list", "vaults export"] {
+        let listed = ann.run(&format!("{command} --site shop")).await;
+        assert!(listed.lines().count() > 1 && !listed.contains("unrelated"), "{listed}");
+    }
+}

@@ -48,7 +48,7 @@ pub async fn ingest_report(
     let node = report.node.clone();
     let series = records.store.add_traffic(report, now_ms).await?;
     if series.became_skewed {
-        tracing::warn!(%node, "node clock is skewed; recording its traffic at the current time");
+        tracing::warn!(%node, "edge clock is skewed; recording its traffic at the current time");
     }
     Ok(edge::ReportTrafficResponse { number: series.number })
 }

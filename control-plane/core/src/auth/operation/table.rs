@@ -166,7 +166,7 @@ operations! {
     Suspend             [BlocksWrite]                -           TENANT_SUSPEND       [suspend(404)];
     Resume              [BlocksWrite]                -           TENANT_RESUME        [resume(404)];
     SetLimits           [FilesWrite]                 Owner       TENANT_LIMIT         [setLimits(404)];
-    GetUsageSummary     [AnalyticsRead]              Owner       -                    [getUsageSummary];
+    GetUsageSummary     [AnalyticsRead]              Owner       -                    [getUsageSummary(404)];
     ReserveSiteName     [FilesWrite]                 -           SITE_RESERVE_NAME    [reserveName(409)];
 
     // Walrus Sites

@@ -22,6 +22,7 @@ use crate::{
     records::Records,
     refusal::Refusal,
     renewal::{Outlook, RenewalPlanner},
+    vaults,
 };
 
 /// Builds the summary. Like every tenant read, it runs in the caller's turn, which includes the census of a small store.
@@ -31,16 +32,25 @@ pub async fn summary(
     planner: &RenewalPlanner,
     storing: &Storing,
     caller: &Caller,
-    admin::GetUsageSummaryRequest { owner }: admin::GetUsageSummaryRequest,
+    admin::GetUsageSummaryRequest { owner, vault }: admin::GetUsageSummaryRequest,
 ) -> Result<admin::GetUsageSummaryResponse, Refusal> {
     parse::search_terms([("owner", &owner)])?;
     let store = &records.store;
     let now_ms = now_ms();
     let scope = caller.accessible_vaults(store).await?;
+    let vault = match vault.as_str() {
+        "" => None,
+        name => Some(vaults::ops::find(records, caller, name).await?),
+    };
+    let selected = match &vault {
+        Some(vault) => VaultScope::Only { owners: Vec::new(), vaults: vec![vault.id.clone()] },
+        None => scope.clone(),
+    };
     let month_ms = BucketSize::Month.bucket_start(now_ms);
     let mut total = BucketCounters::default();
     let mut stored_bytes = 0_u64;
-    for ((_, vault_owner), usage) in store.in_time(store.usage(month_ms, now_ms, &scope)).await? {
+    for ((_, vault_owner), usage) in store.in_time(store.usage(month_ms, now_ms, &selected)).await?
+    {
         if owner.is_empty() || owner == vault_owner {
             total.add(&usage);
             stored_bytes = stored_bytes.saturating_add(usage.stored_bytes);
@@ -48,12 +58,12 @@ pub async fn summary(
     }
 
     let whole = planner.current_census().await?;
-    let census = Arc::new(renewals::visible_census(&whole, &scope, &owner));
+    let mut census = Arc::new(renewals::visible_census(&whole, &scope, &owner));
     let (outlook, funding) = match &scope {
         VaultScope::All => {
             let outlook = planner.outlook(whole).await?;
             let funding = funding::funding(planner.wallets(), outlook.as_ref());
-            (outlook.map(|it| Outlook { census: Arc::clone(&census), ..it }), Some(funding))
+            (outlook, Some(funding))
         }
         // The real start times would reveal how much other tenants store, so a tenant's renewals are planned on their own.
         VaultScope::Only { owners, .. } => {
@@ -61,7 +71,13 @@ pub async fn summary(
             (outlook.map(|it| it.with_only_budgets_of(owners)), None)
         }
     };
-    let forecast = renewals::forecast(&census, outlook.as_ref(), planner.epoch_status(), &owner);
+    // The plan covers the other vaults too, because they share its budgets.
+    if let Some(vault) = &vault {
+        census = Arc::new(renewals::vault_census(&census, vault.id.as_str()));
+    }
+    let outlook = outlook.map(|it| Outlook { census: Arc::clone(&census), ..it });
+    let payer = vault.as_ref().map_or(&owner, |vault| &vault.settings.owner);
+    let forecast = renewals::forecast(&census, outlook.as_ref(), planner.epoch_status(), payer);
 
     let price = PriceModel::new(store.in_time(store.observed_price()).await?);
     let mut expiries = renewals::next_expiries(&census, price);
@@ -77,9 +93,10 @@ pub async fn summary(
         traffic_bytes: total.bytes,
         stored_bytes,
         budget: store.in_time(store.deployment_budget(max_frost, now_ms)).await?,
-        limits: store.in_time(store.list_limits(&scope, &owner, now_ms)).await?,
+        limits: store.in_time(store.list_limits(&selected, &owner, now_ms)).await?,
         expiries,
         renewals: Some(forecast),
         funding,
+        vault_id: vault.map(|vault| vault.id.to_string()).unwrap_or_default(),
     })
 }

@@ -41,6 +41,12 @@ pub(super) fn visible_census(census: &Census, scope: &VaultScope, owner: &str) -
     Census { taken_at_ms: census.taken_at_ms, groups }
 }
 
+/// Selects the groups of one vault.
+pub(super) fn vault_census(census: &Census, vault_id: &str) -> Census {
+    let groups = census.groups.iter().filter(|group| group.key.vault == vault_id);
+    Census { taken_at_ms: census.taken_at_ms, groups: groups.cloned().collect() }
+}
+
 /// Forecasts the renewals of `census`. `outlook` is that of the same census, unless the epoch is unknown.
 pub(super) fn forecast(
     census: &Census,
