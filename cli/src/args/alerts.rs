@@ -66,7 +66,7 @@ pub(crate) enum RulesCommand {
     #[command(mut_arg("figure", |metric| metric.required(true)))]
     #[command(after_long_help = examples(&[
         "wcdn alerts rules create errors --metric error_rate --by region --above 5 --for 2m",
-        "wcdn alerts rules create disk-filling --kind trend --metric disk --by node --above 95 --for 6h",
+        "wcdn alerts rules create disk-filling --kind trend --metric disk --by edge --above 95 --for 6h",
         "wcdn alerts rules create bad-keys --kind pattern --metric key.refused --above 500 --for 10m",
     ]))]
     Create(Box<RuleArgs>),
@@ -77,10 +77,10 @@ pub(crate) enum RulesCommand {
     ]))]
     Update(Box<RuleArgs>),
     /// Create an alert rule, or update it if it exists
-    #[command(after_long_help = examples(&["wcdn alerts rules set few-nodes --metric nodes_live --below 3"]))]
+    #[command(after_long_help = examples(&["wcdn alerts rules set few-edges --metric nodes_live --below 3"]))]
     Set(Box<RuleArgs>),
     /// Delete an alert rule, or reset a built-in rule to its defaults
-    #[command(after_long_help = examples(&["wcdn alerts rules delete few-nodes"]))]
+    #[command(after_long_help = examples(&["wcdn alerts rules delete few-edges"]))]
     Delete {
         /// Rule name
         rule: String,
@@ -93,6 +93,8 @@ pub(crate) enum SilencesCommand {
     #[command(after_long_help = examples(&["wcdn alerts silences list"]))]
     List,
     /// Mute alert notifications for a period of time
+    #[command(override_usage = "wcdn alerts silences create [OPTIONS]\n       \
+        --for <DURATION> --reason <TEXT> [RULE]")]
     #[command(after_long_help = examples(&[
         "wcdn alerts silences create node-lost --subject eu-west --for 2h --reason 'disk replacement'",
     ]))]
@@ -130,7 +132,7 @@ pub(crate) struct RuleArgs {
     /// action to count, such as key.refused
     #[arg(long = "metric", alias = "figure", value_name = "METRIC")]
     pub(crate) figure: Option<String>,
-    /// Evaluate the metric separately for each value of this dimension, such as region or node. Use "" to evaluate the
+    /// Evaluate the metric separately for each value of this dimension, such as region or edge. Use "" to evaluate the
     /// metric for the whole network
     #[arg(long, value_name = "DIMENSION")]
     pub(crate) by: Option<String>,
@@ -179,6 +181,8 @@ pub(crate) enum ChannelsCommand {
     List,
     /// Create a notification channel. The command fails if a channel with this name exists
     #[command(mut_arg("kind", |kind| kind.required(true)))]
+    #[command(override_usage = "wcdn alerts channels create [OPTIONS]\n       \
+        --kind <KIND> <NAME> [NAME=VALUE]...")]
     #[command(after_long_help = examples(&[
         "wcdn alerts channels create ops --kind slack url=@slack.url",
         "wcdn alerts channels create on-call --kind pagerduty --min-severity critical routing_key=@pd.key",

@@ -44,7 +44,7 @@ pub(super) async fn run(
     if output.is_json() {
         output.document(&Diagnosis::from(checks))?;
     } else {
-        output.uncut_table(&checks_table(&checks))?;
+        output.uncut_table(&checks_table(output, &checks))?;
         output.remark("")?;
         let warnings = count(warnings as u64, "warning");
         output.remark(&format!("{passed} passed, {warnings}, {failed} failed"))?;
@@ -63,7 +63,7 @@ fn status_label(status: CheckStatus) -> (&'static str, Tone) {
     }
 }
 
-fn checks_table(checks: &[Check]) -> Table<4> {
+fn checks_table(output: &Output, checks: &[Check]) -> Table<4> {
     let mut table = Table::new(["STATUS", "CHECK", "SUBJECT", "RESULT"]);
     for check in checks {
         let (status, tone) = status_label(check.status());
@@ -73,6 +73,7 @@ fn checks_table(checks: &[Check]) -> Table<4> {
         } else {
             format!("{message}. Next: {next_step}")
         };
+        let name = if name == "nodes" { output.wording("edges", "nodes") } else { name.as_str() };
         let subject = if subject.is_empty() { NOTHING } else { subject };
         table.row([Cell::toned(status, tone), name.into(), subject.into(), result.into()]);
     }

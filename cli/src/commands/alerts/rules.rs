@@ -24,6 +24,9 @@ use crate::{
 
 const RULE_LABEL: &str = "the rule";
 
+/// The API's name for grouping by edge.
+const EDGE_DIMENSION: &str = "node";
+
 #[derive(Debug, Serialize)]
 struct RuleListJson {
     rules: Vec<RuleJson>,
@@ -69,10 +72,11 @@ pub(super) async fn list_metrics(
     }
     let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
     for metric in &metrics {
+        let dimensions = Vec::from_iter(metric.by.iter().map(|by| dimension_label(output, by)));
         table.row([
             (&metric.name).into(),
             (&metric.unit).into(),
-            metric.by.join(" ").into(),
+            dimensions.join(" ").into(),
             (&metric.note).into(),
         ]);
     }
@@ -173,6 +177,9 @@ fn apply_flags(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
     }
     rule.figure = args.figure.unwrap_or(rule.figure);
     rule.by = args.by.unwrap_or(rule.by);
+    if rule.by == "edge" {
+        rule.by = EDGE_DIMENSION.to_owned();
+    }
     rule.for_ms = args.time.map_or(rule.for_ms, |time| text::millis(time.duration()));
     rule.note = args.note.unwrap_or(rule.note);
     rule
@@ -208,7 +215,8 @@ impl RuleJson {
     /// Describes the rule's firing condition in words.
     fn describe_condition(&self, output: &Output) -> String {
         let Self { figure: metric, bound: threshold, time, .. } = self;
-        let by = self.by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
+        let by = self.by.as_deref().map(|by| dimension_label(output, by));
+        let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
         let direction = if self.below { "below" } else { "above" };
         let duration_suffix = if time == "0ms" { String::new() } else { format!(" for {time}") };
         match self.kind {
@@ -266,6 +274,10 @@ impl From<RuleKindArg> for RuleKind {
     }
 }
 
+fn dimension_label<'a>(output: &Output, dimension: &'a str) -> &'a str {
+    if dimension == EDGE_DIMENSION { output.wording("edge", dimension) } else { dimension }
+}
+
 #[cfg(test)]
 mod tests {
     use clap::Parser as _;
@@ -311,8 +323,9 @@ mod tests {
         };
         assert_eq!(
             when("a --figure cpu --by node --above 80 --for 10m"),
-            "cpu by node above 80 for 10m"
+            "cpu by edge above 80 for 10m"
         );
+        assert_eq!(apply_flags(AlertRule::default(), said("a --by edge")).by, "node");
         assert_eq!(when("a --figure nodes_live --below 1"), "nodes_live below 1");
         let line = "a --kind pattern --figure key.refused --above 9 --for 1h";
         assert_eq!(when(line), "9 key.refused events within 1h");
