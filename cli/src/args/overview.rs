@@ -1,8 +1,11 @@
 //! The first screen of `wcdn --help`: commands in groups, the grammar and examples.
 
+use std::io;
+
 use clap::Command;
 
 use super::help::examples;
+use crate::fit::terminal_width;
 
 /// Width of the help on a wide terminal, and without a terminal.
 pub(super) const MAX_WIDTH: usize = 100;
@@ -35,6 +38,8 @@ const EXAMPLES: [&str; 8] = [
 
 /// Replaces clap's single list of commands with one list per group.
 pub(super) fn group_commands(root: Command) -> Command {
+    // Clap ignores the width of a terminal that reports no height.
+    let width = terminal_width(io::stdout()).unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
     let groups = GROUPS.map(|(title, names)| {
         let summaries = names.split(' ').filter_map(|name| {
             Some(Command::new(name).about(root.find_subcommand(name)?.get_about()?.clone()))
@@ -44,11 +49,12 @@ pub(super) fn group_commands(root: Command) -> Command {
             .subcommand_help_heading(title)
             .disable_help_flag(true)
             .disable_help_subcommand(true)
-            .max_term_width(MAX_WIDTH)
+            .max_term_width(width)
             .help_template("{all-args}");
         format!("{}\n", group.render_help().ansi())
     });
     root.mut_subcommands(|command| command.hide(true))
+        .max_term_width(width)
         .override_usage("wcdn [OPTIONS] <COMMAND>")
         .before_help(groups.concat() + GRAMMAR + examples(&EXAMPLES).trim_end())
         .help_template(

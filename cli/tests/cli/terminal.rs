@@ -38,7 +38,14 @@ fn terminal() -> (File, OwnedFd) {
 
 /// Runs the line on a terminal; what it shows, and the exit code.
 async fn shown(shell: &Shell, line: &str) -> (String, Option<i32>) {
-    let (mut shows, written) = terminal();
+    shown_on(terminal(), shell, line).await
+}
+
+async fn shown_on(
+    (mut shows, written): (File, OwnedFd),
+    shell: &Shell,
+    line: &str,
+) -> (String, Option<i32>) {
     let mut command = shell.command(line);
     command.stdout(Stdio::from(written.try_clone().expect("it is open"))).stderr(written);
     let mut child = command.spawn().expect("it runs");
@@ -100,6 +107,20 @@ async fn progress_is_one_line_that_is_rewritten_and_then_gone() {
         text.contains("\r\x1b[Kapplied on 0 of 1 edge; waiting for eu-1\r\x1b[KEDGE"),
         "{text:?}"
     );
+}
+
+#[tokio::test]
+async fn help_fits_a_terminal_even_if_it_reports_no_height() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane).set("NO_COLOR", "1");
+    for line in ["--help", "alerts silences create --help", "alerts channels create --help"] {
+        let (shows, written) = terminal();
+        let size = Winsize { ws_row: 0, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
+        tcsetwinsize(&written, size).expect("it has a size");
+        let (text, code) = shown_on((shows, written), &shell, line).await;
+        assert_eq!(code, Some(0));
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+    }
 }
 
 #[tokio::test]
