@@ -19,8 +19,12 @@ pub(crate) enum CatalogError {
     },
     #[error("{} is not an encrypted catalog; create one with `wcdn vaults export --catalog`", path.display())]
     NotACatalog { path: PathBuf },
-    #[error("{} is encrypted to another key; pass the recipient's private key file with --identity", path.display())]
-    WrongIdentity { path: PathBuf },
+    #[error("{} is encrypted to another key than yours ({tried}); pass the recipient's private key file with --identity", path.display())]
+    WrongIdentity {
+        path: PathBuf,
+        /// The public keys of the identities that were tried.
+        tried: String,
+    },
     #[error("{} is truncated or damaged; copy or export it again", path.display())]
     Damaged { path: PathBuf },
 }

@@ -38,7 +38,10 @@ impl CatalogReader {
             .and_then(|decryptor| decryptor.decrypt(keys.iter().map(PrivateKey::as_age_identity)));
         let plaintext: Box<dyn Read> = match decrypted {
             Ok(reader) => Box::new(reader),
-            Err(DecryptError::NoMatchingKeys) => return Err(CatalogError::WrongIdentity { path }),
+            Err(DecryptError::NoMatchingKeys) => {
+                let public = Vec::from_iter(keys.iter().map(|key| key.to_public_key().to_string()));
+                return Err(CatalogError::WrongIdentity { path, tried: public.join(", ") });
+            }
             Err(DecryptError::InvalidHeader | DecryptError::UnknownFormat) => {
                 return Err(CatalogError::NotACatalog { path });
             }
@@ -129,6 +132,11 @@ mod tests {
         let batches = Vec::from_iter(iter::from_fn(|| reader.next_batch().unwrap()));
         assert!(batches == [2, 2, 1].map(|files| format!("{head}{}", line.repeat(files))));
         assert_eq!(open(&encrypted).unwrap().count_files().unwrap(), 5);
+
+        let wrong = [PrivateKey::generate()];
+        let files = CatalogReader::open(&path, &wrong).and_then(CatalogReader::count_files);
+        let message = files.unwrap_err().to_string();
+        assert!(message.contains(wrong[0].to_public_key().as_str()), "{message}");
 
         let last_chunk = text.len() - (64 << 10) + 16;
         for missing in [1, last_chunk] {

@@ -65,24 +65,27 @@ pub(super) async fn check(
     source: &VaultRow,
     vault: &Vault,
 ) -> Result<Vec<String>, Refusal> {
+    let Vault { name, settings, .. } = vault;
     if source.encrypted == 0 {
         check_not_encrypted(vault)?;
-    } else if !vault.settings.is_encrypted {
-        let problem =
-            "has no end-to-end encryption, unlike the exported vault; import into a new vault";
+    } else if !settings.is_encrypted {
+        let problem = format!(
+            "{name:?} has no end-to-end encryption, unlike the exported vault; \
+             import into a new vault"
+        );
         return Err(Refusal::invalid("vault", problem));
     }
     // A deploy finds its files by digest, and a catalog's digests are not verified.
     if records.store.in_time(records.store.is_site_vault(&vault.id)).await? {
-        return Err(Refusal::invalid("vault", "holds a site's deploys; choose another vault"));
+        let problem = format!("{name:?} holds a site's deploys; choose another vault");
+        return Err(Refusal::invalid("vault", problem));
     }
-    let Vault { name, settings, .. } = vault;
     let exported =
         VaultAccessPolicy::from_number(source.access).unwrap_or(VaultAccessPolicy::Private);
     // A stricter policy has a higher number.
     if settings.access.to_number() < exported.to_number() && !request.allow_wider_access {
         let problem = format!(
-            "has {} access, but the exported vault had {} access; choose another vault, or expose the files with \
+            "{name:?} has {} access, but the exported vault had {} access; choose another vault, or expose the files with \
              --allow-wider-access (allowWiderAccess in the API)",
             settings.access.as_str(),
             exported.as_str()
