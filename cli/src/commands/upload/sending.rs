@@ -1,6 +1,8 @@
 //! Uploads one file in chunks, and resumes after an interruption.
 
-use std::{cell::Cell, collections::HashMap, future::pending, io::Read, pin::pin, time::Duration};
+use std::{
+    cell::Cell, collections::HashMap, future::pending, io::Read, mem::ManuallyDrop, time::Duration,
+};
 
 use futures_util::stream;
 use tokio::{
@@ -167,16 +169,22 @@ impl UploadWorker<'_> {
         let address = self.client.address().to_owned();
         let timed_out =
             |waited| Failure::Overdue { what: CALL_LABEL, address: address.clone(), waited };
-        let mut call = pin!(self.client.send(CALL_LABEL, receiver, rpc));
+        let mut call = Box::pin(self.client.send(CALL_LABEL, receiver, rpc));
+        // Without a size, a closed stream looks like a complete file. An interrupted upload of standard input therefore
+        // leaks its call and a sender, which keeps the stream open until the process exits.
+        let is_unsized = head.size.is_none();
+        let spare_sender = ManuallyDrop::new(is_unsized.then(|| parts.clone()));
+        let call = if is_unsized { Box::leak(Box::new(call)) } else { &mut call };
         let response = tokio::select! {
             // The upload may be rejected before it is fully sent.
-            response = &mut call => response?,
+            response = &mut *call => response?,
             all_sent = send_header_and_content(source, bytes, head, &parts, self.sent_bytes) => {
                 if !all_sent? {
                     return Err(timed_out(STALL_TIMEOUT));
                 }
                 // Closing the stream marks the end of the file.
                 drop(parts);
+                drop(ManuallyDrop::into_inner(spare_sender));
                 timeout(RESPONSE_TIMEOUT, call).await.map_err(|_elapsed| timed_out(RESPONSE_TIMEOUT))??
             }
         };
