@@ -181,8 +181,8 @@ pub(crate) enum Command {
     ///
     /// Anyone can read data on Walrus. Files for an end-to-end encrypted vault are encrypted locally before upload.
     /// In a vault with server-side encryption, the control plane encrypts them. Uploading
-    /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal. In a script,
-    /// sensitive files such as .env are uploaded with a warning instead of a prompt.
+    /// .git/, .env files or private keys to an unencrypted vault needs confirmation on a terminal, and so does a link
+    /// that leaves the folder. A script uploads them with a warning, unless you pass --strict.
     ///
     /// Pages (HTML files, _redirects and _headers) are uploaded last, once the other files are being served. Unless you
     /// pass --wait, the command delays uploading HTML pages only until --timeout expires or another file has been

@@ -36,10 +36,12 @@ fn main() -> ExitCode {
     }
 }
 
-/// One thread is plenty: there is one call at a time.
+/// Runs the command on this thread, and its connections on a worker thread. A command may therefore block on a scan, a
+/// prompt or a full pipe while the worker answers the control plane's keepalive pings.
 fn run(args: Args) -> Result<CommandOutcome, Failure> {
     let output = Output::new(args.output);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
     let outcome = runtime.block_on(commands::run(args.connection, args.command, output));
     // Looking up a name cannot be called off, and nobody waits for it.
     runtime.shutdown_background();

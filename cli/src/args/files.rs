@@ -238,9 +238,12 @@ pub(crate) struct UploadArgs {
     /// Name or ID of the destination vault
     #[arg(long, value_name = "VAULT")]
     pub(crate) vault: String,
-    /// Refuse to upload unless the vault is encrypted
+    /// Refuse to upload unless the vault is end-to-end encrypted
     #[arg(long)]
     pub(crate) encrypt: bool,
+    /// Refuse to upload unless the vault has server-side or end-to-end encryption
+    #[arg(long)]
+    pub(crate) require_encryption: bool,
     /// Destination folder in the vault, such as 2026/summer [default: the vault's root]
     #[arg(long, value_name = "FOLDER", default_value = "", hide_default_value = true)]
     pub(crate) prefix: String,
@@ -263,7 +266,7 @@ pub(crate) struct UploadArgs {
     /// Overwrite or trash files even if a site's live deploy uses them; requires the files:write scope
     #[arg(long)]
     pub(crate) force: bool,
-    /// List the uploads, exclusions and deletions, estimate the cost and check the size limits, without changing anything
+    /// List the uploads, exclusions, deletions and risks, estimate the cost and check the size limits, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
@@ -275,7 +278,13 @@ pub(crate) struct UploadArgs {
     /// Expires. Edges send them for named and signed URLs.
     #[arg(long = "header", value_name = "HEADER", value_parser = parse_header)]
     pub(crate) headers: Vec<(String, String)>,
-    /// Upload sensitive files, such as .env, without a confirmation prompt
+    /// Stop if there is a risk, such as a sensitive file or a link that leaves the folder
+    #[arg(long)]
+    pub(crate) strict: bool,
+    /// Accept the risks of this file or folder, given by its local path or its name in the vault; can be repeated
+    #[arg(long, value_name = "PATH", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) allow: Vec<String>,
+    /// Skip the confirmation prompt, and upload sensitive files such as .env even with --strict
     #[arg(long, short)]
     pub(crate) yes: bool,
     /// Tag to add to every uploaded file; can be repeated

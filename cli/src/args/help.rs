@@ -57,7 +57,8 @@ pub(super) const UPLOAD: &str = "\
 JSON output:
   {files: [{id, vault, name, version, blobId, status, problem, size, contentType, urls, served, …}], failed: [{name, problem}]}
   With --delete, the output also has deleted: [{id, name}].
-  With --dry-run: {dryRun, files: [{name, path, size}], excluded: [path], deleted}
+  With --dry-run: {dryRun, files: [{name, path, size}], excluded: [path], deleted, risks: [{kind, subject, message}]}
+  A real upload has `risks` only if there are any.
 
   `wcdn files --help` describes the fields of a file. The summary goes to standard error.";
 

@@ -44,8 +44,11 @@ pub(crate) enum HostingCommand {
     /// DIR, are followed.
     ///
     /// Deployed files are public and cannot be removed from Walrus, unless a Basic-Auth rule or `wcdn sites protect` has
-    /// enabled encryption for the site. Source code, server code and new files that look
-    /// sensitive need confirmation on a terminal, and --allow or --yes in a script.
+    /// enabled encryption for the site.
+    ///
+    /// The command first lists its risks, such as a link that leaves DIR, a mistyped site name or a dropped password
+    /// rule. A terminal asks once, --strict fails, and other scripts get a warning. In a script, source code, server
+    /// code and new files that look sensitive always need --allow or --yes.
     ///
     /// The exit code is 5 if the files are not stored before --timeout expires, or if an edge has not confirmed the
     /// deploy. With --quiet, only the deploy ID is printed.
@@ -245,6 +248,17 @@ impl SitesCommand {
             }
         }
     }
+}
+
+/// A risk of a deploy that `--accept` can name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum SiteRisk {
+    /// Create a site whose name is close to an existing one, or differs from wcdn.toml
+    NewSite,
+    /// Drop Basic-Auth rules of the live deploy
+    DroppedPasswords,
+    /// Drop the single-page fallback of the live deploy
+    DroppedFallback,
 }
 
 /// A site, given as an argument or with `--site`.

@@ -4,19 +4,24 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use crate::{failure::Failure, text::plain};
 
+/// Returns whether a user can see and answer a question.
+pub(super) fn can_prompt() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
 /// Prompts for confirmation on a terminal. Succeeds without a prompt when not interactive.
 ///
 /// # Errors
 /// [`Failure::Declined`] with `decline_message` if the user declines.
 pub(super) fn confirm(question: &str, decline_message: &str) -> Result<(), Failure> {
-    let (stdin, mut stderr) = (io::stdin(), io::stderr());
-    if !stdin.is_terminal() || !stderr.is_terminal() {
+    if !can_prompt() {
         return Ok(());
     }
+    let mut stderr = io::stderr();
     write!(stderr, "{} Continue? [y/N] ", plain(question))?;
     stderr.flush()?;
     let mut answer = String::new();
-    stdin.read_line(&mut answer)?;
+    io::stdin().read_line(&mut answer)?;
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _ => Err(Failure::Declined { told: decline_message.to_owned() }),

@@ -5,9 +5,12 @@ mod dry_run;
 pub(super) mod estimate;
 mod exclude;
 mod inspect;
+pub(super) mod links;
 mod pool;
+mod preflight;
 mod print;
 mod prune;
+pub(super) mod review;
 mod scan;
 mod sending;
 mod sensitive;
@@ -20,26 +23,24 @@ mod summary;
 mod waiting;
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{HashMap, HashSet},
     time::Duration,
 };
 
 use tokio::{task::spawn_blocking, time::Instant};
 use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
-pub(super) use self::scan::LocalFile;
+pub(super) use self::{exclude::completed_pattern, inspect::inspect_for_secrets, scan::LocalFile};
 use self::{
     inspect::UploadOrderAndWarnings,
     pool::UploadPool,
     prune::RemoteOnlyFile,
+    review::Review,
     scan::FileSelection,
     source::{EncryptionKeys, UploadSettings},
     waiting::UploadWaiter,
 };
-use super::{
-    confirm::confirm,
-    files::{print::path, signed},
-};
+use super::files::{print::path, signed};
 use crate::{
     args::UploadArgs,
     client::Client,
@@ -52,9 +53,6 @@ use crate::{
 
 /// Time after which pages stop waiting for assets that report a problem, unless the user asked to wait.
 const SITE_ASSET_STALL_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// Sensitive files that a warning lists.
-const MAX_LISTED_SENSITIVE_FILES: usize = 50;
 
 /// A prepared upload: the selected and inspected files.
 pub(super) struct PreparedUpload {
@@ -85,6 +83,7 @@ struct UploadResults {
     processed_bytes: u64,
     /// Whether every upload was attempted.
     all_attempted: bool,
+    risks: Review,
 }
 
 impl PreparedUpload {
@@ -97,7 +96,7 @@ impl PreparedUpload {
         args.wait |= args.delete;
         let scan = Box::pin(spawn_blocking(move || {
             let selection = scan::collect_files(&args)?;
-            let inspection = inspect::inspect_files(selection.files.values());
+            let inspection = inspect::inspect_files(&selection.files, &args);
             Ok(Self { args, selection, inspection })
         }));
         let prepared = Progress::new(output.is_quiet()).during("scanning files", scan).await;
@@ -124,13 +123,9 @@ impl PreparedUpload {
                 self.args.max_cost,
             )?;
         }
-        if self.print_warnings(keys.is_some(), vault.as_ref()) && !self.args.yes {
-            let prompt = match vault.as_ref().is_some_and(|vault| vault.server_side_encryption) {
-                true => "These files will be public.",
-                false => "These files will be public, and cannot be removed from Walrus.",
-            };
-            confirm(prompt, "cancelled; nothing was uploaded")?;
-        }
+        self.check_encryption(client, keys.is_some(), vault.as_ref()).await?;
+        let risks = self.review(keys.is_some(), vault.as_ref());
+        self.decide(&risks, vault.as_ref())?;
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = UploadPool {
             large_jobs: self.args.jobs,
@@ -147,6 +142,7 @@ impl PreparedUpload {
         let mut results = UploadResults {
             terms,
             trashed,
+            risks,
             is_end_to_end_encrypted: keys.is_some(),
             ..UploadResults::default()
         };
@@ -173,10 +169,9 @@ impl PreparedUpload {
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
         let is_encrypted = EncryptionKeys::load_recipients(client, &self.args).await?.is_some();
-        self.print_warnings(
-            is_encrypted,
-            signed::vault(client, &self.args.vault).await.ok().as_ref(),
-        );
+        let vault = signed::vault(client, &self.args.vault).await.ok();
+        self.check_encryption(client, is_encrypted, vault.as_ref()).await?;
+        let risks = self.review(is_encrypted, vault.as_ref());
         let stale = match self.args.delete {
             true => prune::find_stale_files(client, &self.args.vault, &self.selection).await?,
             false => Vec::new(),
@@ -186,43 +181,13 @@ impl PreparedUpload {
             Err(_) if self.args.max_cost.is_none() => Default::default(),
             estimate => estimate?,
         };
-        dry_run::print(output, self, &stale, &estimate)?;
+        dry_run::print(output, self, &stale, &risks, &estimate)?;
         estimate::check(&estimate, self.args.max_cost)?;
         let files = self.inspection.assets.iter().chain(&self.inspection.pages);
         let names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
         estimate::check_limits(&estimate, &names)?;
+        self.decide(&risks, vault.as_ref())?;
         Ok(CommandOutcome::Done)
-    }
-
-    /// Warns of ignored rules and sensitive files. Returns whether sensitive files would be published.
-    fn print_warnings(&self, is_encrypted: bool, vault: Option<&Vault>) -> bool {
-        let UploadOrderAndWarnings { sensitive, ignored_rules, .. } = &self.inspection;
-        if is_encrypted {
-            return false;
-        }
-        // Only websites have rules.
-        for warning in ignored_rules.iter().filter(|_| vault.is_none_or(|vault| vault.site)) {
-            complain(&format!("warning: {warning}"));
-        }
-        let exposure = match vault.map(|it| (it.server_side_encryption, it.access())) {
-            Some((true, access)) if signed::is_needed(access) => return false,
-            Some((true, _)) => "is public, so edges decrypt its files for anyone",
-            Some(_) => {
-                "is not encrypted, so its files are public on Walrus until their storage expires"
-            }
-            None => {
-                "keeps files public on Walrus until their storage expires, unless it has server-side encryption"
-            }
-        };
-        print_sensitive_files(sensitive);
-        if !sensitive.is_empty() {
-            complain(&format!(
-                "warning: {} {exposure}; skip sensitive files with --exclude or .wcdnignore, or use a private vault \
-                 with --server-side-encryption",
-                self.args.vault
-            ));
-        }
-        !sensitive.is_empty()
     }
 
     async fn run(
@@ -360,15 +325,6 @@ impl PreparedUpload {
             }
             outcome => outcome,
         }
-    }
-}
-
-pub(crate) fn print_sensitive_files(sensitive: &BTreeSet<String>) {
-    for file in sensitive.iter().take(MAX_LISTED_SENSITIVE_FILES) {
-        complain(&format!("warning: sensitive: {file}"));
-    }
-    if sensitive.len() > MAX_LISTED_SENSITIVE_FILES {
-        complain(&format!("warning: and {} more", sensitive.len() - MAX_LISTED_SENSITIVE_FILES));
     }
 }
 

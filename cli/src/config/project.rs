@@ -1,14 +1,18 @@
-//! `wcdn.toml`: the site and build folder of a project.
+//! `wcdn.toml`: the site, build folder and deploy options of a project.
 //!
-//! The file may come from a cloned repository, so it cannot select an endpoint, a key, or a folder outside the project.
+//! The file may come from a cloned repository, so it cannot select an endpoint, a key, or a path outside the project.
+
+mod options;
 
 use std::{
     env, fs,
+    ops::Range,
     path::{Path, PathBuf},
 };
 
 use toml::{Table, Value, de::DeTable};
 
+pub(crate) use self::options::DeployOptions;
 use super::{ConfigError, MAX_FILE, nonsense};
 use crate::{
     files,
@@ -29,6 +33,7 @@ pub(crate) struct Project {
     text: String,
     site: Option<String>,
     dir: Option<String>,
+    options: DeployOptions,
 }
 
 /// Returns the path of the nearest project file, in the current folder or a parent.
@@ -62,7 +67,11 @@ impl Project {
     }
 
     /// Returns the current folder's project with new settings, ready to [save](Self::save). Comments are kept.
-    pub(crate) fn edited(site: &str, folder: &Path) -> Result<Self, ConfigError> {
+    pub(crate) fn edited(
+        site: &str,
+        folder: &Path,
+        mut options: DeployOptions,
+    ) -> Result<Self, ConfigError> {
         let mut project = Self::read(FILE_NAME.into())?;
         if project.path.is_symlink() {
             return Err(project
@@ -72,8 +81,23 @@ impl Project {
         let dir = dir
             .to_str()
             .ok_or_else(|| project.error("`dir` must be valid UTF-8; rename the folder"))?;
-        project.set("site", site);
-        project.set("dir", if dir.is_empty() { "." } else { dir });
+        project.set("site", &Value::from(site));
+        project.set("dir", &Value::from(if dir.is_empty() { "." } else { dir }));
+        for path in std::mem::take(&mut options.rules) {
+            let path = project.rule_file_in_root(&path)?;
+            if !options.rules.contains(&path) {
+                options.rules.push(path);
+            }
+        }
+        let changes = options.entries().into_iter().zip(project.options.entries());
+        for ((key, value), (_, before)) in changes {
+            match value {
+                // An unchanged list keeps its layout and comments.
+                _ if value == before => {}
+                Some(value) => project.set(key, &value),
+                None => project.remove(key),
+            }
+        }
         Ok(project)
     }
 
@@ -84,6 +108,48 @@ impl Project {
             text = text.replace('\n', "\r\n");
         }
         fs::write(&path, text).map_err(|cause| ConfigError::Unwritable { path, cause })
+    }
+
+    pub(crate) fn site_name(&self) -> Option<&str> {
+        self.site.as_deref()
+    }
+
+    /// Returns `dir` as it is written; empty if it is not set.
+    pub(crate) fn dir(&self) -> &Path {
+        Path::new(self.dir.as_deref().unwrap_or_default())
+    }
+
+    /// Returns whether the saved options apply to a deploy. Either match is enough, so that one typo does not disable them.
+    pub(crate) fn describes(&self, site: &str, folder: &Path) -> bool {
+        self.site_name().is_none_or(|own| own == site) || self.is_own_folder(folder)
+    }
+
+    /// Returns the saved options, with rule files relative to the current folder.
+    pub(crate) fn options(&self) -> Result<DeployOptions, ConfigError> {
+        let mut options = self.options.clone();
+        for path in &mut options.rules {
+            *path = self.path.with_file_name(path.as_os_str());
+            self.rule_file_in_root(path)?;
+        }
+        Ok(options)
+    }
+
+    /// Returns whether a path exists inside the project once its symbolic links are resolved.
+    pub(crate) fn contains(&self, path: &Path) -> bool {
+        self.relative_to_root(path).is_ok()
+    }
+
+    fn is_own_folder(&self, folder: &Path) -> bool {
+        self.folder().is_ok_and(|own| own.canonicalize().ok() == folder.canonicalize().ok())
+    }
+
+    fn rule_file_in_root(&self, path: &Path) -> Result<PathBuf, ConfigError> {
+        self.relative_to_root(path).map_err(|_worded_for_dir| {
+            self.error(&format!(
+                "`rules` ({}) is missing or outside this file's folder; correct the path, or use --rules without --save",
+                path.display()
+            ))
+        })
     }
 
     fn site(&self, argument: &'static str) -> Result<String, ConfigError> {
@@ -108,7 +174,7 @@ impl Project {
     pub(crate) fn site_for(&self, folder: Option<&Path>) -> Result<String, ConfigError> {
         let site = self.site(SITE_OPTION)?;
         if let Some(folder) = folder.filter(|_| self.path.starts_with(".."))
-            && !self.folder().is_ok_and(|own| own.canonicalize().ok() == folder.canonicalize().ok())
+            && !self.is_own_folder(folder)
         {
             let folder = folder.display();
             return Err(self.error(&format!(
@@ -124,7 +190,8 @@ impl Project {
         let text = text.map_err(|cause| ConfigError::Unreadable { path: path.clone(), cause })?;
         let table: Table =
             toml::from_str(&text).map_err(|cause| syntax_error(&path, &text, cause))?;
-        let mut project = Self { path, text, site: None, dir: None };
+        let mut project =
+            Self { path, text, site: None, dir: None, options: DeployOptions::default() };
         for (key, value) in table {
             match (key.as_str(), value.as_str().filter(|text| !text.is_empty())) {
                 ("site", Some(site)) => project.site = Some(site.to_owned()),
@@ -135,9 +202,7 @@ impl Project {
                     );
                 }
                 _ => {
-                    return Err(
-                        project.error(&format!("unknown key `{key}`; use only `site` and `dir`"))
-                    );
+                    project.options.read(&key, &value).map_err(|problem| project.error(&problem))?
                 }
             }
         }
@@ -159,17 +224,29 @@ impl Project {
     }
 
     /// Replaces a value in the text, or appends it.
-    fn set(&mut self, key: &str, value: &str) {
-        let value = Value::from(value).to_string();
-        let span = DeTable::parse(&self.text)
-            .ok()
-            .and_then(|root| root.get_ref().get(key).map(toml::Spanned::span));
-        if let Some(span) = span {
+    fn set(&mut self, key: &str, value: &Value) {
+        let value = value.to_string();
+        if let Some(span) = self.value_span(key) {
             self.text.replace_range(span, &value);
             return;
         }
         let gap = if self.text.is_empty() || self.text.ends_with('\n') { "" } else { "\n" };
         self.text.extend([gap, key, " = ", value.as_str(), "\n"]);
+    }
+
+    /// Removes the lines of a key from the text.
+    fn remove(&mut self, key: &str) {
+        let Some(span) = self.value_span(key) else { return };
+        let (before, _) = self.text.split_at(span.start);
+        let (_, after) = self.text.split_at(span.end);
+        let start = before.rfind('\n').map_or(0, |at| at + 1);
+        let end = after.find('\n').map_or(self.text.len(), |at| span.end + at + 1);
+        self.text.replace_range(start..end, "");
+    }
+
+    fn value_span(&self, key: &str) -> Option<Range<usize>> {
+        let root = DeTable::parse(&self.text).ok()?;
+        root.get_ref().get(key).map(toml::Spanned::span)
     }
 
     fn error(&self, problem: &str) -> ConfigError {

@@ -72,10 +72,16 @@ pub(crate) enum SiteError {
     )]
     NoPassword,
     #[error(
-        "--save cannot be used with --exclude or --rules, because later deploys would omit them; list the patterns in \
-         DIR/.wcdnignore, and put rule files in DIR"
+        "--require-encryption is set, but site {site} {}, so nothing was deployed; check the name, or run: {}",
+        if *exists { "is not encrypted" } else { "does not exist" }, protect_command(site, *exists)
     )]
-    UnsavedOptions,
+    NotEncrypted { site: String, exists: bool },
+}
+
+fn protect_command(site: &str, exists: bool) -> String {
+    let site = quoted(site);
+    let protect = format!("wcdn sites protect {site}");
+    if exists { protect } else { format!("wcdn sites create {site} && {protect}") }
 }
 
 fn suggest(build_folder: Option<&Path>) -> String {

@@ -2,6 +2,8 @@
 
 use std::{io, path::PathBuf};
 
+use crate::text::{count, quoted};
+
 /// A local error while selecting or reading the files to upload.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UploadError {
@@ -52,6 +54,18 @@ pub(crate) enum UploadError {
         "cannot check --max-cost, because the cost of standard input or of a Tusky vault is unknown; nothing was uploaded"
     )]
     UnknownCost,
+    #[error(
+        "found {} and --strict is set, so nothing was published; correct each one, or accept it with --allow PATH or \
+         the flag that its warning names",
+        count(*risks as u64, "risk")
+    )]
+    Risks { risks: usize },
+    #[error(
+        "--require-encryption is set, but vault {vault} is not encrypted, so nothing was uploaded; check the name, or \
+         run: wcdn vaults update {} --server-side-encryption",
+        quoted(vault)
+    )]
+    NotEncrypted { vault: String },
 }
 
 impl UploadError {

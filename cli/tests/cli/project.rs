@@ -16,6 +16,10 @@ async fn an_invalid_project_file_is_reported_with_its_name_and_key() {
         ("site = \u{201c}a\u{201d}", "line 1 has curly quotes"),
         ("site = 1", "wcdn.toml: `site` must be"),
         ("site = 'a'\ndir = ''", "wcdn.toml: `dir` must be"),
+        ("strict = 'true'", "wcdn.toml: `strict` must be true or false"),
+        ("exclude = 'drafts'", "wcdn.toml: `exclude` must be a list"),
+        ("max_cost = -1", "wcdn.toml: `max_cost` must be an amount"),
+        ("site = 'a'\ndir = '.'\nrules = ['link']", "`rules` (link) is missing or outside"),
         ("endpoint = 'a'", "wcdn.toml: unknown key `endpoint`"),
         ("site = 'a'\ndir = 'dist'", "wcdn.toml: `dir` (dist) cannot be read"),
         ("site = 'a'\ndir = 'link'", "wcdn.toml: `dir` (link) is outside"),
@@ -33,11 +37,10 @@ async fn an_invalid_project_file_is_reported_with_its_name_and_key() {
 }
 
 #[tokio::test]
-async fn save_rejects_options_that_keep_files_private() {
-    for option in ["--exclude drafts", "--rules netlify.toml"] {
-        let ran = Shell::bare().run(&format!("deploy . --site a --save {option}")).await;
-        assert!(ran.failed(2).contains(".wcdnignore"));
-    }
+async fn save_rejects_a_rule_file_that_later_deploys_could_not_read() {
+    let outside = tempfile::NamedTempFile::new().unwrap();
+    let line = format!("deploy . --site a --save --rules {}", outside.path().display());
+    assert!(Shell::bare().run(&line).await.failed(2).contains("outside this file's folder"));
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! What differs on a terminal: colour, width, and progress in one line.
 
+mod review;
+
 use std::{
     fs::File,
     io::{Read as _, Write as _},

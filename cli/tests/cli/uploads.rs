@@ -89,10 +89,10 @@ async fn links_to_files_are_followed_and_links_to_folders_are_not() {
     symlink(folder, inside.with_file_name("loop")).expect("a link");
     let ran = shell.run("upload dist --vault site -q").await;
     assert_eq!(ran.code, Some(0));
-    assert_eq!(
-        ran.stderr,
-        "wcdn: skipped dist/loop: not a regular file or a symbolic link to one\n"
-    );
+    let lines: Vec<_> = ran.stderr.lines().collect();
+    assert_eq!(lines.len(), 2, "{ran:?}");
+    assert_eq!(lines[0], "wcdn: skipped dist/loop: not a regular file or a symbolic link to one");
+    assert!(lines[1].starts_with("wcdn: warning: dist/link.txt links to "), "{ran:?}");
     assert_eq!(names(&control_plane), ["dist/a.txt", "dist/link.txt"]);
     assert_eq!(control_plane.state().shelf.bytes["dist/link.txt"], b"real");
 }

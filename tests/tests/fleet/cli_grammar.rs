@@ -65,7 +65,7 @@ async fn a_project_file_supplies_the_site_and_folder() {
     }
     assert_eq!(user.run("sites delete --yes").await.status.code(), Some(2));
 
-    // A complete command line does not read the file, and never publishes it.
+    // A complete command line does not need a valid file, and never publishes it.
     user.write("wcdn.toml", "not TOML");
     user.write("index.html", "root");
     user.succeed("deploy . --site root").await;

@@ -1,5 +1,8 @@
 //! The website hosting commands against a real control plane and real edges.
 
+#[path = "cli_sites/review.rs"]
+mod review;
+
 use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt as _,

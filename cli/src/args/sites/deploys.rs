@@ -16,9 +16,12 @@ Project file:
 
     site = \"blog\"
     dir = \"dist\"
+    spa = true
+    exclude = [\"*.map\"]
 
 JSON output:
-  {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}
+  {url, deploy: DEPLOY, uploaded, unchanged, skipped: [path], change, receipt}, and `risks` if there are any
+  With --dry-run: {dryRun, files, estimate, risks: [{kind, subject, message}]}
 
   `url` is the URL of the site, or of the preview. `receipt` is the output of `wcdn edges receipt`, or null with --no-wait. \
   `wcdn deploys --help` lists the fields of a deploy.";
@@ -54,23 +57,35 @@ pub(crate) struct DeployArgs {
     /// `site` in wcdn.toml]
     #[arg(long = "site", value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) given_site: Option<String>,
-    // The folder and the site to use, once wcdn.toml has supplied the omitted ones.
+    // The values to use, once wcdn.toml has supplied the omitted ones.
     #[arg(skip)]
     pub(crate) folder: PathBuf,
     #[arg(skip)]
     pub(crate) site: String,
-    /// After a successful deploy, save the site and DIR in ./wcdn.toml, so that later commands can omit them
+    #[arg(skip)]
+    pub(crate) instant: bool,
+    #[arg(skip)]
+    pub(crate) spa: bool,
+    #[arg(skip)]
+    pub(crate) strict: bool,
+    #[arg(skip)]
+    pub(crate) require_encryption: bool,
+    /// After a successful deploy, save the site, DIR and options in ./wcdn.toml, so that later commands can omit them
     ///
-    /// Other options are not saved. Conflicts with --exclude and --rules: put .wcdnignore and rule files in DIR instead.
+    /// The saved options are --spa, --strict, --require-encryption, --instant, --max-cost, --exclude, --rules and --allow.
+    /// A later flag replaces a saved value, as in --spa=false, or adds to a saved list.
     #[arg(long, conflicts_with = "dry_run")]
     pub(crate) save: bool,
+    /// Ignore everything in wcdn.toml except `site` and `dir`
+    #[arg(long)]
+    pub(crate) no_saved_options: bool,
     /// Serve the deploy only at its own URL, without changing the live site
     #[arg(long)]
     pub(crate) preview: bool,
     /// Go live as soon as the files are uploaded, and store them on Walrus in the background
-    #[arg(long)]
-    pub(crate) instant: bool,
-    /// Check the folder and the size limits, and estimate the cost, without changing anything
+    #[arg(long = "instant", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) given_instant: Option<bool>,
+    /// List the risks, check the size limits and estimate the cost, without changing anything
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Stop before uploading anything if the estimated storage cost exceeds this amount of WAL
@@ -88,15 +103,21 @@ pub(crate) struct DeployArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) rules: Vec<PathBuf>,
     /// Serve index.html, or 200.html if it exists, for paths that have no file or rule, as a single-page app needs
-    #[arg(long)]
-    pub(crate) spa: bool,
-    /// Stop if there is a warning about a rule or a skipped file
-    #[arg(long)]
-    pub(crate) strict: bool,
-    /// Publish this file or folder although it looks sensitive; can be repeated
+    #[arg(long = "spa", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) given_spa: Option<bool>,
+    /// Stop if there is a risk, or a warning about a rule or a skipped file
+    #[arg(long = "strict", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) given_strict: Option<bool>,
+    /// Stop unless the deploy will be stored encrypted
+    #[arg(long = "require-encryption", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) given_require_encryption: Option<bool>,
+    /// Accept an intended risk, even with --strict; can be repeated
+    #[arg(long, value_name = "RISK", value_delimiter = ',')]
+    pub(crate) accept: Vec<super::SiteRisk>,
+    /// Publish this file or folder although it looks sensitive or links outside DIR; can be repeated
     #[arg(long, value_name = "PATH", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) allow: Vec<String>,
-    /// Publish sensitive files or source code without a confirmation prompt
+    /// Skip the confirmation prompt, and publish sensitive files or source code. Other risks still fail --strict
     #[arg(long, short)]
     pub(crate) yes: bool,
     /// Number of files to upload in parallel [default: 32, of which 8 may be above 64 KiB]

@@ -2,11 +2,16 @@
 
 mod advice;
 mod convert;
+mod dropped;
 mod dry_run;
 mod manifest;
+mod middleware;
 mod preflight;
 mod report;
+mod risks;
 mod rules;
+mod settings;
+mod site_name;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -21,8 +26,9 @@ use wcdn_proto::pb::admin::v1::{
     CreateDeployRequest, CreateDeployResponse, Deploy, DeployFile, DeployState, GetDeployRequest,
     MissingFile, PublishDeployRequest, PublishDeployResponse, Site,
 };
+use wcdn_site::Reason;
 
-use self::manifest::Manifest;
+use self::{manifest::Manifest, settings::ProjectContext};
 use super::{
     create_site, fetch_site, protection,
     published::{Published, UploadSummary},
@@ -30,7 +36,7 @@ use super::{
 use crate::{
     args::sites::DeployArgs,
     client::{Admin, Client},
-    commands::upload::{LocalFile, site_files},
+    commands::upload::{LocalFile, review::Review, site_files},
     config::project::{self, Project},
     failure::{Failure, SiteError},
     outcome::CommandOutcome,
@@ -54,6 +60,7 @@ const POLL_INTERVALS: [Duration; 2] = [Duration::from_millis(50), Duration::from
 #[derive(Debug)]
 struct PreparedDeploy {
     args: DeployArgs,
+    context: ProjectContext,
     manifest: Manifest,
     progress: Progress,
 }
@@ -64,42 +71,21 @@ pub(super) async fn run(
     output: &Output,
     mut args: DeployArgs,
 ) -> Result<CommandOutcome, Failure> {
-    if args.save && !(args.exclude.is_empty() && args.rules.is_empty()) {
-        return Err(SiteError::UnsavedOptions.into());
-    }
-    (args.site, args.folder) = match (args.given_site.take(), args.given_folder.take()) {
-        (Some(site), Some(folder)) => (site, folder),
-        (site, folder) => {
-            let project = Project::nearest()?;
-            let site = site.map_or_else(|| project.site_for(folder.as_deref()), Ok)?;
-            let folder = folder.map_or_else(|| project.folder(), Ok)?;
-            if !output.is_quiet() {
-                complain(&format!(
-                    "using {}: site {site}, folder {}",
-                    project.path.display(),
-                    folder.display()
-                ));
-            }
-            (site, folder)
-        }
-    };
-    let edited = args.save.then(|| Project::edited(&args.site, &args.folder)).transpose()?;
-    let deploy = PreparedDeploy::prepare(args, output)?;
+    let context = ProjectContext::apply(&mut args, output)?;
+    let edit = || Project::edited(&args.site, &args.folder, context.options_to_save(&args));
+    let edited = args.save.then(edit).transpose()?;
+    let deploy = PreparedDeploy::prepare(args, context, output)?;
     let outcome = Box::pin(deploy.execute(&mut connect().await?, output)).await?;
     if outcome != CommandOutcome::Done {
         return Ok(outcome);
     }
-    let DeployArgs { dry_run, exclude, rules, .. } = &deploy.args;
-    let can_save = !dry_run && exclude.is_empty() && rules.is_empty();
     if let Some(project) = edited {
         project.save()?;
         if !output.is_quiet() {
-            complain(
-                "saved the site and folder in wcdn.toml for `wcdn deploy`; other options are not saved",
-            );
+            complain("saved the site, folder and options in wcdn.toml for `wcdn deploy`");
         }
-    } else if output.is_interactive() && can_save && project::locate().is_none() {
-        complain("add --save to remember the site and folder in wcdn.toml");
+    } else if output.is_interactive() && !deploy.args.dry_run && project::locate().is_none() {
+        complain("add --save to remember the site, folder and options in wcdn.toml");
     }
     Ok(outcome)
 }
@@ -111,28 +97,26 @@ impl PreparedDeploy {
         client: &mut Client,
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
-        if self.args.dry_run || self.args.max_cost.is_some() {
-            Box::pin(self.check_cost(client, output)).await?;
-        }
+        let (site, mut risks) = Box::pin(self.check(client, output)).await?;
         if self.args.dry_run {
             return Ok(CommandOutcome::Done);
         }
-        // Only new content is inspected, which keeps a redeploy fast. For a new site, that is every file.
-        let (site, is_inspected) = match fetch_site(client, &self.args.site).await {
-            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => {
-                self.confirm_sensitive_files(self.manifest.files.values().map(|(file, _)| file))?;
-                (self.create_site(client, output).await?, true)
+        let site = match site {
+            Some(site) => site,
+            None => {
+                let site = self.create_site(client, output).await?;
+                self.check_rule_targets(&site, |reason| matches!(reason, Reason::UnknownHost(_)))?;
+                site
             }
-            site => (site?, false),
         };
         let has_passwords = self.manifest.rules.has_passwords();
         if has_passwords {
             protection::check_support(&site)?;
         }
-        self.check_rule_targets(&site)?;
         self.note_excluded_live_assets(client, &site).await;
         client.raise_call_timeout(MIN_CALL_TIMEOUT);
-        let created = self.create_deploy(client).await?;
+        let mut created = self.create_deploy(client).await?;
+        self.review_created(&mut risks, &site, &mut created)?;
         protection::print_rule_warnings(&created.warnings);
         if created.is_protected {
             protection::warn_about_plain_text(&fetch_site(client, &site.name).await?);
@@ -144,9 +128,6 @@ impl PreparedDeploy {
         let missing: Option<Vec<_>> = created.missing.iter().map(find).collect();
         let missing =
             client.present(DEPLOY_LABEL, missing, "a file that is not in the manifest")?;
-        if !is_inspected {
-            self.confirm_sensitive_files(missing.iter().map(|(file, _)| file))?;
-        }
         let uploads = missing
             .iter()
             .zip(created.missing)
@@ -217,9 +198,36 @@ impl PreparedDeploy {
             unchanged: files.len() - uploaded,
             uploaded_bytes: uploads.iter().map(LocalFile::size).sum(),
             skipped: self.manifest.skipped.clone(),
+            risks,
         });
         let published = Published { site, deploy, change: response.change, upload };
         published.report(client, output, &self.args.wait).await
+    }
+
+    /// Runs every check that changes nothing, which is all of a dry run. Returns the site, if it exists, and the risks.
+    async fn check(
+        &self,
+        client: &mut Client,
+        output: &Output,
+    ) -> Result<(Option<Site>, Review), Failure> {
+        let existing = match fetch_site(client, &self.args.site).await {
+            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => None,
+            site => Some(site?),
+        };
+        let site = existing.clone().unwrap_or_default();
+        if existing.is_some() || self.args.dry_run {
+            self.check_rule_targets(&site, |_| true)?;
+        } else {
+            // The host name of a new site is unknown until it is created.
+            self.check_rule_targets(&site, |reason| !matches!(reason, Reason::UnknownHost(_)))?;
+        }
+        let risks = Box::pin(self.review(client, existing.as_ref())).await?;
+        risks.print();
+        if self.args.dry_run || self.args.max_cost.is_some() {
+            Box::pin(self.check_cost(client, output, &site, &risks)).await?;
+        }
+        self.decide(&risks, existing.as_ref())?;
+        Ok((existing, risks))
     }
 
     /// Creates the site, or returns it if a concurrent deploy has just created it.
@@ -232,7 +240,9 @@ impl PreparedDeploy {
                 complain(&format!("created site {}", site.name));
                 Ok(site)
             }
-            created => created,
+            created => {
+                created.map_err(|failure| site_name::explain_forbidden(failure, &self.args.site))
+            }
         }
     }
 

@@ -10,6 +10,7 @@ use super::{date, print_fields, warn_if_no_url};
 use crate::{
     args::{WaitArgs, sites::NoWaitArgs},
     client::Client,
+    commands::upload::review::Review,
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
@@ -37,6 +38,8 @@ pub(super) struct UploadSummary {
     pub(super) uploaded_bytes: u64,
     #[serde(serialize_with = "serialize_paths")]
     pub(super) skipped: Vec<PathBuf>,
+    #[serde(skip_serializing_if = "Review::is_empty")]
+    pub(super) risks: Review,
 }
 
 #[derive(Debug, Serialize)]

@@ -6,7 +6,7 @@ use serde::Serialize;
 use wcdn_json::estimates::CostEstimate;
 use wcdn_proto::{normalize_nfc, pb::admin::v1::EstimateCostResponse};
 
-use super::{PreparedUpload, estimate, prune::RemoteOnlyFile};
+use super::{PreparedUpload, estimate, prune::RemoteOnlyFile, review::Review};
 use crate::{
     output::{Output, complain},
     table::Table,
@@ -20,6 +20,7 @@ struct DryRunJson<'a> {
     files: Vec<PlannedFileJson<'a>>,
     excluded: Vec<Cow<'a, str>>,
     deleted: &'a [RemoteOnlyFile],
+    risks: &'a Review,
     #[serde(skip_serializing_if = "Option::is_none")]
     estimate: Option<CostEstimate>,
 }
@@ -36,6 +37,7 @@ pub(super) fn print(
     output: &Output,
     upload: &PreparedUpload,
     deleted: &[RemoteOnlyFile],
+    risks: &Review,
     cost: &EstimateCostResponse,
 ) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
@@ -50,6 +52,7 @@ pub(super) fn print(
         files: files.collect(),
         excluded,
         deleted,
+        risks,
         estimate: cost.cost_frost.map(|_| cost.clone().into()),
     };
     if output.is_json() {

@@ -41,16 +41,12 @@ impl ExclusionRules {
     pub(super) fn new(folder: &Path, patterns: &[String]) -> Result<Self, UploadError> {
         let relative_folder = relative_to_working_directory(folder);
         let base = relative_folder.as_deref().map(normalize_path).unwrap_or_default();
-        let folder_prefix = format!("{}/", normalize_path(folder).display());
         let mut flags = GitignoreBuilder::new(".");
         for pattern in patterns {
             let pattern = normalize_nfc(pattern);
             add_pattern(&mut flags, &pattern, "--exclude")?;
-            // Tab completion includes the source folder: with the source `dist`, `dist/maps` means `/maps`.
-            let completed =
-                pattern.strip_prefix("./").unwrap_or(&pattern).strip_prefix(&folder_prefix);
-            if let Some(rest) = completed.filter(|rest| !rest.is_empty() && folder_prefix != "/") {
-                add_pattern(&mut flags, &format!("/{rest}"), "--exclude")?;
+            if let Some(anchored) = completed_pattern(folder, &pattern) {
+                add_pattern(&mut flags, &anchored, "--exclude")?;
             }
         }
         let mut rules = Self {
@@ -148,6 +144,15 @@ impl ExclusionRules {
         }
         Ok(())
     }
+}
+
+/// Returns the meaning of a pattern that includes the source folder, as after tab completion: with the source `dist`,
+/// `dist/maps` means `/maps`.
+pub(crate) fn completed_pattern(folder: &Path, pattern: &str) -> Option<String> {
+    let prefix = format!("{}/", normalize_path(folder).display());
+    let pattern = normalize_nfc(pattern);
+    let rest = pattern.strip_prefix("./").unwrap_or(&pattern).strip_prefix(&prefix)?;
+    (!rest.is_empty() && prefix != "/").then(|| format!("/{rest}"))
 }
 
 fn has_hidden_name(path: &str) -> bool {

@@ -1,8 +1,17 @@
 //! Checks of the files before anything is sent: which are pages, which look sensitive, and which rules edges will ignore.
 
-use std::{collections::BTreeSet, fs, io::Read as _, path::Path};
+use std::{collections::BTreeMap, io::Read as _, path::Path};
 
-use super::{scan::LocalFile, sensitive, site_rules};
+use wcdn_proto::normalize_nfc;
+use wcdn_site::checks;
+
+use super::{
+    links,
+    review::{Review, Risk, RiskKind},
+    scan::LocalFile,
+    sensitive, site_rules,
+};
+use crate::args::UploadArgs;
 
 /// Bytes at the start of a file that are inspected.
 const INSPECTED_HEAD_BYTES: u64 = 64 << 10;
@@ -14,17 +23,29 @@ pub(super) struct UploadOrderAndWarnings {
     pub(super) assets: Vec<LocalFile>,
     /// HTML and rule files, which may refer to the assets.
     pub(super) pages: Vec<LocalFile>,
-    /// A path and a reason for each sensitive file or folder.
-    pub(super) sensitive: BTreeSet<String>,
+    /// The risks of making the files public.
+    pub(super) risks: Review,
     /// A warning for each ignored line of a rule file.
     pub(super) ignored_rules: Vec<String>,
 }
 
-pub(super) fn inspect_files<'a>(
-    files: impl Iterator<Item = &'a LocalFile>,
+pub(super) fn inspect_files(
+    files: &BTreeMap<String, LocalFile>,
+    args: &UploadArgs,
 ) -> UploadOrderAndWarnings {
+    let normalize = |path: &str| normalize_nfc(path.trim_start_matches("./")).into_owned();
+    let allowed: Vec<String> = args.allow.iter().map(|path| normalize(path)).collect();
+    let is_allowed = |file: &LocalFile| {
+        checks::is_allowed(&normalize(&file.name), &allowed)
+            || checks::is_allowed(&normalize(&file.path.to_string_lossy()), &allowed)
+    };
     let mut inspection = UploadOrderAndWarnings::default();
-    for local_file in files {
+    // A link that is the only source was chosen on purpose. Several sources may come from a wildcard.
+    let is_only_source = |file: &LocalFile| args.paths == std::slice::from_ref(&file.path);
+    inspection
+        .risks
+        .extend(links::outside_links(files, |file| is_only_source(file) || is_allowed(file)));
+    for local_file in files.values() {
         let is_rules = is_site_rules_file(&local_file.name);
         let head = read_file_head(
             local_file,
@@ -37,14 +58,9 @@ pub(super) fn inspect_files<'a>(
             let problem = "ignored: rule files apply only at the top level of the vault";
             inspection.ignored_rules.push(format!("{}: {problem}", local_file.name));
         }
-        inspection.sensitive.extend(sensitive_file_warning(local_file, &head));
-        if wcdn_site::ignored(&local_file.name, &head)
-            .iter()
-            .any(|it| it.reason.severity() == wcdn_site::Severity::RestrictsAccess)
-        {
-            inspection
-                .sensitive
-                .insert(format!("{} (access rules that edges ignore)", local_file.path.display()));
+        if !is_allowed(local_file) {
+            inspection.risks.extend(sensitive_file_risk(local_file, &head));
+            inspection.risks.extend(ignored_access_rules_risk(local_file, &head));
         }
         match is_html_page(&local_file.name, &head) {
             true => inspection.pages.push(local_file.clone()),
@@ -52,6 +68,11 @@ pub(super) fn inspect_files<'a>(
         }
     }
     inspection
+}
+
+/// Reads the start of a file, and returns a risk if the file looks like a secret.
+pub(crate) fn inspect_for_secrets(local_file: &LocalFile) -> Option<Risk> {
+    sensitive_file_risk(local_file, &read_file_head(local_file, INSPECTED_HEAD_BYTES))
 }
 
 /// Reads the start of a file. An unreadable file is reported when it is uploaded.
@@ -63,15 +84,26 @@ fn read_file_head(local_file: &LocalFile, limit: u64) -> Vec<u8> {
     head
 }
 
-/// Checks the local path, the name in the vault, the target of a symbolic link, and the content.
-fn sensitive_file_warning(local_file: &LocalFile, head: &[u8]) -> Option<String> {
+/// Checks the local path, the name in the vault, the targets of symbolic links, and the content.
+fn sensitive_file_risk(local_file: &LocalFile, head: &[u8]) -> Option<Risk> {
     let path = local_file.path.to_string_lossy();
-    let target = fs::read_link(&local_file.path).unwrap_or_default();
+    let targets = links::target_names(&local_file.path);
+    let by_target = targets.iter().find_map(|target| sensitive::detect_by_name(target, head));
     let (location, reason) = sensitive::detect_by_name(&path, head)
         .or_else(|| sensitive::detect_by_name(&local_file.name, head))
-        .or_else(|| Some((&*path, sensitive::detect_by_name(&target.to_string_lossy(), head)?.1)))
+        .or_else(|| Some((&*path, by_target?.1)))
         .or_else(|| Some((&*path, sensitive::detect_by_content(head)?)))?;
-    Some(format!("{} ({reason})", if location == "-" { &local_file.name } else { location }))
+    let location = if location == "-" { local_file.name.as_str() } else { location };
+    Some(Risk::of_path(RiskKind::SensitiveFile, location, reason))
+}
+
+fn ignored_access_rules_risk(local_file: &LocalFile, head: &[u8]) -> Option<Risk> {
+    let ignored = wcdn_site::ignored(&local_file.name, head);
+    let restricts =
+        ignored.iter().any(|it| it.reason.severity() == wcdn_site::Severity::RestrictsAccess);
+    let path = local_file.path.to_string_lossy();
+    restricts
+        .then(|| Risk::of_path(RiskKind::SensitiveFile, &path, "access rules that edges ignore"))
 }
 
 fn is_site_rules_file(name: &str) -> bool {

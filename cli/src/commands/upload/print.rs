@@ -10,6 +10,7 @@ use wcdn_proto::pb::admin::v1::File;
 use super::{
     UploadResults, is_failed,
     prune::RemoteOnlyFile,
+    review::Review,
     summary::{describe_url, single_file},
 };
 use crate::{
@@ -32,6 +33,8 @@ struct UploadResultsJson<'a> {
     /// Present with `--delete`.
     #[serde(skip_serializing_if = "Option::is_none")]
     deleted: Option<&'a [RemoteOnlyFile]>,
+    #[serde(skip_serializing_if = "Review::is_empty")]
+    risks: &'a Review,
 }
 
 #[derive(Debug, Serialize)]
@@ -55,7 +58,12 @@ pub(super) fn print_upload_results(output: &Output, results: &UploadResults) -> 
         let held_pages =
             results.held_pages.iter().map(|name| FailedUploadJson { name, problem: problem() });
         let (failed, deleted) = (failed.chain(held_pages).collect(), results.trashed.as_deref());
-        return output.document(&UploadResultsJson { files, failed, deleted });
+        return output.document(&UploadResultsJson {
+            files,
+            failed,
+            deleted,
+            risks: &results.risks,
+        });
     }
     if let Some(file) = single_file(output, results) {
         let size = bytes(file.current.as_ref().map_or(0, |version| version.size));

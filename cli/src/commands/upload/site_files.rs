@@ -1,23 +1,13 @@
-//! The parts of an upload that `wcdn deploy` uses: the check for sensitive files and the transfer.
+//! Transfers the files of `wcdn deploy`.
 
 use wcdn_proto::Span;
 
-use super::{
-    LocalFile, UploadResults, inspect, pool::UploadPool, print_sensitive_files,
-    source::UploadSettings,
-};
+use super::{LocalFile, UploadResults, pool::UploadPool, source::UploadSettings};
 use crate::{args::UploadArgs, client::Client, failure::Failure, progress::Progress};
 
 /// Small files are limited by round trips, and share commits. Many large ones would time out on a slow link.
 const DEFAULT_JOBS: u16 = 32;
 const DEFAULT_LARGE_JOBS: u16 = 8;
-
-/// Warns of sensitive files, and returns whether any file looks sensitive.
-pub(crate) fn print_warnings<'a>(files: impl Iterator<Item = &'a LocalFile>) -> bool {
-    let inspection = inspect::inspect_files(files);
-    print_sensitive_files(&inspection.sensitive);
-    !inspection.sensitive.is_empty()
-}
 
 /// Uploads files to an unencrypted vault, and returns the name and the failure of each rejected file.
 ///
@@ -53,6 +43,9 @@ fn default_args() -> UploadArgs {
         max_cost: None,
         headers: Vec::new(),
         yes: false,
+        strict: false,
+        allow: Vec::new(),
+        require_encryption: false,
         force: false,
         tags: Vec::new(),
         epochs: 0,

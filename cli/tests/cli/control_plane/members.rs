@@ -160,7 +160,7 @@ impl MemberService for Service {
             VaultSecret { sealed_to, sealed: sealed.unwrap_or_default(), ..secret.clone() }
         };
         let secrets = if encrypted { safe.secrets.iter().map(told).collect() } else { Vec::new() };
-        Ok(Response::new(ListVaultSecretsResponse { secrets, encrypted }))
+        Ok(Response::new(ListVaultSecretsResponse { secrets, encrypted, ..Default::default() }))
     }
 
     async fn add_vault_secret(

@@ -235,12 +235,9 @@ async fn keys_can_be_limited_to_deploys_or_previews() {
         for line in ["deploy dist --site blog", &format!("rollback blog {first}")] {
             assert_eq!(ci.cli.run(line).await.status.success(), may_go_live, "{line}");
         }
-        for line in [
-            "sites delete blog",
-            "sites unprotect blog",
-            "sites update blog --force-https",
-            "deploy dist --site other",
-        ] {
+        ci.assert_fails("deploy dist --site other", "cannot create sites").await;
+        for line in ["sites delete blog", "sites unprotect blog", "sites update blog --force-https"]
+        {
             ci.assert_fails(line, "files:write").await;
         }
         for vault in ["ann", "site-blog"] {

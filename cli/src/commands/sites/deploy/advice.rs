@@ -1,9 +1,6 @@
 //! Checks of a deploy's files against its rules: what should stay private, and what would not work.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    io::Read as _,
-};
+use std::{collections::BTreeMap, io::Read as _};
 
 use http::header::CONTENT_ENCODING;
 use wcdn_site::{
@@ -12,7 +9,13 @@ use wcdn_site::{
 };
 
 use super::report::Report;
-use crate::commands::upload::LocalFile;
+use crate::{
+    args::sites::DeployArgs,
+    commands::upload::{
+        LocalFile, links,
+        review::{Review, Risk, RiskKind},
+    },
+};
 
 type Files = BTreeMap<String, LocalFile>;
 
@@ -21,43 +24,41 @@ pub(super) fn private_paths(
     files: &Files,
     rules: &Rules,
     function_folders: &[String],
-    allowed: &[String],
+    args: &DeployArgs,
     report: &mut Report,
-) -> BTreeSet<String> {
-    let (mut private, mut hidden) = (BTreeSet::new(), Vec::new());
-    let gates = report.gates.iter().filter(|path| {
-        !checks::is_allowed(path.trim_start_matches('/').trim_start_matches("./"), allowed)
-    });
-    private.extend(gates.map(|path| format!("{path} (may protect the site, but will not run)")));
+) -> Review {
+    let mut private = Review::default();
+    let mut add =
+        |path: &str, reason: &str| private.add(Risk::of_path(RiskKind::PrivateFile, path, reason));
+    for path in &report.gates {
+        add(path, "may protect the site, but will not run");
+    }
     let guards: Vec<_> = report.guarded.iter().map(|path| format!("{path} / 403!")).collect();
     let guards = Rules::parse_for_site(guards.join("\n").as_bytes(), b"");
-    for (name, file) in files.iter().filter(|(name, _)| !checks::is_allowed(name, allowed)) {
-        if guards.is_forced(name, None) {
-            private.insert(format!("{name} (hidden by a rule that this deploy does not apply)"));
+    let find_reason = |name: &str, file: &LocalFile| {
+        if is_server_code(name, file, function_folders) {
+            Some("server code")
+        } else if guards.is_forced(name, None) {
+            Some("hidden by a rule that this deploy does not apply")
+        } else {
+            matches!(forced_status(rules, name), Some(401 | 403))
+                .then_some("a rule denies access to it")
         }
-        let is_handler = || {
-            name.starts_with("functions/")
-                && ["onRequest", "exports.handler"].iter().any(|it| read_start(file).contains(it))
-        };
-        let is_code = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".go", ".rb", ".php"]
-            .iter()
-            .any(|end| name.ends_with(end));
-        let function = (is_code && (checks::is_allowed(name, function_folders) || is_handler()))
-            .then_some(&**name);
-        private.extend(
-            checks::server_bundle(name).or(function).map(|path| format!("{path} (server code)")),
-        );
-        // Every error page counts as present here, so that the result has the rule's status.
-        if rules.is_forced(name, None)
-            && let Selection::File { status, name: Some(page), .. } =
-                deploy::select(rules, name, None, |_| Some(()))
-            && page != *name
+    };
+    let root = args.folder.canonicalize().unwrap_or_default();
+    let mut hidden = Vec::new();
+    for (name, file) in files.iter().filter(|(name, _)| !checks::is_allowed(name, &args.allow)) {
+        if let Some(reason) = find_reason(name, file) {
+            add(checks::server_bundle(name).unwrap_or(name), reason);
+        } else if file.path.is_symlink()
+            && let Some(target) = links::final_target(&file.path, &root)
+            && !checks::is_allowed(&target, &args.allow)
+            && let Some(reason) = find_reason(&target, file)
         {
-            match status.as_u16() {
-                401 | 403 => drop(private.insert(format!("{name} (a rule denies access to it)"))),
-                400..500 => hidden.push(name),
-                _ => {}
-            }
+            add(name, &format!("links to {target}: {reason}"));
+        }
+        if matches!(forced_status(rules, name), Some(400 | 402 | 404..500)) {
+            hidden.push(name);
         }
     }
     if let [first, others @ ..] = &hidden[..] {
@@ -66,6 +67,30 @@ pub(super) fn private_paths(
         report.warn(format!("a rule hides {first}{others}, but every deployed file is public on Walrus; list private files in .wcdnignore"));
     }
     private
+}
+
+fn is_server_code(name: &str, file: &LocalFile, function_folders: &[String]) -> bool {
+    let is_handler = || {
+        name.starts_with("functions/")
+            && ["onRequest", "exports.handler"].iter().any(|it| read_start(file).contains(it))
+    };
+    let is_code = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".go", ".rb", ".php"]
+        .iter()
+        .any(|end| name.ends_with(end));
+    checks::server_bundle(name).is_some()
+        || (is_code && (checks::is_allowed(name, function_folders) || is_handler()))
+}
+
+/// Returns the status of a forced rule that serves another page in place of a file.
+fn forced_status(rules: &Rules, name: &str) -> Option<u16> {
+    if !rules.is_forced(name, None) {
+        return None;
+    }
+    // Every error page counts as present here, so that the result has the rule's status.
+    match deploy::select(rules, name, None, |_| Some(())) {
+        Selection::File { status, name: Some(page), .. } if page != name => Some(status.as_u16()),
+        _ => None,
+    }
 }
 
 /// Suggests rules that the site probably needs.

@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::{PlannedFile, Site};
 use super::PreparedDeploy;
 use crate::{
     client::Client,
-    commands::{sites::fetch_site, upload::estimate},
+    commands::upload::{estimate, review::Review},
     failure::Failure,
     output::Output,
     text::count,
@@ -19,25 +19,19 @@ impl PreparedDeploy {
         &self,
         client: &mut Client,
         output: &Output,
+        site: &Site,
+        risks: &Review,
     ) -> Result<(), Failure> {
-        let site = match fetch_site(client, &self.args.site).await {
-            Err(failure) if failure.is_refused_for("SITE_UNKNOWN") => Site::default(),
-            site => site?,
-        };
-        // The first encrypted deploy reuses no file, and a file without a digest counts as new.
-        let reuses_files = site.server_side_encryption || !self.manifest.rules.has_passwords();
-        let files = self.manifest.files.values().map(|(file, hash)| PlannedFile {
-            name: String::new(),
-            size: file.size(),
-            digest: if reuses_files { hash.as_bytes().to_vec().into() } else { Default::default() },
-        });
-        let files: Vec<_> = files.collect();
+        let files = self.planned_files(site, self.manifest.files.keys());
         let cost = estimate::request(client, &site.vault_id, 0, &files).await?;
         if self.args.dry_run {
-            self.check_rule_targets(&site)?;
-            self.print_sensitive_files(self.manifest.files.values().map(|(file, _)| file));
             if output.is_json() {
-                output.document(&json!({"dryRun": true, "files": files.len(), "estimate": CostEstimate::from(cost.clone())}))?;
+                output.document(&json!({
+                    "dryRun": true,
+                    "files": files.len(),
+                    "estimate": CostEstimate::from(cost.clone()),
+                    "risks": risks,
+                }))?;
             } else {
                 output.remark(&format!(
                     "dry run, nothing was changed: {} to deploy",
@@ -52,5 +46,21 @@ impl PreparedDeploy {
             estimate::check_limits(&cost, &paths)?;
         }
         Ok(())
+    }
+
+    /// Describes these paths of the manifest for an estimate.
+    pub(super) fn planned_files<'a>(
+        &self,
+        site: &Site,
+        paths: impl Iterator<Item = &'a String>,
+    ) -> Vec<PlannedFile> {
+        // The first encrypted deploy reuses no file, and a file without a digest counts as new.
+        let reuses_files = site.server_side_encryption || !self.manifest.rules.has_passwords();
+        let files = paths.map(|path| &self.manifest.files[path]).map(|(file, hash)| PlannedFile {
+            name: String::new(),
+            size: file.size(),
+            digest: if reuses_files { hash.as_bytes().to_vec().into() } else { Default::default() },
+        });
+        files.collect()
     }
 }

@@ -1,7 +1,7 @@
 //! Scans, validates and hashes the folder of a deploy, without contacting the control plane.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     io::Read as _,
     num::NonZeroUsize,
     path::{Path, PathBuf},
@@ -13,17 +13,20 @@ use std::{
 };
 
 use blake3::{Hash, Hasher};
+use wcdn_proto::normalize_nfc;
 use wcdn_site::checks;
 
 use super::{
     advice,
     report::Report,
     rules::{SiteRules, read_host_configs},
+    settings::ProjectContext,
 };
 use crate::{
     args::sites::DeployArgs,
     commands::upload::{
-        LocalFile,
+        LocalFile, inspect_for_secrets, links,
+        review::{Review, Risk},
         site_scan::{self, MAX_FILES, SiteScan},
     },
     config::project,
@@ -43,13 +46,15 @@ pub(super) struct Manifest {
     pub(super) rules: SiteRules,
     /// Hidden and excluded paths. Those of folders end with a slash.
     pub(super) skipped: Vec<PathBuf>,
-    /// Paths that the site's previous host did not serve, each with the reason.
-    pub(super) private: BTreeSet<String>,
+    /// The risks that do not depend on the site.
+    pub(super) risks: Review,
+    /// The files that look like secrets and are not allowed, by path. They are risks only if their content is new.
+    pub(super) sensitive: BTreeMap<String, Risk>,
 }
 
 impl Manifest {
-    /// Reads a folder, and prints its warnings and errors.
-    pub(super) fn read(args: &DeployArgs) -> Result<Self, Failure> {
+    /// Reads a folder, and prints its warnings and errors. Adds the project's allowed paths to `args`.
+    pub(super) fn read(args: &mut DeployArgs, context: &ProjectContext) -> Result<Self, Failure> {
         let folder = args.folder.as_path();
         let path = folder.to_owned();
         let metadata = folder.metadata();
@@ -71,6 +76,7 @@ impl Manifest {
         if files.is_empty() {
             return Err(SiteError::EmptyFolder { path, all_skipped: !skipped.is_empty() }.into());
         }
+        context.add_saved_allow(&files, &mut args.allow);
         let mut report = Report::default();
         for warning in warnings {
             report.warn(warning);
@@ -82,7 +88,10 @@ impl Manifest {
             );
         }
         let parsed = rules.parse();
-        let private = advice::private_paths(&files, &parsed, &functions, &args.allow, &mut report);
+        let mut risks = advice::private_paths(&files, &parsed, &functions, args, &mut report);
+        let is_allowed =
+            |file: &LocalFile| checks::is_allowed(&normalize_nfc(&file.name), &args.allow);
+        risks.extend(links::outside_links(&files, is_allowed));
         report.print(args.strict)?;
         // The configuration in a project's root may cover `/` too.
         let suggestion = find_build_folder(folder).filter(|_| !files.contains_key(INDEX));
@@ -92,9 +101,18 @@ impl Manifest {
             return Err(SiteError::NoIndex { path, suggestion }.into());
         }
         rules.notices.extend(advice::hints(&files, &parsed));
-        let hashes = hash_in_parallel(&files.values().collect::<Vec<_>>())?;
-        let files = files.into_iter().zip(hashes).map(|((name, file), hash)| (name, (file, hash)));
-        Ok(Self { files: files.collect(), rules, skipped, private })
+        let results = map_in_parallel(&files.values().collect::<Vec<_>>(), |file| {
+            (hash(file), inspect_for_secrets(file))
+        });
+        let mut hashed = BTreeMap::new();
+        let mut sensitive = BTreeMap::new();
+        for ((name, file), (hash, risk)) in files.into_iter().zip(results) {
+            if let Some(risk) = risk.filter(|_| !is_allowed(&file)) {
+                sensitive.insert(name.clone(), risk);
+            }
+            hashed.insert(name, (file, hash?));
+        }
+        Ok(Self { files: hashed, rules, skipped, risks, sensitive })
     }
 
     /// Returns the entry that marks the folder as a project's source code instead of its build output.
@@ -129,16 +147,15 @@ pub(super) fn find_build_folder(folder: &Path) -> Option<PathBuf> {
     candidates.find(|candidate| candidate.join(INDEX).is_file())
 }
 
-/// Hashes the files with one thread per core, and returns the hashes in the same order.
-fn hash_in_parallel(files: &[&LocalFile]) -> Result<Vec<Hash>, UploadError> {
-    let results: Vec<OnceLock<Result<Hash, UploadError>>> =
-        files.iter().map(|_| OnceLock::new()).collect();
+/// Reads the files with one thread per core, and returns the results in the same order.
+fn map_in_parallel<T: Send + Sync>(files: &[&LocalFile], read: fn(&LocalFile) -> T) -> Vec<T> {
+    let results: Vec<OnceLock<T>> = files.iter().map(|_| OnceLock::new()).collect();
     let next = AtomicUsize::new(0);
     let work = || {
         loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
             let Some((file, result)) = files.get(index).zip(results.get(index)) else { return };
-            result.get_or_init(|| hash(file));
+            result.get_or_init(|| read(file));
         }
     };
     thread::scope(|scope| {
@@ -146,7 +163,7 @@ fn hash_in_parallel(files: &[&LocalFile]) -> Result<Vec<Hash>, UploadError> {
             scope.spawn(work);
         }
     });
-    results.into_iter().map(|result| result.into_inner().expect("every file was hashed")).collect()
+    results.into_iter().map(|result| result.into_inner().expect("every file was read")).collect()
 }
 
 fn hash(file: &LocalFile) -> Result<Hash, UploadError> {
@@ -168,7 +185,8 @@ mod tests {
     fn read(folder: &Path) -> Manifest {
         let matches = DeployArgs::augment_args(Command::new("deploy")).get_matches_from(["deploy"]);
         let defaults = DeployArgs::from_arg_matches(&matches).unwrap();
-        Manifest::read(&DeployArgs { folder: folder.to_owned(), ..defaults }).unwrap()
+        let mut args = DeployArgs { folder: folder.to_owned(), ..defaults };
+        Manifest::read(&mut args, &ProjectContext::default()).unwrap()
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::{
 
 use wcdn_proto::{site::is_asset_path, written};
 use wcdn_site::{
-    HEADERS, Ignored, REDIRECTS, Rules, Severity,
+    HEADERS, Ignored, REDIRECTS, Reason, Rules, Severity,
     checks::{self, HOST_CONFIG_FILES, RULE_FILES},
     is_blank,
     passwords::first_rule_line,
@@ -17,6 +17,7 @@ use wcdn_site::{
 
 use super::{
     convert::{Conversion, ConvertedRule},
+    middleware,
     report::Report,
 };
 use crate::{
@@ -86,7 +87,7 @@ impl SiteRules {
             Self { redirects: redirects?, headers: headers?, sources, notices: Vec::new() };
         let parent = args.folder.parent().filter(|it| !is_same_file(&it.join("."), Path::new(".")));
         for project in [Path::new("")].into_iter().chain(parent) {
-            report_project(project, &args.folder, &configs, report)?;
+            report_project(project, args, &configs, report)?;
         }
         for (path, mut config) in configs {
             let found = rules.sources.len();
@@ -162,9 +163,12 @@ impl SiteRules {
         &self,
         hosts: &[String],
         has_file: impl Fn(&str) -> bool,
+        is_reported: fn(&Reason) -> bool,
     ) -> Report {
         let check = |file: &RuleFile| {
-            file.describe(checks::ineffective_rules(file.name, &file.content, hosts, &has_file))
+            let mut rules = checks::ineffective_rules(file.name, &file.content, hosts, &has_file);
+            rules.retain(|rule| is_reported(&rule.reason));
+            file.describe(rules)
         };
         Report {
             problems: [check(&self.redirects), check(&self.headers)].concat(),
@@ -264,10 +268,11 @@ fn convert(path: &Path) -> Result<Conversion, UploadError> {
 /// Points out the rule files and middleware in a project's folder, which do not apply. Their access rules count if they are for this build.
 fn report_project(
     project: &Path,
-    folder: &Path,
+    args: &DeployArgs,
     applied: &HostConfigs,
     report: &mut Report,
 ) -> Result<(), UploadError> {
+    let folder = &args.folder;
     let contains_folder = |parent: &Path| {
         Some(folder.canonicalize().ok()?.starts_with(project.join(parent).canonicalize().ok()?))
     };
@@ -300,22 +305,8 @@ fn report_project(
             report_restrictions(name, &path, report)?;
         }
     }
-    let edge_functions = project
-        .join("netlify/edge-functions")
-        .read_dir()
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|it| it.path());
-    let middleware =
-        ["middleware.js", "middleware.ts", "functions/_middleware.js", "functions/_middleware.ts"]
-            .map(|name| project.join(name));
-    for path in edge_functions.chain(middleware).filter(|path| is_inside && path.is_file()) {
-        let code = decode(&read(&path)?).to_ascii_lowercase();
-        match ["401", "403", "authenticate", "password", "login"]
-            .iter()
-            .any(|word| code.contains(word))
-        {
+    for path in middleware::find(project, &args.allow).into_iter().filter(|_| is_inside) {
+        match middleware::may_check_login(&decode(&read(&path)?)) {
             true => report.gates.push(path.display().to_string()),
             false => report
                 .warn(format!("{} has no effect, because WCDN runs no functions", path.display())),

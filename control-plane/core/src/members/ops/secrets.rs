@@ -26,6 +26,7 @@ pub async fn list_secrets(
 ) -> Result<admin::ListVaultSecretsResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let encrypted = vault.settings.is_encrypted;
+    let server_side_encryption = vault.settings.server_side_encryption;
     let recipient = recipient_or_none(request.recipient)?;
     let query = records.store.secrets_for_recipient(&vault.id, &recipient);
     let mut found = records.store.in_time(query).await?;
@@ -33,7 +34,8 @@ pub async fn list_secrets(
         // An upload-only key may be embedded in a web page, so return only what it needs to encrypt.
         let latest =
             found.all.into_iter().take(1).map(|(secret, _)| secret.to_wire_for_uploaders());
-        return Ok(admin::ListVaultSecretsResponse { secrets: latest.collect(), encrypted });
+        let secrets = latest.collect();
+        return Ok(admin::ListVaultSecretsResponse { secrets, encrypted, server_side_encryption });
     }
     // Only the first secret in the list reports its recipients.
     let mut sealed_to = Some(std::mem::take(&mut found.sealed_to));
@@ -41,7 +43,7 @@ pub async fn list_secrets(
         secret.to_wire(sealed_to.take().unwrap_or_default(), sealed.unwrap_or_default())
     };
     let secrets = found.all.into_iter().map(to_wire).collect();
-    Ok(admin::ListVaultSecretsResponse { secrets, encrypted })
+    Ok(admin::ListVaultSecretsResponse { secrets, encrypted, server_side_encryption })
 }
 
 pub async fn add_secret(

@@ -1,0 +1,126 @@
+//! The review that precedes a deploy, and the options that `wcdn.toml` saves.
+
+use std::{fs, os::unix::fs::symlink};
+
+use serde_json::json;
+use wcdn_tests::{Fleet, sites};
+
+use super::{fail, run_json};
+use crate::cli_transfers::User;
+
+async fn user_with_key(fleet: &Fleet, arguments: &str) -> User {
+    let (key, _) = User::of(fleet).succeed(&format!("keys create {arguments} -q")).await;
+    User::at(fleet.cluster.control_plane().unwrap().grpc, key.trim())
+}
+
+async fn assert_stops(user: &User, line: &str, message: &str) {
+    let error = fail(user, line, 2).await;
+    assert!(error.contains(message), "{line}: {error}");
+}
+
+#[tokio::test]
+async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
+    let (fleet, _) = sites::fleet(|_| {}).await;
+    let user = User::of(&fleet);
+    let home = user.home.path();
+    for name in ["dist/index.html", "dist/drafts/a", "notes.txt", ".aws/config", "_worker.js"] {
+        user.write(name, name);
+    }
+    user.write("dist/.wcdnignore", "drafts/");
+    symlink(".aws/config", home.join("chain")).unwrap();
+    symlink(".aws", home.join("folder")).unwrap();
+    symlink("index.html", home.join("dist/inside.html")).unwrap();
+    let link = home.join("dist/link");
+    for (target, flags, message) in [
+        ("../notes.txt", "--strict --yes", "found 1 risk and"),
+        ("drafts/a", "--strict", "dist/link links to"),
+        ("../chain", "", "dist/link (credentials)"),
+        ("../folder/config", "", "dist/link (credentials)"),
+        ("../_worker.js", "", "_worker.js: server code"),
+    ] {
+        symlink(target, &link).unwrap();
+        assert_stops(&user, &format!("deploy dist --site blog {flags}"), message).await;
+        fs::remove_file(&link).unwrap();
+    }
+    user.write("src/middleware.ts", "redirect('/login')");
+    assert_stops(&user, "deploy dist --site blog", "src/middleware.ts (may protect").await;
+
+    let outside = tempfile::NamedTempFile::new().unwrap();
+    symlink(outside.path(), &link).unwrap();
+    user.write("wcdn.toml", "site = 'blog'\ndir = 'dist'\nallow = ['link', 'src/middleware.ts']");
+    assert_stops(&user, "deploy --strict", "outside the project").await;
+    assert_eq!(run_json(&user, "deploy --strict --allow link --dry-run").await["risks"], json!([]));
+    assert_eq!(run_json(&user, "sites").await, json!({"sites": []}));
+
+    let planned = run_json(&user, "deploy --dry-run").await;
+    assert_eq!(planned["risks"][0]["kind"], "outside-link");
+    assert_eq!(run_json(&user, "deploy").await["risks"], planned["risks"]);
+}
+
+#[tokio::test]
+async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
+    let (fleet, _) = sites::fleet(|_| {}).await;
+    let operator = User::of(&fleet);
+    let files = [("dist/index.html", "home"), ("dist/staff/plan.html", "plan")];
+    operator.succeed("sites create wiki").await;
+    let ci = user_with_key(&fleet, "ci --scope sites:deploy --vault site-wiki").await;
+    let previews = user_with_key(&fleet, "pr --scope sites:preview --vault site-wiki").await;
+    for (name, content) in files {
+        ci.write(name, content);
+        previews.write(name, content);
+    }
+    assert_stops(&ci, "deploy dist --site wikki --strict", "the existing site wiki").await;
+    let error = fail(&ci, "deploy dist --site wikki", 3).await;
+    assert!(error.contains("no site named wikki") && !error.contains("files:write"), "{error}");
+
+    let line = "deploy dist --site wiki --strict --require-encryption";
+    assert_stops(&ci, line, "wcdn sites protect wiki").await;
+    ci.write("dist/_headers", "/staff/*\n  Basic-Auth: ann:sesame");
+    ci.succeed(&format!("{line} --spa")).await;
+    assert_stops(&ci, line, "--accept dropped-fallback").await;
+    ci.write("dist/_headers", "");
+    assert_stops(&ci, &format!("{line} --spa --yes"), "protects /staff/*").await;
+    let deploys = run_json(&ci, "deploys list --site wiki").await;
+    assert_eq!(deploys["deploys"].as_array().unwrap().len(), 1);
+    assert_stops(&previews, &format!("{line} --preview"), "--accept dropped-passwords").await;
+
+    ci.succeed(&format!("{line} --accept dropped-passwords,dropped-fallback")).await;
+    assert_eq!(sites::get(&fleet, 0, "wiki.localhost", "/staff/plan.html").await.status, 200);
+
+    operator.succeed("vaults create open").await;
+    operator.succeed("vaults create safe --server-side-encryption").await;
+    let uploader = user_with_key(&fleet, "uploads --scope files:upload").await;
+    uploader.write("a.txt", "private");
+    assert_stops(&uploader, "upload a.txt --vault open --require-encryption", "not encrypted")
+        .await;
+    uploader.succeed("upload a.txt --vault safe --require-encryption").await;
+}
+
+#[tokio::test]
+async fn saved_options_apply_until_a_flag_overrides_them() {
+    let (fleet, _) = sites::fleet(|_| {}).await;
+    let user = User::of(&fleet);
+    for name in ["index.html", "drafts/a.html", "a.map"] {
+        user.write(&format!("dist/{name}"), name);
+    }
+    user.write("netlify.toml", "[[redirects]]\nfrom='/old'\nto='/'");
+    let options = "--spa --strict --exclude drafts --rules netlify.toml";
+    user.succeed(&format!("deploy dist --site shop --save {options}")).await;
+    assert_eq!(run_json(&user, "deploy --exclude *.map").await["deploy"]["files"], 1);
+    for (path, status) in [("/cart/1", 200), ("/old", 301)] {
+        assert_eq!(sites::get(&fleet, 0, "shop.localhost", path).await.status, status, "{path}");
+    }
+    assert_stops(&user, "deploy dist --site other --preview", "wcdn.toml names the site shop")
+        .await;
+    assert_stops(&user, "deploy --spa=false", "dropped-fallback").await;
+    assert_eq!(run_json(&user, "deploy --no-saved-options --dry-run").await["files"], 3);
+
+    user.succeed("deploy --spa=false --strict=false --save").await;
+    assert_eq!(
+        fs::read_to_string(user.home.path().join("wcdn.toml")).unwrap(),
+        "site = \"shop\"\ndir = \"dist\"\nexclude = [\"drafts\"]\nrules = [\"netlify.toml\"]\n"
+    );
+    user.write("wcdn.toml", "require_encryptoin = true");
+    assert_stops(&user, "deploy dist --site shop --rules netlify.toml --strict", "unknown key")
+        .await;
+}
