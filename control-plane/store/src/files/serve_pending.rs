@@ -21,12 +21,14 @@ impl Store {
             false => "DELETE FROM features WHERE name = 'serve_pending'",
         };
         self.transaction(None, |mut tx| async move {
-sqlx::query(change).execute(&mut *tx).await?;
-// Edges that have cached these names must agree with those that look them up.
-let select = "SELECT id FROM blobs WHERE spool <> '' UNION ALL SELECT id FROM blobs WHERE retained <> ''";
-let pending: Vec<Vec<u8>> = sqlx::query_scalar(select).fetch_all(&mut *tx).await?;
-names::enqueue_for_blobs(&mut tx, &pending).await?;
-Ok(Commit(tx, ()))
-}).await
+            sqlx::query(change).execute(&mut *tx).await?;
+            // Edges that have cached these names must agree with those that look them up.
+            let select = "SELECT id FROM blobs WHERE spool <> '' \
+                          UNION ALL SELECT id FROM blobs WHERE retained <> ''";
+            let pending: Vec<Vec<u8>> = sqlx::query_scalar(select).fetch_all(&mut *tx).await?;
+            names::enqueue_for_blobs(&mut tx, &pending).await?;
+            Ok(Commit(tx, ()))
+        })
+        .await
     }
 }
