@@ -282,8 +282,8 @@ pub(crate) struct VaultSettingsArgs {
     /// --server-side-encryption]
     #[arg(long, value_name = "MODE")]
     pub(crate) access: Option<AccessArg>,
-    /// Encrypt new files on the control plane, so that Walrus holds only ciphertext. Edges decrypt them for named and
-    /// signed URLs. Existing files stay in plain text. This setting cannot be turned off
+    /// Encrypt new and unsent files on the control plane, so that Walrus holds only ciphertext. Edges decrypt them for named and
+    /// signed URLs. Files already on Walrus stay in plain text. This setting cannot be turned off
     #[arg(long)]
     pub(crate) server_side_encryption: bool,
     /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate

@@ -54,7 +54,7 @@ pub(super) fn confirm_enabled(vault: &Vault) -> Result<(), Failure> {
     }
     if let Some(files @ 1..) = vault.plain_text_files {
         print_warning(&format!(
-            "only new versions are encrypted; {} will remain in plain text on Walrus until the storage expires",
+            "versions that were already sent are not encrypted; {} will remain in plain text on Walrus until the storage expires",
             count(files, "file")
         ));
     }

@@ -10,7 +10,7 @@ use wcdn_proto::{
     chunks::chunk_range,
     pb::edge::v1::{ReadPendingRequest, ReadPendingResponse},
 };
-use wcdn_store::files::model::FileId;
+use wcdn_store::files::model::{FileId, NameChange};
 
 use crate::{
     refusal::Refusal,
@@ -57,7 +57,12 @@ impl PendingReads {
         let (store, owner) = (&s3.records.store, OwnerKey(owner_key));
         let slot = timeout(MAX_WAIT, self.spool_slots.acquire(owner)).await.map_err(|_| BUSY)?;
         let Some(range) = chunk.map(|index| chunk_range(upload.size, index)) else {
-            let hashes = store.in_time(store.chunk_hashes(&file, version)).await?;
+            let hashes = store.in_time(store.chunk_hashes(&file, version, &upload.digest)).await?;
+            if hashes.is_none() {
+                // The version may have just been encrypted. The edge routes the request again, and needs that event.
+                drop(slot);
+                s3.records.log.names.announce(NameChange::Replaced, false).await;
+            }
             return Ok(ReadPendingResponse { data: hashes.ok_or(Refusal::NoUpload)?.into() });
         };
         // The name becomes part of a path.
@@ -69,15 +74,23 @@ impl PendingReads {
             return Ok(ReadPendingResponse { data });
         }
         // A response that began before certification continues from Walrus.
-        let content = store
+        let object = store
             .in_time(store.find_version_as_object(&file, version))
             .await?
-            .and_then(|object| object.content)
             .ok_or(Refusal::NoUpload)?;
+        let content = object.content.as_ref().ok_or(Refusal::NoUpload)?;
+        // One that began before the version was encrypted continues with the plain text.
+        let encryption = content.version.encryption.as_ref();
+        let wants_plain_text = encryption.is_some_and(|it| it.digest[..] == upload.digest[..]);
         drop(slot);
         let _slot = timeout(MAX_WAIT, self.walrus_slots.acquire(owner)).await.map_err(|_| BUSY)?;
         let read = async {
-            objects::read_stored(s3, &content, range).await?.try_collect::<Vec<Bytes>>().await
+            let pieces = if wants_plain_text {
+                objects::read(s3, &object, range).await?
+            } else {
+                objects::read_stored(s3, content, range).await?
+            };
+            pieces.try_collect::<Vec<Bytes>>().await
         };
         let stored = content.version.stored.content;
         let pieces = Box::pin(read)

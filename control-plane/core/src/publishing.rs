@@ -27,6 +27,7 @@ mod request;
 mod schedule;
 pub(crate) mod sources;
 mod tusky;
+mod unsent;
 mod worker;
 
 use std::{

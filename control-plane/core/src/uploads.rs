@@ -42,7 +42,9 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-pub(crate) use self::{admission::MAX_SMALL_BYTES, staging::small_file_cid};
+pub(crate) use self::{
+    admission::MAX_SMALL_BYTES, encryption::encrypt_pending_blob, staging::small_file_cid,
+};
 pub use self::{
     checksum::Checksum,
     identity::ContentHasher,

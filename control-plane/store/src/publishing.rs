@@ -17,6 +17,7 @@ pub(crate) mod live_version;
 pub mod lost;
 pub mod mixed;
 pub mod pending;
+mod plain_text;
 pub mod price;
 mod remote;
 mod renewal;
@@ -26,6 +27,7 @@ pub(crate) mod reupload;
 pub(crate) mod scope;
 mod served;
 pub(crate) mod trashed;
+mod unsent;
 
 use wcdn_proto::pb::admin::v1::VersionState;
 

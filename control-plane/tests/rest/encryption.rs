@@ -1,6 +1,9 @@
 //! Server-side encryption: the vault setting, key export and the master key check.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
 
 use crate::{
     files::upload,
@@ -40,17 +43,24 @@ async fn encryption_is_private_by_default_permanent_and_not_end_to_end() {
 }
 
 #[tokio::test]
-async fn enabling_encryption_later_affects_only_new_versions() {
+async fn enabling_encryption_later_covers_new_and_unsent_versions() {
     let stage = Stage::begin().await;
-    post(&stage, "/vaults", json!({"name": "docs"})).await;
-    let plain = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    post(&stage, "/vaults", json!({"name": "docs", "batch": true, "batchDelay": 3_600})).await;
+    upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    assert_eq!(post(&stage, EXPORT, json!({"version": 1})).await.status, 400);
     let vault = update(&stage, "docs", json!({SSE: true})).await.json();
-    assert_eq!(vault["plainTextFiles"], 1);
+    assert_eq!(vault["plainTextFiles"], 0);
+    assert!(vault["warning"].as_str().unwrap().contains("not on Walrus yet: 1"), "{vault}");
     assert!(vault["change"].is_object(), "{vault}");
-    let file = upload(&stage, &stage.key, "docs", "a.txt", "text").await;
+    let encrypted = async {
+        while stage.ask("GET", "/files/docs%2Fa.txt").send().await.json()[SSE] != true {
+            sleep(Duration::from_millis(100)).await;
+        }
+    };
+    timeout(Duration::from_secs(60), encrypted).await.unwrap();
+    let file = upload(&stage, &stage.key, "docs", "a.txt", "more").await;
     assert_eq!(json!([file[SSE], file["version"], file["size"]]), json!([true, 2, 4]));
-    assert_ne!(file["blobId"], plain["blobId"]);
-    for (version, status) in [(1, 400), (2, 200), (3, 404), (u32::MAX, 404)] {
+    for (version, status) in [(1, 200), (2, 200), (3, 404), (u32::MAX, 404)] {
         assert_eq!(post(&stage, EXPORT, json!({"version": version})).await.status, status);
     }
 }

@@ -210,7 +210,7 @@ pub struct VaultPatch {
     /// Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs.
     #[serde(default)]
     repack: Option<bool>,
-    /// Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
+    /// Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
     /// encryption cannot be turned off again.
     #[serde(default)]
     server_side_encryption: Option<bool>,

@@ -44,6 +44,9 @@ impl PublishingLeader {
                 waiting(OWNER_BUDGET_PROBLEM, budget > 0 && frost > budget)
             }
             BeginAttemptOutcome::Reserved => waiting(RESERVED_PROBLEM, false),
+            BeginAttemptOutcome::Outdated => {
+                PublishFailure { retry: RetrySchedule::Replan, ..PublishFailure::default() }
+            }
             BeginAttemptOutcome::Deleted => PublishFailure {
                 problem: "the file was deleted".to_owned(),
                 retry: RetrySchedule::Never,

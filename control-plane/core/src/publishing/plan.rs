@@ -22,6 +22,8 @@ pub(super) enum PublishJob {
     Tusky(PendingBlob),
     /// Certify an empty file without buying storage.
     Empty(PendingBlob),
+    /// Replace plain text with its ciphertext, because its vault now has server-side encryption.
+    Encrypt(PendingBlob),
 }
 
 /// The limits for batching files into quilts.
@@ -71,7 +73,7 @@ impl PublishJob {
                 let target = blob.quilt.unwrap_or(blob.id.blob()).into();
                 [blob.id].into_iter().chain(Some(target).filter(|it| *it != blob.id)).collect()
             }
-            Self::Empty(blob) => vec![blob.id],
+            Self::Empty(blob) | Self::Encrypt(blob) => vec![blob.id],
             Self::NewQuilt(blobs) => blobs.iter().map(|blob| blob.id).collect(),
             Self::PlannedQuilt(quilt) => vec![(*quilt).into()],
         }
@@ -91,6 +93,8 @@ impl BatchingLimits {
     ) -> Vec<PublishJob> {
         let (mut jobs, mut quilts) = (Vec::new(), BTreeSet::new());
         let mut groups: BTreeMap<(String, u32), QuiltBatch> = BTreeMap::new();
+        // Files are encrypted one by one, and must not each buy their own quilt.
+        let is_encrypting = due.iter().any(|blob| blob.needs_encryption);
         for blob in due {
             let is_quilted = blob.backend.is_empty() && self.is_quilt_candidate(&blob);
             let target = blob.quilt.or((!is_quilted).then_some(blob.id.blob()));
@@ -99,6 +103,11 @@ impl BatchingLimits {
                 continue;
             }
             let received_at_ms = blob.received_at_ms;
+            // A file that Tusky has received in full cannot be recalled, so Tusky is polled first.
+            if blob.needs_encryption && (blob.backend.is_empty() || blob.remote.is_empty()) {
+                jobs.push((received_at_ms, PublishJob::Encrypt(blob)));
+                continue;
+            }
             if !blob.backend.is_empty() {
                 jobs.push((received_at_ms, PublishJob::Tusky(blob)));
                 continue;
@@ -148,7 +157,8 @@ impl BatchingLimits {
         let has_waited = |blob: &PendingBlob| now_ms >= self.deadline_ms(blob);
         let ready = groups.into_values().filter(|group| {
             let is_full = group.files.len() >= self.max_files || group.bytes >= self.max_bytes;
-            is_full || (!(has_more && group.is_remainder) && group.files.iter().any(has_waited))
+            let expects_more = is_encrypting || (has_more && group.is_remainder);
+            is_full || (!expects_more && group.files.iter().any(has_waited))
         });
         jobs.extend(ready.map(QuiltBatch::into_job));
         jobs.sort_by_key(|(oldest_ms, _)| *oldest_ms);
@@ -164,6 +174,7 @@ impl BatchingLimits {
     pub(super) fn is_waiting(&self, blob: &PendingBlob, in_flight: &BTreeSet<BlobKey>) -> bool {
         blob.backend.is_empty()
             && blob.quilt.is_none()
+            && !blob.needs_encryption
             && self.is_quilt_candidate(blob)
             && !in_flight.contains(&blob.id)
     }
@@ -224,6 +235,7 @@ pub(super) mod tests {
             is_batchable: batches,
             is_placeholder: false,
             is_trashed: false,
+            needs_encryption: false,
             quilt: None,
             end_epoch: None,
             received_at_ms: 0,
@@ -232,6 +244,17 @@ pub(super) mod tests {
             backend: String::new(),
             remote: String::new(),
         }
+    }
+
+    #[test]
+    fn plain_text_is_encrypted_first_and_its_batch_waits_for_it() {
+        let plain = PendingBlob { needs_encryption: true, ..blob(1, 50, true) };
+        let jobs = plan(vec![plain.clone(), blob(2, 50, true)], 9_000);
+        assert_eq!(jobs, [PublishJob::Encrypt(plain.clone())]);
+        let unsent = PendingBlob { backend: "tusky".to_owned(), ..plain };
+        assert_eq!(plan(vec![unsent.clone()], 0), [PublishJob::Encrypt(unsent.clone())]);
+        let sent = PendingBlob { remote: "tusky 1".to_owned(), ..unsent };
+        assert_eq!(plan(vec![sent.clone()], 0), [PublishJob::Tusky(sent)]);
     }
 
     fn plan(due: Vec<PendingBlob>, now_ms: u64) -> Vec<PublishJob> {

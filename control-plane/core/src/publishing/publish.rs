@@ -47,6 +47,8 @@ pub(super) enum RetrySchedule {
     LongBackoff,
     /// Retry once an earlier payment has left the daily budget window.
     WithinBudget,
+    /// Plan the uploads again now, because they have changed since the request was built.
+    Replan,
 }
 
 /// Number of failed publishers after which an upload is postponed. Outright rejections do not count.

@@ -80,10 +80,11 @@ impl PublishingLeader {
         let Some((parts, quilt)) = self.assemble_quilt(&mut files).await else { return };
         self.held_quilts.lock().remove(&id);
         let payer = &files[0].vault;
-        if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
+        let is_unchanged = files.iter().all(|file| file.vault == *payer && !file.needs_encryption);
+        if quilt.blob.id == id && is_unchanged {
             return self.publish_quilt(&files, parts, quilt).await;
         }
-        // A file was deleted, lost or moved to another vault, so the others form a new quilt.
+        // A file was deleted, lost or moved to another vault, or must be encrypted, so the others form a new quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
         self.store()
             .retry_forever("discard quilt", || {

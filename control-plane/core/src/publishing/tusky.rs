@@ -75,6 +75,8 @@ enum TuskyUploadError {
     Mismatch(ClassifiedFailure),
     #[error("the file is no longer in a vault that uploads to this Tusky storage service")]
     NoDestination,
+    #[error("the file must be encrypted before it is sent")]
+    NeedsEncryption,
 }
 
 /// Timeout for requests that transfer no file data.
@@ -266,6 +268,11 @@ impl PublishingLeader {
                 let clear = || self.store().clear_remote_file(self.fence, &blob.id);
                 self.store().retry_forever("clear Tusky file", clear).await;
                 classified
+            }
+            TuskyUploadError::NeedsEncryption => {
+                // The upload is still due. Without its remote file, the next turn encrypts it.
+                let clear = || self.store().clear_remote_file(self.fence, &blob.id);
+                return self.store().retry_forever("clear Tusky file", clear).await;
             }
             TuskyUploadError::NoDestination => {
                 // Any vault that still has the file uses another backend, which the next scan will find.

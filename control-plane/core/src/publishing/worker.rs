@@ -61,6 +61,7 @@ impl PublishingLeader {
                 PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
                 PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,
                 PublishJob::Empty(blob) => Box::pin(self.certify_empty_file(blob)).await,
+                PublishJob::Encrypt(blob) => Box::pin(self.encrypt_unsent(blob)).await,
                 PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
             }
         }
@@ -273,12 +274,13 @@ impl PublishingLeader {
         let is_exhausted = age >= config.give_up_after.duration()
             && attempts.saturating_add(*attempts_made)
                 >= min_attempts(config.give_up_after.duration());
-        if *retry == RetrySchedule::Never || (is_exhausted && *retry != RetrySchedule::WithinBudget)
-        {
+        let is_waiting = matches!(retry, RetrySchedule::WithinBudget | RetrySchedule::Replan);
+        if *retry == RetrySchedule::Never || (is_exhausted && !is_waiting) {
             tracing::warn!(%blob, problem, "upload failed permanently");
             return self.give_up_uploads(blob, blobs, problem).await;
         }
         let pause = match retry {
+            RetrySchedule::Replan => Duration::ZERO,
             RetrySchedule::WithinBudget => MAX_BACKOFF / 3,
             RetrySchedule::Refused | RetrySchedule::LongBackoff => {
                 backoff_delay(config.retry_after.duration() * COSTLY_RETRY_BACKOFF_FACTOR, attempts)

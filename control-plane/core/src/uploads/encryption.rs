@@ -1,22 +1,25 @@
 //! Server-side encryption of an upload. The plaintext is checked and hashed in memory, and only the age file is spooled.
 
-use std::{mem, pin::pin};
+use std::{io, mem, pin::pin};
 
 use bytes::Bytes;
 use wcdn_crypto::content::{ContentKey, Encryptor, ciphertext_len};
 use wcdn_ipfs::{Cid, import};
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
-use wcdn_store::files::model::{Encryption, NewVersion};
+use wcdn_store::{
+    files::model::{Encryption, NewVersion, ReceivedBlob},
+    publishing::pending::PendingBlob,
+};
 
 use super::{
     UploadPipeline, UploadSpec, UploadStream,
-    identity::{HashTask, UploadProgress},
+    identity::{ContentHasher, ContentHashes, HashTask, UploadProgress},
     media::SNIFF_LEN,
     share::SpoolReservation,
-    spool::{Spool, run_blocking},
+    spool::{Spool, SpoolError, run_blocking},
     spool_writer::next_chunk,
 };
-use crate::refusal::Refusal;
+use crate::{master_key::MasterKey, refusal::Refusal};
 
 /// Plaintext bytes that are encrypted and written at once.
 const BATCH_BYTES: usize = 256 << 10;
@@ -38,6 +41,15 @@ struct PlaintextPass {
 }
 
 impl PlaintextPass {
+    fn new(key: &ContentKey, encoding: Option<EncodingScan>) -> Self {
+        Self {
+            encryptor: Encryptor::new(key),
+            digest: blake3::Hasher::new(),
+            cid: import::Hasher::default(),
+            encoding,
+        }
+    }
+
     /// Returns the ciphertext that is complete.
     fn update(&mut self, plaintext: &[u8]) -> Vec<u8> {
         self.digest.update(plaintext);
@@ -47,6 +59,78 @@ impl PlaintextPass {
         }
         self.encryptor.update(plaintext)
     }
+}
+
+/// Encrypts an upload with a new key into the durable entry `name`. The upload was admitted already, so no rule or limit applies.
+///
+/// # Errors
+/// The master key is unusable, or the spool fails. The caller must then remove the entry.
+pub(crate) async fn encrypt_pending_blob(
+    spool: &Spool,
+    hasher: &ContentHasher,
+    master_key: &MasterKey,
+    plain: &PendingBlob,
+    name: &str,
+) -> Result<(ReceivedBlob, Encryption), Refusal> {
+    let (key, wrapped) = master_key.new_key()?;
+    let plain_cid = Box::pin(encrypt_entry(&spool.without_limit(), plain, &key, name)).await?;
+    let length = ciphertext_len(plain.length);
+    let ContentHashes { id, digest, cid, chunk_hashes } = if plain.is_placeholder {
+        Box::pin(ContentHashes::of_batched_entry(spool, name, length)).await?
+    } else {
+        Box::pin(hasher.hash_spooled_file(spool, name, length)).await?
+    };
+    let ciphertext = ReceivedBlob {
+        id,
+        length,
+        digest,
+        cid: Some(cid),
+        chunk_hashes,
+        spool: name.to_owned(),
+        epochs: 0,
+    };
+    let encryption = Encryption {
+        key: wrapped,
+        size: plain.length,
+        digest: plain.digest,
+        cid: Some(plain_cid),
+        ciphertext_digest: Some(digest),
+    };
+    Ok((ciphertext, encryption))
+}
+
+/// Writes and syncs the age file of an upload, and returns the CID of its plaintext.
+async fn encrypt_entry(
+    spool: &Spool,
+    plain: &PendingBlob,
+    key: &ContentKey,
+    name: &str,
+) -> Result<Cid, SpoolError> {
+    let mut pass = Box::new(PlaintextPass::new(key, None));
+    let mut offset = 0;
+    let mut written = 0;
+    let mut tail = loop {
+        let end = plain.length.min(offset + BATCH_BYTES as u64);
+        let batch = spool.read_range(&plain.spool, offset..end).await?;
+        let ciphertext;
+        (ciphertext, pass) = run_blocking(move || Ok((pass.update(&batch), pass))).await?;
+        if end == plain.length {
+            break ciphertext;
+        }
+        let count = ciphertext.len() as u64;
+        spool.append(name, written, Bytes::from(ciphertext)).await?;
+        written += count;
+        offset = end;
+    };
+    let PlaintextPass { encryptor, digest, cid, .. } = *pass;
+    // Once damaged bytes are encrypted, every later check would pass.
+    if digest.finalize() != plain.digest {
+        return Err(io::Error::other("a pending upload does not match its digest").into());
+    }
+    tail.extend(encryptor.finish());
+    spool.append(name, written, tail.into()).await?;
+    spool.sync(name).await?;
+    Ok(cid.finish())
 }
 
 impl UploadPipeline {
@@ -141,12 +225,8 @@ impl UploadPipeline {
         let mut batch = self.read_batch(&mut bytes, Vec::new()).await?;
         let prefix = batch[..batch.len().min(SNIFF_LEN)].to_vec();
         let detected = self.check_media_type(spec, &prefix)?;
-        let mut pass = Box::new(PlaintextPass {
-            encryptor: Encryptor::new(key),
-            digest: blake3::Hasher::new(),
-            cid: import::Hasher::default(),
-            encoding: detected.needs_text_encoding().then(EncodingScan::default),
-        });
+        let scan = detected.needs_text_encoding().then(EncodingScan::default);
+        let mut pass = Box::new(PlaintextPass::new(key, scan));
         let max_length = ciphertext_len(self.size_limit(spec.max_file));
         let mut progress =
             UploadProgress { written: 0, length: spec.size.map(ciphertext_len), max_length };

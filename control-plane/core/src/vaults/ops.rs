@@ -260,6 +260,11 @@ pub(crate) async fn apply_change(
         ),
         false => String::new(),
     };
+    let mut warnings = Vec::from_iter((!warning.is_empty()).then_some(warning));
+    if change.server_side_encryption && !before.settings.server_side_encryption {
+        // Counted first, because the publishing job starts to encrypt these files at once.
+        warnings.extend(encryption::unsent_warning(records, before).await?);
+    }
     let update = records.store.update_vault(&before.id, revision, change, &author);
     let vault = records.store.in_time(update).await??;
     let change = match vault.needs_edge_update(before) {
@@ -268,7 +273,7 @@ pub(crate) async fn apply_change(
     };
     let plain_text_files = encryption::count_plain_text_files(records, &vault).await?;
     let vault = Some(admin::Vault { hosted_site, plain_text_files, ..vault.to_wire() });
-    Ok(admin::UpdateVaultResponse { vault, change, warning })
+    Ok(admin::UpdateVaultResponse { vault, change, warning: warnings.join("; ") })
 }
 
 /// Notifies edges of name changes that were just committed. A failure does not fail the request: edges are notified

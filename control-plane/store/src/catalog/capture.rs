@@ -30,6 +30,8 @@ const RULES: &[Rule] = &[
     rule("DELETE ON files", "file", "OLD.id"),
     // A new version also updates its file.
     rule("UPDATE OF blob, media_type, etag, s3_details, from_s3 ON versions", "file", "NEW.file"),
+    // A pending version was encrypted, and no snapshot has its new spool entry.
+    rule("UPDATE OF key_id ON versions", "snapshot", "''"),
     rule("DELETE ON versions", "file", "OLD.file"),
     rule(
         "UPDATE OF state, content, end_epoch, vault, spool ON blobs",

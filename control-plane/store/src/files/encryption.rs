@@ -3,7 +3,10 @@
 use wcdn_ipfs::Cid;
 
 use super::model::WrappedKey;
-use crate::{Commit, Store, StoreError, jobs::FencingToken, number, vaults::model::VaultId};
+use crate::{
+    Commit, Store, StoreError, db::states::with_states, jobs::FencingToken, number,
+    vaults::model::VaultId,
+};
 
 type KeyRow = (String, String, Vec<u8>);
 
@@ -98,13 +101,31 @@ impl Store {
         .await
     }
 
-    /// Counts the files of a vault that have an unencrypted version, including those in the trash.
+    /// Counts the files of a vault whose plain text has reached Walrus or is being sent, including those in the trash.
     pub async fn count_plain_text_files(&self, vault: &VaultId) -> Result<u64, StoreError> {
-        let count = sqlx::query_scalar(
+        let count = sqlx::query_scalar(with_states!(
             "SELECT COUNT(*) FROM files f WHERE f.vault = $1 \
-             AND EXISTS (SELECT 1 FROM versions r WHERE r.file = f.id AND r.key_id IS NULL)",
-        );
+             AND EXISTS (SELECT 1 FROM versions r CROSS JOIN blobs b WHERE r.file = f.id \
+             AND r.key_id IS NULL AND b.id = r.blob AND b.length > 0 \
+             AND (b.state NOT IN ({blob.received}, {blob.failed}) OR b.remote <> ''))"
+        ));
         Ok(number(count.bind(vault.as_str()).fetch_one(&self.readers).await?))
+    }
+
+    /// Counts the files of a vault whose plain text waits in the spool, and those of them that have had a failed attempt.
+    pub async fn count_unsent_plain_files(
+        &self,
+        vault: &VaultId,
+    ) -> Result<(u64, u64), StoreError> {
+        let count = sqlx::query_as(with_states!(
+            "SELECT COUNT(DISTINCT f.id), COUNT(DISTINCT CASE WHEN b.asked <> '' THEN f.id END) \
+             FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.vault = $1 \
+             AND r.file = f.id AND r.key_id IS NULL AND b.id = r.blob AND b.length > 0 \
+             AND b.state IN ({blob.received}, {blob.failed}) AND b.remote = ''"
+        ));
+        let (unsent, attempted): (i64, i64) =
+            count.bind(vault.as_str()).fetch_one(&self.readers).await?;
+        Ok((number(unsent), number(attempted)))
     }
 
     /// Returns whether any vault has server-side encryption.

@@ -191,19 +191,21 @@ impl Store {
         Ok(select.fetch_optional(&self.readers).await?.is_some())
     }
 
-    /// Returns a version's chunk hashes, unless the version is gone or has none.
+    /// Returns a version's chunk hashes, unless the version is gone, has none, or no longer has the bytes with this digest.
     pub async fn chunk_hashes(
         &self,
         file: &FileId,
         version: u32,
+        digest: &[u8],
     ) -> Result<Option<Vec<u8>>, StoreError> {
         let select = sqlx::query_scalar(
             "SELECT b.chunk_hashes FROM versions r JOIN blobs b ON b.id = r.blob \
-             WHERE r.file = $1 AND r.number = $2 AND LENGTH(b.chunk_hashes) > 0",
+             WHERE r.file = $1 AND r.number = $2 AND b.digest = $3 AND LENGTH(b.chunk_hashes) > 0",
         );
         Ok(select
             .bind(file.as_str())
             .bind(i64::from(version))
+            .bind(digest)
             .fetch_optional(&self.readers)
             .await?)
     }

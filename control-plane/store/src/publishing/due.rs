@@ -8,6 +8,7 @@ use wcdn_daemon::fair::OwnerKey;
 use super::{
     batch_hints::BatchHints,
     pending::{BackendKind, PendingBlob, Row, backend, select},
+    plain_text::needs_encryption,
     trashed::is_trashed,
 };
 use crate::{

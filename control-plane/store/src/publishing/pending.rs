@@ -8,7 +8,9 @@ use super::{
     CORRUPT_BLOB_ERROR, RequestedEpochs, attempts,
     attempts::encode_blob_keys,
     blob_key::{BlobKey, is_placeholder},
-    budget, content_id_upper_bound, state_code, trashed,
+    budget, content_id_upper_bound,
+    plain_text::{any_needs_encryption, needs_encryption},
+    state_code, trashed,
     trashed::is_trashed,
 };
 use crate::{
@@ -42,6 +44,8 @@ pub struct PendingBlob {
     pub is_placeholder: bool,
     /// Whether the upload is to be suspended, because all of its files are in the trash.
     pub is_trashed: bool,
+    /// Whether the upload is plain text, although its vault now has server-side encryption.
+    pub needs_encryption: bool,
     /// The quilt that holds or will hold the upload, if known.
     pub quilt: Option<BlobId>,
     /// The epoch at whose start the blob expires, if it is already on Walrus.
@@ -79,6 +83,8 @@ pub enum BeginAttemptOutcome {
     Reserved,
     /// The blob's files were deleted.
     Deleted,
+    /// An upload must be encrypted first, or has left its quilt since that was built.
+    Outdated,
 }
 
 from_row! {
@@ -101,6 +107,7 @@ from_row! {
         backend: String,
         remote: String,
         trashed: i64,
+        needs_encryption: i64,
     }
 }
 
@@ -132,7 +139,9 @@ macro_rules! select {
             backend!(),
             " AS backend, CAST(CASE WHEN ",
             is_trashed!(),
-            " THEN 1 ELSE 0 END AS BIGINT) AS trashed FROM blobs b WHERE b.spool <> '' AND ",
+            " THEN 1 ELSE 0 END AS BIGINT) AS trashed, CAST(CASE WHEN ",
+            needs_encryption!(),
+            " THEN 1 ELSE 0 END AS BIGINT) AS needs_encryption FROM blobs b WHERE b.spool <> '' AND ",
             $($and)*
         ))
     };
@@ -166,6 +175,7 @@ impl Row {
             is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
             is_placeholder: is_placeholder(&id.blob(), &self.digest),
             is_trashed: self.trashed == 1,
+            needs_encryption: self.needs_encryption == 1,
             quilt,
             end_epoch: is_certified.then_some(end_epoch),
             received_at_ms: number(self.received_at_ms),
@@ -222,7 +232,7 @@ impl Store {
         .await
     }
 
-    /// Records an attempt before its request is sent to the publisher.
+    /// Records an attempt before its request is sent to the publisher. Every request passes here, so this enforces encryption.
     pub async fn begin_attempt(
         &self,
         fence: FencingToken,
@@ -230,6 +240,11 @@ impl Store {
     ) -> Result<BeginAttemptOutcome, StoreError> {
         let PublishAttempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
         self.transaction(fence, |mut tx| async {
+            if self.is_shared() && !uploads.is_empty() {
+                // A change that enables encryption either comes first, or finds the uploads in flight and reports them.
+                let lock = sqlx::query("SELECT id FROM vaults WHERE id = $1 FOR SHARE");
+                lock.bind(attempt.payer).execute(&mut *tx).await?;
+            }
             if let Some(exceeded) = attempts::reserve_budget_for_attempt(&mut tx, attempt).await? {
                 return Ok(Rollback(match exceeded {
                     budget::ExceededBudget::Deployment => BeginAttemptOutcome::OverBudget,
@@ -257,8 +272,13 @@ impl Store {
                     .bind(state_code(VersionState::Storing))
                     .push(" END WHERE spool <> '' AND id IN ");
                 update.list(encode_blob_keys(uploads));
-                if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
+                let found = update.build().execute(&mut *tx).await?.rows_affected();
+                if found == 0 {
                     return Ok(Rollback(BeginAttemptOutcome::Deleted));
+                }
+                // The request still has the bytes of a missing row, which may have been replaced with their ciphertext.
+                if found < uploads.len() as u64 || any_needs_encryption(&mut tx, uploads).await? {
+                    return Ok(Rollback(BeginAttemptOutcome::Outdated));
                 }
                 write_blob_audit_entry(
                     &mut tx,

@@ -12,6 +12,7 @@ mod repack;
 mod scope;
 mod served;
 mod told;
+mod unsent;
 mod withheld;
 
 use std::{collections::BTreeMap, time::Duration};

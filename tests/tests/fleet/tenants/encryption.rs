@@ -12,6 +12,8 @@ mod keys;
 mod routes;
 #[path = "encryption/scanner.rs"]
 mod scanner;
+#[path = "encryption/unsent.rs"]
+mod unsent;
 
 use bytes::Bytes;
 

@@ -57,7 +57,9 @@ impl From<PublishFailure> for RenewalError {
         match failure.retry {
             RetrySchedule::WithinBudget => Self::Budget,
             RetrySchedule::Refused | RetrySchedule::Never => Self::Rejected(failure.problem),
-            RetrySchedule::ShortBackoff => Self::Publishers(failure.problem),
+            RetrySchedule::ShortBackoff | RetrySchedule::Replan => {
+                Self::Publishers(failure.problem)
+            }
             RetrySchedule::LongBackoff => Self::MaybePaid(failure.problem),
         }
     }

@@ -133,6 +133,7 @@ impl PublishingLeader {
             .await
         {
             BeginAttemptOutcome::Started => Ok(()),
+            BeginAttemptOutcome::Outdated => Err(TuskyUploadError::NeedsEncryption),
             BeginAttemptOutcome::Deleted
             | BeginAttemptOutcome::Reserved
             | BeginAttemptOutcome::OverBudget

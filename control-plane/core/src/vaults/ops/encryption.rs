@@ -31,7 +31,26 @@ pub(super) fn check_update(
     }
 }
 
-/// Counts the files that have an unencrypted version. Returns `None` for a vault without server-side encryption.
+/// Describes what happens to the unsent files of a vault that is about to get encryption, if it has any.
+pub(super) async fn unsent_warning(
+    records: &Records,
+    vault: &Vault,
+) -> Result<Option<String>, Refusal> {
+    let store = &records.store;
+    let count = store.in_time(store.count_unsent_plain_files(&vault.id));
+    let (unsent, attempted) = store.in_turn(vault.owner_key(), count).await?;
+    let mut warning = format!(
+        "files that are not on Walrus yet: {unsent}; they are encrypted before they are sent, which changes their blob IDs"
+    );
+    if attempted > 0 {
+        warning += &format!(
+            "; a publisher may have received the plain text of {attempted} of them in an attempt that failed"
+        );
+    }
+    Ok((unsent > 0).then_some(warning))
+}
+
+/// Counts the files whose plain text has been sent to Walrus. Returns `None` for a vault without server-side encryption.
 pub(super) async fn count_plain_text_files(
     records: &Records,
     vault: &Vault,

@@ -1,0 +1,36 @@
+//! The rule that no plain text of an encrypted vault is sent to a publisher or to Tusky.
+
+use super::blob_key::BlobKey;
+use crate::{
+    StoreError, Tx,
+    db::{statement::Statement, states::with_states},
+};
+
+/// SQL that is true if the row `b` is not on Walrus, and is the plain text of a version in a vault with server-side encryption. An
+/// empty file has nothing to hide, except its name from Tusky. Use it inside `with_states!`.
+macro_rules! needs_encryption {
+    () => {
+        "(b.state <> {blob.certified} AND COALESCE((SELECT MAX(CASE WHEN r.key_id IS NULL THEN \
+         (SELECT v.server_side_encryption FROM vaults v \
+         WHERE v.id = (SELECT f.vault FROM files f WHERE f.id = r.file) \
+         AND (b.length > 0 OR v.backend <> '')) END) FROM versions r WHERE r.blob = b.id), 0) = 1)"
+    };
+}
+pub(super) use needs_encryption;
+
+/// Returns whether any of these rows must be encrypted before it is sent.
+pub(super) async fn any_needs_encryption(
+    tx: &mut Tx,
+    keys: &[BlobKey],
+) -> Result<bool, StoreError> {
+    let mut select = Statement::new(
+        tx,
+        with_states!(concat!(
+            "SELECT b.id FROM blobs b WHERE ",
+            needs_encryption!(),
+            " AND b.id IN "
+        )),
+    );
+    select.list(keys.iter().map(|key| key.to_vec()));
+    Ok(!select.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await?.is_empty())
+}
