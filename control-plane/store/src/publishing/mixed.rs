@@ -1,4 +1,4 @@
-//! Finds quilts that hold files of a non-public vault together with files of another vault.
+//! Finds quilts that hold plain text of a non-public vault together with files of another vault.
 
 use wcdn_proto::{BlobId, pb::admin::v1::VaultAccess};
 
@@ -52,8 +52,8 @@ impl Store {
         let ids: Vec<Vec<u8>> = sqlx::query_scalar(with_states!(concat!(
             "SELECT SUBSTR(b.content, 1, 32)",
             patches!(),
-            "GROUP BY 1 HAVING MIN(v.id) <> MAX(v.id) AND MAX(v.access) > {access.public} \
-             ORDER BY 1"
+            "GROUP BY 1 HAVING MIN(v.id) <> MAX(v.id) \
+             AND MAX(CASE WHEN r.key_id IS NULL THEN v.access END) > {access.public} ORDER BY 1"
         )))
         .bind(after)
         .bind(next.clone().unwrap_or_else(|| vec![u8::MAX; 38]))

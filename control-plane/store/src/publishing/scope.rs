@@ -260,7 +260,7 @@ async fn vault_has_additional_readers(
     Ok(reader.is_some())
 }
 
-/// Checks whether the owner of `from` has other bytes of a non-public vault in the quilt of a row.
+/// Checks whether the owner of `from` has other plain text of a non-public vault in the quilt of a row.
 async fn shares_quilt_with_private_files(
     tx: &mut Tx,
     key: BlobKey,
@@ -274,7 +274,7 @@ async fn shares_quilt_with_private_files(
     let vault: Option<String> = sqlx::query_scalar(with_states!(
         "SELECT v.id FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
          JOIN vaults v ON v.id = f.vault WHERE b.content > $1 AND b.content < $2 \
-         AND b.content <> $3 AND v.access > {access.public} AND v.owner = $4 LIMIT 1"
+         AND b.content <> $3 AND r.key_id IS NULL AND v.access > {access.public} AND v.owner = $4 LIMIT 1"
     ))
     .bind(&quilt[..])
     .bind(super::content_id_upper_bound(&BlobId::from_bytes(*quilt)))

@@ -154,6 +154,12 @@ async fn a_move_takes_its_row_along_unless_it_exposes_private_neighbours(on: Bac
     scene.store.run("DELETE FROM members").await;
     scene.move_file("private", "a", &scene.vault).await.unwrap();
     assert_eq!(scene.move_file("archive", "a", &public).await, refused, "nor in two steps");
+
+    let encrypt_neighbours = "UPDATE versions SET key_id = 'key' WHERE file IN \
+        (SELECT f.id FROM files f JOIN vaults v ON v.id = f.vault WHERE v.name = 'private')";
+    scene.store.run(encrypt_neighbours).await;
+    scene.move_file("archive", "a", &public).await.unwrap();
+    assert_eq!(scene.store.find_cross_vault_quilts(&[], 100).await.unwrap(), (Vec::new(), None));
 }
 
 async fn a_block_by_one_patch_covers_the_same_bytes_in_every_vault(on: Backend) {
