@@ -25,7 +25,7 @@ pub struct Uploads {
     pub match_blocked_blobs: bool,
     /// Whether edges serve uploads from the spool until Walrus has them.
     pub serve_pending: bool,
-    /// Whether new vaults that are not public get server-side encryption.
+    /// Whether vaults get server-side encryption when they are created with restricted access, or stop being public.
     pub encrypt_private: bool,
     /// How long an interrupted upload can be resumed.
     pub expire_after: Span,

@@ -77,6 +77,11 @@ async fn encrypt_private_skips_public_and_end_to_end_encrypted_vaults() {
         let vault = post(&stage, "/vaults", settings).await.json();
         assert_eq!(vault[SSE], expected, "{vault}");
     }
+    let vault = update(&stage, "a", json!({"access": "private"})).await.json();
+    assert_eq!(vault[SSE], true);
+    assert!(vault["warning"].as_str().unwrap().contains("encryption is now on"), "{vault}");
+    post(&stage, "/vaults", json!({"name": "e", "access": "public", "encrypted": true})).await;
+    assert_eq!(update(&stage, "e", json!({"access": "private"})).await.json()[SSE], false);
 }
 
 #[tokio::test]

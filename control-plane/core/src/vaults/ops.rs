@@ -243,7 +243,7 @@ pub(crate) async fn apply_change(
     caller: &Caller,
     before: &Vault,
     revision: u64,
-    change: VaultChange,
+    mut change: VaultChange,
 ) -> Result<admin::UpdateVaultResponse, Refusal> {
     let author = caller.author();
     let hosted_site = hosted_site(records, before).await?;
@@ -261,6 +261,14 @@ pub(crate) async fn apply_change(
         false => String::new(),
     };
     let mut warnings = Vec::from_iter((!warning.is_empty()).then_some(warning));
+    if restricts
+        && hosted_site.is_empty()
+        && !change.server_side_encryption
+        && encryption::follows_restriction(records, &before.settings)
+    {
+        change.server_side_encryption = true;
+        warnings.push(encryption::ENABLED_BY_DEFAULT_WARNING.to_owned());
+    }
     if change.server_side_encryption && !before.settings.server_side_encryption {
         // Counted first, because the publishing job starts to encrypt these files at once.
         warnings.extend(encryption::unsent_warning(records, before).await?);

@@ -1,10 +1,23 @@
 //! The rules for a vault's server-side encryption setting.
 
-use wcdn_store::vaults::model::{Vault, VaultSettings};
+use wcdn_store::vaults::model::{Vault, VaultAccessPolicy, VaultSettings};
 
 use crate::{records::Records, refusal::Refusal};
 
 const FIELD: &str = "server_side_encryption";
+
+pub(super) const ENABLED_BY_DEFAULT_WARNING: &str = "server-side encryption is now on, because this deployment encrypts \
+    vaults that are not public; files that are already on Walrus stay in plain text";
+
+/// Returns whether `uploads.encrypt_private` turns encryption on if this vault's access is restricted.
+///
+/// The master key is not checked, because restricting access must always succeed.
+pub(super) fn follows_restriction(records: &Records, current: &VaultSettings) -> bool {
+    records.master_key.encrypts_private_vaults()
+        && current.access == VaultAccessPolicy::Public
+        && !current.is_encrypted
+        && !current.server_side_encryption
+}
 
 /// Checks that the vault has no end-to-end encryption, and that the master key is usable.
 pub(super) fn check_can_enable(records: &Records, settings: &VaultSettings) -> Result<(), Refusal> {
