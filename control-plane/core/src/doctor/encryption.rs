@@ -7,7 +7,10 @@ use wcdn_proto::{
 use wcdn_store::{Store, StoreError};
 
 use super::check::{CheckBuilder, format_count};
-use crate::master_key::{MasterKey, MasterKeyStatus};
+use crate::{
+    master_key::{MasterKey, MasterKeyStatus},
+    uploads::spool::Spool,
+};
 
 const CHECK_NAME: &str = "master-key";
 
@@ -17,6 +20,14 @@ const BACKUP_REMINDER: &str =
 
 const RESTORE_KEY: &str = "Restore the master key from the recovery file or another copy, set encryption.master_key_file, \
     and restart the control plane.";
+
+/// The data that depends on a master key.
+struct Usage {
+    status: MasterKeyStatus,
+    /// Unfinished uploads and parts that need the previous key.
+    earlier_uploads: u64,
+    is_needed: bool,
+}
 
 /// Checks this control plane, whose name is `node`, and adds a failure for every other one that reports a problem.
 pub(super) async fn check_replicas(
@@ -48,35 +59,36 @@ pub(super) async fn check_replicas(
 
 /// Returns `None` for a deployment that has no master key and does not need one.
 async fn check(master_key: &MasterKey, store: &Store) -> Option<Check> {
-    let (status, is_needed) = match store.in_time(read_usage(master_key, store)).await {
-        Ok(usage) => usage,
-        Err(error) => {
-            return master_key.is_configured().then(|| {
-                CheckBuilder::new(CHECK_NAME, "").warn(
-                    format!("cannot count the encrypted versions: {error}"),
-                    "Check the database, and run `wcdn doctor` again.",
-                )
-            });
-        }
-    };
+    let Usage { status, earlier_uploads, is_needed } =
+        match store.in_time(read_usage(master_key, store)).await {
+            Ok(usage) => usage,
+            Err(error) => {
+                return master_key.is_configured().then(|| {
+                    CheckBuilder::new(CHECK_NAME, "").warn(
+                        format!("cannot count the encrypted versions: {error}"),
+                        "Check the database, and run `wcdn doctor` again.",
+                    )
+                });
+            }
+        };
     let problem = master_key.verify(store).await.err().map(|refusal| refusal.message());
-    let mut check = evaluate(problem, &status);
+    let mut check = evaluate(problem, &status, earlier_uploads);
     let ids = ["current", "previous"].iter().zip(master_key.ids());
     check.message.extend(ids.map(|(role, id)| format!("; {role} key ID: {id}")));
     (is_needed || master_key.is_configured()).then_some(check)
 }
 
-/// Returns the counts of encrypted versions, and whether anything needs a master key.
-async fn read_usage(
-    master_key: &MasterKey,
-    store: &Store,
-) -> Result<(MasterKeyStatus, bool), StoreError> {
+async fn read_usage(master_key: &MasterKey, store: &Store) -> Result<Usage, StoreError> {
     let status = master_key.status(store).await?;
     let has_versions = status.current > 0 || status.previous > 0 || status.unreadable > 0;
-    Ok((status, has_versions || store.has_encrypted_vaults().await?))
+    let is_needed = has_versions || store.has_encrypted_vaults().await?;
+    let is_rotating = master_key.ids().len() > 1;
+    let earlier_uploads =
+        if is_rotating { Spool::count_sealed_with_other_keys(store, master_key).await? } else { 0 };
+    Ok(Usage { status, earlier_uploads, is_needed })
 }
 
-fn evaluate(problem: Option<String>, status: &MasterKeyStatus) -> Check {
+fn evaluate(problem: Option<String>, status: &MasterKeyStatus, earlier_uploads: u64) -> Check {
     let check = CheckBuilder::new(CHECK_NAME, "");
     let versions = |count: u64| {
         format_count(usize::try_from(count).unwrap_or(usize::MAX), "encrypted version")
@@ -91,8 +103,17 @@ fn evaluate(problem: Option<String>, status: &MasterKeyStatus) -> Check {
     } else if status.previous > 0 {
         let remaining = versions(status.previous);
         check.warn(
-            format!("master key rotation is in progress, with {remaining} remaining; {BACKUP_REMINDER}"),
-            "Keep encryption.previous_master_key_file until this check passes and unfinished uploads have ended.",
+            format!(
+                "master key rotation is in progress, with {remaining} remaining; {BACKUP_REMINDER}"
+            ),
+            "Keep encryption.previous_master_key_file until this check passes.",
+        )
+    } else if earlier_uploads > 0 {
+        let count = usize::try_from(earlier_uploads).unwrap_or(usize::MAX);
+        let uploads = format_count(count, "unfinished upload");
+        check.warn(
+            format!("the previous master key still protects {uploads}"),
+            "Keep encryption.previous_master_key_file until these uploads finish or expire.",
         )
     } else if status.current > 0 {
         let all = versions(status.current);
@@ -113,7 +134,7 @@ mod tests {
             (2, 0, CheckStatus::Warn, "2 encrypted versions remaining"),
             (2, 1, CheckStatus::Fail, "1 encrypted version"),
         ] {
-            let check = evaluate(None, &MasterKeyStatus { current: 5, previous, unreadable });
+            let check = evaluate(None, &MasterKeyStatus { current: 5, previous, unreadable }, 0);
             assert_eq!(check.status(), expected);
             assert!(check.message.contains(text), "{check:?}");
         }

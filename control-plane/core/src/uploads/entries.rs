@@ -18,7 +18,9 @@ use super::{
 };
 use crate::refusal::Refusal;
 
-const UNREADABLE: &str = "the upload's data is damaged, or was encrypted with another master key; start the upload again";
+/// Retrying cannot help, so this is reported as a client error.
+const UNREADABLE: &str =
+    "is damaged, or was encrypted with a master key that has been removed; start the upload again";
 
 impl UploadPipeline {
     /// Returns the keys of an entry, if it is sealed.
@@ -40,9 +42,10 @@ impl UploadPipeline {
                     if remaining == 0 {
                         return Ok::<_, Refusal>(None);
                     }
-                    let mut bytes = reader.read().await?.ok_or_else(|| {
-                        Refusal::MasterKeyUnavailable { problem: UNREADABLE.to_owned() }
-                    })?;
+                    let mut bytes = reader
+                        .read()
+                        .await?
+                        .ok_or_else(|| Refusal::invalid("upload", UNREADABLE))?;
                     bytes.truncate(usize::try_from(remaining).unwrap_or(usize::MAX));
                     let remaining = remaining - bytes.len() as u64;
                     Ok(Some((bytes, (reader, remaining))))

@@ -97,7 +97,7 @@ impl UploadPipeline {
             length,
             received: 0,
             kind,
-            spool: Spool::new_part_name(is_sealed),
+            spool: Spool::new_part_name(is_sealed, &self.0.master_key),
             sealed_bytes: 0,
             expires_at_ms: self.next_expiry_ms(),
             version: None,

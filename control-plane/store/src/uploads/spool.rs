@@ -106,6 +106,19 @@ impl Store {
         Ok(names)
     }
 
+    /// Counts the uploads whose entry name ends with `suffix`, but not with `except`. Neither may contain a wildcard.
+    pub async fn count_uploads_by_entry_suffix(
+        &self,
+        suffix: &str,
+        except: &str,
+    ) -> Result<u64, StoreError> {
+        let count = sqlx::query_scalar(
+            "SELECT COUNT(*) FROM uploads WHERE spool <> '' AND spool LIKE $1 AND spool NOT LIKE $2",
+        );
+        let count = count.bind(format!("%{suffix}")).bind(format!("%{except}"));
+        Ok(number(count.fetch_one(&self.readers).await?))
+    }
+
     /// Returns those of these spool names whose data is still needed.
     pub async fn filter_needed_spool_names(
         &self,

@@ -86,6 +86,7 @@ async fn receive_part(
     let owner = vault.settings.owner.clone();
     let spool = Spool::new_part_name(
         vault.settings.server_side_encryption || upload.settings.attributes.server_side_encryption,
+        &s3.records.master_key,
     );
     let work = async move {
         store_part(&shared, &caller, &owner, &id, (number, spool), size, payload).await

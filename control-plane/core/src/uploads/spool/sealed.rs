@@ -9,8 +9,10 @@
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use wcdn_crypto::sealing::Sealer;
+use wcdn_store::{Store, StoreError};
 
 use super::{MAX_CHUNK_BYTES, Spool, SpoolError, missing_bytes};
+use crate::master_key::MasterKey;
 
 const NAME_SUFFIX: &str = "-sealed";
 
@@ -26,14 +28,28 @@ pub(in crate::uploads) struct EntryReader {
 }
 
 impl Spool {
-    /// Like [`Self::new_entry_name`], for an entry that may have to be sealed.
-    pub(crate) fn new_part_name(is_sealed: bool) -> String {
-        Self::new_entry_name() + if is_sealed { NAME_SUFFIX } else { "" }
+    /// Like [`Self::new_entry_name`], for an entry that may have to be sealed. Its name then has the ID of the master key.
+    pub(crate) fn new_part_name(is_sealed: bool, master_key: &MasterKey) -> String {
+        let name = Self::new_entry_name();
+        if is_sealed { name + &current_suffix(master_key) } else { name }
+    }
+
+    /// Counts the unfinished uploads and parts that were not sealed with the current master key.
+    pub(crate) async fn count_sealed_with_other_keys(
+        store: &Store,
+        master_key: &MasterKey,
+    ) -> Result<u64, StoreError> {
+        store.count_uploads_by_entry_suffix(NAME_SUFFIX, &current_suffix(master_key)).await
     }
 
     pub(crate) fn is_sealed(name: &str) -> bool {
         name.ends_with(NAME_SUFFIX)
     }
+}
+
+fn current_suffix(master_key: &MasterKey) -> String {
+    let id = master_key.ids().first().map_or("", String::as_str);
+    format!("-{id}{NAME_SUFFIX}")
 }
 
 /// Encrypts the bytes at a plaintext offset.

@@ -174,8 +174,13 @@ async fn rotation_replaces_the_master_key(net: &mut Deployment) {
         keys.previous_master_key_file = keys.master_key_file.replace(new_key);
     })
     .await;
-    success(tus.patch(&net.ann, 70_000, resumed.slice(70_000..)).send().await);
     let operator = &net.operator;
+    eventually("only the upload needs the previous key", async || {
+        let check = master_key_check(operator).await;
+        check["status"] == "warn" && check.to_string().contains("protects 1 unfinished upload")
+    })
+    .await;
+    success(tus.patch(&net.ann, 70_000, resumed.slice(70_000..)).send().await);
     eventually("every key is rewrapped", async || {
         master_key_check(operator).await["status"] == "pass"
     })
@@ -191,6 +196,23 @@ async fn rotation_replaces_the_master_key(net: &mut Deployment) {
     net.assert_served("safe/stored", &stored).await;
     net.assert_served("safe/resumed", &resumed).await;
     assert_eq!(net.file("safe/stored").await["blobId"], file["blobId"]);
+}
+
+#[tokio::test]
+async fn an_upload_whose_master_key_was_removed_fails_permanently() {
+    let mut net = Box::new(Box::pin(Deployment::start(Database::Sqlite, |_| {})).await);
+    let content = secret(1, 2_000);
+    let tus = Tus::create(&net.ann, "a", content.len()).await;
+    success(tus.patch(&net.ann, 0, content.slice(..1_000)).send().await);
+    let new_key = net.path("new.key");
+    write_key(&new_key).unwrap();
+    net.stop_control_plane(Signal::Terminate).await;
+    net.start_control_plane(|config| config.encryption.master_key_file = Some(new_key)).await;
+    for status in [400_u16, 404] {
+        let reply = tus.patch(&net.ann, 1_000, content.slice(1_000..)).send().await;
+        assert_eq!(reply.status, status, "{reply:?}");
+    }
+    Box::pin(net.stop()).await;
 }
 
 /// Returns the result of `wcdn doctor` for the master key.
