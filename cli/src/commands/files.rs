@@ -70,7 +70,7 @@ pub(super) async fn run(
                 && vault.server_side_encryption
             {
                 print_warning(
-                    "moving a file does not encrypt it; it stays in plain text on Walrus",
+                    "moving a file does not encrypt the versions that were already sent to Walrus",
                 );
             }
             report_update(client, output, response.file, response.change, &wait).await

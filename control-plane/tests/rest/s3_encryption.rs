@@ -108,4 +108,7 @@ async fn bucket_stays_encrypted_after_its_configuration_is_deleted() {
     assert_eq!(bucket.send("DELETE", target, "").await.status, 204);
     assert_eq!(element(&bucket.send("GET", target, "").await, "SSEAlgorithm"), "AES256");
     bucket.encrypted("PUT", "/a", "text").await;
+    for method in ["PUT", "HEAD", "GET"] {
+        bucket.encrypted(method, "/empty", "").await;
+    }
 }

@@ -161,7 +161,8 @@ async fn unstorable_warnings(
     let limits = PurchaseLimits::load(publishing, &owner, epochs).await?;
     let is_encrypted = vault.is_some_and(|vault| vault.settings.server_side_encryption);
     let mut all = files.iter().filter_map(|file| {
-        let size = if is_encrypted { ciphertext_len(file.size) } else { file.size };
+        let size =
+            if is_encrypted && file.size > 0 { ciphertext_len(file.size) } else { file.size };
         limits.warning(&file.name, size)
     });
     let mut warnings: Vec<String> = all.by_ref().take(MAX_WARNINGS).collect();

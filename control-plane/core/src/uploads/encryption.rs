@@ -174,6 +174,15 @@ impl UploadPipeline {
         if store.in_time(store.is_plaintext_blocked(&cid)).await? {
             return Err(Refusal::ContentBlocked);
         }
+        // Edges serve an empty file at no cost, and its ciphertext would hide nothing. Tusky would see its name, though.
+        if size == 0 && self.0.config.serve_pending && spec.vault.settings.backend.is_empty() {
+            drop(hash_task);
+            let age_file = mem::replace(name, Spool::new_entry_name());
+            self.remove_spooled(&age_file).await;
+            self.0.spool.write_entry(name, Bytes::new()).await?;
+            let hashes = Box::pin(self.hash_entry(spec, name, 0, None)).await?;
+            return Ok(spec.to_version(name, 0, media_type, hashes));
+        }
         // The same key turns the same plaintext into the same blob, which is not bought again.
         if let Some(earlier) =
             store.in_time(store.key_of_plaintext(&spec.vault.id, &cid, &digest)).await?

@@ -42,8 +42,8 @@ impl Store {
                      FROM files f CROSS JOIN versions r CROSS JOIN blobs b WHERE f.trashed_at_ms = 0 \
                      AND r.file = f.id AND r.number = f.current AND b.id = r.blob \
                      AND b.state <= {blob.certified} AND LENGTH(b.digest) > 0 \
-                     AND (SELECT v.server_side_encryption FROM vaults v WHERE v.id = f.vault) \
-                     = CASE WHEN r.key_id IS NULL THEN 0 ELSE 1 END AND f.vault = "
+                     AND (b.length = 0 OR (SELECT v.server_side_encryption FROM vaults v WHERE v.id = f.vault) \
+                     = CASE WHEN r.key_id IS NULL THEN 0 ELSE 1 END) AND f.vault = "
                 ),
             );
             select.bind(vault.as_str());

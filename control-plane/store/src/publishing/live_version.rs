@@ -29,7 +29,7 @@ macro_rules! is_deployed_version {
          AND d.digest = COALESCE(r.plain_digest, b.digest) AND p.id = d.deploy AND p.vault = f.vault \
          AND r.number = (SELECT MAX(s.number) FROM versions s CROSS JOIN blobs c \
          WHERE s.file = f.id AND c.id = s.blob AND COALESCE(s.plain_digest, c.digest) = d.digest \
-         AND CASE WHEN s.key_id IS NULL THEN 1 - p.encrypted \
+         AND CASE WHEN c.length = 0 THEN 1 WHEN s.key_id IS NULL THEN 1 - p.encrypted \
          ELSE (SELECT w.server_side_encryption FROM vaults w WHERE w.id = f.vault) END = 1))"
     };
 }

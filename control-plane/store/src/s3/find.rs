@@ -50,7 +50,9 @@ fn decode_object(row: &AnyRow) -> Result<(File, Object), StoreError> {
     }
     let spool = Some(row.spool).filter(|name| !name.is_empty());
     details.attributes.tags.clone_from(&file.tags);
-    details.attributes.server_side_encryption = version.encryption.is_some();
+    // An empty object needs no key, and reports the setting with which it was written.
+    details.attributes.server_side_encryption = version.encryption.is_some()
+        || (version.size == 0 && details.attributes.server_side_encryption);
     let object = Object {
         marker_body: Vec::new(),
         key: parse_key(row.spelling)?,

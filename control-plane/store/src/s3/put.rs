@@ -97,6 +97,7 @@ impl<'a> AcceptedPut<'a> {
         let key_id = put.new.encryption.as_ref().map(|it| &it.key.id);
         if vault.settings.server_side_encryption
             && key_id.is_none()
+            && put.new.blob.length > 0
             && !matches!(put.source, Source::Linked(_))
         {
             return Err(FileRefused::NeedsEncryption);

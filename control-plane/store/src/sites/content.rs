@@ -24,7 +24,7 @@ const MAX_WARMING_MS: u64 = 15_000;
 
 /// Joins the manifest entries `d` of the deploy `$1` to their file `f` in the vault `$2`, its version `r` and the blob `b`.
 ///
-/// An encrypted deploy uses no plain version. An encrypted version is used only if the vault has server-side encryption, because
+/// An encrypted deploy uses no plain version, unless it is empty. An encrypted version is used only if the vault has server-side encryption, because
 /// only then do the site's routes keep older edges from serving ciphertext.
 macro_rules! from_deploy_content {
     () => {
@@ -32,7 +32,7 @@ macro_rules! from_deploy_content {
          LEFT JOIN files f ON f.vault = $2 AND f.name = d.name AND f.trashed_at_ms = 0 \
          LEFT JOIN versions r ON r.file = f.id AND r.number = (SELECT MAX(s.number) FROM versions s \
          CROSS JOIN blobs c WHERE s.file = f.id AND c.id = s.blob AND COALESCE(s.plain_digest, c.digest) = d.digest \
-         AND CASE WHEN s.key_id IS NULL THEN (SELECT 1 - p.encrypted FROM deploys p WHERE p.id = $1) \
+         AND CASE WHEN c.length = 0 THEN 1 WHEN s.key_id IS NULL THEN (SELECT 1 - p.encrypted FROM deploys p WHERE p.id = $1) \
          ELSE (SELECT v.server_side_encryption FROM vaults v WHERE v.id = $2) END = 1) \
          LEFT JOIN blobs b ON b.id = r.blob WHERE d.deploy = $1"
     };

@@ -224,7 +224,8 @@ impl Upload {
     }
 
     async fn commit(self, version: NewVersion) -> S3Result<Object> {
-        let Self { s3, caller, write, .. } = self;
+        let Self { s3, caller, spec, mut write } = self;
+        write.details.attributes.server_side_encryption |= spec.needs_encryption();
         let (store, vault, blob) = (&s3.records.store, version.vault.clone(), version.blob.clone());
         s3.intake.wait_for_assets_if_page(&version).await;
         // After a database failure the version may still be committed, so the entry is left to the sweep.

@@ -195,7 +195,7 @@ async fn assert_all_served(net: &Deployment, files: &[File]) {
     for (file, content) in files {
         let document = net.file(file).await;
         assert_eq!(document["size"], content.len(), "{document}");
-        assert_eq!(document["serverSideEncryption"], true, "{document}");
+        assert_eq!(document["serverSideEncryption"] == true, !content.is_empty(), "{document}");
         let [url, _] = net.signed_urls(file).await;
         // Ranges come first, so that they are cache misses.
         assert_ranges(net, &url, content).await;
@@ -259,6 +259,11 @@ async fn assert_conditions(net: &Deployment, url: &str, content: &[u8]) {
 /// Asserts that Walrus and blob URLs have only an age file, without the file's name, type or tags.
 async fn assert_only_ciphertext_is_public(net: &Deployment, file: &str, content: &[u8]) {
     let id = text(&net.file(file).await["blobId"]);
+    if content.is_empty() {
+        let empty_blob = wcdn_walrus::empty_blob_id(Encoding::new(SHARDS).unwrap());
+        assert_eq!(id, empty_blob.to_string(), "an empty file buys no storage");
+        return;
+    }
     let ciphertext = if let ContentId::Patch(id) = id.parse::<ContentId>().unwrap() {
         // A quilt interleaves its files, so a search of its bytes is not enough.
         let (blob, encoding) = (net.blob(&id.quilt().to_string()).await, Encoding::new(SHARDS));

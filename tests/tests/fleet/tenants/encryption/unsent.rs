@@ -76,6 +76,9 @@ async fn unsent_versions_reach_walrus_only_as_ciphertext(database: Database) {
     }
     Box::pin(assert_all_served(&net, &files, &page)).await;
     assert_eq!(net.search("walrus", MARKER).await, "");
+
+    // An encrypted deploy accepts an empty file, which has no key.
+    ann.sites.deploy("wiki", &[("index.html", "next"), ("empty.css", "")]).await;
     Box::pin(net.stop()).await;
 }
 
