@@ -113,6 +113,7 @@ fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property 
 	@for seeds in $${WCDN_RENEWAL_SEEDS:-2..6 6..10 10..14 14..18 18..22 22..26}; do \
 		WCDN_RENEWAL_SEEDS=$$seeds $(TEST) fleet renewal_model::five_years || exit; \
 	done
+	@WCDN_PROTECTION_SEEDS=$${WCDN_PROTECTION_SEEDS:-4..16} $(TEST) fleet sites::protection_model
 
 release: cargo-is-here dashboard ## build archives, packages, images and the Helm chart; ARGS="--arch arm64" cross-compiles
 	@scripts/install release

@@ -143,7 +143,8 @@ impl Deployer {
 
     /// Rolls back to `deploy`, or to the previous deploy if it is empty.
     pub async fn roll_back(&self, site: &str, deploy: &str) -> Deploy {
-        let request = RollBackSiteRequest { site: site.into(), deploy: deploy.into() };
+        let request =
+            RollBackSiteRequest { site: site.into(), deploy: deploy.into(), make_public: false };
         let response = self.client().roll_back_site(request).await;
         let response = response.expect("the site is rolled back").into_inner();
         self.confirm(response.change).await;

@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tonic::Code;
 use wcdn_proto::{ContentId, Position, Region, Scope, audit::BrokenChain};
-use wcdn_store::fleet::pins::Spared;
+use wcdn_store::{fleet::pins::Spared, sites::model::Exposure};
 
 use crate::limits::Decision;
 
@@ -221,6 +221,8 @@ refusals! {
     DeployConflict { live: String } => Aborted, "DEPLOY_CONFLICT",
     /// The live deploy cannot be deleted.
     DeployLive { deploy: String } => FailedPrecondition, "DEPLOY_LIVE",
+    /// Making the deploy live would make password-protected content public.
+    DeployProtected { deploy: String, exposure: Exposure } => FailedPrecondition, "DEPLOY_PROTECTED",
     /// The deploy that the live one replaced is not retained, or there was none.
     NoEarlierDeploy { site: String } => FailedPrecondition, "NO_EARLIER_DEPLOY",
     /// `walrus_sites.domain` is not set.

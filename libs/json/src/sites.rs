@@ -241,12 +241,15 @@ pub struct ChangedDeploy {
 
 /// The target of a rollback.
 #[derive(Debug, Default, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct RollbackTarget {
     /// ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live.
     #[serde(default)]
     #[schema(example = "4f8k2m9q1r7t")]
     pub deploy: Option<String>,
+    /// Whether the switch may make password-protected content public. If false, such a request fails with `DEPLOY_PROTECTED`.
+    #[serde(default)]
+    pub make_public: bool,
 }
 
 /// The result of removing a site, a deploy or a custom domain.

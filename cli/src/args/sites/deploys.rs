@@ -177,6 +177,9 @@ pub(crate) struct RollbackArgs {
     /// ID of the deploy to make live, from `wcdn deploys list` [default: the deploy that the live one replaced]
     #[arg(long, alias = "deploy", value_name = "DEPLOY", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) to: Option<String>,
+    /// Roll back even if that makes password-protected content public
+    #[arg(long)]
+    pub(crate) make_public: bool,
     #[command(flatten)]
     pub(crate) wait: NoWaitArgs,
 }
@@ -189,13 +192,18 @@ pub(crate) struct PromoteArgs {
     /// Name of the site [default: the site in the preview's URL, or `site` in wcdn.toml]
     #[arg(long, value_name = "NAME")]
     site: Option<String>,
+    /// Promote the preview even if that makes password-protected content public
+    #[arg(long)]
+    make_public: bool,
     #[command(flatten)]
     wait: NoWaitArgs,
 }
 
 impl From<PromoteArgs> for RollbackArgs {
-    fn from(PromoteArgs { deploy: (id, site_in_url), site, wait }: PromoteArgs) -> Self {
-        Self { site: site.or(site_in_url), to: Some(id), wait }
+    fn from(
+        PromoteArgs { deploy: (id, site_in_url), site, make_public, wait }: PromoteArgs,
+    ) -> Self {
+        Self { site: site.or(site_in_url), to: Some(id), make_public, wait }
     }
 }
 

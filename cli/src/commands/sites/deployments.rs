@@ -154,7 +154,11 @@ pub(super) async fn make_live(
     let client = &mut connect().await?;
     let site = fetch_site(client, &name).await?;
     client.raise_call_timeout(MIN_CALL_TIMEOUT);
-    let request = RollBackSiteRequest { site: name, deploy: args.to.unwrap_or_default() };
+    let request = RollBackSiteRequest {
+        site: name,
+        deploy: args.to.unwrap_or_default(),
+        make_public: args.make_public,
+    };
     let rpc = async |admin: &mut Admin, request| admin.sites.roll_back_site(request).await;
     let response = client.call(ROLLBACK_LABEL, request, rpc).await.inspect_err(|failure| {
         if failure.may_heal() {

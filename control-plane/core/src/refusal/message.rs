@@ -1,6 +1,7 @@
 //! User-facing error messages.
 
 use wcdn_proto::{ByteSize, Region};
+use wcdn_store::sites::model::Exposure;
 
 use super::{
     Refusal,
@@ -185,6 +186,18 @@ impl Refusal {
             ),
             Self::DeployConflict { live } => format!(
                 "deploy {live} went live in the meantime, so the site was not switched; repeat the command to replace it"
+            ),
+            Self::DeployProtected { deploy, exposure: Exposure::Published } => format!(
+                "deploy {deploy} was password-protected and the live site is public, so the site was not switched; \
+                 to let anyone read the deploy, pass --make-public (`makePublic` in the API)"
+            ),
+            Self::DeployProtected { deploy, exposure: Exposure::Unpublished } => format!(
+                "the live site's password was removed after deploy {deploy} was created, so the deploy was not \
+                 published; to let anyone read it, deploy again"
+            ),
+            Self::DeployProtected { deploy, exposure: Exposure::Path(path) } => format!(
+                "deploy {deploy} lacks the live deploy's Basic-Auth rule for {path:?}, so the site was not switched; \
+                 to let anyone read such files, pass --make-public (`makePublic` in the API)"
             ),
             Self::DeployLive { deploy } => {
                 format!("deploy {deploy} is live; deploy or roll back first, or delete the site")

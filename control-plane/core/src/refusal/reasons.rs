@@ -87,6 +87,9 @@ impl From<SiteRefused> for Refusal {
             SiteRefused::NoDeploy(deploy) => Self::NoDeploy { deploy },
             SiteRefused::Conflict { live } => Self::DeployConflict { live },
             SiteRefused::Live(deploy) => Self::DeployLive { deploy },
+            SiteRefused::Protected { deploy, exposure } => {
+                Self::DeployProtected { deploy, exposure }
+            }
         }
     }
 }

@@ -104,7 +104,7 @@ struct FieldProblem {
 }
 
 /// What callers by REST have sent where calls name fields of gRPC. What is not here has the same name.
-const SENT_AS: [(&str, &str); 46] = [
+const SENT_AS: [(&str, &str); 47] = [
     ("exclude_sites", "excludeSites"),
     ("expires_before", "expiresBefore"),
     ("blob_id", "blobId"),
@@ -138,6 +138,7 @@ const SENT_AS: [(&str, &str); 46] = [
     ("batch_delay_s", "batchDelay"),
     ("server_side_encryption", "serverSideEncryption"),
     ("force_https", "forceHttps"),
+    ("make_public", "makePublic"),
     ("primary_domain", "primaryDomain"),
     ("member_only", "memberOnly"),
     ("rotate_every_days", "rotateEveryDays"),

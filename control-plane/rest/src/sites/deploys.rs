@@ -148,8 +148,9 @@ pub(crate) async fn roll_back(
 ) -> Result<Json<ChangedDeploy>, Problem> {
     let caller = call.admit(Operation::RollBackSite).await?;
     let site = site.read()?;
-    let RollbackTarget { deploy } = read::json_or_nothing(&call.head, body).await?;
-    let request = admin::RollBackSiteRequest { site, deploy: deploy.unwrap_or_default() };
+    let RollbackTarget { deploy, make_public } = read::json_or_nothing(&call.head, body).await?;
+    let request =
+        admin::RollBackSiteRequest { site, deploy: deploy.unwrap_or_default(), make_public };
     let response = call.services.run(&caller, request).await?;
     Ok(Json(ChangedDeploy::new(response.deploy, response.change)))
 }

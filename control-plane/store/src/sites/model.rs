@@ -64,7 +64,7 @@ pub struct Deploy {
     pub is_published: bool,
     /// Whether it uses only encrypted versions.
     pub is_encrypted: bool,
-    /// Whether the site's password has covered it. Only going live on a public site resets this.
+    /// Whether the site's password has covered it. Only promoting a preview to a public site resets this.
     pub is_protected: bool,
     pub message: String,
     pub files: u32,
@@ -77,6 +77,26 @@ pub struct Deploy {
     pub created_by: String,
     /// The last count of its files, as JSON.
     pub(super) summary: String,
+}
+
+/// The conditions under which a deploy goes live.
+#[derive(Debug, Clone, Copy)]
+pub struct Switch<'a> {
+    /// ID of the deploy that must still be live; empty before the first one.
+    pub replaces: &'a str,
+    /// Whether the caller accepts that protected content becomes public.
+    pub make_public: bool,
+}
+
+/// The protected content that a switch would make public.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Exposure {
+    /// A preview or an earlier deploy that the site's password covered.
+    Published,
+    /// A new deploy that was created while the site's password covered the live site.
+    Unpublished,
+    /// The file at this path, which only the live deploy's `Basic-Auth` rules cover.
+    Path(String),
 }
 
 /// A validated request for a deploy.
@@ -145,6 +165,8 @@ pub enum SiteRefused {
     Conflict { live: String },
     /// The deploy with this ID is live.
     Live(String),
+    /// Making the deploy live would make protected content public.
+    Protected { deploy: String, exposure: Exposure },
     /// The manifest does not fit into the quota of the vault or of the API key.
     Quota(FileRefused),
 }

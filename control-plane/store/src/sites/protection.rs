@@ -5,7 +5,7 @@ use wcdn_proto::{pb::admin::v1::SiteProtection, site::lookup_name};
 
 use super::{
     invalidate,
-    model::{Deploy, Site},
+    model::{Deploy, Exposure, Site, SiteRefused},
 };
 use crate::{
     StoreError, Tx,
@@ -28,6 +28,20 @@ impl Site {
     pub fn serves_deploy_host(&self, deploy: &Deploy) -> bool {
         deploy.is_published
             && (!deploy.is_protected || !self.password_hash.is_empty() || deploy.id == self.live)
+    }
+
+    /// Checks that making a deploy live does not end the protection that it had from the site's password.
+    pub fn check_stays_protected(&self, deploy: &Deploy) -> Result<(), SiteRefused> {
+        if !deploy.is_protected || self.protects(false) || deploy.id == self.live {
+            return Ok(());
+        }
+        // Where only previews have a password, a promotion is how content is released, so it is the explicit choice.
+        if deploy.is_preview && self.protects(true) {
+            return Ok(());
+        }
+        let exposure =
+            if deploy.is_published { Exposure::Published } else { Exposure::Unpublished };
+        Err(SiteRefused::Protected { deploy: deploy.id.clone(), exposure })
     }
 
     /// Returns whether the password covers a preview, or else a live deploy.

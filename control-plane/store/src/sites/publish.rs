@@ -11,7 +11,7 @@ use super::{
     deploys::lock_with_deploy,
     invalidate,
     manifests::MAX_FALLBACK_DEPLOYS,
-    model::{Deploy, Site, SiteRefused},
+    model::{Deploy, Site, SiteRefused, Switch},
     record, retention,
 };
 use crate::{
@@ -51,17 +51,19 @@ impl Store {
         .await
     }
 
-    /// Publishes a deploy. It goes live in place of `replaces`, or is only served as a preview if that is `None`.
+    /// Publishes a deploy. It goes live, or is only served as a preview if `switch` is `None`.
     ///
     /// At most `retained` deploys that were live, and as many previews, are kept.
     pub async fn publish_deploy(
         &self,
         site: &Site,
         deploy: &Deploy,
-        replaces: Option<&str>,
+        switch: Option<Switch<'_>>,
         retained: u32,
         author: &Author,
     ) -> SiteResult<(Site, Deploy)> {
+        let replaces = switch.map(|it| it.replaces);
+        let make_public = switch.is_some_and(|it| it.make_public);
         let (cost_frost, is_cost_pending) = match deploy.is_published {
             true => (deploy.cost_frost, deploy.is_cost_pending),
             false => self.deploy_cost(site, &deploy.id, deploy.created_at_ms).await?,
@@ -83,13 +85,24 @@ impl Store {
                 Some(_) if deploy.is_published && !deploy.is_preview => AuditAction::SITE_ROLLBACK,
                 Some(_) => AuditAction::SITE_DEPLOY,
             };
+            // The password may have been removed since the caller's own check.
+            if switch.is_some()
+                && !make_public
+                && let Err(refused) = site.check_stays_protected(&deploy)
+            {
+                withdraw_announcement(&mut tx, &site, &deploy.id).await?;
+                return Ok(Commit(tx, Err(refused)));
+            }
             let (now, previous) = (now_ms(), site.live.clone());
             if action == AuditAction::SITE_DEPLOY {
                 (deploy.base, deploy.is_preview) = (previous.clone(), false);
             }
             (deploy.is_published, deploy.cost_frost) = (true, cost_frost);
             let is_preview = replaces.is_none();
-            deploy.is_protected = site.protects(is_preview) || (is_preview && deploy.is_protected);
+            // A rollback keeps the mark, so that rolling forward hides the deploy again. A promoted preview is a release,
+            // whose assets open pages still need after the next one.
+            let keeps_mark = deploy.is_protected && action != AuditAction::SITE_DEPLOY;
+            deploy.is_protected = site.protects(is_preview) || keeps_mark;
             // Edges have loaded an announced deploy's fallback manifest. It stays valid unless retention deletes a source.
             if replaces.is_some()
                 && (i64::from(retained) <= MAX_FALLBACK_DEPLOYS || !serves_assets(&mut tx, &deploy.id).await?)
@@ -129,12 +142,15 @@ impl Store {
             let hosts: Vec<String> = hosts.iter().map(|host| lookup_name(host)).collect();
             let changed = hosts.iter().map(String::as_str).chain([site.vault.id.as_str()]);
             names::enqueue_vault(&mut tx, &changed.collect::<Vec<_>>()).await?;
-            let detail = json!({
+            let mut detail = json!({
                 "deploy": deploy.id,
                 "previous": previous,
                 "message": deploy.message,
                 "files": deploy.files,
             });
+            if make_public {
+                detail["makePublic"] = json!(true);
+            }
             record(&mut tx, action, &site, detail, author).await?;
             Ok(Commit(tx, Ok((site, deploy))))
         })

@@ -3,7 +3,7 @@ use std::{sync::Arc, time::Duration};
 use wcdn_gossip::frame::SigningKey;
 
 use super::{
-    model::{Deploy, NewDeploy, NewDeployFile},
+    model::{Deploy, Exposure, NewDeploy, NewDeployFile, Switch},
     *,
 };
 use crate::{
@@ -29,6 +29,7 @@ on_both!(
     retention_trashes_only_content_that_no_deploy_uses,
     deleting_a_file_invalidates_the_manifest,
     a_protected_preview_lends_no_assets_while_it_is_announced,
+    a_protected_deploy_is_public_only_on_request_and_while_it_is_live,
     search_matches_the_name_and_verified_domains_within_the_scope,
 );
 
@@ -58,6 +59,10 @@ impl Scene {
 
     /// Creates a deploy and stores its missing files. Returns it with the number of uploads.
     async fn upload(&self, files: &[(&str, u8)]) -> (Deploy, usize) {
+        self.upload_as(files, false).await
+    }
+
+    async fn upload_as(&self, files: &[(&str, u8)], is_preview: bool) -> (Deploy, usize) {
         let file = |&(path, byte): &(&str, u8)| NewDeployFile {
             path: FileName::parse(path).unwrap(),
             digest: [byte; 32],
@@ -69,7 +74,7 @@ impl Scene {
             headers: Vec::new(),
             has_passwords: false,
             message: String::new(),
-            is_preview: false,
+            is_preview,
         };
         let site = self.site().await;
         let deploy = self.store.add_deploy(&site, &new, &author()).await.unwrap().unwrap();
@@ -95,9 +100,23 @@ impl Scene {
     }
 
     async fn publish(&self, deploy: &Deploy) -> Deploy {
-        let (site, author) = (self.site().await, author());
-        let published = self.store.publish_deploy(&site, deploy, Some(&site.live), 2, &author);
-        published.await.unwrap().unwrap().1
+        self.switch_to(deploy, false).await.unwrap()
+    }
+
+    async fn switch_to(&self, deploy: &Deploy, make_public: bool) -> Result<Deploy, SiteRefused> {
+        let site = self.site().await;
+        let switch = Switch { replaces: &site.live, make_public };
+        let published = self.store.publish_deploy(&site, deploy, Some(switch), 2, &author()).await;
+        published.unwrap().map(|(_, deploy)| deploy)
+    }
+
+    async fn set_protection(&self, protection: SiteProtection) -> Site {
+        let change = SiteChange {
+            protection: Some(protection),
+            password_hash: Some("hash".to_owned()),
+            ..SiteChange::default()
+        };
+        self.store.update_site(&self.site().await, &change, &author()).await.unwrap().unwrap()
     }
 
     /// Returns the paths in the live manifest and in the fallback manifest.
@@ -150,7 +169,8 @@ async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
 
     let (loser, _) = scene.upload(&[("index.html", 1), ("c.js", 5)]).await;
     scene.store.announce_deploy(&site, &loser.id, &second.id).await.unwrap().unwrap();
-    let refused = scene.store.publish_deploy(&site, &loser, Some(&first.id), 2, &author()).await;
+    let outdated = Switch { replaces: &first.id, make_public: false };
+    let refused = scene.store.publish_deploy(&site, &loser, Some(outdated), 2, &author()).await;
     assert_eq!(refused.unwrap().unwrap_err(), SiteRefused::Conflict { live: second.id });
     assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
 
@@ -200,14 +220,8 @@ async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
 async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) {
     let (scene, author) = (Scene::new(on).await, author());
     let live = scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
-    let (next, _) = scene.upload(&[("index.html", 1), ("draft.js", 2)]).await;
-    let change = SiteChange {
-        protection: Some(SiteProtection::Previews),
-        password_hash: Some("hash".to_owned()),
-        ..SiteChange::default()
-    };
-    let site =
-        scene.store.update_site(&scene.site().await, &change, &author).await.unwrap().unwrap();
+    let (next, _) = scene.upload_as(&[("index.html", 1), ("draft.js", 2)], true).await;
+    let site = scene.set_protection(SiteProtection::Previews).await;
     let routes = scene.store.live_routes(None).await.unwrap();
     assert_eq!(routes["/www"].access(), wcdn_proto::pb::edge::v1::Access::Encrypted);
     assert_eq!(routes["/www"].route.as_ref().unwrap().password_hash, "");
@@ -217,6 +231,28 @@ async fn a_protected_preview_lends_no_assets_while_it_is_announced(on: Backend) 
     scene.store.announce_deploy(&site, &next.id, &live.id).await.unwrap().unwrap();
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
     assert!(!scene.publish(&next).await.is_protected);
+}
+
+async fn a_protected_deploy_is_public_only_on_request_and_while_it_is_live(on: Backend) {
+    let scene = Scene::new(on).await;
+    let (draft, _) = scene.upload(&[("index.html", 1), ("draft.js", 2)]).await;
+    let (launch, _) = scene.upload(&[("index.html", 3)]).await;
+    scene.publish(&draft).await;
+    scene.set_protection(SiteProtection::All).await;
+    scene.set_protection(SiteProtection::None).await;
+    scene.publish(&launch).await;
+
+    // `draft` was loaded before it was protected, like the deploy of a request that races with those changes.
+    let refused =
+        SiteRefused::Protected { deploy: draft.id.clone(), exposure: Exposure::Published };
+    assert_eq!(scene.switch_to(&draft, false).await.unwrap_err(), refused);
+    assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
+
+    let draft = scene.switch_to(&draft, true).await.unwrap();
+    assert_eq!(scene.served().await, [vec!["draft.js", "index.html"], vec![]]);
+    scene.publish(&launch).await;
+    assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
+    assert!(!scene.site().await.serves_deploy_host(&draft));
 }
 
 async fn search_matches_the_name_and_verified_domains_within_the_scope(on: Backend) {

@@ -25,6 +25,15 @@ async fn assert_requires(fleet: &Fleet, host: &str, path: &str, login: &str, con
     }
 }
 
+/// Asserts that a switch fails for `reason`, and then repeats it with `--make-public`.
+async fn assert_needs_flag(user: &User, command: &str, reason: &str) {
+    let rejected = user.run(command).await;
+    let error = String::from_utf8_lossy(&rejected.stderr);
+    assert_eq!(rejected.status.code(), Some(1), "{error}");
+    assert!(error.contains(reason) && error.contains("--make-public"), "{error}");
+    user.succeed(&format!("{command} --make-public")).await;
+}
+
 #[tokio::test]
 async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() {
     let (fleet, deployer) = sites::fleet(|_| {}).await;
@@ -71,7 +80,17 @@ async fn a_password_covers_previews_or_every_host_and_old_assets_stay_private() 
     for host in [HOST, second.as_str()] {
         assert_status(&fleet, host, "/app-2.js", 404).await;
     }
+    assert_needs_flag(&user, "rollback --site blog", "was password-protected").await;
+    assert_serves(&fleet, HOST, "/", "second page").await;
+    deployer.deploy("blog", &[("index.html", "launch")]).await;
+    for host in [HOST, second.as_str()] {
+        assert_status(&fleet, host, "/app-2.js", 404).await;
+    }
+    user.succeed("sites protect blog --password-file password --wait").await;
+    assert_requires(&fleet, &second, "/", ":open sesame", "second page").await;
+
     let audit = api.ask(Method::GET, "/audit", "text/plain", "").await.json().to_string();
+    assert!(audit.contains("makePublic"), "{audit}");
     assert!(
         audit.contains("passwordChanged") && !audit.contains("sesame") && !audit.contains("pbkdf2"),
         "{audit}"
@@ -124,4 +143,12 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
     }
     deployer.deploy("blog", SECOND).await;
     assert_status(&fleet, HOST, "/staff/app.js", 404).await;
+
+    deployer.roll_back("blog", "").await;
+    let without_rules = [("index.html", "home"), ("plan.html", "private")];
+    let mut request = sites::manifest("blog", &without_rules);
+    request.preview = true;
+    let preview = deployer.publish(&deployer.stage(request, &without_rules).await).await;
+    assert_needs_flag(&user, &format!("promote {} --site blog", preview.id), "plan.html").await;
+    assert_serves(&fleet, HOST, "/plan", "private").await;
 }

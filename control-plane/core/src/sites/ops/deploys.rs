@@ -7,7 +7,7 @@ use wcdn_proto::{
 use wcdn_store::{
     now_ms,
     publishing::batch_hints::BatchHint,
-    sites::model::{Deploy, DeployProgress, Site},
+    sites::model::{Deploy, DeployProgress, Site, Switch},
 };
 
 use super::{find as find_site, manifest, passwords, renewal::deploy_problem};
@@ -157,9 +157,11 @@ pub async fn publish(
             let DeployProgress { missing, storing, failed, .. } = progress;
             return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
         }
-        let replaces = (!deploy.is_preview).then_some(deploy.base.as_str());
+        let switch = Switch { replaces: &deploy.base, make_public: false };
+        let switch = (!deploy.is_preview).then_some(switch);
         let counted = site;
-        (site, deploy) = switch(records, sites, caller, &counted, &deploy, replaces).await?;
+        (site, deploy) =
+            announce_and_publish(records, sites, caller, &counted, &deploy, switch).await?;
         save_progress(records, sites, &counted, &deploy, &progress).await;
     }
     let change = try_notify_edges(records, caller).await;
@@ -196,7 +198,13 @@ pub async fn roll_back(
     if may_have_expired || (!is_stored(&progress) && !is_servable(sites, &progress)) {
         return Err(Refusal::DeployExpired { deploy: deploy.id });
     }
-    let (site, deploy) = switch(records, sites, caller, &site, &deploy, Some(&site.live)).await?;
+    if !request.make_public {
+        site.check_stays_protected(&deploy)?;
+        passwords::check_keeps_rules(records, sites, &site, &deploy).await?;
+    }
+    let switch = Switch { replaces: &site.live, make_public: request.make_public };
+    let (site, deploy) =
+        announce_and_publish(records, sites, caller, &site, &deploy, Some(switch)).await?;
     let change = try_notify_edges(records, caller).await;
     Ok(admin::RollBackSiteResponse {
         deploy: Some(to_wire(sites, &site, deploy, progress)),
@@ -216,20 +224,20 @@ pub async fn delete(
     Ok(admin::DeleteDeployResponse { change: try_notify_edges(records, caller).await })
 }
 
-/// Publishes a deploy in place of `replaces`, or as a preview. The caller notifies the edges.
+/// Makes a deploy live, or publishes it as a preview if `switch` is `None`. The caller notifies the edges.
 ///
 /// Every edge first loads the deploy's manifests and confirms that it serves its assets, so that a new page from one edge finds
 /// them at any other.
-async fn switch(
+async fn announce_and_publish(
     records: &Records,
     sites: &SiteHosting,
     caller: &Caller,
     site: &Site,
     deploy: &Deploy,
-    replaces: Option<&str>,
+    switch: Option<Switch<'_>>,
 ) -> Result<(Site, Deploy), Refusal> {
     let (store, author) = (&records.store, caller.author());
-    if let Some(live) = replaces.filter(|live| *live != deploy.id) {
+    if let Some(live) = switch.map(|it| it.replaces).filter(|live| *live != deploy.id) {
         store.announce_deploy(site, &deploy.id, live).await??;
         let announcement = match live {
             "" => None,
@@ -250,7 +258,7 @@ async fn switch(
         tokio::join!(confirmed, sites.load_on_edges(manifests));
     }
     let retained = sites.config.retained_deploys;
-    Ok(store.in_time(store.publish_deploy(site, deploy, replaces, retained, &author)).await??)
+    Ok(store.in_time(store.publish_deploy(site, deploy, switch, retained, &author)).await??)
 }
 
 async fn find(records: &Records, site: &Site, id: &str) -> Result<Deploy, Refusal> {

@@ -4,7 +4,7 @@ use tokio::task::spawn_blocking;
 use wcdn_crypto::password;
 use wcdn_proto::pb::admin::v1::SiteProtection;
 use wcdn_site::{MAX_PASSWORD_BYTES, Rules, passwords::hash_all};
-use wcdn_store::sites::model::{NewDeploy, Site, SiteChange};
+use wcdn_store::sites::model::{Deploy, Exposure, MAX_DEPLOY_FILES, NewDeploy, Site, SiteChange};
 
 use crate::{records::Records, refusal::Refusal, sites::SiteHosting};
 
@@ -44,7 +44,9 @@ pub(super) async fn parse_change(
         records.master_key.check()?;
     }
     let password_hash = match password {
-        Some(text) => Some(run_hashing(sites, site, move || password::hash(text.as_bytes())).await),
+        Some(text) => {
+            Some(run_blocking(sites, site, move || password::hash(text.as_bytes())).await)
+        }
         None => None,
     };
     Ok(SiteChange { protection, password_hash, ..SiteChange::default() })
@@ -62,7 +64,7 @@ pub(super) async fn hash_rules(
         true => text.to_owned(),
         false => password::hash(text.as_bytes()),
     };
-    run_hashing(sites, site, move || hash_all(&headers, hash)).await.map_err(|reason| {
+    run_blocking(sites, site, move || hash_all(&headers, hash)).await.map_err(|reason| {
         Refusal::invalid(
             "headers",
             format!("has an error after its passwords are hashed: {reason}"),
@@ -78,7 +80,7 @@ pub(super) async fn rule_warnings(
     site: &Site,
     new: &NewDeploy,
 ) -> Result<Vec<String>, Refusal> {
-    let (store, mut warnings) = (&records.store, Vec::new());
+    let mut warnings = Vec::new();
     if new.has_passwords {
         let files: Vec<_> = new.files.iter().map(|file| file.path.as_str()).collect();
         for path in Rules::parse_for_site(b"", &new.headers).unmatched_password_paths(&files) {
@@ -93,20 +95,57 @@ pub(super) async fn rule_warnings(
                 site.name
             ));
         }
-    } else if site.vault.settings.server_side_encryption
-        && let Some(live) = store.in_time(store.deploy(site, &site.live)).await?
-    {
-        let (_, headers) = store.in_time(store.deploy_rules(&live)).await?;
-        warnings.extend(Rules::parse_for_site(b"", &headers).has_passwords().then(|| {
+    } else if live_password_rules(records, site).await?.is_some() {
+        warnings.push(
             "the live deploy has Basic-Auth rules, but this deploy has none; those passwords do not protect its files"
-                .to_owned()
-        }));
+                .to_owned(),
+        );
     }
     Ok(warnings)
 }
 
+/// Checks that switching to `target` opens none of its files that the live deploy's `Basic-Auth` rules cover.
+pub(super) async fn check_keeps_rules(
+    records: &Records,
+    sites: &SiteHosting,
+    site: &Site,
+    target: &Deploy,
+) -> Result<(), Refusal> {
+    if site.protection() == SiteProtection::All {
+        return Ok(());
+    }
+    let Some(live_rules) = live_password_rules(records, site).await? else { return Ok(()) };
+    let store = &records.store;
+    let (_, headers) = store.in_time(store.deploy_rules(target)).await?;
+    let limit = u32::try_from(MAX_DEPLOY_FILES).unwrap_or(u32::MAX);
+    let list = store.in_time(store.list_deploy_files(target, b"", limit));
+    let files = store.in_turn(site.vault.owner_key(), list).await?;
+    let find_opened = move || {
+        let target_rules = Rules::parse_for_site(b"", &headers);
+        files.into_iter().map(|file| file.path).find(|path| {
+            live_rules.credentials(path.as_str()).is_some()
+                && target_rules.credentials(path.as_str()).is_none()
+        })
+    };
+    let Some(path) = run_blocking(sites, site, find_opened).await else { return Ok(()) };
+    Err(Refusal::DeployProtected { deploy: target.id.clone(), exposure: Exposure::Path(path) })
+}
+
+/// Returns the header rules of the live deploy, if they include a `Basic-Auth` rule.
+async fn live_password_rules(records: &Records, site: &Site) -> Result<Option<Rules>, Refusal> {
+    // The first such rule permanently enables encryption.
+    if !site.vault.settings.server_side_encryption {
+        return Ok(None);
+    }
+    let store = &records.store;
+    let Some(live) = store.in_time(store.deploy(site, &site.live)).await? else { return Ok(None) };
+    let (_, headers) = store.in_time(store.deploy_rules(&live)).await?;
+    let rules = Rules::parse_for_site(b"", &headers);
+    Ok(rules.has_passwords().then_some(rules))
+}
+
 /// Runs `work` on a blocking thread, in the turn of the site's owner, so that one tenant cannot occupy every CPU.
-async fn run_hashing<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     sites: &SiteHosting,
     site: &Site,
     work: impl FnOnce() -> T + Send + 'static,
@@ -116,5 +155,5 @@ async fn run_hashing<T: Send + 'static>(
         let _permit = permit;
         work()
     });
-    task.await.expect("hashing does not panic")
+    task.await.expect("hashing and matching rules do not panic")
 }
