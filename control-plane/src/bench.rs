@@ -129,8 +129,8 @@ impl Internals {
         let id = VaultId::new(now_ms());
         let mut tx = self.0.records.store.write().await?;
         sqlx::query(
-            "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
-             created_at_ms, created_by, revision, files, bytes) \
+            "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, \
+             max_bytes, created_at_ms, created_by, revision, files, bytes) \
              VALUES ($1, $2, $2, 'bench', '', 0, 0, 0, 0, 1, 'bench', 1, $3, $3)",
         )
         .bind(id.as_str())
@@ -139,11 +139,11 @@ impl Internals {
         .execute(&mut *tx)
         .await?;
         sqlx::query(
-            "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
-             received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
-             cost_frost, certified_at_ms, served) \
-             VALUES ($1, 1, $1, 'bench', 'image/png', 3, '', 53, 0, 1, 0, 0, '', '', $1, 'bench', '', \
-             1000000, 0, 1, '')",
+            "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, \
+             batches, received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, \
+             object, end_epoch, cost_frost, certified_at_ms, served) \
+             VALUES ($1, 1, $1, 'bench', 'image/png', 3, '', 53, 0, 1, 0, 0, '', '', $1, \
+             'bench', '', 1000000, 0, 1, '')",
         )
         .bind(&BLOB[..])
         .execute(&mut *tx)

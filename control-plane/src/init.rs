@@ -269,8 +269,8 @@ fn find_group() -> Result<u32> {
     let entry = groups.lines().find_map(|line| line.strip_prefix(GROUP)?.strip_prefix(':'));
     entry.and_then(|entry| entry.split(':').nth(1)?.parse::<u32>().ok()).with_context(|| {
         format!(
-            "the group {GROUP} does not exist; install the package, or run systemd-sysusers on the archive's \
-             systemd/sysusers.conf"
+            "the group {GROUP} does not exist; \
+             install the package, or run systemd-sysusers on the archive's systemd/sysusers.conf"
         )
     })
 }

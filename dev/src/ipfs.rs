@@ -73,7 +73,10 @@ impl Gateways {
         for n in 0..GATEWAYS {
             let port = if topology.ports == Ports::Documented { IPFS_PORT + n } else { 0 };
             let listener = TcpListener::bind(("127.0.0.1", port)).await.with_context(|| {
-                format!("cannot listen on port {port}; is another wcdn-dev (`make run`) already running?")
+                format!(
+                    "cannot listen on port {port}; \
+                     is another wcdn-dev (`make run`) already running?"
+                )
             })?;
             urls.push(format!("http://{}", listener.local_addr()?).parse()?);
             let (blocks, folders) = (Arc::clone(&blocks), Arc::clone(&folders));

@@ -90,7 +90,10 @@ impl EpochSkipper {
         };
         result.with_context(|| {
             let url = &self.publisher;
-            format!("no Walrus simulator responds at {url}; start wcdn-dev (`make run`) first, or set --publisher")
+            format!(
+                "no Walrus simulator responds at {url}; \
+                 start wcdn-dev (`make run`) first, or set --publisher"
+            )
         })
     }
 }

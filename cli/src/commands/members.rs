@@ -283,8 +283,10 @@ async fn invite(
     }
     output.line(&code)?;
     let until = time(invitation.expires_at_ms).unwrap_or_default();
-    output
-        .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn vaults join CODE` until {until}"))?;
+    output.remark(&format!(
+        "send this code to the person you are inviting; \
+         they can accept with `wcdn vaults join CODE` until {until}"
+    ))?;
     Ok(CommandOutcome::Done)
 }
 

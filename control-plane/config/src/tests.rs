@@ -55,7 +55,9 @@ fn defaults_make_sense() {
 #[test]
 fn every_problem_is_reported_with_its_key_value_and_remedy() {
     let config: Config = toml::from_str(
-        "[listen]\ngrpc = \"127.0.0.1:1\"\nadmin = \"127.0.0.1:1\"\ngossip = \"0.0.0.0:5\"\n[tls]\nclient_ca = \"a\"\n\
+        "[listen]\ngrpc = \"127.0.0.1:1\"\nadmin = \"127.0.0.1:1\"\n\
+         gossip = \"0.0.0.0:5\"\n\
+         [tls]\nclient_ca = \"a\"\n\
          [log]\nretention = \"1s\"\nmax_frames = 1\nmax_waiting = 0\n\
          [cluster]\nkey_file = \"k\"\nprevious_key_file = \"k\"\nsigning_key_file = \"k\"\n\
          [store]\npassword_file = \"p\"\nmax_connections = 1\nacquire_timeout = \"0s\"\n\

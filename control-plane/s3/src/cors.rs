@@ -158,9 +158,11 @@ mod tests {
     #[test]
     fn the_first_rule_that_allows_the_origin_method_and_headers_applies() {
         let rules = parse(
-            "<CORSRule><AllowedOrigin>https://*.a.test</AllowedOrigin><AllowedMethod>PUT</AllowedMethod>\
+            "<CORSRule><AllowedOrigin>https://*.a.test</AllowedOrigin>\
+             <AllowedMethod>PUT</AllowedMethod>\
              <AllowedHeader>X-Amz-*</AllowedHeader></CORSRule>\
-             <CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>",
+             <CORSRule><AllowedOrigin>*</AllowedOrigin>\
+             <AllowedMethod>GET</AllowedMethod></CORSRule>",
         )
         .unwrap();
         for (origin, method, header, allowed) in [

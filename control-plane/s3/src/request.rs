@@ -122,7 +122,8 @@ pub(crate) fn check_version(version: Option<&str>) -> S3Result<()> {
     match version {
         None | Some("null") => Ok(()),
         Some(version) => Err(S3Code::InvalidArgument.error(format!(
-            "invalid version ID {version:?}: versioning is not enabled, so the only version is \"null\""
+            "invalid version ID {version:?}: \
+             versioning is not enabled, so the only version is \"null\""
         ))),
     }
 }

@@ -126,12 +126,19 @@ impl BackupArgs {
         }));
         lines.push(match self.recovery_path() {
             Some(path) if is_replacement => format!(
-                "Recover the database:\n     wcdn-control-plane --config {}/control-plane.toml recover --recovery-file {}",
+                "Recover the database:\n     wcdn-control-plane --config {}/control-plane.toml \
+                 recover --recovery-file {}",
                 dir.display(),
                 path.display()
             ),
-            Some(path) => format!("Move {} off this server, and keep it secret. Backups cannot be opened without it.", path.display()),
-            None => format!("Back up {}. Encrypted files cannot be read without master.key.", dir.display()),
+            Some(path) => format!(
+                "Move {} off this server, and keep it secret. Backups cannot be opened without it.",
+                path.display()
+            ),
+            None => format!(
+                "Back up {}. Encrypted files cannot be read without master.key.",
+                dir.display()
+            ),
         });
         if self.backup_to.is_none() {
             lines.push("Warning: the database has no backups, so losing this disk loses every file. See docs/operations/backup.md.".to_owned());

@@ -103,9 +103,12 @@ impl Store {
         result: Result<u64, &str>,
     ) -> Result<(), StoreError> {
         let update = || {
-            sqlx::query("UPDATE backup_state SET catalog_at_ms = COALESCE($1, catalog_at_ms), catalog_problem = $2")
-                .bind(result.ok().map(sql))
-                .bind(result.err().unwrap_or_default())
+            sqlx::query(
+                "UPDATE backup_state SET catalog_at_ms = COALESCE($1, catalog_at_ms), \
+                 catalog_problem = $2",
+            )
+            .bind(result.ok().map(sql))
+            .bind(result.err().unwrap_or_default())
         };
         self.execute(fence, update).await.map(drop)
     }
@@ -144,14 +147,17 @@ impl Store {
             if old_recipient != recipient {
                 // The new file opens no earlier backup, so it needs none of their keys.
                 sqlx::query("DELETE FROM backup_keys").execute(&mut *tx).await?;
-                sqlx::query("UPDATE backup_state SET recipient = $1").bind(recipient).execute(&mut *tx).await?;
+                sqlx::query("UPDATE backup_state SET recipient = $1")
+                    .bind(recipient)
+                    .execute(&mut *tx)
+                    .await?;
                 start_new_chain(&mut tx).await?;
             }
             sqlx::query("UPDATE backup_keys SET is_saved = 0").execute(&mut *tx).await?;
             for key in keys {
                 let upsert = sqlx::query(
-                    "INSERT INTO backup_keys (name, id, needed_until_ms, is_saved) VALUES ($1, $2, 0, 1) \
-                     ON CONFLICT (name, id) DO UPDATE SET is_saved = 1",
+                    "INSERT INTO backup_keys (name, id, needed_until_ms, is_saved) \
+                     VALUES ($1, $2, 0, 1) ON CONFLICT (name, id) DO UPDATE SET is_saved = 1",
                 );
                 upsert.bind(&key.name).bind(&key.id).execute(&mut *tx).await?;
             }
@@ -170,7 +176,8 @@ impl Store {
             lock_state(&mut tx).await?;
             for key in keys {
                 let upsert = sqlx::query(
-                    "INSERT INTO backup_keys (name, id, needed_until_ms, is_saved) VALUES ($1, $2, $3, 0) \
+                    "INSERT INTO backup_keys (name, id, needed_until_ms, is_saved) \
+                     VALUES ($1, $2, $3, 0) \
                      ON CONFLICT (name, id) DO UPDATE SET needed_until_ms = $3",
                 );
                 upsert.bind(&key.name).bind(&key.id).bind(sql(until_ms)).execute(&mut *tx).await?;

@@ -146,8 +146,9 @@ impl Store {
         select(&mut *self.readers.acquire().await?, |query| {
             query.push("d.next_check_at_ms <= ").bind(sql(now_ms)).push(
                 " ORDER BY ROW_NUMBER() OVER (PARTITION BY v.owner \
-                 ORDER BY COALESCE(h.certificate_id, '') = '', h.host IS NULL, d.next_check_at_ms), \
-                 COALESCE(h.certificate_id, '') = '', d.next_check_at_ms LIMIT ",
+                 ORDER BY COALESCE(h.certificate_id, '') = '', h.host IS NULL, \
+                 d.next_check_at_ms), COALESCE(h.certificate_id, '') = '', \
+                 d.next_check_at_ms LIMIT ",
             );
             query.bind(sql(limit as u64));
         })

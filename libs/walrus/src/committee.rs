@@ -178,7 +178,9 @@ mod tests {
 
     fn committee(addresses: &[&str]) -> Result<Committee, InvalidCommittee> {
         let nodes = addresses.iter().map(|address| {
-            serde_json::json!({"name": "n", "networkAddress": address, "nShards": 10, "shardIds": [1]})
+            serde_json::json!({
+                "name": "n", "networkAddress": address, "nShards": 10, "shardIds": [1],
+            })
         });
         let document =
             serde_json::json!({"epoch": 7, "currentStorageNodes": nodes.collect::<Vec<_>>()});

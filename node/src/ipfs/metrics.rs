@@ -49,7 +49,8 @@ impl IpfsMetrics {
         );
         registry.register(
             "copies",
-            "Fallback fetches from IPFS or Walrus after the other network failed, by fallback network and result",
+            "Fallback fetches from IPFS or Walrus after the other network failed, \
+             by fallback network and result",
             self.copies.clone(),
         );
     }

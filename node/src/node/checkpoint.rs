@@ -54,7 +54,8 @@ impl Checkpointer {
         let this = Arc::clone(self);
         let result = spawn_blocking(move || save(&this)).await.map_err(io::Error::other);
         result.flatten().unwrap_or_else(|error| {
-            tracing::warn!(%error, dir = %self.dir.display(), "cannot save file names and site routes to disk");
+            let dir = self.dir.display();
+            tracing::warn!(%error, %dir, "cannot save file names and site routes to disk");
             0
         })
     }

@@ -30,13 +30,14 @@ impl ProofMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         registry.register(
             "proofs",
-            "Blobs whose verification hashes were requested from storage nodes, by result: given or missing",
+            "Blobs whose verification hashes were requested from storage nodes, by result: \
+             given or missing",
             self.hash_requests.clone(),
         );
         registry.register(
             "checks",
-            "Verifications started, by method: against hashes from storage nodes (proof) or by recomputing \
-             the blob ID (id)",
+            "Verifications started, by method: \
+             against hashes from storage nodes (proof) or by recomputing the blob ID (id)",
             self.checks.clone(),
         );
         registry.register(

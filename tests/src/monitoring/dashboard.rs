@@ -139,7 +139,10 @@ impl Panel {
         let Self { shape, title, description, unit, queries } = self;
         let queries = queries.iter().zip('A'..).map(|(Query { expr, legend }, letter)| {
             // Of a shorter time than four scrapes by the chart there may be no rate.
-            json!({"refId": letter, "datasource": source(), "expr": expr, "legendFormat": legend, "interval": "30s"})
+            json!({
+                "refId": letter, "datasource": source(), "expr": expr,
+                "legendFormat": legend, "interval": "30s",
+            })
         });
         let (queries, defaults) = (queries.collect::<Vec<_>>(), json!({"unit": unit}));
         let (kind, options) = match shape {

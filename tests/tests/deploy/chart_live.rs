@@ -119,7 +119,9 @@ async fn an_unrelated_log_in_this_region_or_another_fails_the_test_with_the_reme
     {
         let server = ScriptedOrigin::start(move |head: &str| {
             let body = if head.starts_with("POST /doctor ") {
-                format!(r#"{{"checks":[{{"name":"event-log","status":"{status}","message":"the cause"}}]}}"#)
+                let check =
+                    format!(r#""name":"event-log","status":"{status}","message":"the cause""#);
+                format!(r#"{{"checks":[{{{check}}}]}}"#)
             } else {
                 format!("wcdn_unrelated_log {gauge}\n")
             };

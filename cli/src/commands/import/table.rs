@@ -48,6 +48,9 @@ const FORMAT_DETECTION_LINES: usize = 1_000;
 /// Prefix that keeps the CSV reader from dropping a line that starts with `#`.
 const COMMENT_ESCAPE_MARKER: char = '\0';
 
+const TRUNCATED_NAME: &str = "the file name may continue in the next cell; put the whole name in double quotes, \
+                              or give every column a title in a header row";
+
 /// Reads a list. Of rows with the same name and ID the last one is kept, because a file's last version becomes its current one.
 pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
     let (mut list, separator) = (ParsedFileList::default(), detect_separator(text));
@@ -72,10 +75,15 @@ pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
                         .to_owned();
                 list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
             }
+            Ok(row) if separator != b'\t' && columns.is_name_truncated(&record, &row.name) => {
+                let problem = TRUNCATED_NAME.to_owned();
+                list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
+            }
             Ok(row) => list.rows.push(row),
             Err(problem) => {
                 let problem = match index == 0 && !contains_id_like_text(&record) {
-                    true => "no blob ID found; if this line is a header or a title, add the header row name,id"
+                    true => "no blob ID found; if this line is a header or a title, \
+                             add the header row name,id"
                         .to_owned(),
                     false => problem.to_string(),
                 };

@@ -113,7 +113,12 @@ impl KeyPlan {
     pub(super) fn write_files(&self, report: &mut Report) -> Result<()> {
         for (path, key) in &self.writes {
             let replaced = write_key(path, key).with_context(|| {
-                format!("cannot write {}; if it is read-only, give it the recovery file's {} and run this again", path.display(), key.name)
+                format!(
+                    "cannot write {}; if it is read-only, \
+                     give it the recovery file's {} and run this again",
+                    path.display(),
+                    key.name
+                )
             })?;
             report.replaced_keys.extend(replaced);
         }

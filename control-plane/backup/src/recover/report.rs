@@ -76,10 +76,16 @@ impl Report {
 
     fn restrictions(&self) -> Vec<String> {
         let vaults = self.catalog.restricted_vaults.iter().map(|name| {
-            format!("Vault {name:?} was created or opened later. Open it with `wcdn vaults update VAULT --access`.")
+            format!(
+                "Vault {name:?} was created or opened later. \
+                 Open it with `wcdn vaults update VAULT --access`."
+            )
         });
         let sites = self.catalog.restricted_sites.iter().map(|name| {
-            format!("Site {name:?} keeps a password that was removed later. Check its live deploy before you remove it.")
+            format!(
+                "Site {name:?} keeps a password that was removed later. \
+                 Check its live deploy before you remove it."
+            )
         });
         vaults.chain(sites).collect()
     }
@@ -93,10 +99,12 @@ impl fmt::Display for Report {
         for (kind, name) in &self.catalog.unrestored {
             match kind {
                 NoticeKind::Deployed => lost.push(format!(
-                    "The last deploy or rollback of site {name:?}. Deploy it again; an earlier deploy may lack deleted files."
+                    "The last deploy or rollback of site {name:?}. Deploy it again; \
+                     an earlier deploy may lack deleted files."
                 )),
                 NoticeKind::DomainAdded => lost.push(format!("Domain {name:?}. Add it again.")),
-                NoticeKind::DomainRemoved => dropped.push(format!("Domain {name:?} was removed, and may serve its site again.")),
+                NoticeKind::DomainRemoved => dropped
+                    .push(format!("Domain {name:?} was removed, and may serve its site again.")),
                 NoticeKind::KeyCreated => lost.push(format!("API key {name:?}. Create it again.")),
                 NoticeKind::DeployedPasswords => dropped
                     .push(format!("The Basic-Auth rules of the last deploy of site {name:?}.")),
@@ -116,7 +124,11 @@ impl fmt::Display for Report {
         );
         let mut advice = self.advice.clone();
         advice.extend(self.other_history_ms.map(|at_ms| {
-            format!("Another copy of this database wrote backups until {}. They were not used; --at selects an earlier state.", time(at_ms))
+            format!(
+                "Another copy of this database wrote backups until {}. They were not used; \
+                 --at selects an earlier state.",
+                time(at_ms)
+            )
         }));
         for (title, lines) in [
             ("Problems with the backup", &self.problems),
@@ -142,7 +154,10 @@ impl fmt::Display for Report {
         )?;
         f.write_str(match self.is_dry_run {
             true => "This was a dry run; nothing was changed.",
-            false => "Next, start the control plane and run `wcdn doctor`. If your files are back but edges reject the event log, run `adopt-edges`.",
+            false => {
+                "Next, start the control plane and run `wcdn doctor`. \
+                 If your files are back but edges reject the event log, run `adopt-edges`."
+            }
         })
     }
 }

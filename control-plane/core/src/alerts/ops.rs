@@ -96,7 +96,10 @@ pub async fn set_rule(
     let violations: Vec<Violation> = unknown
         .map(|(n, name)| Violation {
             field: format!("rule.channels[{n}]"),
-            problem: format!("is {name:?}, which is not an alert channel; `wcdn alerts channels list` lists the channels"),
+            problem: format!(
+                "is {name:?}, which is not an alert channel; \
+                 `wcdn alerts channels list` lists the channels"
+            ),
         })
         .collect();
     if !violations.is_empty() {

@@ -54,9 +54,12 @@ pub(super) fn check_blob_read(edge: &TestedEdge, blob: Option<BlobId>) -> Check 
     } else {
         let example = probes.first().map(|it| format!(" ({}: {})", it.name, it.error));
         subject.fail(
-            format!("no aggregator is reachable and working from {node}{}", example.unwrap_or_default()),
-            "For connection errors, check the edge's DNS and egress rules. For error responses, check \
-             the aggregators or add others: wcdn origins list",
+            format!(
+                "no aggregator is reachable and working from {node}{}",
+                example.unwrap_or_default()
+            ),
+            "For connection errors, check the edge's DNS and egress rules. \
+             For error responses, check the aggregators or add others: wcdn origins list",
         )
     }
 }

@@ -32,18 +32,27 @@ pub(super) async fn check(monitor: &BackupMonitor, store: &Store, sqlite_path: &
         };
         check.fail(
             summary,
-            format!("Run `wcdn-control-plane recovery-file {arguments}` on the control plane, and keep the new file off this server. \
-                If this database replaces a lost one, run `wcdn-control-plane recover` instead."),
+            format!(
+                "Run `wcdn-control-plane recovery-file {arguments}` on the control plane, \
+                 and keep the new file off this server. \
+                 If this database replaces a lost one, run `wcdn-control-plane recover` instead."
+            ),
         )
     } else if health.is_failing() {
         check.fail(
             summary,
-            format!("Check that the control plane can write to {destination}, and that its own disk has free space. It retries automatically."),
+            format!(
+                "Check that the control plane can write to {destination}, \
+                 and that its own disk has free space. It retries automatically."
+            ),
         )
     } else if health.is_overdue() {
         check.fail(
             summary,
-            format!("The backup job is slow, hung or not running. Check that {destination} responds, then restart the control plane."),
+            format!(
+                "The backup job is slow, hung or not running. \
+                 Check that {destination} responds, then restart the control plane."
+            ),
         )
     } else if !store.is_shared() && shares_file_system(Path::new(destination), sqlite_path).await {
         check.warn(

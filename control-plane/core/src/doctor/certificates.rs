@@ -80,7 +80,8 @@ impl CertificateExpiry {
         if expires_at_ms == 0 {
             return subject.fail(
                 format!("{label} has not been issued yet"),
-                "The edge's log shows the ACME error. Check that port 80 of each name reaches the edge.",
+                "The edge's log shows the ACME error. \
+                 Check that port 80 of each name reaches the edge.",
             );
         }
         let time = i64::try_from(expires_at_ms)

@@ -30,12 +30,14 @@ pub(super) fn check_nodes(statuses: &[NodeStatus], stopped: &[NodeStatus]) -> Ve
     let summary = match regions.values().sum() {
         0 => CheckBuilder::new("nodes", "").fail(
             "no edge is connected and in sync",
-            "Start an edge with this control plane in control.endpoints. If one is running, its log \
-             says why it cannot connect.",
+            "Start an edge with this control plane in control.endpoints. \
+             If one is running, its log says why it cannot connect.",
         ),
         edges => {
-            let regions = format_name_list(regions.iter().map(|(region, edges)| format!("{region} {edges}")));
-            CheckBuilder::new("nodes", "").pass(format!("{} in sync ({regions})", format_count(edges, "edge")))
+            let regions =
+                format_name_list(regions.iter().map(|(region, edges)| format!("{region} {edges}")));
+            CheckBuilder::new("nodes", "")
+                .pass(format!("{} in sync ({regions})", format_count(edges, "edge")))
         }
     };
     let empty_regions = stopped.iter().filter(|node| !regions.contains_key(&node.who.region));
@@ -155,17 +157,16 @@ pub(super) fn check_redis(edges: &[TestedEdge]) -> Vec<Check> {
             affected.extend((!is_available).then_some(&edge.registration.node));
         }
     }
-    let check = |(region, affected): (_, Vec<_>)| {
-        match affected.is_empty() {
+    let check = |(region, affected): (_, Vec<_>)| match affected.is_empty() {
         true => CheckBuilder::new("redis", region).pass("available to every edge"),
         false => CheckBuilder::new("redis", region).warn(
             format!(
                 "Redis is unavailable to {}, so more requests go to aggregators",
                 format_name_list(affected)
             ),
-            "Check that Redis is running, and that redis.urls and the Redis password on the edge are correct.",
+            "Check that Redis is running, \
+             and that redis.urls and the Redis password on the edge are correct.",
         ),
-    }
     };
     regions.into_iter().map(check).collect()
 }
@@ -177,7 +178,8 @@ pub(super) fn check_disk_cache(edge: &TestedEdge) -> Option<Check> {
     Some(match disk.state.as_str() {
         "failing" => subject.warn(
             format!("the disk cache is failing: {}", disk.error),
-            "Check the disk that contains cache.disk.path. The edge uses it again as soon as it recovers.",
+            "Check the disk that contains cache.disk.path. \
+             The edge uses it again as soon as it recovers.",
         ),
         "locked" => subject.warn(
             "the disk cache is locked by another process",
@@ -192,7 +194,8 @@ pub(super) fn check_sites(edge: &TestedEdge) -> Option<Check> {
     let problem = Some(&edge.result.sites_problem).filter(|problem| !problem.is_empty())?;
     Some(CheckBuilder::new("edge-sites", &edge.registration.node).warn(
         problem.clone(),
-        "This edge needs a control plane to serve some sites. If this persists, check the edge's log.",
+        "This edge needs a control plane to serve some sites. \
+         If this persists, check the edge's log.",
     ))
 }
 

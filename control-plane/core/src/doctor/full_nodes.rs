@@ -44,7 +44,8 @@ fn check_node(report: &FullNodeReport, unusable: CheckStatus) -> Vec<Check> {
         Health::RateLimited | Health::Unchecked => Some(subject().warn(health, REDUCE_RATE)),
         Health::WrongChain(_) => Some(subject().fail(
             health,
-            "Replace the node in walrus_sites.full_nodes or walrus.full_node, or correct walrus.network.",
+            "Replace the node in walrus_sites.full_nodes or walrus.full_node, \
+             or correct walrus.network.",
         )),
         Health::BehindClock(_) | Health::BehindPeers(_) => Some(subject().warn(
             format!("{health}, so site updates may appear late"),
@@ -55,15 +56,20 @@ fn check_node(report: &FullNodeReport, unusable: CheckStatus) -> Vec<Check> {
         (&report.list_fields_error, "ListDynamicFields", unusable, "sites cannot be read from it"),
         (&report.lookup_name_error, "LookupName", CheckStatus::Warn, "it resolves no SuiNS names"),
     ] {
-        checks.extend(error.as_ref().map(|error| match error {
-            SuiError::Unimplemented => subject().result(
-                status,
-                format!("it does not support {method}, so {consequence}"),
-                "Enable gRPC indexing on the node, or add another node to walrus_sites.full_nodes.",
-            ),
-            SuiError::RateLimited => subject()
-                .warn(format!("{method} was not tested, because of a rate limit"), REDUCE_RATE),
-            error => subject().result(status, format!("{method} failed: {error}"), CHECK_CONNECTION),
+        checks.extend(error.as_ref().map(|error| {
+            match error {
+                SuiError::Unimplemented => subject().result(
+                    status,
+                    format!("it does not support {method}, so {consequence}"),
+                    "Enable gRPC indexing on the node, \
+                     or add another node to walrus_sites.full_nodes.",
+                ),
+                SuiError::RateLimited => subject()
+                    .warn(format!("{method} was not tested, because of a rate limit"), REDUCE_RATE),
+                error => {
+                    subject().result(status, format!("{method} failed: {error}"), CHECK_CONNECTION)
+                }
+            }
         }));
     }
     if checks.is_empty() {
@@ -75,12 +81,15 @@ fn check_node(report: &FullNodeReport, unusable: CheckStatus) -> Vec<Check> {
         checks.push(if rate > MAX_PUBLIC_REQUESTS_PER_SECOND {
             subject().warn(
                 format!("{limit}, but requests_per_second is {rate}"),
-                format!("Set requests_per_second to {MAX_PUBLIC_REQUESTS_PER_SECOND} for this node."),
+                format!(
+                    "Set requests_per_second to {MAX_PUBLIC_REQUESTS_PER_SECOND} for this node."
+                ),
             )
         } else {
             subject().warn(
                 format!("{limit}, which limits how many new sites can be loaded"),
-                "For production, put your own node or a provider's first in walrus_sites.full_nodes.",
+                "For production, put your own node or a provider's first in \
+                 walrus_sites.full_nodes.",
             )
         });
     }

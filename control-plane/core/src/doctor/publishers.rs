@@ -52,14 +52,16 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
             Some(error) => subject.result(
                 status,
                 format!("{} is unavailable: {error}", target.url),
-                "Check that the publisher is running and its URL is correct, and check the control plane's \
-                 DNS and egress rules.",
+                "Check that the publisher is running and its URL is correct, \
+                 and check the control plane's DNS and egress rules.",
             ),
             None if last_failing == name => subject.warn(
                 "reachable, but it failed repeatedly to store uploads within the last hour",
                 "Check that the publisher's wallet has both WAL and SUI, and read its log.",
             ),
-            None => subject.pass("reachable; to test its wallet and token, run wcdn doctor --upload"),
+            None => {
+                subject.pass("reachable; to test its wallet and token, run wcdn doctor --upload")
+            }
         }
     };
     targets.iter().zip(errors).map(check).collect()

@@ -73,8 +73,8 @@ fn mixed_quilt_warning(quilt: &CrossVaultQuilt) -> Check {
             format_name_list(quilt.vaults.iter().map(vault))
         ),
         format!(
-            "Treat the private files as disclosed. `wcdn files list --blob={}` lists them; see \"Mixed quilts\" in \
-             docs/security.md.",
+            "Treat the private files as disclosed. `wcdn files list --blob={}` lists them; \
+             see \"Mixed quilts\" in docs/security.md.",
             quilt.id
         ),
     )

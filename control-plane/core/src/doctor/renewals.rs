@@ -75,7 +75,8 @@ fn check_renewals(outlook: &Outlook) -> Vec<Check> {
     if at_risk > 0 {
         checks.push(subject().fail(
             text::at_risk(at_risk),
-            "Fix the other wallet, budget and publisher problems. If there are none, raise storing.at_once.",
+            "Fix the other wallet, budget and publisher problems. \
+             If there are none, raise storing.at_once.",
         ));
     }
     let failing = outlook.files_failing();
@@ -88,8 +89,12 @@ fn check_renewals(outlook: &Outlook) -> Vec<Check> {
     let expired = outlook.census.files_expired();
     if expired > 0 {
         checks.push(subject().warn(
-            format!("{} expired and could not be stored again so far", text::count(expired, "file")),
-            "`wcdn files list` shows each file's error. Upload again or delete the files that no edge has.",
+            format!(
+                "{} expired and could not be stored again so far",
+                text::count(expired, "file")
+            ),
+            "`wcdn files list` shows each file's error. \
+             Upload again or delete the files that no edge has.",
         ));
     }
     checks.extend(outlook.plan.budget_shortfalls().iter().map(budget_warning));
@@ -112,8 +117,8 @@ async fn check_losses(store: &Store) -> Result<Option<Check>, StoreError> {
     Ok(text::losses(&losses).map(|message| {
         CheckBuilder::new("expired-files", "").fail(
             message,
-            "Fix the cause, and upload again the files that `wcdn files list` still shows as expired. Then run: \
-             wcdn alerts acknowledge",
+            "Fix the cause, and upload again the files that `wcdn files list` still shows as \
+             expired. Then run: wcdn alerts acknowledge",
         )
     }))
 }

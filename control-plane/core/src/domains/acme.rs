@@ -86,7 +86,8 @@ impl AcmeClient {
             Err(OrderError::Store(error)) => return Err(error),
             Err(OrderError::Acme(AcmeError::NoAccount)) => {
                 self.save_account(None).await?;
-                Err("the certificate authority no longer knows the ACME account; the next order creates one"
+                Err("the certificate authority no longer knows the ACME account; \
+                     the next order creates one"
                     .to_owned())
             }
             Err(OrderError::Acme(AcmeError::Unproved { reason })) => Err(format!(

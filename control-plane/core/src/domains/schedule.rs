@@ -47,7 +47,8 @@ impl Schedule<'_> {
             let expiry = jiff::Timestamp::try_from(to_time(certificate.expires_at_ms));
             let expiry = expiry.unwrap_or(jiff::Timestamp::MAX);
             domain.status.certificate_problem = if !self.has_key(domain, certificate) {
-                "the private key cannot be decrypted because the cluster key changed; upload the certificate again"
+                "the private key cannot be decrypted because the cluster key changed; \
+                 upload the certificate again"
                     .to_owned()
             } else if warn_at <= self.now_ms {
                 format!("the certificate is valid only until {expiry}; upload a new one")

@@ -123,15 +123,18 @@ impl From<MultipartRefused> for S3Error {
     fn from(refused: MultipartRefused) -> Self {
         match refused {
             MultipartRefused::NotOpen => S3Code::NoSuchUpload.error(
-                "the multipart upload does not exist; it may have been completed or aborted, or have expired",
+                "the multipart upload does not exist; \
+                 it may have been completed or aborted, or have expired",
             ),
             MultipartRefused::Completing => S3Code::OperationAborted
                 .error("the multipart upload is being completed, and cannot be changed meanwhile"),
             MultipartRefused::OverQuota => S3Code::QuotaExceeded.error(
-                "the part would exceed the storage quota of the bucket or the API key; delete objects, or abort unused multipart uploads",
+                "the part would exceed the storage quota of the bucket or the API key; \
+                 delete objects, or abort unused multipart uploads",
             ),
             MultipartRefused::NoSpace => S3Code::SlowDown.error(
-                "the upload spool, or this API key's share of it, is full; retry later, or abort unused multipart uploads",
+                "the upload spool, or this API key's share of it, is full; \
+                 retry later, or abort unused multipart uploads",
             ),
         }
     }

@@ -94,8 +94,8 @@ pub async fn rotate_signing_key(
         SigningKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },
         SigningKeyRefused::Full => {
             let problem = format!(
-                "cannot be set while {MAX_LINK_KEYS} signing keys are still valid; wait for one to expire, or \
-                 omit the grace period to revoke all signed URLs now"
+                "cannot be set while {MAX_LINK_KEYS} signing keys are still valid; \
+                 wait for one to expire, or omit the grace period to revoke all signed URLs now"
             );
             Refusal::invalid("grace_s", problem)
         }

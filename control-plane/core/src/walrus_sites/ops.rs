@@ -139,8 +139,8 @@ pub(crate) async fn with_timeout<T>(
     let limit = available.saturating_sub(RESPONSE_TIME_RESERVE).max(available / 2);
     let result = timeout(limit, read).await.map_err(|_elapsed| Refusal::SuiUnavailable {
         problem: format!(
-            "reading from Sui did not finish within {:.1} s; try again, check the full nodes with `wcdn doctor`, \
-             or raise limits.call_timeout",
+            "reading from Sui did not finish within {:.1} s; \
+             try again, check the full nodes with `wcdn doctor`, or raise limits.call_timeout",
             limit.as_secs_f64()
         ),
     })?;

@@ -50,8 +50,8 @@ impl Store {
         channel: &str,
     ) -> Result<Vec<AlertDeliveryAttempt>, StoreError> {
         let rows: Vec<DeliveryRow> = sqlx::query_as(
-            "SELECT alert, recipient, resolved, outcome, attempts, retry_at_ms FROM alert_deliveries \
-             WHERE channel = $1 ORDER BY alert, recipient",
+            "SELECT alert, recipient, resolved, outcome, attempts, retry_at_ms \
+             FROM alert_deliveries WHERE channel = $1 ORDER BY alert, recipient",
         )
         .bind(channel)
         .fetch_all(&self.readers)

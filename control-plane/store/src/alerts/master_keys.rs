@@ -33,7 +33,8 @@ impl Store {
             sqlx::query(
                 "INSERT INTO master_key_problems (node, problem, seen_at_ms) \
                  VALUES ($1, $2, CAST(unixepoch('subsec') * 1000 AS BIGINT)) \
-                 ON CONFLICT (node) DO UPDATE SET problem = excluded.problem, seen_at_ms = excluded.seen_at_ms",
+                 ON CONFLICT (node) DO UPDATE SET problem = excluded.problem, \
+                 seen_at_ms = excluded.seen_at_ms",
             )
             .bind(node.to_owned())
             .bind(problem.to_owned())

@@ -100,11 +100,13 @@ impl Store {
         let from_ms = now_ms.saturating_sub(u64::try_from(window.as_millis()).unwrap_or(u64::MAX));
         self.chain_audit_unless_damaged().await?;
         // Times never decrease, so convert the start time to a sequence number, which the action index can search.
-        let first: Option<i64> =
-            sqlx::query_scalar("SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit WHERE at_ms >= $1)")
-                .bind(sql(from_ms))
-                .fetch_one(&self.readers)
-                .await?;
+        let first: Option<i64> = sqlx::query_scalar(
+            "SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit \
+             WHERE at_ms >= $1)",
+        )
+        .bind(sql(from_ms))
+        .fetch_one(&self.readers)
+        .await?;
         let Some(first) = first else { return Ok(Default::default()) };
         let (count, last): (i64, i64) = sqlx::query_as(
             "SELECT CAST(COALESCE(SUM(count), 0) AS BIGINT), COALESCE(MAX(seq), 0) FROM audit \

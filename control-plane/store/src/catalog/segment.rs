@@ -49,9 +49,11 @@ impl Store {
     pub async fn start_segment(&self, fence: FencingToken) -> Result<SegmentId, StoreError> {
         self.transaction(fence, |mut tx| async {
             let (started, saved, epoch): (i64, i64, i64) = sqlx::query_as(
-                "UPDATE backup_state SET started_segment = CASE WHEN started_segment < $1 THEN $1 ELSE started_segment + 1 END, \
-                 snapshot_requested_ms = CASE WHEN EXISTS (SELECT 1 FROM catalog_changes WHERE claimed = 0 \
-                 AND kind NOT IN ('file', 'vault', 'deleted_vault', 'pin', 'finished_job')) THEN $1 ELSE snapshot_requested_ms END \
+                "UPDATE backup_state SET started_segment = CASE WHEN started_segment < $1 THEN \
+                 $1 ELSE started_segment + 1 END, \
+                 snapshot_requested_ms = CASE WHEN EXISTS (SELECT 1 FROM catalog_changes \
+                 WHERE claimed = 0 AND kind NOT IN ('file', 'vault', 'deleted_vault', 'pin', \
+                 'finished_job')) THEN $1 ELSE snapshot_requested_ms END \
                  RETURNING started_segment, saved_segment, (SELECT epoch FROM head)",
             )
             .bind(sql(now_ms()))
@@ -59,7 +61,14 @@ impl Store {
             .await?;
             let claim = sqlx::query("UPDATE catalog_changes SET claimed = 1 WHERE claimed = 0");
             claim.execute(&mut *tx).await?;
-            Ok(Commit(tx, SegmentId { number: number(started), previous: number(saved), epoch: number(epoch) }))
+            Ok(Commit(
+                tx,
+                SegmentId {
+                    number: number(started),
+                    previous: number(saved),
+                    epoch: number(epoch),
+                },
+            ))
         })
         .await
     }

@@ -246,9 +246,11 @@ async fn mark_target_db_incomplete(
         .await?;
     // Tables of extensions hold no data of the user.
     let tables: Vec<String> = sqlx::query_scalar(
-        "SELECT CAST(c.relname AS TEXT) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+        "SELECT CAST(c.relname AS TEXT) \
+         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          WHERE n.nspname = current_schema() AND c.relkind IN ('r', 'p') AND c.relname <> $1 \
-         AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE objid = c.oid AND deptype = 'e') ORDER BY 1",
+         AND NOT EXISTS (SELECT 1 FROM pg_depend \
+         WHERE objid = c.oid AND deptype = 'e') ORDER BY 1",
     )
     .bind(tables::SCHEMA_HISTORY_TABLE)
     .fetch_all(&mut *postgres)

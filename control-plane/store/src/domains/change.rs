@@ -168,11 +168,12 @@ pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &str) -> Result<(), Sto
 
 async fn delete(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> {
     sqlx::query(
-        "INSERT INTO removed_hosts (host, vault, owner, status, removed_at_ms) \
-         SELECT d.host, d.vault, COALESCE((SELECT owner FROM vaults WHERE id = $2), ''), d.status, $3 FROM domains d \
-         JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault WHERE d.host = $1 AND d.vault = $2 \
-         ON CONFLICT (host) DO UPDATE SET vault = excluded.vault, owner = excluded.owner, status = excluded.status, \
-         removed_at_ms = excluded.removed_at_ms",
+        "INSERT INTO removed_hosts (host, vault, owner, status, removed_at_ms) SELECT d.host, \
+         d.vault, COALESCE((SELECT owner FROM vaults WHERE id = $2), ''), d.status, $3 \
+         FROM domains d JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault \
+         WHERE d.host = $1 AND d.vault = $2 \
+         ON CONFLICT (host) DO UPDATE SET vault = excluded.vault, owner = excluded.owner, \
+         status = excluded.status, removed_at_ms = excluded.removed_at_ms",
     )
     .bind(host)
     .bind(vault)
@@ -193,8 +194,9 @@ async fn delete(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> 
 /// Returns the order backoff of a host name's current or last verified claim, so that a new claim does not reset it.
 async fn inherited_backoff(tx: &mut Tx, host: &str) -> Result<serde_json::Value, StoreError> {
     let status: String = sqlx::query_scalar(
-        "SELECT COALESCE((SELECT d.status FROM domains d JOIN verified_hosts h ON h.host = d.host \
-         AND h.vault = d.vault WHERE d.host = $1), (SELECT status FROM removed_hosts WHERE host = $1), '{}')",
+        "SELECT COALESCE((SELECT d.status \
+         FROM domains d JOIN verified_hosts h ON h.host = d.host AND h.vault = d.vault \
+         WHERE d.host = $1), (SELECT status FROM removed_hosts WHERE host = $1), '{}')",
     )
     .bind(host)
     .fetch_one(&mut **tx)
@@ -252,7 +254,8 @@ async fn revoke_other_claim(
 
 async fn save(tx: &mut Tx, domain: &Domain) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE domains SET token = $1, next_check_at_ms = $2, status = $3 WHERE host = $4 AND vault = $5",
+        "UPDATE domains SET token = $1, next_check_at_ms = $2, status = $3 \
+         WHERE host = $4 AND vault = $5",
     )
     .bind(&domain.token)
     .bind(sql(domain.next_check_at_ms))
@@ -267,9 +270,9 @@ async fn save(tx: &mut Tx, domain: &Domain) -> Result<(), StoreError> {
     let (certificate, challenge) = (domain.certificate.as_ref(), domain.challenge.as_ref());
     let json = certificate.map(serde_json::to_string).transpose().map_err(|_| CORRUPT_DOMAIN)?;
     sqlx::query(
-        "INSERT INTO verified_hosts \
-         (host, vault, certificate_id, certificate, sealed_key, challenge_token, key_authorization) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (host) DO UPDATE SET vault = excluded.vault, \
+        "INSERT INTO verified_hosts (host, vault, certificate_id, certificate, sealed_key, \
+         challenge_token, key_authorization) VALUES ($1, $2, $3, $4, $5, $6, $7) \
+         ON CONFLICT (host) DO UPDATE SET vault = excluded.vault, \
          certificate_id = excluded.certificate_id, certificate = excluded.certificate, \
          sealed_key = excluded.sealed_key, challenge_token = excluded.challenge_token, \
          key_authorization = excluded.key_authorization",

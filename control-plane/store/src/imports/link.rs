@@ -44,8 +44,9 @@ impl Store {
         content: &ContentId,
     ) -> Result<Option<FileId>, StoreError> {
         let id: Option<String> = sqlx::query_scalar(
-            "SELECT f.id FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
-             WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND b.content = $3 LIMIT 1",
+            "SELECT f.id FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = \
+             r.blob WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 \
+             AND b.content = $3 LIMIT 1",
         )
         .bind(vault.as_str())
         .bind(name.as_str().as_bytes())

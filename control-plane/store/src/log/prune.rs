@@ -189,7 +189,8 @@ impl Store {
 
 async fn oldest(tx: &mut Tx) -> Result<Vec<(i64, i64, i64, Vec<u8>)>, StoreError> {
     let rows = sqlx::query_as(
-        "SELECT first_seq, last_seq, committed_at_ms, bytes FROM frames ORDER BY first_seq LIMIT $1",
+        "SELECT first_seq, last_seq, committed_at_ms, bytes FROM frames \
+         ORDER BY first_seq LIMIT $1",
     )
     .bind(FRAMES)
     .fetch_all(&mut **tx)

@@ -126,7 +126,8 @@ impl Store {
             return Ok(RecipientSecrets::default());
         };
         let sealed_to: Vec<String> = sqlx::query_scalar(
-            "SELECT recipient FROM sealed_copies WHERE vault = $1 AND number = $2 ORDER BY recipient",
+            "SELECT recipient FROM sealed_copies WHERE vault = $1 AND number = $2 \
+             ORDER BY recipient",
         )
         .bind(vault.as_str())
         .bind(latest)

@@ -242,8 +242,9 @@ pub(crate) async fn is_being_deleted(
 ) -> Result<bool, StoreError> {
     // The text match only avoids fetching and parsing unrelated jobs.
     let jobs: Vec<(String, String, i64)> = sqlx::query_as(
-        "SELECT j.state, f.vault, f.created_at_ms FROM files f CROSS JOIN bulk_jobs j WHERE f.id = $1 \
-         AND (j.state LIKE '%' || f.id || '%' OR j.state LIKE '%' || f.vault || '%')",
+        "SELECT j.state, f.vault, f.created_at_ms FROM files f CROSS JOIN bulk_jobs j \
+         WHERE f.id = $1 AND (j.state LIKE '%' || f.id || '%' \
+         OR j.state LIKE '%' || f.vault || '%')",
     )
     .bind(file.as_str())
     .fetch_all(connection)

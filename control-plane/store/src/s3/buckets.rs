@@ -65,7 +65,8 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<FileId>, StoreError> {
         let ids: Vec<String> = sqlx::query_scalar(
-            "SELECT id FROM files WHERE vault = $1 AND trashed_at_ms > 0 ORDER BY name, id LIMIT $2",
+            "SELECT id FROM files WHERE vault = $1 AND trashed_at_ms > 0 \
+             ORDER BY name, id LIMIT $2",
         )
         .bind(vault.as_str())
         .bind(i64::from(limit))

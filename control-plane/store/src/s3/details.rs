@@ -26,8 +26,13 @@ pub(crate) struct StoredDetails {
 impl StoredDetails {
     pub(super) fn encode(details: &ObjectDetails, media_type: &str) -> String {
         let ObjectDetails { etag: _, attributes, checksum, parts } = details;
-        json!({"media_type": media_type, "attributes": attributes, "checksum": checksum, "parts": parts})
-            .to_string()
+        json!({
+            "media_type": media_type,
+            "attributes": attributes,
+            "checksum": checksum,
+            "parts": parts,
+        })
+        .to_string()
     }
 
     pub(super) fn decode(json: &str) -> Result<Self, StoreError> {

@@ -29,7 +29,8 @@ pub(super) async fn find(
     key: &ObjectKey,
 ) -> Result<Option<Object>, StoreError> {
     let row: Option<Row> = sqlx::query_as(
-        "SELECT spelling, body, etag, s3_details, changed_at_ms FROM folder_markers WHERE vault = $1 AND name = $2",
+        "SELECT spelling, body, etag, s3_details, changed_at_ms FROM folder_markers \
+         WHERE vault = $1 AND name = $2",
     )
     .bind(vault.as_str())
     .bind(key.name().as_str().as_bytes())
@@ -60,7 +61,8 @@ pub(super) async fn delete(
 /// Deletes a marker's row, and returns the bytes that this frees in the quotas.
 async fn remove_row(tx: &mut Tx, vault: &VaultId, key: &ObjectKey) -> Result<u64, StoreError> {
     let charges = sqlx::query_as(
-        "DELETE FROM folder_markers WHERE vault = $1 AND name = $2 RETURNING created_by, charged_bytes",
+        "DELETE FROM folder_markers WHERE vault = $1 AND name = $2 \
+         RETURNING created_by, charged_bytes",
     )
     .bind(vault.as_str())
     .bind(key.name().as_str().as_bytes())

@@ -58,8 +58,9 @@ impl Store {
     /// Returns each cap as `KIND NAME`, with the highest threshold that its traffic has reached, in percent.
     pub async fn cap_thresholds(&self) -> Result<Vec<(String, u64)>, StoreError> {
         let rows: Vec<(String, i64)> = sqlx::query_as(
-            "SELECT CASE WHEN l.vault = '' THEN 'owner ' || l.owner WHEN l.site <> '' THEN 'site ' || l.site \
-             ELSE 'vault ' || v.name END, l.cap_percent FROM tenant_limits l LEFT JOIN vaults v ON v.id = l.vault \
+            "SELECT CASE WHEN l.vault = '' THEN 'owner ' || l.owner WHEN l.site <> '' THEN \
+             'site ' || l.site ELSE 'vault ' || v.name END, l.cap_percent \
+             FROM tenant_limits l LEFT JOIN vaults v ON v.id = l.vault \
              WHERE l.vault = '' OR v.id IS NOT NULL",
         )
         .fetch_all(&self.readers)

@@ -73,9 +73,9 @@ pub(super) async fn lock(tx: &mut Tx, subject: &Subject) -> Result<Limits, Store
 
 pub(super) async fn save(tx: &mut Tx, limits: &Limits) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE tenant_limits SET suspended_at_ms = $3, reason = $4, operator_cap = $5, tenant_cap = $6, \
-         cap_percent = $7, inherited_month_ms = $8, inherited_bytes = $9, max_frost_per_day = $10, \
-         restriction = $11 WHERE vault = $1 AND owner = $2",
+        "UPDATE tenant_limits SET suspended_at_ms = $3, reason = $4, operator_cap = $5, \
+         tenant_cap = $6, cap_percent = $7, inherited_month_ms = $8, inherited_bytes = $9, \
+         max_frost_per_day = $10, restriction = $11 WHERE vault = $1 AND owner = $2",
     )
     .bind(&limits.vault)
     .bind(&limits.owner)

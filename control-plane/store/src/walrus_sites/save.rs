@@ -108,8 +108,8 @@ async fn save_site(tx: &mut Tx, site: &SiteVersion, now_ms: u64) -> Result<Saved
     }
     retire_manifest(tx, &id, now_ms).await?;
     sqlx::query(
-        "INSERT INTO walrus_site_manifests (id, size, replaced_at_ms, encoded) VALUES ($1, $2, 0, $3) \
-         ON CONFLICT (id) DO UPDATE SET replaced_at_ms = 0",
+        "INSERT INTO walrus_site_manifests (id, size, replaced_at_ms, encoded) \
+         VALUES ($1, $2, 0, $3) ON CONFLICT (id) DO UPDATE SET replaced_at_ms = 0",
     )
     .bind(&site.manifest.id)
     .bind(sql(site.manifest.bytes.len() as u64))
@@ -117,13 +117,14 @@ async fn save_site(tx: &mut Tx, site: &SiteVersion, now_ms: u64) -> Result<Saved
     .execute(&mut **tx)
     .await?;
     sqlx::query(
-        "INSERT INTO walrus_sites (id, name, owner, version, checkpoint, is_settled, manifest_id, \
-         files, ignored_entries, updated_at_ms, used_at_ms) \
+        "INSERT INTO walrus_sites (id, name, owner, version, checkpoint, is_settled, \
+         manifest_id, files, ignored_entries, updated_at_ms, used_at_ms) \
          VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $10) \
          ON CONFLICT (id) DO UPDATE SET name = $2, owner = $3, version = $4, checkpoint = $5, \
-         is_settled = $6, manifest_id = $7, files = $8, ignored_entries = $9, updated_at_ms = $10, \
-         expiry_checked_at_ms = 0, \
-         problem = CASE WHEN walrus_sites.rejected_version > $4 THEN walrus_sites.problem ELSE '' END",
+         is_settled = $6, manifest_id = $7, files = $8, ignored_entries = $9, \
+         updated_at_ms = $10, expiry_checked_at_ms = 0, \
+         problem = CASE WHEN walrus_sites.rejected_version > $4 THEN \
+         walrus_sites.problem ELSE '' END",
     )
     .bind(&id)
     .bind(&site.name)

@@ -226,7 +226,8 @@ impl Deployment {
     /// Deploys the site, and makes it live without waiting for Walrus.
     pub(super) async fn deploy(&mut self, files: &[(&str, Bytes)]) {
         let manifest = Vec::from_iter(files.iter().map(|(path, content)| {
-            json!({"path": path, "digest": blake3::hash(content).to_string(), "size": content.len()})
+            let digest = blake3::hash(content).to_string();
+            json!({"path": path, "digest": digest, "size": content.len()})
         }));
         let deploy = self.post(&format!("/sites/{SITE}/deploys"), json!({"files": manifest})).await;
         for missing in deploy["missing"].as_array().unwrap() {

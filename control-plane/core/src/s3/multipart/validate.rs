@@ -154,7 +154,8 @@ impl CompleteRequest {
         }
         let actual = combine_checksums(mode, parts).ok_or_else(|| {
             S3Code::InvalidRequest.error(format!(
-                "not every part has a {name} checksum; create the upload with x-amz-checksum-algorithm"
+                "not every part has a {name} checksum; \
+                 create the upload with x-amz-checksum-algorithm"
             ))
         })?;
         if let Some(declared) = &self.checksum {

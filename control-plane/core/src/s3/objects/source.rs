@@ -290,10 +290,12 @@ fn certified_content(version: &Version) -> S3Result<ContentId> {
         (VersionState::Certified, Some(content)) => Ok(content),
         (VersionState::Expired, _) => Err(expired_error(version)),
         (VersionState::Failed, _) => Err(S3Code::InvalidObjectState.error(format!(
-            "the object was not stored on Walrus, and its data is no longer available ({}); upload it again",
+            "the object was not stored on Walrus, and its data is no longer available ({}); \
+             upload it again",
             version.stored.problem
         ))),
-        _ => Err(S3Code::ServiceUnavailable
-            .error("the object is not on Walrus yet, and cannot be read from the spool; retry later")),
+        _ => Err(S3Code::ServiceUnavailable.error(
+            "the object is not on Walrus yet, and cannot be read from the spool; retry later",
+        )),
     }
 }

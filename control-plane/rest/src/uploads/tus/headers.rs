@@ -47,8 +47,8 @@ pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.get(TUS_RESUMABLE) == Some(&VERSION) {
         return Ok(());
     }
-    let message = "this endpoint uses tus 1.0.0 and requires the header Tus-Resumable: 1.0.0; for a plain upload, use POST \
-        /api/v1/files"
+    let message = "this endpoint uses tus 1.0.0 and requires the header Tus-Resumable: 1.0.0; \
+                   for a plain upload, use POST /api/v1/files"
         .to_owned();
     Err(Problem::PreconditionFailed { message })
 }

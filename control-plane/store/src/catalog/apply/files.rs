@@ -51,12 +51,15 @@ impl FileBatch {
 /// Moves another file with this name to the trash. Its own record follows in the same segment, unless a segment is missing.
 async fn free_name(tx: &mut Tx, file: &FileRow) -> Result<(), StoreError> {
     if file.trashed_at_ms == 0 {
-        sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE vault = $2 AND name = $3 AND trashed_at_ms = 0")
-            .bind(sql(now_ms()))
-            .bind(&file.vault)
-            .bind(file.name.0.as_bytes())
-            .execute(&mut **tx)
-            .await?;
+        sqlx::query(
+            "UPDATE files SET trashed_at_ms = $1 \
+             WHERE vault = $2 AND name = $3 AND trashed_at_ms = 0",
+        )
+        .bind(sql(now_ms()))
+        .bind(&file.vault)
+        .bind(file.name.0.as_bytes())
+        .execute(&mut **tx)
+        .await?;
     }
     Ok(())
 }

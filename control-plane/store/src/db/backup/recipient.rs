@@ -25,8 +25,9 @@ pub(super) async fn carry_over(
     let Ok(Some(current)) = read_existing(existing, restored.location.file()?).await else {
         return Ok(in_backup.map(|recipient| {
             format!(
-                "Automatic backups will use the recovery file with the public key {recipient:?}. \
-                 If it was lost or exposed, run `recovery-file FILE --replace` before you start the control plane."
+                "Automatic backups will use the recovery file with the public key \
+                 {recipient:?}. If it was lost or exposed, \
+                 run `recovery-file FILE --replace` before you start the control plane."
             )
         }));
     };
@@ -37,7 +38,8 @@ pub(super) async fn carry_over(
     let kept = current.recipient;
     Ok(in_backup.filter(|recipient| *recipient != kept).map(|recipient| {
         format!(
-            "Automatic backups keep using the recovery file with the public key {kept:?}, not the backup's {recipient:?}."
+            "Automatic backups keep using the recovery file with the public key {kept:?}, \
+             not the backup's {recipient:?}."
         )
     }))
 }

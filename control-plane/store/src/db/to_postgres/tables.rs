@@ -62,8 +62,8 @@ pub(super) async fn discover_tables(
         types.iter().map(|(table, column, kind)| ((&**table, &**column), &**kind)).collect();
     let columns: Vec<(String, String)> = sqlx::query_as(
         "SELECT t.name, c.name FROM pragma_table_list t, pragma_table_info(t.name) c \
-         WHERE t.schema = 'main' AND t.type = 'table' AND t.name NOT GLOB 'sqlite_*' AND t.name <> $1 \
-         ORDER BY t.name, c.cid",
+         WHERE t.schema = 'main' AND t.type = 'table' AND t.name NOT GLOB 'sqlite_*' \
+         AND t.name <> $1 ORDER BY t.name, c.cid",
     )
     .bind(SCHEMA_HISTORY_TABLE)
     .fetch_all(from)

@@ -21,7 +21,8 @@ async fn move_file(store: &Store, file: &FileId, to: &VaultId) {
 /// Asserts that each vault's counters match its files, which have 10 bytes each.
 async fn assert_counters_match(store: &Store) {
     let rows: Vec<(i64, i64, i64)> = sqlx::query_as(
-        "SELECT v.files, v.bytes, (SELECT COUNT(*) FROM files f WHERE f.vault = v.id) FROM vaults v",
+        "SELECT v.files, v.bytes, (SELECT COUNT(*) FROM files f WHERE f.vault = v.id) \
+         FROM vaults v",
     )
     .fetch_all(&store.readers)
     .await

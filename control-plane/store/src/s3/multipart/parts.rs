@@ -76,8 +76,9 @@ impl Store {
             sqlx::query(
                 "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, \
                  spool, expires_at_ms, writer, writer_until_ms, file, owner) \
-                 VALUES ($1, $2, $3, '', $4, 0, 1, $5, $1, $6, '', 0, '', COALESCE( \
-                 (SELECT v.owner FROM s3_uploads m JOIN vaults v ON v.id = m.vault WHERE m.id = $5), ''))",
+                 VALUES ($1, $2, $3, '', $4, 0, 1, $5, $1, $6, '', 0, '', \
+                 COALESCE( (SELECT v.owner FROM s3_uploads m JOIN vaults v ON v.id = m.vault \
+                 WHERE m.id = $5), ''))",
             )
             .bind(part.spool)
             .bind(part.api_key)
@@ -147,8 +148,9 @@ impl Store {
     ) -> Result<Vec<Part>, StoreError> {
         type Row = (i64, String, i64, Vec<u8>, String, i64);
         let rows: Vec<Row> = sqlx::query_as(
-            "SELECT p.number, u.spool, u.length, p.md5, p.checksum, p.created_at_ms FROM s3_parts p \
-             JOIN uploads u ON u.id = p.entry WHERE p.upload = $1 AND p.number > $2 ORDER BY p.number LIMIT $3",
+            "SELECT p.number, u.spool, u.length, p.md5, p.checksum, p.created_at_ms \
+             FROM s3_parts p JOIN uploads u ON u.id = p.entry \
+             WHERE p.upload = $1 AND p.number > $2 ORDER BY p.number LIMIT $3",
         )
         .bind(upload)
         .bind(i64::from(after))
@@ -181,7 +183,8 @@ impl Store {
 /// Deletes an upload's parts, and returns their spool entries. Parts that are still arriving fail to commit.
 pub(super) async fn delete_all(tx: &mut Tx, upload: &str) -> Result<Vec<String>, StoreError> {
     let entries = sqlx::query_scalar(
-        "DELETE FROM uploads WHERE id IN (SELECT entry FROM s3_parts WHERE upload = $1) RETURNING spool",
+        "DELETE FROM uploads WHERE id IN (SELECT entry FROM s3_parts WHERE upload = $1) \
+         RETURNING spool",
     )
     .bind(upload)
     .fetch_all(&mut **tx)
@@ -199,12 +202,12 @@ async fn has_space(
     let (reserved, this_upload, other_uploads): (i64, i64, i64) = sqlx::query_as(
         "SELECT CAST(COALESCE(SUM(held - received), 0) AS BIGINT), \
          CAST(COALESCE(SUM(CASE WHEN parts = $1 THEN held ELSE 0 END), 0) AS BIGINT), \
-         CAST(COALESCE(SUM(CASE WHEN parts = $1 OR key <> $2 THEN 0 WHEN held < $3 THEN $3 ELSE held END), 0) \
-         AS BIGINT) \
-         FROM (SELECT key, parts, received, \
-         CASE WHEN expires_at_ms > $4 AND length > received THEN length ELSE received END AS held \
-         FROM uploads WHERE spool <> '' \
-         AND id NOT IN (SELECT entry FROM s3_parts WHERE upload = $1 AND number = $5)) AS unfinished",
+         CAST(COALESCE(SUM(CASE WHEN parts = $1 \
+         OR key <> $2 THEN 0 WHEN held < $3 THEN $3 ELSE held END), 0) AS BIGINT) \
+         FROM (SELECT key, parts, received, CASE WHEN expires_at_ms > $4 \
+         AND length > received THEN length ELSE received END AS held FROM uploads \
+         WHERE spool <> '' AND id NOT IN (SELECT entry FROM s3_parts \
+         WHERE upload = $1 AND number = $5)) AS unfinished",
     )
     .bind(part.upload)
     .bind(part.api_key)

@@ -29,8 +29,9 @@ pub(super) async fn check(
     let is_usable = put.new.encryption.is_none() || vault.settings.server_side_encryption;
     if is_usable && site_file.digest == put.new.digest() {
         let served: Option<String> = sqlx::query_scalar(
-            "SELECT r.media_type FROM versions r CROSS JOIN blobs b WHERE r.file = $1 \
-             AND b.id = r.blob AND COALESCE(r.plain_digest, b.digest) = $2 ORDER BY r.number DESC LIMIT 1",
+            "SELECT r.media_type FROM versions r CROSS JOIN blobs b \
+             WHERE r.file = $1 AND b.id = r.blob AND COALESCE(r.plain_digest, b.digest) = $2 \
+             ORDER BY r.number DESC LIMIT 1",
         )
         .bind(existing.map_or("", |file| file.id.as_str()))
         .bind(site_file.digest.clone())

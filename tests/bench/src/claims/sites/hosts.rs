@@ -54,11 +54,11 @@ pub(super) async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()
     ];
     let statements = tables.map(|(table, changes)| {
         format!(
-            "CREATE TEMP TABLE copies AS \
-             WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < {copies}) \
-             SELECT {table}.*, printf('%012d', n) AS suffix FROM {table}, numbers; \
-             UPDATE copies SET {changes}; ALTER TABLE copies DROP COLUMN suffix; \
-             INSERT INTO {table} SELECT * FROM copies; DROP TABLE copies;"
+            "CREATE TEMP TABLE copies AS WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL \
+             SELECT n + 1 FROM numbers WHERE n < {copies}) SELECT {table}.*, printf('%012d', \
+             n) AS suffix FROM {table}, numbers; UPDATE copies SET {changes}; \
+             ALTER TABLE copies DROP COLUMN suffix; INSERT INTO {table} SELECT * FROM copies; \
+             DROP TABLE copies;"
         )
     });
     let script = format!("BEGIN IMMEDIATE; {} COMMIT;", statements.concat());
