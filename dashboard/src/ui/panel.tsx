@@ -1,7 +1,10 @@
 /** Card with a header, which holds a table or chart without padding. */
 
-import { type ReactNode, useId } from "react";
+import { createContext, type ReactNode, useId } from "react";
 import { cn } from "./classes";
+
+/** The element for a heading at this place, so that no level is skipped. */
+export const HeadingLevel = createContext<"h2" | "h3">("h2");
 
 interface Props {
   title?: ReactNode;
@@ -34,7 +37,7 @@ export function Panel({ title, note, aside, children, className }: Props) {
           )}
         </header>
       )}
-      {children}
+      <HeadingLevel value={title ? "h3" : "h2"}>{children}</HeadingLevel>
     </section>
   );
 }

@@ -2,13 +2,14 @@
 
 import { ApiError } from "@wcdn/client";
 import { CircleX, Lock, type LucideIcon, RotateCw } from "lucide-react";
-import { type ReactNode, useEffect, useState } from "react";
+import { type ReactNode, useContext, useEffect, useState } from "react";
 import type { RequestError } from "@/api/calls";
 import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
 import { CopyableCommand } from "./copy";
 import { RequestId } from "./error-notice";
+import { HeadingLevel } from "./panel";
 
 const words = selectTranslation({
   en: {
@@ -71,6 +72,7 @@ export function EmptyState({
   actions,
   command,
 }: EmptyStateProps) {
+  const Heading = useContext(HeadingLevel);
   return (
     <div className="grid grid-cols-[24px_minmax(0,1fr)] content-start justify-items-start gap-2 p-6 *:col-start-2 *:max-w-full max-sm:px-3 max-sm:py-4">
       <Icon
@@ -80,7 +82,7 @@ export function EmptyState({
           tone ? "text-destructive" : "text-muted-foreground",
         )}
       />
-      <h3 className="row-start-1">{title}</h3>
+      <Heading className="row-start-1">{title}</Heading>
       {children && <div className="max-w-[60ch] text-muted-foreground">{children}</div>}
       {actions && <div className="mt-1 flex flex-wrap items-center gap-2">{actions}</div>}
       {command && <CopyableCommand>{command}</CopyableCommand>}

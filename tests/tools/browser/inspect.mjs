@@ -32,6 +32,8 @@ export class Inspector {
     faults.push(...(await this.#violations(page, "light", { type: "tag", values: CRITERIA })));
     // Of all rules, one depends on colours, and one on room.
     const rule = (name) => ({ type: "rule", values: [name] });
+    // axe counts this as a best practice, so the criteria omit it.
+    faults.push(...(await this.#violations(page, "headings", rule("heading-order"))));
     await page.emulateMedia({ colorScheme: "dark" });
     faults.push(...(await this.#violations(page, "dark", rule("color-contrast"))));
     await page.emulateMedia({ colorScheme: "light" });
