@@ -44,7 +44,7 @@ export function StatTile({
           </small>
         )}
       </span>
-      <span className="h-4 truncate text-xs text-muted-foreground">
+      <span className="min-h-4 text-xs sm:truncate text-muted-foreground">
         <b className={cn("font-semibold text-foreground", warn && "text-warn")}>{change}</b>{" "}
         {baseline}
       </span>

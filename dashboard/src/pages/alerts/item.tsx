@@ -39,7 +39,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
   return (
     <article
       className={cn(
-        "grid grid-cols-[minmax(0,1fr)_auto] items-start gap-x-3 gap-y-1 px-4 py-3 max-sm:px-3",
+        "grid grid-cols-[minmax(0,1fr)_auto] items-start gap-x-3 gap-y-1 px-4 py-3 max-sm:grid-cols-1 max-sm:px-3",
         isSelected && "shadow-[inset_0_1px_var(--primary),inset_0_-1px_var(--primary)]",
       )}
     >
@@ -74,7 +74,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
         )}
       </div>
       {!endedAt && (
-        <div className="grid gap-2">
+        <div className="grid gap-2 max-sm:justify-start">
           {rule === "renewing-files-expired" && <AcknowledgeButton />}
           {!silenced && canSilence && (
             <Button onClick={() => silence(alert)}>{words.silence}</Button>

@@ -36,7 +36,7 @@ export function UploadsTable({ uploads }: { uploads: readonly Upload[] }) {
         cell: ({ name, vault }) => {
           const [folder, last] = splitPath(name);
           return (
-            <div className="min-w-28">
+            <div className="min-w-28 @max-[480px]:min-w-20">
               <div className="w-0 min-w-full">
                 <UntrustedText truncate="line" text={last} />
                 <UntrustedText
@@ -116,12 +116,12 @@ function UploadStateCell({ upload }: { upload: Upload }) {
         ? CircleDashed
         : undefined;
   return (
-    <div className="min-w-24">
+    <div className="min-w-28">
       <Badge tone={tone} {...(icon && { icon })} className="whitespace-normal">
         {title}
       </Badge>
       {detail && (
-        <small className="block text-xs break-words text-muted-foreground">
+        <small className="block text-xs wrap-anywhere text-muted-foreground">
           {escapeInvisible(detail)}
         </small>
       )}
@@ -137,7 +137,7 @@ function UploadRowActions({ upload }: { upload: Upload }) {
   };
   const isNotStored = file !== undefined && isFailedOrExpired(file);
   return (
-    <div className="flex items-center justify-end gap-1">
+    <div className="flex items-center justify-end gap-1 @max-[680px]:flex-col @max-[680px]:items-end">
       {(state === "sending" || state === "waiting") && (
         <Button onClick={() => pauseUploads([id])}>
           <Pause /> <span className={LABEL_CLASS}>{words.pause}</span>
