@@ -2,6 +2,8 @@
 
 #[path = "sites/passwords.rs"]
 mod passwords;
+#[path = "sites/protection_model.rs"]
+mod protection_model;
 #[path = "sites/version_skew.rs"]
 mod version_skew;
 
