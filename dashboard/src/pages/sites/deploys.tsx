@@ -3,20 +3,19 @@
 import type { Deploy } from "@wcdn/client";
 import { CircleDashed, Eye, History, type LucideIcon } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useApiList, useApiMutation } from "@/api/calls";
+import { useApiList } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { formatWal } from "@/format/cost";
 import { wcdnCommand } from "@/format/shell";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
-import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Panel } from "@/ui/panel";
 import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedByteSize, FormattedTimestamp } from "@/ui/value";
-import { INVALIDATED_BY_SITE_CHANGE, useChangeToast } from "./change";
 import { Expiry } from "./expiry";
+import { SwitchDialog, switchText } from "./switch-dialog";
 import { words } from "./words";
 
 const { deploys: text } = words;
@@ -37,7 +36,7 @@ const COLUMNS: readonly Column<Deploy>[] = [
   {
     id: "id",
     header: text.id,
-    cell: ({ id, url, state, message }) => (
+    cell: ({ id, url, state, message, createdAt }) => (
       <>
         {message && <UntrustedText truncate="lines" text={message} className="font-medium" />}
         {url && SERVED_STATES.includes(state) ? (
@@ -47,6 +46,10 @@ const COLUMNS: readonly Column<Deploy>[] = [
         ) : (
           <span className="font-mono">{id}</span>
         )}
+        {/* Replaces the Created column where the table is too narrow for it. */}
+        <div className={`${NOTE_CLASS} hidden @max-[680px]:block`}>
+          <FormattedTimestamp at={createdAt} relative />
+        </div>
       </>
     ),
   },
@@ -94,8 +97,6 @@ const COLUMNS: readonly Column<Deploy>[] = [
 ];
 
 const getId = ({ id }: Deploy) => id;
-
-const switchText = ({ state }: Deploy) => (state === "preview" ? words.promote : words.rollBack);
 
 export function DeploysPanel({ site, renews }: { site: string; renews: boolean }) {
   const deploys = useApiList("listDeploys", { site }, { pollSeconds: 10 });
@@ -152,36 +153,5 @@ export function DeploysPanel({ site, renews }: { site: string; renews: boolean }
       </QueryStateView>
       {target && <SwitchDialog deploy={target} close={() => setTarget(undefined)} />}
     </Panel>
-  );
-}
-
-function SwitchDialog({ deploy, close }: { deploy: Deploy; close: () => void }) {
-  const { site, id } = deploy;
-  const showChange = useChangeToast();
-  const rollBack = useApiMutation("rollBackSite", {
-    invalidates: INVALIDATED_BY_SITE_CHANGE,
-    errorMessage: words.switchFailed,
-  });
-  const confirm = () =>
-    rollBack.mutate(
-      { site, body: { deploy: id } },
-      { onSuccess: ({ change }) => showChange(words.switched(id), change), onSettled: close },
-    );
-  return (
-    <ConfirmDialog
-      isOpen
-      close={close}
-      title={switchText(deploy).title(site, id)}
-      confirmLabel={switchText(deploy).action}
-      onConfirm={confirm}
-      isRunning={rollBack.isPending}
-      command={
-        deploy.state === "preview"
-          ? wcdnCommand("promote", [id], { site })
-          : wcdnCommand("rollback", [], { site, to: id })
-      }
-    >
-      {words.switchDetail}
-    </ConfirmDialog>
   );
 }

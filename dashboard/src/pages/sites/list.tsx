@@ -20,6 +20,8 @@ const siteColumns = (
   {
     id: "name",
     header: words.name,
+    // A URL can break anywhere, so long text in another column would otherwise take its space.
+    width: "34%",
     sortKey: ({ name }) => name,
     cell: (site) => (
       <div className="grid justify-items-start gap-1 py-1">
@@ -48,7 +50,6 @@ const siteColumns = (
     id: "deployed",
     header: words.liveDeploy,
     hidePriority: 2,
-    width: "28%",
     sortKey: ({ deployedAt }) => deployedAt ?? "",
     cell: ({ liveDeployMessage, deployedAt }) => (
       <>

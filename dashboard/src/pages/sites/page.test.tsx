@@ -305,6 +305,23 @@ it.each([
   await screen.findByRole("row", { name: new RegExp(`${id}.*Live`) });
 });
 
+it("makes a protected deploy public only after a separate choice", async () => {
+  const rollBackSite = vi.fn(handlers.rollBackSite).mockImplementationOnce(() => {
+    throw new MockApiError(409, "DEPLOY_PROTECTED", "the deploy was password-protected");
+  });
+  await visitPage("/sites?site=blog", { rollBackSite });
+  const [open] = await screen.findAllByRole("button", { name: "Roll back" });
+  await userEvent.click(open as HTMLElement);
+  await press("Roll back site");
+  const choice = await screen.findByLabelText("Make the protected content public");
+  await press("Roll back site");
+  await userEvent.click(choice);
+  await screen.findByText(/^wcdn rollback .* --make-public$/);
+  await press("Roll back site");
+  await waitFor(() => expect(screen.queryByRole("dialog", { name: /^Roll blog/ })).toBeNull());
+  expect(rollBackSite.mock.calls.map(([{ body }]) => body?.makePublic)).toEqual([undefined, true]);
+});
+
 it.each([true, false])("shows expiry dates unless storage renews (%s)", async (renews) => {
   await visitPage("/sites?site=blog", { getSite: () => mockSite("blog", { renews }) });
   const table = within(await screen.findByRole("table", { name: "Deploys" }));

@@ -133,6 +133,9 @@ export const words = selectTranslation({
     },
     switchDetail:
       "Every edge switches to this deploy. Nothing is uploaded, and you can switch back.",
+    switchProtected:
+      "The site has not switched yet. This deploy has content that was password-protected, and anyone could read it once the deploy is live.",
+    makePublic: "Make the protected content public",
     switched: (id: string) => `Deploy ${id} is live`,
     switchFailed: "Could not switch the live deploy",
     domains: {
