@@ -6,6 +6,7 @@ mod connections;
 mod gate;
 pub(crate) mod handlers;
 mod operator_api;
+mod reflection;
 pub(crate) mod response;
 
 use std::{sync::Arc, time::Duration};
@@ -19,7 +20,6 @@ use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, servi
 use wcdn_proto::{
     Liveness,
     pb::{
-        DESCRIPTORS,
         admin::v1::admin_service_server::AdminServiceServer,
         edge::v1::{
             edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
@@ -71,8 +71,6 @@ pub async fn serve(
     let pending = PendingServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let routes = RouteServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
-    let v1 = reflection().build_v1().expect("the descriptors are those of this build");
-    let v1alpha = reflection().build_v1alpha().expect("they are the same");
     let (gated, patience) = (Arc::clone(&services), limits.call_timeout.duration());
     let mut server = Server::builder()
         .layer(layer_fn(move |service| {
@@ -83,13 +81,12 @@ pub async fn serve(
         .http2_max_header_list_size(MAX_HEAD)
         .max_concurrent_streams(limits.max_streams);
     let router = server
+        .add_routes(reflection::all_services())
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
         .add_service(hosting.max_decoding_message_size(MAX_EDGE))
         .add_service(pending.max_decoding_message_size(MAX_EDGE))
         .add_service(routes.max_decoding_message_size(MAX_EDGE))
-        .add_service(health_service.accept_compressed(Gzip))
-        .add_service(v1.accept_compressed(Gzip))
-        .add_service(v1alpha.accept_compressed(Gzip));
+        .add_service(health_service.accept_compressed(Gzip));
     services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
     let refused = refuse.cancelled_owned();
     let Port { listener, tls, clients, .. } = port;
@@ -106,12 +103,6 @@ pub async fn serve(
             router.serve_with_incoming_shutdown(incoming, refused).await
         }
     }
-}
-
-fn reflection<'a>() -> tonic_reflection::server::Builder<'a> {
-    tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(DESCRIPTORS)
-        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
 }
 
 /// Whoever asks for health hears that the process leaves before it refuses.

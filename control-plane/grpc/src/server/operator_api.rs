@@ -4,21 +4,22 @@ use std::{net::IpAddr, sync::Arc};
 
 use http::{Request, Response};
 use tokio::time::timeout_at;
-use tonic::{Status, body::Body, metadata::MetadataMap, service::Routes};
+use tonic::{Status, body::Body, metadata::MetadataMap};
 use tower::ServiceExt as _;
 use wcdn_core::services::Services;
 
 use super::{
     admit::deadline, call_timeout::CallTimeoutMiddleware, connections::ConnectionInfo, gate::Gate,
+    reflection::OperatorReflection,
 };
 
-/// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
+/// The `wcdn.admin.v1` services and reflection, with the same authentication, limits and call timeout as on the gRPC port.
 #[derive(Clone)]
-pub struct OperatorApi(CallTimeoutMiddleware<Gate<Routes>>);
+pub struct OperatorApi(CallTimeoutMiddleware<Gate<OperatorReflection>>);
 
 impl OperatorApi {
     pub fn new(services: &Arc<Services>) -> Self {
-        let gate = Gate::new(Arc::clone(services), Routes::default().prepare());
+        let gate = Gate::new(Arc::clone(services), OperatorReflection::default());
         Self(CallTimeoutMiddleware::new(services.limits.call_timeout.duration(), gate))
     }
 

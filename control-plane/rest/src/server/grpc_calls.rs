@@ -1,6 +1,6 @@
 //! Serves the operator gRPC API on the HTTP port, so that the CLI can use the dashboard's address.
 //!
-//! The edge, health and reflection services are only on the gRPC port.
+//! The edge and health services are only on the gRPC port.
 
 use std::sync::Arc;
 
@@ -14,6 +14,9 @@ use axum::{
 use http::{Version, header::CONTENT_TYPE};
 use wcdn_core::{limits::connections::PeerAddress, services::Services};
 use wcdn_grpc::server::OperatorApi;
+
+/// Path prefixes of the gRPC packages that this port serves.
+const PACKAGES: [&str; 2] = ["/wcdn.admin.v1.", "/grpc.reflection."];
 
 /// Routes operator gRPC calls to their services, and every other request to `rest`.
 pub(crate) fn add_to_router(rest: Router, services: &Arc<Services>) -> Router {
@@ -36,7 +39,7 @@ async fn dispatch_grpc_call(
 fn is_operator_call(request: &Request) -> bool {
     let content_type = request.headers().get(CONTENT_TYPE).map(|value| value.as_bytes());
     request.version() == Version::HTTP_2
-        && request.uri().path().starts_with("/wcdn.admin.v1.")
+        && PACKAGES.iter().any(|package| request.uri().path().starts_with(package))
         && matches!(content_type, Some(b"application/grpc" | b"application/grpc+proto"))
 }
 
