@@ -25,6 +25,9 @@ use crate::{
 /// Interval between checks for due scans.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Delay before a failed scan resumes.
+const RETRY_DELAY_MS: u64 = 5 * 60_000;
+
 /// Objects per transaction. Writes to the bucket wait for it.
 const PAGE_OBJECTS: u32 = 250;
 
@@ -70,8 +73,14 @@ async fn run(s3: S3Api, fence: FencingToken) {
                 Ok(()) => has_advanced = true,
                 Err(StoreError::Superseded { .. }) => return,
                 Err(error) => {
-                    let error = &error as &dyn Error;
-                    tracing::warn!(%vault, error, "cannot delete expired objects; will retry");
+                    tracing::warn!(
+                        %vault,
+                        error = &error as &dyn Error,
+                        "cannot delete expired objects; will retry"
+                    );
+                    // If this fails too, the scan stays due and is retried in the next pass.
+                    let due_ms = now_ms() + RETRY_DELAY_MS;
+                    has_advanced |= store.postpone_expiry_scan(&vault, due_ms, fence).await.is_ok();
                 }
             }
         }

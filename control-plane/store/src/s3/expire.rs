@@ -64,6 +64,21 @@ impl Store {
         ids.iter().map(|id| id.parse().map_err(|()| CORRUPT_OBJECT_ERROR)).collect()
     }
 
+    /// Postpones a bucket's scan after a failure, so that its owner's other buckets get their turn.
+    pub async fn postpone_expiry_scan(
+        &self,
+        vault: &VaultId,
+        due_ms: u64,
+        fence: FencingToken,
+    ) -> Result<(), StoreError> {
+        let update = || {
+            sqlx::query("UPDATE vaults SET lifecycle_due_ms = $1 WHERE id = $2")
+                .bind(sql(due_ms))
+                .bind(vault.as_str().to_owned())
+        };
+        self.execute(fence, update).await.map(drop)
+    }
+
     /// Examines the next `limit` objects of a bucket's scan. Returns `None` if no rules apply to the bucket.
     pub async fn find_expired_objects(
         &self,

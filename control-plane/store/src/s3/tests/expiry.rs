@@ -14,6 +14,7 @@ use crate::{
 on_both!(expired_objects_are_deleted_and_no_longer_renewed);
 on_both!(changes_during_a_scan_prevent_deletion);
 on_both!(each_owner_gets_one_scan_at_a_time);
+on_both!(a_postponed_scan_lets_the_owners_next_bucket_run);
 
 /// When a rule of one day expires the objects of [`Bucket::backdate`].
 const EXPIRY_MS: u64 = 2 * DAY_MS;
@@ -129,4 +130,19 @@ async fn each_owner_gets_one_scan_at_a_time(on: Backend) {
     }
     store.run("UPDATE vaults SET owner = SUBSTR(name, 1, 1)").await;
     assert_eq!(store.buckets_to_expire(1).await.unwrap().len(), 2);
+}
+
+async fn a_postponed_scan_lets_the_owners_next_bucket_run(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    for name in ["a1", "a2"] {
+        Bucket::create(store.clone(), name).await;
+    }
+    store.run("UPDATE vaults SET owner = 'a', lifecycle = 'undecodable'").await;
+    let failing = store.buckets_to_expire(1).await.unwrap().remove(0);
+    assert!(store.find_expired_objects(&failing, 1, 10).await.is_err());
+
+    let fence = store.take_job("s3_lifecycle", "test", Duration::ZERO).await.unwrap().unwrap();
+    store.postpone_expiry_scan(&failing, 2, fence).await.unwrap();
+    assert_ne!(store.buckets_to_expire(1).await.unwrap()[0], failing);
+    assert_eq!(store.buckets_to_expire(2).await.unwrap(), [failing]);
 }
