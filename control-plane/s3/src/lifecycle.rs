@@ -66,7 +66,7 @@ pub(crate) async fn get(request: S3Request) -> S3Result<Response> {
         };
         document.close().close();
     }
-    Ok(response::xml(document))
+    Ok(with_transition_minimum(response::xml(document)))
 }
 
 /// Handles PutBucketLifecycleConfiguration.
@@ -74,7 +74,7 @@ pub(crate) async fn put(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     let rules = parse::rules(&xml::read_bytes(request.payload, MAX_SETTINGS).await?)?;
     expiry::set_rules(&request.services.s3, &request.caller, &vault, &rules).await?;
-    Ok(response::empty(StatusCode::OK))
+    Ok(with_transition_minimum(response::empty(StatusCode::OK)))
 }
 
 /// Handles DeleteBucketLifecycle.
@@ -82,4 +82,11 @@ pub(crate) async fn delete(request: S3Request) -> S3Result<Response> {
     let vault = request.vault().await?;
     expiry::set_rules(&request.services.s3, &request.caller, &vault, &[]).await?;
     Ok(response::empty(StatusCode::NO_CONTENT))
+}
+
+/// Reports S3's default minimum size for transitions. WCDN has no transitions, but Terraform polls until it sees this header.
+fn with_transition_minimum(mut response: Response) -> Response {
+    let name = "x-amz-transition-default-minimum-object-size";
+    response::set_header(&mut response, name, "all_storage_classes_128K");
+    response
 }

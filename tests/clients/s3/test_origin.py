@@ -136,7 +136,9 @@ def test_lifecycle_rules_expire_objects(alice, s3, bucket):
         s3.put_object(Bucket=bucket, Key=key, Body=key.encode())
     weekly = rule("logs/", Days=7)
     set_rules(s3, bucket, weekly, rule("tmp/", Date="2020-01-01T00:00:00Z"))
-    assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"][0] == weekly
+    stored = s3.get_bucket_lifecycle_configuration(Bucket=bucket)
+    assert stored["Rules"][0] == weekly
+    assert stored["TransitionDefaultMinimumObjectSize"] == "all_storage_classes_128K"
     expiration = s3.put_object(Bucket=bucket, Key="logs/a", Body=b"log")["Expiration"]
     head = s3.head_object(Bucket=bucket, Key="logs/a")
     date, rule_id = expiration.split('"')[1::2]
