@@ -1,5 +1,6 @@
 //! Converts the configuration files of other hosts to the syntax of `_redirects` and `_headers`.
 
+mod fields;
 mod netlify;
 mod site_builder;
 mod vercel;
@@ -54,6 +55,9 @@ impl Conversion {
             }),
         };
         match parse(&lines.join("\n")) {
+            Ok(config) if !config.is_object() => {
+                conversion.skip_text(&config.to_string(), "the file must be one JSON object");
+            }
             Ok(config) if !is_json => netlify::convert(&config, &mut conversion),
             Ok(config)
                 if file.ends_with("ws-resources.json")
@@ -169,8 +173,13 @@ fn string<'a>(entry: &'a Value, names: &[&str]) -> Result<&'a str, String> {
         .ok_or_else(|| format!("it has no string {:?}", names[0]))
 }
 
+/// Returns the items of a list. A value without brackets is one item, so that a condition or an exclusion is never lost.
 fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
+    match value {
+        Value::Null => &[],
+        Value::Array(items) => items,
+        item => std::slice::from_ref(item),
+    }
 }
 
 /// Formats a value without quotes, and a list with commas.

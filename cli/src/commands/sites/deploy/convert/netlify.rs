@@ -4,12 +4,37 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{Conversion, plain, rooted, string};
+use super::{
+    Conversion,
+    fields::{FieldType, Schema, check_fields, check_types},
+    plain, rooted, string,
+};
+
+const CONFIG: &Schema = &[
+    (FieldType::List, "redirects headers"),
+    (FieldType::Table, "build context"),
+    (FieldType::Any, "edge_functions functions"),
+    // Settings of Netlify's builds and platform.
+    (FieldType::Any, "database db dev images integrations plugins settings Settings template"),
+];
+
+/// The fields of `[build]` that the converter reads.
+const BUILD: &Schema = &[(FieldType::Text, "base publish functions edge_functions")];
+
+const REDIRECT: &Schema = &[
+    (FieldType::Any, "from origin status query conditions"),
+    (FieldType::Text, "to destination signed"),
+    (FieldType::LooseBoolean, "force"),
+    (FieldType::Table, "params parameters"),
+];
+
+const HEADER_RULE: &Schema = &[(FieldType::Any, "for values")];
 
 pub(super) fn convert(config: &Value, out: &mut Conversion) {
+    check_fields(config, CONFIG, out);
     out.for_each(config, "redirects", |out, _, rule| convert_redirect(rule, out));
     out.for_each(config, "headers", |out, _, rule| {
-        report_other_fields(rule, "for values", out);
+        check_fields(rule, HEADER_RULE, out);
         // Joining a list with commas would change its passwords.
         let mut values = rule["values"].as_object().into_iter().flatten();
         if values.any(|(name, value)| name.eq_ignore_ascii_case("basic-auth") && !value.is_string())
@@ -22,12 +47,7 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
     for (name, section) in
         config["context"].as_object().into_iter().chain(config.as_object()).flatten()
     {
-        let is_misspelled =
-            ["redirect", "header", "rewrites", "Redirects", "Headers"].contains(&name.as_str());
-        for rules in [&section["redirects"], &section["headers"]]
-            .into_iter()
-            .chain(is_misspelled.then_some(section))
-        {
+        for rules in [&section["redirects"], &section["headers"]] {
             if !rules.is_null() {
                 let reason = format!(
                     "the rules under {name:?}; only top-level [[redirects]] and [[headers]] apply"
@@ -37,6 +57,7 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
         }
     }
     let build = &config["build"];
+    check_types(build, BUILD, out);
     let functions =
         [&build["functions"], &build["edge_functions"], &config["functions"]["directory"]];
     out.function_folders = functions
@@ -69,18 +90,6 @@ fn convert_redirect(rule: &Value, out: &mut Conversion) -> Result<(), String> {
     words.extend(pairs(&["conditions"]));
     words.extend(string(rule, &["signed", "signing", "sign"]).map(|_| "Sign=".to_owned()));
     out.redirect(words.iter().map(String::as_str));
-    report_other_fields(
-        rule,
-        "from origin query params parameters to destination status force conditions signed",
-        out,
-    );
+    check_fields(rule, REDIRECT, out);
     Ok(())
-}
-
-fn report_other_fields(rule: &Value, known: &str, out: &mut Conversion) {
-    for (name, value) in rule.as_object().into_iter().flatten() {
-        if !known.split(' ').any(|it| it == name) {
-            out.skip_text(&format!("{name}={value}"), &format!("the field {name:?}"));
-        }
-    }
 }

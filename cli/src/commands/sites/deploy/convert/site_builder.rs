@@ -4,7 +4,19 @@ use std::cmp::Reverse;
 
 use serde_json::Value;
 
-use super::{Conversion, ConvertedRule, list, plain, rooted, string};
+use super::{
+    Conversion, ConvertedRule,
+    fields::{FieldType, Schema, check_fields},
+    list, plain, rooted, string,
+};
+
+const CONFIG: &Schema = &[
+    (FieldType::Table, "redirects routes headers"),
+    (FieldType::TextList, "ignore"),
+    (FieldType::Any, "$schema metadata object_id site_name site-name site_object_id"),
+];
+
+const REDIRECT: &Schema = &[(FieldType::Any, "location status_code")];
 
 /// Returns whether JSON has this format. Vercel's sections are lists.
 pub(super) fn is_format(config: &Value) -> bool {
@@ -13,10 +25,12 @@ pub(super) fn is_format(config: &Value) -> bool {
 }
 
 pub(super) fn convert(config: &Value, out: &mut Conversion) {
+    check_fields(config, CONFIG, out);
     // A portal tries redirects before routes, and the longest pattern first.
     let literal_length =
         |rule: &ConvertedRule| Reverse(rule.text.replace(":any", "").replace('*', "").find(' '));
     out.for_each(config, "redirects", |out, glob, rule| {
+        check_fields(rule, REDIRECT, out);
         let segments =
             glob.split('/').map(|it| if it == "*" && !glob.contains("**") { ":any" } else { it });
         let from = segments.collect::<Vec<_>>().join("/").replace("**/*", "*").replace("**", "*");

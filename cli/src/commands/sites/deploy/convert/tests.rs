@@ -84,6 +84,59 @@ fn a_restriction_is_found_in_what_cannot_be_converted() {
     );
 }
 
+fn assert_reports(file: &str, text: &str, expected: &str) {
+    let problems = Conversion::new(file, text).problems;
+    assert!(problems.iter().any(|(_, it)| it.contains(expected)), "{text}: {problems:?}");
+}
+
+#[test]
+fn a_mistyped_redirect_is_reported_and_not_made_permanent_or_unconditional() {
+    for (field, value, expected) in [
+        ("statusCode", json!("302"), "/a /b 302!"),
+        ("statusCode", json!("found"), "/a /b 307!"),
+        ("status", json!(302), "/a /b 307!"),
+        ("permanent", json!("false"), "/a /b 307!"),
+        ("has", json!({"type": "query", "key": "q"}), ""),
+    ] {
+        let rule = json!({"source": "/a", "destination": "/b", field: value});
+        let text = json!({"redirects": [rule]}).to_string();
+        assert_eq!(converted("vercel.json", &text).0, expected);
+        assert_reports("vercel.json", &text, "redirects #1 (/a): ");
+        assert_reports("vercel.json", &text, &format!("the field {field:?}"));
+    }
+}
+
+#[test]
+fn each_format_reports_unknown_fields_and_wrong_types() {
+    for (file, text, field) in [
+        ("vercel.json", r#"{"redirect": []}"#, "redirect"),
+        ("vercel.json", r#"{"Rewrites": []}"#, "Rewrites"),
+        ("vercel.json", r#"{"routes": [{"src": "/a", "dest": "/b", "status": "302"}]}"#, "status"),
+        ("vercel.json", r#"{"headers": [{"source": "/", "headers": [{"key": "A"}]}]}"#, "value"),
+        ("netlify.toml", "[[redirets]]\nfrom='/a'", "redirets"),
+        ("netlify.toml", "[[redirects]]\nfrom='/a'\nto='/b'\nforce='yes'", "force"),
+        ("netlify.toml", "[build]\npublish=['dist']", "publish"),
+        ("ws-resources.json", r#"{"route": {}}"#, "route"),
+        ("ws-resources.json", r#"{"ignore": "/a"}"#, "ignore"),
+        ("ws-resources.json", r#"{"redirects": {"/a": {"status": 302}}}"#, "status"),
+    ] {
+        assert_reports(file, text, &format!("the field {field:?}"));
+    }
+    assert_reports("vercel.json", "[]", "one JSON object");
+    assert_eq!(Conversion::new("ws-resources.json", r#"{"ignore": "/a"}"#).private, ["/a"]);
+}
+
+#[test]
+fn build_settings_and_comments_are_not_reported() {
+    for (file, text) in [
+        ("vercel.json", r#"{"$schema": "a", "//": "b", "version": 2, "outputDirectory": null}"#),
+        ("netlify.toml", "[build]\ncommand='make'\n[[plugins]]\npackage='a'\n[dev]\nport=1"),
+        ("ws-resources.json", r#"{"site_name": "a", "metadata": {}, "object_id": "0x1"}"#),
+    ] {
+        assert!(converted(file, text).1.is_empty(), "{text}");
+    }
+}
+
 proptest! {
     #[test]
     fn an_entry_never_disappears_or_adds_lines(source in "([/:a()|?*+\\\\$\n#]|\\.\\*|\\PC){0,12}", destination in "(\\$1|:a|\r|\\PC){0,5}") {

@@ -3,25 +3,71 @@
 use serde_json::Value;
 
 use super::{
-    Conversion, list, plain, rooted, string,
+    Conversion,
+    fields::{FieldType, Schema, check_fields},
+    list, plain, rooted, string,
     vercel_pattern::{Pattern, Syntax, expand},
 };
 
+const CONFIG: &Schema = &[
+    (FieldType::List, "redirects rewrites headers routes"),
+    (FieldType::Text, "outputDirectory"),
+    (FieldType::Any, "cleanUrls trailingSlash functions crons services bulkRedirectsPath"),
+    // Settings of Vercel's builds and platform.
+    (FieldType::Any, "$schema alias build buildCommand builds bunVersion devCommand env fluid"),
+    (FieldType::Any, "framework functionFailoverRegions git github ignoreCommand images"),
+    (FieldType::Any, "installCommand name passiveRegions public regions relatedProjects scope"),
+    (FieldType::Any, "version"),
+];
+
+/// A redirect or a rewrite.
+const RULE: &Schema = &[
+    (FieldType::Any, "source src destination"),
+    (FieldType::Integer, "statusCode"),
+    (FieldType::Boolean, "permanent"),
+    (FieldType::List, "has missing"),
+];
+
+const HEADER_RULE: &Schema =
+    &[(FieldType::Any, "source src headers"), (FieldType::List, "has missing")];
+
+const HEADER: &Schema = &[(FieldType::Any, "key value")];
+
+const ROUTE: &Schema = &[
+    (FieldType::Any, "src source"),
+    (FieldType::Text, "dest destination handle"),
+    (FieldType::Integer, "status statusCode"),
+    (FieldType::Boolean, "caseSensitive check continue important override"),
+    (FieldType::List, "has missing"),
+    (FieldType::TextList, "methods"),
+    (FieldType::Table, "headers"),
+];
+
 pub(super) fn convert(config: &Value, out: &mut Conversion) {
+    check_fields(config, CONFIG, out);
     // Vercel applies redirects before it looks for a file, and rewrites afterwards.
     out.for_each(config, "redirects", |out, _, rule| {
-        let status = rule["statusCode"].as_u64().unwrap_or(if rule["permanent"] == false {
-            307
-        } else {
-            308
-        });
+        check_fields(rule, RULE, out);
+        // Browsers cache a permanent redirect, so a mistyped status must not fall back to one.
+        let is_permanent = matches!(plain(&rule["permanent"]).as_str(), "" | "true")
+            && rule["status"].is_null()
+            && rule["statusCode"].is_null();
+        let status = number(&rule["statusCode"]).unwrap_or(if is_permanent { 308 } else { 307 });
         add_redirect(rule, string(rule, &["destination"])?, &format!("{status}!"), out)
     });
     out.for_each(config, "rewrites", |out, _, rule| {
-        let status = rule["statusCode"].as_u64().unwrap_or(200).to_string();
+        check_fields(rule, RULE, out);
+        let status = number(&rule["statusCode"]).unwrap_or(200).to_string();
         add_redirect(rule, string(rule, &["destination"])?, &status, out)
     });
     out.for_each(config, "headers", |out, _, rule| {
+        check_fields(rule, HEADER_RULE, out);
+        for header in list(&rule["headers"]) {
+            check_fields(header, HEADER, out);
+            if header["value"].is_null() || header["value"].is_object() {
+                out.warn("the field \"value\" of each header must be a string");
+            }
+        }
         // Header rules for HTTPS apply to both schemes.
         for (from, _) in sources(rule, &["https"], false)? {
             for header in rule["headers"].as_array().ok_or("it has no list of headers")? {
@@ -62,11 +108,12 @@ pub(super) fn convert(config: &Value, out: &mut Conversion) {
 
 /// Converts an entry of the older `routes` list.
 fn convert_route(route: &Value, is_after_files: bool, out: &mut Conversion) -> Result<(), String> {
+    check_fields(route, ROUTE, out);
     if route["methods"].is_array() && !list(&route["methods"]).contains(&"GET".into()) {
         out.warn("not converted: sites accept only GET, HEAD and OPTIONS");
         return Ok(());
     }
-    let status = route["status"].as_u64().unwrap_or(200);
+    let status = number(&route["status"]).or(number(&route["statusCode"])).unwrap_or(200);
     let location = string(&route["headers"], &["Location", "location"]).ok();
     let target = location
         .or(string(route, &["dest", "destination"]).ok())
@@ -83,6 +130,11 @@ fn convert_route(route: &Value, is_after_files: bool, out: &mut Conversion) -> R
         }
     }
     Ok(())
+}
+
+/// Reads a number, with or without quotes.
+fn number(value: &Value) -> Option<u64> {
+    plain(value).trim().parse().ok()
 }
 
 fn add_redirect(
