@@ -38,7 +38,8 @@ pub(super) struct ColumnLayout {
     /// Set only for an export. Earlier releases wrote no `encryption` column.
     size: Option<usize>,
     encryption: Option<usize>,
-    has_header: bool,
+    /// Number of cells in the header, if there is one.
+    header_width: Option<usize>,
     /// Whether spaces around a name belong to it, as they do in an export.
     keeps_whitespace: bool,
 }
@@ -99,7 +100,7 @@ impl ColumnLayout {
             media_type,
             size: export_column("size"),
             encryption: export_column("encryption"),
-            has_header: true,
+            header_width: Some(header.len()),
             keeps_whitespace: is_export,
         }
     }
@@ -181,13 +182,28 @@ impl ColumnLayout {
                 unescape_spreadsheet_formulas(record.get(*index).unwrap_or_default())
             }
             Some(index) => cell(index).to_owned(),
-            None if self.has_header => String::new(),
+            None if self.header_width.is_some() => String::new(),
             None => guess_file_name_cell(&others).to_owned(),
         };
         let name = if name.is_empty() { content.to_string() } else { name };
         let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
         let size = self.size.as_ref().and_then(|index| cell(index).parse().ok());
         Ok(FileRow { name, content, media_type, size })
+    }
+
+    /// Whether an unquoted separator seems to have cut `name` short, as in `ID,press, photo.txt`.
+    pub(super) fn is_name_truncated(&self, record: &StringRecord, name: &str) -> bool {
+        if has_extension(name) || is_content_id(name) {
+            return false;
+        }
+        let surplus = record.len().saturating_sub(self.header_width.unwrap_or(0));
+        let is_last_column = self.name.is_some_and(|index| Some(index + 1) == self.header_width);
+        let after_name = record.iter().map(str::trim).skip_while(|cell| *cell != name).skip(1);
+        let mut rest = after_name.take(surplus).take_while(|cell| !is_content_id(cell));
+        rest.any(|cell| match is_last_column {
+            true => !cell.is_empty(),
+            false => has_extension(cell) && !cell.contains("://"),
+        })
     }
 
     /// Whether an export marks the row's content as ciphertext.

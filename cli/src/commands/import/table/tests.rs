@@ -171,6 +171,18 @@ fn an_unclear_header_is_an_error_that_names_the_fix() {
     }
 }
 
+#[test]
+fn a_name_with_an_unquoted_separator_is_not_truncated() {
+    for text in ["A,press, photo.txt", "press;photo.txt;A", "id,name\nA,press, photo"] {
+        let (rows, invalid) = read(&with_ids(text));
+        assert_eq!(rows, [], "{text}");
+        assert_eq!(invalid[0].problem, TRUNCATED_NAME);
+    }
+    for text in ["A,press,17", "press,A,a.txt", "id,name,source\nA,press,a.txt"] {
+        assert_eq!(names(text).0, ["press"], "{text}");
+    }
+}
+
 proptest! {
     #[test]
     fn no_list_makes_the_reader_panic(text in "[a-z,;\"\t\n#=]{0,200}") {
