@@ -217,7 +217,7 @@ mod tests {
     }
 
     fn of(args: &[String], file: &str, most: usize) -> Result<Vec<String>, String> {
-        let mut reader = DenylistReader::with_hosts();
+        let mut reader = DenylistReader::with_names(named_url);
         reader.push(file.as_bytes()).unwrap();
         let (list, urls) = reader.end_with_urls().unwrap();
         checked(args, named, (&list, &urls), most).map_err(|error| error.to_string())
@@ -260,7 +260,9 @@ mod tests {
             assert_eq!(of(&[arg.to_owned()], "", 10).unwrap(), [sent]);
             assert_eq!(crate::text::parse_id(arg).unwrap(), sent);
         }
-        assert!(of(&[], "demo/hello.txt", 10).is_err(), "lists accept only IDs and URLs");
+        for name in ["demo/hello.txt", "my vault/a b,100%?#.png", "demo/track # 1.mp3"] {
+            assert_eq!(of(&[], name, 10).unwrap(), of(&[name.to_owned()], "", 10).unwrap());
+        }
     }
 
     #[test]

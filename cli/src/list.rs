@@ -10,7 +10,8 @@ use wcdn_proto::{Denylist, DenylistReader, DenylistTooLarge, ListedUrl};
 
 use crate::{
     files,
-    text::{count, plain},
+    output::complain,
+    text::{count, named_url, plain},
 };
 
 /// Why a list is not sent.
@@ -59,7 +60,8 @@ pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidLis
     let unreadable = |cause| InvalidList::Unreadable { path: path.to_owned(), cause };
     let too_large = |cause| InvalidList::TooLarge { path: path.to_owned(), cause };
     let mut source = files::open_file_or_stdin(path).map_err(unreadable)?;
-    let (mut reader, mut piece) = (DenylistReader::with_hosts(), vec![0; PIECE]);
+    let mut reader = DenylistReader::with_names(named_url);
+    let mut piece = vec![0; PIECE];
     loop {
         let read = match source.read(&mut piece) {
             Ok(0) => break,
@@ -69,7 +71,15 @@ pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidLis
         };
         reader.push(piece.get(..read).unwrap_or_default()).map_err(too_large)?;
     }
-    reader.end_with_urls().map_err(too_large)
+    let parsed = reader.finish().map_err(too_large)?;
+    if let Some(first) = parsed.doubtful_lines.first() {
+        let lines = count(parsed.doubtful_lines.len() as u64, "line");
+        complain(&format!(
+            "warning: the text after a URL is read as a note on {lines}, starting with line {first}; put each URL \
+             in double quotes to mark where it ends"
+        ));
+    }
+    Ok((parsed.list, parsed.urls))
 }
 
 /// The damaged lines of a list, as far as they are known.

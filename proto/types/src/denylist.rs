@@ -24,6 +24,8 @@
 
 mod columns;
 mod line;
+mod names;
+mod reader;
 #[cfg(test)]
 mod tests;
 
@@ -31,15 +33,11 @@ use std::{collections::BTreeMap, fmt};
 
 use wcdn_ipfs::Cid;
 
-pub use self::line::InvalidLine;
-use self::{
-    columns::ColumnLayout,
-    line::{Item, Line},
-};
+use self::line::Item;
+pub use self::{line::InvalidLine, reader::DenylistReader};
 use crate::{
     ContentId, MAX_BLOCKS, RemovalTarget, VaultUrl,
     content_ref::{self, ContentRef, UnsupportedRef},
-    written::Utf8Transcoder,
 };
 
 /// Bytes of a line, as the format has it.
@@ -111,6 +109,17 @@ pub struct ListedUrl {
     pub reason: String,
 }
 
+/// Everything that a [`DenylistReader`] found.
+#[derive(Debug)]
+pub struct ParsedList {
+    /// The IDs and the invalid lines.
+    pub list: Denylist,
+    /// The URLs, which a control plane must resolve.
+    pub urls: Vec<ListedUrl>,
+    /// Numbers of the lines whose note could also be the rest of their URL.
+    pub doubtful_lines: Vec<u64>,
+}
+
 /// A list that names more than can be withheld, or does not come to an end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DenylistTooLarge {
@@ -120,196 +129,6 @@ pub enum DenylistTooLarge {
     /// Bytes.
     #[error("the list is larger than {} MiB; split it into smaller lists", MAX_BYTES >> 20)]
     Bytes,
-}
-
-/// Reads a list as its bytes come; holds what it names, and one line.
-#[derive(Debug, Default)]
-pub struct DenylistReader {
-    list: Denylist,
-    decoder: Utf8Transcoder,
-    /// What a line above has called them.
-    columns: Option<ColumnLayout>,
-    /// The line that has begun.
-    line: Vec<u8>,
-    /// Whether that is longer than it may be: the rest of it is passed over.
-    is_too_long: bool,
-    /// Whether the line before ended with a return, which a line feed may follow.
-    is_after_return: bool,
-    /// Bytes so far.
-    read: usize,
-    header: Header,
-    /// The named and signed URLs so far. `None` if the caller cannot resolve them.
-    urls: Option<Vec<ListedUrl>>,
-    /// Whether every URL with a host is collected.
-    keeps_hosts: bool,
-    /// The last line that allows an ID, if collected URLs precede it.
-    allowed_at: BTreeMap<RemovalTarget, u64>,
-}
-
-/// Whether what was read may turn out to be a header.
-#[derive(Debug, Default, PartialEq, Eq)]
-enum Header {
-    /// It may be.
-    #[default]
-    Possible,
-    /// It may be, and says that the format is another one, in this line.
-    Strange(DamagedLine),
-    /// It has ended.
-    Over,
-}
-
-impl DenylistReader {
-    /// Creates a reader that collects named and signed URLs. The default reader reports them as damaged lines.
-    pub fn with_urls() -> Self {
-        Self { urls: Some(Vec::new()), ..Self::default() }
-    }
-
-    /// Creates a reader that also collects every URL with a host, even if its path has an ID.
-    pub fn with_hosts() -> Self {
-        Self { keeps_hosts: true, ..Self::with_urls() }
-    }
-
-    /// Reads on.
-    ///
-    /// # Errors
-    /// [`DenylistTooLarge`]; then there is no point in reading further.
-    pub fn push(&mut self, bytes: &[u8]) -> Result<(), DenylistTooLarge> {
-        let mut decoder = std::mem::take(&mut self.decoder);
-        let pushed = self.split(&decoder.push(bytes));
-        self.decoder = decoder;
-        pushed
-    }
-
-    /// What the list names, now that all of it was read.
-    ///
-    /// # Errors
-    /// As of [`Self::push`].
-    pub fn end(self) -> Result<Denylist, DenylistTooLarge> {
-        self.end_with_urls().map(|(list, _)| list)
-    }
-
-    /// Returns the list, and the URLs that a reader created by [`Self::with_urls`] collected.
-    ///
-    /// # Errors
-    /// Same as [`Self::push`].
-    pub fn end_with_urls(mut self) -> Result<(Denylist, Vec<ListedUrl>), DenylistTooLarge> {
-        let rest = self.decoder.flush_remaining();
-        self.split(&rest)?;
-        if !self.line.is_empty() || self.is_too_long {
-            self.end_line()?;
-        }
-        let mut urls = self.urls.unwrap_or_default();
-        urls.retain(|listed| {
-            let id = RemovalTarget::named(listed.url.expose()).ok();
-            id.and_then(|id| self.allowed_at.get(&id)).is_none_or(|line| *line < listed.line)
-        });
-        Ok((self.list, urls))
-    }
-
-    fn names_nothing(&self) -> bool {
-        self.list.names_nothing() && self.urls.as_ref().is_none_or(Vec::is_empty)
-    }
-
-    fn split(&mut self, mut text: &[u8]) -> Result<(), DenylistTooLarge> {
-        while let Some(end) = text.iter().position(|byte| matches!(byte, b'\n' | b'\r')) {
-            let (line, rest) = text.split_at(end);
-            let is_return = rest.first() == Some(&b'\r');
-            text = rest.get(1..).unwrap_or_default();
-            self.extend(line, 1)?;
-            // The second half of a line end.
-            if !(line.is_empty() && !is_return && self.is_after_return) {
-                self.end_line()?;
-            }
-            self.is_after_return = is_return;
-        }
-        self.is_after_return &= text.is_empty();
-        self.extend(text, 0)
-    }
-
-    fn extend(&mut self, bytes: &[u8], end: usize) -> Result<(), DenylistTooLarge> {
-        self.read = self.read.saturating_add(bytes.len() + end);
-        if self.read > MAX_BYTES {
-            return Err(DenylistTooLarge::Bytes);
-        }
-        if self.line.len() + bytes.len() > MAX_LINE {
-            self.is_too_long = true;
-        } else if !self.is_too_long {
-            self.line.extend_from_slice(bytes);
-        }
-        Ok(())
-    }
-
-    fn end_line(&mut self) -> Result<(), DenylistTooLarge> {
-        self.list.lines += 1;
-        let mut line = std::mem::take(&mut self.line);
-        let text = match std::str::from_utf8(&line) {
-            _ if std::mem::take(&mut self.is_too_long) => Err(InvalidLine::TooLong),
-            Ok(text) => Ok(text),
-            Err(_) => Err(InvalidLine::NotUtf8),
-        };
-        match text {
-            Ok(text) => self.take(text)?,
-            Err(problem) => drop(self.list.damage(&String::from_utf8_lossy(&line), problem)),
-        }
-        line.clear();
-        self.line = line;
-        Ok(())
-    }
-
-    fn take(&mut self, text: &str) -> Result<(), DenylistTooLarge> {
-        let is_above = self.names_nothing();
-        match line::parse(text, self.columns.as_ref(), is_above, self.keeps_hosts) {
-            Ok(Line::Nothing) => {}
-            Ok(Line::Remark) => self.list.remarks += 1,
-            Ok(Line::Mark) => self.end_header(),
-            Ok(Line::Columns(columns)) => self.begin_table(columns),
-            Ok(Line::Items(items)) => {
-                for item in items {
-                    match (item, &mut self.urls) {
-                        (Item::DenyUrl(url, reason), Some(urls)) if urls.len() < MAX_BLOCKS => {
-                            urls.push(ListedUrl { line: self.list.lines, url, reason });
-                        }
-                        (Item::DenyUrl(..), Some(_)) => return Err(DenylistTooLarge::Ids),
-                        (Item::Allow(id), Some(urls)) if !urls.is_empty() => {
-                            self.allowed_at.insert(id.clone(), self.list.lines);
-                            self.list.say(Item::Allow(id), text)?;
-                        }
-                        (item, _) => self.list.say(item, text)?,
-                    }
-                }
-            }
-            Err(problem) => {
-                let damaged = self.list.damage(text, problem);
-                if line::names_another_version(text) && self.header == Header::Possible {
-                    let problem = InvalidLine::Version;
-                    self.header = Header::Strange(DamagedLine { problem, ..damaged });
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// What stands above is a title, unless somebody meant to name something there.
-    fn begin_table(&mut self, columns: ColumnLayout) {
-        let names_nothing = |line: &DamagedLine| RemovalTarget::within(&line.text).next().is_none();
-        if self.names_nothing() && self.list.damaged_lines.iter().all(names_nothing) {
-            self.list.begin_anew([]);
-            // Columns without rows are what a failed export leaves.
-            self.list.remarks = 0;
-        }
-        self.columns = Some(columns).filter(ColumnLayout::is_table);
-    }
-
-    /// Nothing above it is of the list, unless it names something: that is not thrown away.
-    fn end_header(&mut self) {
-        let is_header = self.names_nothing() && self.read <= MAX_HEADER;
-        match std::mem::replace(&mut self.header, Header::Over) {
-            Header::Possible if is_header => self.list.begin_anew([]),
-            Header::Strange(line) if is_header => self.list.begin_anew([line]),
-            _ => drop(self.list.damage("---", InvalidLine::Mark)),
-        }
-        self.columns = self.columns.take().filter(|_| !is_header);
-    }
 }
 
 impl Denylist {

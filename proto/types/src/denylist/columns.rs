@@ -29,6 +29,9 @@ const ID_HEADERS: [&str; 15] = [
     "link",
 ];
 
+/// Header names of a first column that holds `VAULT/NAME`, in a table without an ID column.
+const NAME_HEADERS: [&str; 4] = ["name", "file", "filename", "path"];
+
 /// Header names of the reason column.
 const REASON_HEADERS: [&str; 11] = [
     "reason",
@@ -63,10 +66,11 @@ impl ColumnLayout {
         let find = |candidates: &[&str]| {
             candidates.iter().find_map(|it| names.iter().position(|name| name == it))
         };
+        let name = find(&NAME_HEADERS).filter(|at| *at == 0 && !line.starts_with('#'));
         Some(Self {
             separator,
             count: names.len(),
-            id: find(&ID_HEADERS)?,
+            id: find(&ID_HEADERS).or(name)?,
             reason: find(&REASON_HEADERS),
         })
     }
@@ -83,6 +87,24 @@ impl ColumnLayout {
 
     /// Parses a data row.
     pub(super) fn parse_row(&self, line: &str, keeps_hosts: bool) -> Result<Item, InvalidLine> {
+        let (id, reason) = self.split_row(line)?;
+        item(&id, &reason, keeps_hosts)
+    }
+
+    /// Returns the cells that an unquoted separator may have split off the ID cell, in a row that is wider than the header.
+    pub(super) fn surplus_after_id(&self, line: &str) -> String {
+        let cells = split_cells(line, self.separator).unwrap_or_default();
+        let is_quoted = cells.get(self.id).is_some_and(|id| line.contains(&quote_cell(id)));
+        if is_quoted || self.separator == '\t' {
+            return String::new();
+        }
+        let count = cells.len().saturating_sub(self.count);
+        let surplus = cells.into_iter().skip(self.id + 1).take(count);
+        Vec::from_iter(surplus.filter(|cell| !cell.is_empty())).join(" ")
+    }
+
+    /// Returns the ID cell and the reason of a data row.
+    pub(super) fn split_row(&self, line: &str) -> Result<(String, String), InvalidLine> {
         let cells = split_cells(line, self.separator)?;
         let cell = |at: usize| cells.get(at).map_or("", String::as_str);
         let others = || {
@@ -90,7 +112,8 @@ impl ColumnLayout {
                 cells.iter().enumerate().filter(|(at, cell)| *at != self.id && !cell.is_empty());
             others.map(|(_, cell)| cell.as_str()).collect::<Vec<_>>().join(", ")
         };
-        item(cell(self.id), &self.reason.map_or_else(others, |at| cell(at).to_owned()), keeps_hosts)
+        let reason = self.reason.map_or_else(others, |at| cell(at).to_owned());
+        Ok((cell(self.id).to_owned(), reason))
     }
 }
 

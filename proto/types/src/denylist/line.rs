@@ -123,6 +123,11 @@ pub enum InvalidLine {
     /// It is no text.
     #[error("the line is not valid UTF-8 or UTF-16; save the list as UTF-8")]
     NotUtf8,
+    /// Text after a URL or a name may be a note or a part of it.
+    #[error(
+        "cannot determine where the URL or name ends; put it in double quotes, with any note after the closing quote"
+    )]
+    AmbiguousName,
 }
 
 /// Reads a line below one that named `columns`, if there was any.

@@ -8,7 +8,7 @@ use crate::{BlobId, QuiltPatchId};
 
 const PATCH: &str = "6XUOE-Q5-nAXHRifN6n9nomVDtHZQbGuAkW3PjlBuKoBAQDQAA";
 
-fn blob(n: u8) -> ContentId {
+pub(super) fn blob(n: u8) -> ContentId {
     ContentId::Blob(BlobId::from_bytes([n; 32]))
 }
 
@@ -19,7 +19,7 @@ fn read(bytes: &[u8]) -> Denylist {
 }
 
 /// Ids that a list names, with what it says of them.
-fn blocks(list: &Denylist) -> Vec<(ContentId, &str)> {
+pub(super) fn blocks(list: &Denylist) -> Vec<(ContentId, &str)> {
     list.denied().map(|(content, reason)| (content.id(), reason)).collect()
 }
 
@@ -217,27 +217,6 @@ fn header_is_skipped_without_dropping_any_id() {
     let list = read(format!("{long}---\n{one}\n").as_bytes());
     assert_eq!(list.damaged_lines.len(), MAX_TOLD);
     assert_eq!(list.damaged, list.lines - 1);
-}
-
-#[test]
-fn a_line_without_end_costs_no_memory_and_the_next_one_is_read() {
-    let mut reader = DenylistReader::default();
-    for _ in 0..5 {
-        reader.push(&vec![b'x'; 1 << 20]).unwrap();
-    }
-    assert!(reader.line.capacity() <= 2 * MAX_LINE);
-    reader.push(format!("\n{}", blob(1)).as_bytes()).unwrap();
-    let list = reader.end().unwrap();
-    assert_eq!((list.damaged, blocks(&list)), (1, vec![(blob(1), "")]));
-    assert_eq!(list.damaged_lines[0].problem, InvalidLine::TooLong);
-}
-
-#[test]
-fn a_list_that_does_not_end_is_refused() {
-    let remark = format!("#{}\n", "x".repeat(1 << 20));
-    let mut reader = DenylistReader { read: MAX_BYTES - 2 * remark.len(), ..Default::default() };
-    let pushed = [(); 3].map(|()| reader.push(remark.as_bytes()));
-    assert_eq!(pushed, [Ok(()), Ok(()), Err(DenylistTooLarge::Bytes)]);
 }
 
 /// Rows of ids 1 to 3, whichever way they are written.
