@@ -15,8 +15,8 @@ pub(crate) struct IdArgs {
     /// purge and blocks commands also accept IPFS CIDs
     #[arg(value_name = "ID")]
     pub(crate) ids: Vec<String>,
-    /// Read IDs from this file, or "-" for standard input. The input can be a table with an "id" column, or any list
-    /// that `wcdn blocks import` accepts
+    /// Read names, URLs or IDs from this file, or "-" for standard input. The input can be a table with an "id" column,
+    /// or any list that `wcdn blocks import` accepts
     #[arg(long, alias = "file", value_name = "FILE")]
     pub(crate) from_file: Option<PathBuf>,
 }
@@ -47,6 +47,10 @@ pub(crate) struct PurgeArgs {
     pub(crate) all: bool,
     #[command(flatten)]
     pub(crate) files: SelectorArgs,
+    /// Purge the files of every deploy of this site; also requires the files:read scope
+    #[arg(long, value_name = "NAME")]
+    #[arg(conflicts_with_all = ["ids", "from_file", "all", "vault", "prefix", "pattern"])]
+    pub(crate) site: Option<String>,
     /// Also purge pinned content, which stays pinned and is fetched again by the edges
     #[arg(long)]
     pub(crate) force: bool,

@@ -181,9 +181,10 @@ JSON output:
 
 pub(super) const DENYLIST: &str = "\
 List format:
-  Each line of a denylist has either several IDs, or one item and an optional reason. A denylist item is an ID, a CID, \
+  Each line of a denylist has either several IDs, or one item and an optional reason. A denylist item is VAULT/NAME, an ID, a CID, \
   /walrus/ID, /ipfs/CID, or the content's path or URL on an edge, aggregator or gateway. # starts a comment. A line of the \
-  form !ITEM cancels an earlier line for that item, but does not remove an existing block.
+  form !ITEM cancels an earlier line for that item, but does not remove an existing block. Put a name or \
+  URL in double quotes if a reason follows it.
 
   If the denylist is a table, its cells are separated by commas, semicolons, tabs or \"|\". An optional header row can name \
   the columns id and reason (or note). The denylist file can be UTF-8 or UTF-16.

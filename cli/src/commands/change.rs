@@ -45,7 +45,7 @@ pub(super) enum Asked {
 impl Asked {
     pub(super) fn purge(args: &PurgeArgs) -> Result<Self, InvalidIds> {
         let files = selector(&args.files);
-        let ids = match args.all || files.is_some() {
+        let ids = match args.all || args.site.is_some() || files.is_some() {
             true => Vec::new(),
             false => ids::read(&args.ids, MAX_PURGED)?,
         };

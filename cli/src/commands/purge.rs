@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use serde::Serialize;
 use wcdn_proto::{ContentId, RemovalTarget, pb::admin::v1::PurgeRequest};
 
-use super::{change::Asked, confirm::confirm, pins};
+use super::{change::Asked, confirm::confirm, pins, site_option};
 use crate::{
     args::PurgeArgs,
     client::{Admin, Client},
@@ -58,10 +58,15 @@ impl PurgeCommand {
 
     /// Sends the purge and prints the result, or previews it in a dry run.
     pub(super) async fn execute(
-        self,
+        mut self,
         client: &mut Client,
         output: &Output,
     ) -> Result<CommandOutcome, Failure> {
+        if let Some(vault) = site_option::vault_of(client, self.args.site.take()).await?
+            && let Asked::Purge(request) = &mut self.change
+        {
+            request.files.get_or_insert_default().vault = vault;
+        }
         if self.args.dry_run {
             return self.preview(client, output).await;
         }
