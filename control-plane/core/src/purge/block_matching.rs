@@ -105,8 +105,10 @@ impl BlockMatcher {
 
     async fn process(&self, block: &UnmatchedBlock, fence: FencingToken) {
         let is_done = self.extend(block.blob, &block.reason).await.unwrap_or_else(|error| {
-tracing::warn!(blob = %block.blob, error = &error as &dyn Error, "cannot extend a block; will retry");
-false });
+            let error = &error as &dyn Error;
+            tracing::warn!(blob = %block.blob, error, "cannot extend a block; will retry");
+            false
+        });
         let delay_ms =
             now_ms().saturating_sub(block.blocked_at_ms).clamp(MIN_RETRY_MS, MAX_RETRY_MS);
         let (store, retry_at_ms) = (&self.records.store, (!is_done).then(|| now_ms() + delay_ms));
@@ -114,7 +116,7 @@ false });
         store.retry_forever("schedule block match", schedule).await;
     }
 
-    /// Records the blob's CID, and blocks the existing uploads that have it. Returns false if no aggregator returned the blob.
+    /// Records the blob's CID, and blocks the existing uploads that have it. Returns false if another attempt is needed.
     async fn extend(&self, blob: BlobId, reason: &str) -> Result<bool, LogError> {
         let Records { store, log, .. } = &self.records;
         if !store.in_time(store.has_known_cid(blob)).await? {
@@ -132,12 +134,14 @@ false });
         Ok(true)
     }
 
+    /// Reads the blob from one aggregator after another. A length cannot be verified, so two must report that it is large.
     async fn fetch(&self, blob: BlobId) -> Option<BlobBytes> {
+        let mut is_reported_large = false;
         for aggregator in pick_aggregators(&self.health) {
-            if let Ok(Some(bytes)) =
-                timeout(READ_TIMEOUT, Box::pin(self.read(&aggregator, blob))).await
-            {
-                return Some(bytes);
+            match timeout(READ_TIMEOUT, Box::pin(self.read(&aggregator, blob))).await {
+                Ok(Some(BlobBytes::Large)) if !is_reported_large => is_reported_large = true,
+                Ok(Some(bytes)) => return Some(bytes),
+                Ok(None) | Err(_) => {}
             }
         }
         None

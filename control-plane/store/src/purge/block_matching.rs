@@ -11,7 +11,7 @@ use crate::{
 pub const MATCHER_NAME: &str = "block matching";
 
 /// The `match_at_ms` of a block that needs no further attempt.
-const MATCHED: i64 = -2;
+const MATCHED: i64 = -3;
 
 /// A blocked blob whose bytes have not been matched yet.
 #[derive(Debug, Clone)]
@@ -42,10 +42,11 @@ impl Store {
         blocks.collect()
     }
 
-    /// Queues the blocks that an older version finished without a CID. It wrote -1, and skipped blobs above 1 MiB.
+    /// Queues the blocks that an older version finished without a CID. Versions that wrote -1 skipped blobs above 1 MiB,
+    /// and those that wrote -2 trusted one aggregator's length.
     pub async fn requeue_skipped_blocks(&self, fence: FencingToken) -> Result<(), StoreError> {
         let update =
-            "UPDATE blocks SET match_at_ms = 0 WHERE match_at_ms = -1 AND matching_cid = ''";
+            "UPDATE blocks SET match_at_ms = 0 WHERE match_at_ms IN (-1, -2) AND matching_cid = ''";
         self.execute(fence, || sqlx::query(update)).await.map(drop)
     }
 

@@ -222,3 +222,48 @@ async fn deleting_a_file_reports_what_remains_and_drops_its_pin(database: Databa
             .await;
     }
 }
+
+#[tokio::test]
+async fn a_wrong_length_from_one_aggregator_does_not_end_block_matching() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    ann.run("vaults update ann --batch --batch-delay 1h").await;
+    // Aggregators are tried in random order, so several blobs are needed. An import gives each a single first attempt.
+    let mut list = String::new();
+    for n in 0..8 {
+        let id = network.fleet.store(bytes(n, 500)).await;
+        list.push_str(&format!("{id}\n"));
+        success(ann.s3(Method::PUT, &format!("/ann/{n}"), bytes(n, 500)).await);
+    }
+    network.fleet.fault(0, json!({"extra_bytes": 16 << 20})).await;
+    network.operator.cli.write("list.txt", list);
+    network.operator.run("blocks import list.txt").await;
+    for n in 0..8 {
+        let path = format!("/ann/{n}");
+        let is_blocked = async || ann.s3(Method::GET, &path, "").await.status == 403;
+        eventually("the copy is blocked", is_blocked).await;
+    }
+}
+
+#[tokio::test]
+async fn lists_and_the_site_option_select_the_intended_files() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    let operator = &network.operator;
+    success(ann.s3(Method::PUT, "/ann/press", "one").await);
+    success(ann.s3(Method::PUT, "/ann/press%20photo.txt", "two").await);
+
+    operator.cli.write("urls.txt", "http://cdn.test/cdn/n/ann/press photo.txt\r\n");
+    operator.cli.write("names.txt", "ann/press photo.txt\r\n");
+    for command in ["purge --from-file", "blocks import"] {
+        operator.assert_fails(&format!("{command} urls.txt"), "double quotes").await;
+        operator.run(&format!("{command} names.txt")).await;
+    }
+    assert_eq!(ann.s3(Method::GET, "/ann/press%20photo.txt", "").await.status, 403);
+    success(ann.s3(Method::GET, "/ann/press", "").await);
+
+    ann.host("shop", &[("index.html", "shop")]).await;
+    assert_eq!(operator.run_json("purge --site shop --dry-run").await["ids"], 1);
+    ann.run("purge --site shop --wait").await;
+    operator.assert_fails("purge --site shoop", "shoop").await;
+}
