@@ -21,7 +21,7 @@ const siteColumns = (
     id: "name",
     header: words.name,
     // A URL can break anywhere, so long text in another column would otherwise take its space.
-    width: "34%",
+    width: "20rem",
     sortKey: ({ name }) => name,
     cell: (site) => (
       <div className="grid justify-items-start gap-1 py-1">
