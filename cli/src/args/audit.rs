@@ -95,7 +95,7 @@ pub(crate) struct FilterArgs {
     /// Filter by the name or ID of the API key that made the request
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// Filter by the object of the action, such as a change, an API key or an edge
+    /// Filter by the ID of the action's target, such as a change, an API key or an edge. List IDs with --verbose
     #[arg(long)]
     pub(crate) target: Option<String>,
     /// Filter by request ID, to match audit entries with lines in other logs

@@ -66,6 +66,8 @@ pub(super) async fn list(
         let or_nothing =
             |text: &str| if text.is_empty() { NOTHING.to_owned() } else { text.to_owned() };
         let tone = if entry.outcome == "done" { Tone::Plain } else { Tone::Doubtful };
+        let shows_id = output.shows_details() || entry.target_name.is_empty();
+        let target = if shows_id { &entry.target } else { &entry.target_name };
         table.row([
             entry.seq.to_string().into(),
             time.as_deref().unwrap_or(NOTHING).into(),
@@ -74,7 +76,7 @@ pub(super) async fn list(
             (&entry.action).into(),
             Cell::toned(&entry.outcome, tone),
             entry.count.to_string().into(),
-            (&entry.target).into(),
+            target.into(),
         ]);
     }
     output.table(&table)?;

@@ -3,6 +3,7 @@
 //! A change is written down in the transaction that makes it. Everything else waits for some moments in the
 //! [`Recorder`], and the [`Writer`] writes it.
 
+mod names;
 pub mod ops;
 mod recorder;
 mod tamper;

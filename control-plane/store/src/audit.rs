@@ -4,6 +4,7 @@ pub mod author;
 pub(crate) mod change_entries;
 mod list;
 pub mod model;
+mod names;
 pub(crate) mod queue;
 
 use serde_json::{json, value::RawValue};

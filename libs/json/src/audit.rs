@@ -32,6 +32,11 @@ pub struct AuditEntry {
     pub request_id: Option<String>,
     /// The resource that the action applied to.
     pub target: Option<String>,
+    /// Current name of the target, or the recorded name of a deleted one. Omitted if the target has no name. This field
+    /// is not stored in the log, and `hash` does not cover it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub target_name: Option<String>,
     /// Number of times that the action occurred. Frequently repeated actions are combined into one audit log entry.
     pub count: u64,
     /// Additional details, such as old and new values or the reason for a rejection.
@@ -56,6 +61,7 @@ impl From<admin::AuditEntry> for AuditEntry {
             address: some(entry.address),
             request_id: some(entry.request_id),
             target: some(entry.target),
+            target_name: some(entry.target_name),
             count: entry.count,
             // It was written as JSON.
             detail: serde_json::from_str(&entry.detail).unwrap_or_default(),

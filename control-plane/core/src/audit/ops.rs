@@ -13,6 +13,7 @@ use wcdn_store::audit::{
     model::{AuditCategory, AuditDraft},
 };
 
+use super::names::add_target_names;
 use crate::{
     auth::{Caller, Operation},
     ops::{
@@ -45,8 +46,10 @@ pub async fn list(
             seq => u64::from_be_bytes(seq.try_into().map_err(|_| invalid_page_token_error())?),
         };
         let reading = records.store.audit(&filter, Order::LatestBefore(before), rows);
-        let entries = records.store.in_time(reading).await?.into_iter();
-        page.extend(entries.map(|entry| (entry.seq.to_be_bytes().to_vec(), to_wire(entry))));
+        let entries = records.store.in_time(reading).await?;
+        let mut entries: Vec<_> = entries.into_iter().map(to_wire).collect();
+        add_target_names(&records.store, &mut entries).await?;
+        page.extend(entries.into_iter().map(|entry| (entry.seq.to_be_bytes().to_vec(), entry)));
     }
     let (entries, next_page_token) = page.finish();
     Ok(admin::ListAuditResponse { entries, next_page_token })
@@ -204,6 +207,7 @@ fn to_wire(entry: AuditEntry) -> admin::AuditEntry {
         address: entry.address,
         request_id: entry.request_id,
         target: entry.target,
+        target_name: String::new(),
         count: entry.count,
         detail: entry.detail.get().to_owned(),
         previous: entry.previous.0.to_vec().into(),
