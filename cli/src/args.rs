@@ -24,7 +24,7 @@ pub(crate) use self::{
     import::{
         ImportAccountArgs, ImportCatalogArgs, ImportCommand, ImportFilesArgs, ImportListArgs,
     },
-    keys::{HooksArgs, HooksCommand, KeysArgs, KeysCommand, SettingsArgs},
+    keys::{DeleteKeyArgs, HooksArgs, HooksCommand, KeysArgs, KeysCommand, SettingsArgs},
     links::{LinkArgs, LinkTarget, LinksArgs, LinksCommand},
     login::LoginArgs,
     members::{InvitationsArgs, InvitationsCommand, MembersArgs, MembersCommand, ShareArgs},
@@ -257,7 +257,7 @@ pub(crate) enum Command {
     /// bar shows an origin's success rate for one hour.
     #[command(after_long_help = examples(&["wcdn origins list --healthy --best 3"]) + help::ORIGINS)]
     Origins(OriginsArgs),
-    /// API keys, which delete revokes; also rotate, s3 (prints S3 credentials)
+    /// API keys, which delete revokes; also rotate, transfer, s3 (S3 credentials)
     #[command(after_long_help = examples(&[
         "wcdn keys list",
         "wcdn keys create ci --scope files:write --vault site",

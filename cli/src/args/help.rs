@@ -311,7 +311,10 @@ JSON output:
   A key: {id, name, scopes, vaults, owners, networks, perMinute, expiresAt, maxFile, maxBytes, uploadedBytes, createdAt, \
   createdBy, rotatedAt, rotateEveryDays, endsIfNotRotated, rotateAt, previousUntil, revokedAt, usedAt, usedFrom}
   list: {keys: [KEY]}
-  create, rotate: {key: SECRET, about: KEY}";
+  create, rotate: {key: SECRET, about: KEY}
+  delete --dry-run: {stops: [ITEM], remains: [ITEM], truncated, transfer}
+  An item: {kind, name, description, command, expiresAt}
+  transfer: {webhooks, disabledWebhooks, hooks}";
 
 pub(super) const SCOPES: &str = "\
 Scopes:
@@ -379,7 +382,7 @@ JSON output:
 
 pub(super) const AUDIT: &str = "\
 JSON output:
-  list: {entries: [{seq, at, class, action, outcome, keyId, keyName, address, requestId, target, count, detail, previous, hash}]}
+  list: {entries: [{seq, at, class, action, outcome, keyId, keyName, address, requestId, target, targetName, count, detail, previous, hash}]}
   verify: {first, last, hash, issuerKey, isKeyGiven}";
 
 pub(super) const DOCTOR: &str = "\

@@ -19,7 +19,12 @@ use wcdn_core::{
 };
 use wcdn_json::{
     Page,
-    keys::{Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment, span},
+    keys::{
+        Key, KeyPatch, MadeKey, Me, NewKey, Rotation, S3Credentials, moment,
+        offboarding::{KeyImpact, KeyTransfer, NewKeyTransfer},
+        roles::KEY_ROLES,
+        span,
+    },
     purge::Revoked,
 };
 use wcdn_proto::pb::admin::v1 as admin;
@@ -137,7 +142,7 @@ async fn patched(
 ///
 /// Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
 /// created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
-/// and alert channels that stay active.
+/// and alert channels that stay active. `GET /keys/{id}/impact` gives the full list, before or after the revocation.
 #[utoipa::path(delete, path = "/keys/{id}", tag = "keys", operation_id = "revokeKey",
     params(("id" = String, Path, description = "API key ID or name."), Reason,
         ("If-Match" = Option<String>, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
@@ -168,6 +173,39 @@ pub(crate) struct Reason {
     #[serde(default)]
     #[param(required = false)]
     reason: String,
+}
+
+/// Get the impact of revoking an API key
+///
+/// Lists what stops when the key is revoked, and the access that outlives it. Also accepts a revoked key. Signed URLs
+/// and secrets are found in the audit log, so those older than its retention period are missing.
+#[utoipa::path(get, path = "/keys/{id}/impact", tag = "keys", operation_id = "getKeyImpact",
+    params(("id" = String, Path, description = "API key ID or name.")),
+    responses((status = 200, body = KeyImpact)))]
+pub(crate) async fn impact(call: ApiCall, key: Id) -> Result<Json<KeyImpact>, Problem> {
+    let caller = call.admit(Operation::GetKeyImpact).await?;
+    let request = admin::GetKeyImpactRequest { key: key.read()? };
+    Ok(Json(call.services.run(&caller, request).await?.into()))
+}
+
+/// Transfer an API key's webhooks and purge hooks
+///
+/// Moves them to another key, without widening their access. Restores purge hooks that were deleted when the key was
+/// revoked, for 30 days. If the transfer is rejected, nothing moves.
+#[utoipa::path(post, path = "/keys/{id}/transfer", tag = "keys", operation_id = "transferKey",
+    params(("id" = String, Path, description = "API key ID or name.")),
+    request_body = NewKeyTransfer,
+    responses((status = 200, body = KeyTransfer)))]
+pub(crate) async fn transfer(
+    call: ApiCall,
+    key: Id,
+    body: Body,
+) -> Result<Json<KeyTransfer>, Problem> {
+    let caller = call.admit(Operation::TransferKey).await?;
+    let key = key.read()?;
+    let NewKeyTransfer { to, dry_run } = read::json(&call.head, body, read::BODY).await?;
+    let request = admin::TransferKeyRequest { key, to, dry_run };
+    Ok(Json(call.services.run(&caller, request).await?.into()))
 }
 
 /// Rotate an API key
@@ -246,6 +284,7 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
         default_renew: call.services.storing.renew_by_default,
         default_batch: call.services.storing.batch_by_default,
         epoch_seconds: view.epoch_seconds(),
+        key_roles: KEY_ROLES.to_vec(),
     }))
 }
 

@@ -102,6 +102,8 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(keys, get))
         .routes(route!(keys, update))
         .routes(route!(keys, revoke))
+        .routes(route!(keys, impact))
+        .routes(route!(keys, transfer))
         .routes(route!(keys, rotate))
         .routes(route!(keys, s3_credentials))
         .routes(route!(keys, me))

@@ -2,9 +2,12 @@
 
 pub mod api_key;
 pub(crate) mod change;
+pub mod impact;
 pub mod model;
 mod rotation;
 pub(crate) mod row;
+pub mod succession;
+pub mod transfer;
 pub(crate) mod usage;
 mod vaults;
 

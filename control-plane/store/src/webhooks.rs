@@ -6,6 +6,7 @@ mod fan_out;
 mod listeners;
 pub mod model;
 pub(crate) mod outbox;
+pub(crate) mod transfer;
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,8 @@
 //! API keys.
 
+#[path = "keys/offboarding.rs"]
+mod offboarding;
+
 use serde_json::{Value, json};
 
 use crate::{

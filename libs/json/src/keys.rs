@@ -1,9 +1,13 @@
 //! JSON types for API keys.
 
+pub mod offboarding;
+pub mod roles;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wcdn_proto::{Span, parse_time_ms, pb::admin::v1 as admin};
 
+use self::roles::KeyRole;
 use crate::{InvalidField, some, time};
 
 /// An API key, without its secret.
@@ -113,6 +117,9 @@ pub struct Me {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, example = 1_209_600)]
     pub epoch_seconds: Option<u64>,
+    /// Presets for the `scopes` of an API key. Older servers omit this field.
+    #[schema(required = false)]
+    pub key_roles: Vec<KeyRole>,
 }
 
 /// Settings for a new API key.

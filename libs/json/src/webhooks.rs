@@ -82,6 +82,7 @@ pub struct WebhookPatch {
     events: Option<Option<Vec<String>>>,
     #[serde(default, with = "given")]
     vaults: Option<Option<Vec<String>>>,
+    /// Enabling the webhook of a revoked or expired API key transfers it to the caller's key.
     #[serde(default)]
     #[schema(example = true)]
     enabled: Option<bool>,

@@ -3,9 +3,10 @@
 use tonic::{Request, Response, Status};
 use wcdn_proto::pb::admin::v1::{
     ApiKey, CreateKeyRequest, CreateKeyResponse, GetCallerRequest, GetCallerResponse,
-    GetKeyRequest, GetKeyResponse, GetS3CredentialsRequest, GetS3CredentialsResponse,
-    ListKeysRequest, ListKeysResponse, RevokeKeyRequest, RevokeKeyResponse, RotateKeyRequest,
-    RotateKeyResponse, UpdateKeyRequest, UpdateKeyResponse, key_service_server::KeyService,
+    GetKeyImpactRequest, GetKeyImpactResponse, GetKeyRequest, GetKeyResponse,
+    GetS3CredentialsRequest, GetS3CredentialsResponse, ListKeysRequest, ListKeysResponse,
+    RevokeKeyRequest, RevokeKeyResponse, RotateKeyRequest, RotateKeyResponse, TransferKeyRequest,
+    TransferKeyResponse, UpdateKeyRequest, UpdateKeyResponse, key_service_server::KeyService,
 };
 
 use super::{COMMITTED_AT_MS, Service};
@@ -81,7 +82,23 @@ impl KeyService for Service {
         &self,
         _: Request<RevokeKeyRequest>,
     ) -> Result<Response<RevokeKeyResponse>, Status> {
-        Err(Status::unimplemented("no test revokes a key"))
+        let key = self.state().keys.pop();
+        let change = Some(Default::default());
+        Ok(Response::new(RevokeKeyResponse { key, change, channels: Vec::new() }))
+    }
+
+    async fn get_key_impact(
+        &self,
+        _: Request<GetKeyImpactRequest>,
+    ) -> Result<Response<GetKeyImpactResponse>, Status> {
+        Err(Status::unimplemented("an older control plane"))
+    }
+
+    async fn transfer_key(
+        &self,
+        _: Request<TransferKeyRequest>,
+    ) -> Result<Response<TransferKeyResponse>, Status> {
+        Err(Status::unimplemented("an older control plane"))
     }
 
     async fn get_s3_credentials(

@@ -12,12 +12,15 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 use wcdn_daemon::proxy::Customer;
-use wcdn_store::audit::{
-    author::Author,
-    model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
+use wcdn_store::{
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
+    },
+    signed_urls::model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY},
 };
 
 /// What waits to be written down.
@@ -62,7 +65,12 @@ struct Counted {
     count: u64,
     /// Of all that were counted.
     address: Option<String>,
+    /// The largest value of each of the [`MAXIMIZED_FIELDS`].
+    detail: Value,
 }
+
+/// Fields of the detail that survive merging, so that a short-lived signed URL cannot hide a long-lived one.
+const MAXIMIZED_FIELDS: [&str; 2] = [AUDIT_EXPIRY, AUDIT_SIGNING_KEY];
 
 /// Entries that wait; what comes beyond is counted, and that is written down.
 const MAX_WAITING: usize = 10_000;
@@ -109,7 +117,8 @@ impl Recorder {
             }
         }
         waiting.anonymous += usize::from(kind.is_anonymous());
-        waiting.often.insert(kind, Counted { since: now, count: 0, address: None });
+        let counted = Counted { since: now, count: 0, address: None, detail: json!({}) };
+        waiting.often.insert(kind, counted);
         waiting.push(draft, if is_anonymous { MAX_WAITING_ANONYMOUS } else { MAX_WAITING_OFTEN });
     }
 
@@ -151,6 +160,11 @@ impl Waiting {
     fn counts(&mut self, kind: &Kind, draft: &AuditDraft) -> bool {
         let Some(counted) = self.often.get_mut(kind) else { return false };
         counted.count += draft.count;
+        for field in MAXIMIZED_FIELDS {
+            if draft.detail[field].as_u64() > counted.detail[field].as_u64() {
+                counted.detail[field] = draft.detail[field].clone();
+            }
+        }
         let address = &draft.author.address;
         match &counted.address {
             Some(same) if same == address => {}
@@ -212,7 +226,8 @@ impl Kind {
         let author = Author { key_id, name, address, ..Author::default() };
         let done = AuditDraft::new_successful(self.class, self.action, author);
         let (outcome, target) = (self.outcome, self.target.clone());
-        Some(AuditDraft { outcome, target, count: counted.count, ..done })
+        let detail = counted.detail.take();
+        Some(AuditDraft { outcome, target, count: counted.count, detail, ..done })
     }
 }
 

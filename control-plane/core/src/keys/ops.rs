@@ -1,7 +1,9 @@
 //! API keys: made, looked at, changed and ended.
 
+mod impact;
 mod rotation;
 mod settings;
+mod transfer;
 mod vaults;
 
 use std::time::Duration;
@@ -19,6 +21,7 @@ use wcdn_store::{
 };
 
 pub(crate) use self::settings::parse_network;
+pub use self::{impact::get_impact, transfer::transfer_resources};
 use crate::{
     auth::{AccessControl, Caller},
     ops::{page::PageBuilder, parse},

@@ -115,6 +115,8 @@ handlers! {
     UpdateKey               => keys::ops::update(records, access).await;
     RotateKey               => keys::ops::rotate(records, access).await;
     RevokeKey               => keys::ops::revoke(records, access).await;
+    GetKeyImpact            => keys::ops::get_impact(records).await;
+    TransferKey             => keys::ops::transfer_resources(records, access).await;
     GetCaller               => keys::ops::caller(records, access).await;
     GetS3Credentials        => credentials::get(s3, access).await;
 

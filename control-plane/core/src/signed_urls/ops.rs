@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use ipnet::IpNet;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 use wcdn_proto::{
     Scope,
@@ -14,7 +15,10 @@ use wcdn_store::{
     audit::model::{AuditAction, AuditCategory, AuditDraft},
     files::model::FileName,
     now_ms,
-    signed_urls::{SigningKeyRefused, model::MAX_LINK_KEYS},
+    signed_urls::{
+        SigningKeyRefused,
+        model::{AUDIT_EXPIRY, AUDIT_SIGNING_KEY, MAX_LINK_KEYS},
+    },
     vaults::model::Vault,
 };
 
@@ -60,10 +64,12 @@ pub async fn create(
         Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
     let signed = link.sign(&secret, &path);
     let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
-    record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault);
+    let until_ms = expires_at_s.saturating_mul(1_000);
+    let detail = json!({AUDIT_EXPIRY: until_ms, AUDIT_SIGNING_KEY: key});
+    record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault, detail);
     let url = |(region, base): (String, String)| (region, format!("{base}{path}"));
     let urls = view.region_urls().into_iter().map(url).collect();
-    Ok(admin::CreateLinkResponse { path, urls, until_ms: expires_at_s.saturating_mul(1_000) })
+    Ok(admin::CreateLinkResponse { path, urls, until_ms })
 }
 
 pub async fn get_signing_secret(
@@ -74,7 +80,8 @@ pub async fn get_signing_secret(
 ) -> Result<admin::GetLinkSecretResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let (number, secret) = current_signing_key(records, access, &vault).await?;
-    record_audit(records, caller, const { Operation::GetLinkSecret.audit_action() }, &vault);
+    let action = const { Operation::GetLinkSecret.audit_action() };
+    record_audit(records, caller, action, &vault, json!({AUDIT_SIGNING_KEY: number}));
     let secret = Bytes::copy_from_slice(secret.as_bytes());
     Ok(admin::GetLinkSecretResponse { secret, number })
 }
@@ -118,10 +125,16 @@ async fn current_signing_key(
 }
 
 /// Records in the audit log who issued a signed URL or read the secret, because using the URL needs no API key.
-fn record_audit(records: &Records, caller: &Caller, action: AuditAction, vault: &Vault) {
+fn record_audit(
+    records: &Records,
+    caller: &Caller,
+    action: AuditAction,
+    vault: &Vault,
+    detail: Value,
+) {
     let draft = AuditDraft::new_successful(AuditCategory::Operation, action, caller.author());
     let target = vault.id.to_string();
-    records.audit.note_often(AuditDraft { target, ..draft }, Instant::now());
+    records.audit.note_often(AuditDraft { target, detail, ..draft }, Instant::now());
 }
 
 /// Parses the requested path into the path to sign and what the signature covers.

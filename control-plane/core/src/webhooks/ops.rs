@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
 use wcdn_store::{
     audit::model::{AuditCategory, AuditDraft},
+    keys::transfer::Transfer,
     now_ms,
     vaults::model::VaultId,
     webhooks::{
@@ -111,6 +112,9 @@ pub async fn update(
         },
         enabled: request.enabled,
     };
+    if change.enabled == Some(true) {
+        adopt_if_orphaned(records, caller, &before).await?;
+    }
     let requested = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
     let author = caller.author();
     let updated = records.store.update_webhook(&requested.id, change, &author).await?;
@@ -203,6 +207,31 @@ pub async fn send_event(
     Ok(admin::SendEventResponse { webhooks })
 }
 
+/// Transfers a webhook to the caller if its own key is revoked or expired, because it receives no events without a valid key.
+async fn adopt_if_orphaned(
+    records: &Records,
+    caller: &Caller,
+    webhook: &Webhook,
+) -> Result<(), Refusal> {
+    let store = &records.store;
+    let owner = store.in_time(store.key(&webhook.created_by)).await?;
+    let Some(from) = owner.filter(|key| key.has_ended(now_ms())) else { return Ok(()) };
+    let transfer =
+        Transfer { from: &from, to: &caller.key, only: Some(&webhook.id), dry_run: false };
+    match store.transfer_key(transfer, &caller.author()).await? {
+        // The webhook of an expired key is still enabled, and enabling it again is not an error.
+        Err(refused) if !webhook.enabled => {
+            let problem = format!(
+                "cannot be true, because the API key {:?} expired or was revoked, and your key {refused}; \
+                 choose another key with `wcdn keys transfer {} --to KEY`",
+                from.name, from.id
+            );
+            Err(Refusal::invalid("enabled", problem))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Finds a webhook that the caller can access. A key restricted to vaults or owners sees only its own.
 async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Webhook, Refusal> {
     // Stored text never contains NUL.
@@ -229,7 +258,7 @@ fn to_refusal(error: WebhookRefused, webhook: &Webhook) -> Refusal {
         WebhookRefused::CreatorKeyInvalid => {
             let problem = format!(
                 "cannot be true, because the API key {:?} that created the webhook expired or was revoked; \
-                 create a new webhook",
+                 move it to another key with `wcdn keys transfer`",
                 webhook.created_by
             );
             Refusal::invalid("enabled", problem)

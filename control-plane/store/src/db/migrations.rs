@@ -65,6 +65,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0049_backups"
     "0050_log_lineage"
     "0051_master_key_problems"
+    "0052_revoked_hooks"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -101,6 +101,7 @@ pub(crate) async fn change(
         KeyChange::Revoke { .. } => {
             revoke(tx, id, now).await?;
             webhooks::disable_webhooks_of_api_key(tx, &name).await?;
+            hooks::transfer::keep_for_transfer(tx, &name, now).await?;
             hooks::end_of(tx, &name, by).await?;
             members::revoke_invitations(tx, None, id, by).await?;
         }

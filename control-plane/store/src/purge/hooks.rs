@@ -1,6 +1,7 @@
 //! Hooks.
 
 pub mod model;
+pub(crate) mod transfer;
 
 use serde_json::json;
 

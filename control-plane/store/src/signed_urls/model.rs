@@ -21,6 +21,12 @@ pub(crate) struct UrlSigningKeys(Vec<UrlSigningKey>);
 /// Maximum number of signing keys per vault. Edges receive all of them.
 pub const MAX_LINK_KEYS: usize = 8;
 
+/// The field of an audit entry's detail that holds the latest expiry of its signed URLs, in Unix milliseconds.
+pub const AUDIT_EXPIRY: &str = "expiresAtMs";
+
+/// The field of an audit entry's detail that holds the number of the newest signing key that was used or read.
+pub const AUDIT_SIGNING_KEY: &str = "signingKey";
+
 impl UrlSigningKeys {
     /// Returns the keys, oldest first.
     pub(crate) fn into_vec(self) -> Vec<UrlSigningKey> {

@@ -119,6 +119,7 @@ export const eventText = selectTranslation({
       "key.rotate": createEventTitleFormatter("API key", "rotated"),
       "key.s3_credentials": createEventTitleFormatter("S3 credentials of API key", "read"),
       "key.sign_in": () => "Signed in to the dashboard",
+      "key.transfer": createEventTitleFormatter("API key", "had its hooks transferred"),
       "key.update": createEventTitleFormatter("API key", "updated"),
       "link.create": createVaultEventFormatter("Signed URL created for"),
       "link.rotate": createVaultEventFormatter("URL signing secret rotated for"),

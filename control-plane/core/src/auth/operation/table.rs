@@ -88,6 +88,8 @@ operations! {
     UpdateKey           [KeysAdmin]                  -           KEY_UPDATE           [updateKey(404, 409, 412, 428)];
     RotateKey           [KeysAdmin]                  -           KEY_ROTATE           [rotateKey(404, 409, 412)];
     RevokeKey           [KeysAdmin]                  -           KEY_REVOKE           [revokeKey(404, 409, 412)];
+    GetKeyImpact        [KeysAdmin]                  -           -                    [getKeyImpact(404)];
+    TransferKey         [KeysAdmin]                  -           KEY_TRANSFER         [transferKey(404, 409)];
     GetCaller           []                           Owner       -                    [getCaller, signIn];
     // Every key may read its own credentials. The operation checks access to those of other keys.
     GetS3Credentials    []                           Owner       KEY_S3_CREDENTIALS   [getS3Credentials(404, 409)];

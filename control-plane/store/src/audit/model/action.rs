@@ -83,6 +83,7 @@ audit_actions! {
     KEY_ROTATE = "key.rotate",
     KEY_S3_CREDENTIALS = "key.s3_credentials",
     KEY_SIGN_IN = "key.sign_in",
+    KEY_TRANSFER = "key.transfer",
     KEY_UPDATE = "key.update",
     KEY_USED = "key.used",
     LINK_CREATE = "link.create",
