@@ -1,6 +1,10 @@
 //! Arguments of `wcdn keys` and `wcdn cache hooks`.
 
-use clap::{Args as ClapArgs, Subcommand};
+use clap::{
+    Args as ClapArgs, Subcommand,
+    builder::{PossibleValue, PossibleValuesParser},
+};
+use wcdn_json::keys::roles::KEY_ROLES;
 use wcdn_proto::{ByteSize, Scope, Span};
 
 use super::{
@@ -32,10 +36,11 @@ pub(crate) enum KeysCommand {
     List(KeysListArgs),
     /// Create an API key, and print its secret, which is shown only once
     ///
-    /// At least one --scope is required. Use --vault or --owner to restrict the key to certain vaults or to a tenant's
-    /// vaults.
+    /// A --role or at least one --scope is required. Use --site, --vault or --owner to restrict the key to certain
+    /// sites, vaults or tenants.
     #[command(after_long_help = examples(&[
-        "wcdn keys create ci --scope files:write --vault site --expires 90d",
+        "wcdn keys create blog-ci --role ci --site blog --expires 90d",
+        "wcdn keys create bob --role developer --owner acme",
         "wcdn keys create ann --scope files:write --member-only",
     ]) + help::SCOPES)]
     Create {
@@ -53,7 +58,8 @@ pub(crate) enum KeysCommand {
     },
     /// Update an API key's permissions and limits. Settings that you omit are unchanged
     ///
-    /// --scope, --vault, --owner and --network each replace the key's current list.
+    /// --scope, --vault, --owner and --network each replace the key's current list. --role also replaces the scopes,
+    /// and --site the vaults.
     #[command(name = "update", alias = "set")]
     #[command(after_long_help = examples(&[
         "wcdn keys update ci --scope files:write --scope cache:purge --rate-limit 5000",
@@ -79,16 +85,30 @@ pub(crate) enum KeysCommand {
         at: Option<Moment>,
     },
     /// Permanently revoke an API key on all control planes and edges
+    ///
+    /// First lists what stops with the key, such as its webhooks, and the access that stays valid, such as its signed
+    /// URLs, with the commands that revoke that access.
     #[command(name = "delete", alias = "revoke")]
-    #[command(after_long_help = examples(&["wcdn keys delete ci --reason 'leaked in a build log' --wait"]))]
-    Revoke {
-        /// API key name or ID
+    #[command(after_long_help = examples(&[
+        "wcdn keys delete ann --dry-run",
+        "wcdn keys delete ann --transfer-to integrations",
+        "wcdn keys delete ci --reason 'leaked in a build log' --wait",
+    ]))]
+    Revoke(DeleteKeyArgs),
+    /// Move an API key's webhooks and purge hooks to another key
+    ///
+    /// They keep their URLs and secrets, and gain no access. Disabled webhooks stay disabled. The purge hooks of a
+    /// revoked key can be restored this way for 30 days.
+    #[command(after_long_help = examples(&["wcdn keys transfer ann --to integrations"]))]
+    Transfer {
+        /// API key name or ID. The key may be revoked or expired
         key: String,
-        /// Reason to record in the audit log
-        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
-        reason: String,
-        #[command(flatten)]
-        wait: WaitArgs,
+        /// API key that takes over (name or ID)
+        #[arg(long, value_name = "KEY")]
+        to: String,
+        /// Check the transfer and list what would move, but change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Print an API key's S3 credentials, with settings for aws-cli and rclone
     ///
@@ -101,15 +121,41 @@ pub(crate) enum KeysCommand {
     },
 }
 
+#[derive(Debug, ClapArgs)]
+pub(crate) struct DeleteKeyArgs {
+    /// API key name or ID
+    pub(crate) key: String,
+    /// Reason to record in the audit log
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    pub(crate) reason: String,
+    /// First move the key's webhooks and purge hooks to this API key, so that they keep working
+    #[arg(long, value_name = "KEY")]
+    pub(crate) transfer_to: Option<String>,
+    /// Only list what stops and what stays valid. Also works for a key that is already revoked
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Skip the confirmation prompt. It appears only on a terminal: scripts delete without --yes
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
 /// Permissions and limits of an API key.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct SettingsArgs {
+    /// Preset of scopes to grant. Add further scopes with --scope
+    #[arg(long, value_parser = roles())]
+    pub(crate) role: Option<String>,
     /// Permission to grant, such as cache:purge, or "*" for all; can be repeated
     #[arg(long = "scope", value_name = "SCOPE", value_parser = scope)]
     pub(crate) scopes: Vec<String>,
     /// Restrict the key to this vault (name or ID); can be repeated
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
+    /// Restrict the key to this site; can be repeated
+    #[arg(long = "site", value_name = "SITE")]
+    pub(crate) sites: Vec<String>,
     /// Restrict the key to this tenant's vaults; can be repeated
     #[arg(long = "owner", value_name = "OWNER")]
     pub(crate) owners: Vec<String>,
@@ -120,8 +166,8 @@ pub(crate) struct SettingsArgs {
     /// Accept the key only from this IP address range, such as 10.0.0.0/8; can be repeated
     #[arg(long = "network", value_name = "CIDR")]
     pub(crate) networks: Vec<String>,
-    /// Remove the key's --vault restriction
-    #[arg(long, conflicts_with = "vaults")]
+    /// Remove the key's --vault and --site restrictions
+    #[arg(long, conflicts_with_all = ["vaults", "sites"])]
     pub(crate) any_vault: bool,
     /// Remove the key's --owner restriction
     #[arg(long, conflicts_with = "owners")]
@@ -162,6 +208,12 @@ fn days(text: &str) -> Result<u32, String> {
     let seconds = span.duration().as_secs();
     let days = u32::try_from(seconds / DAY).ok().filter(|_| seconds.is_multiple_of(DAY));
     days.ok_or_else(|| "expected a whole number of days, such as 90d".to_owned())
+}
+
+fn roles() -> PossibleValuesParser {
+    PossibleValuesParser::new(
+        KEY_ROLES.map(|role| PossibleValue::new(role.name).help(role.description)),
+    )
 }
 
 fn scope(text: &str) -> Result<String, wcdn_proto::InvalidScope> {

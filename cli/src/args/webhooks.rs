@@ -56,7 +56,8 @@ pub(crate) enum WebhooksCommand {
         /// Remove the --vault filter, so that events from all vaults are sent
         #[arg(long, conflicts_with_all = ["vaults", "sites"])]
         any_vault: bool,
-        /// Enable the webhook, and resume its pending deliveries
+        /// Enable the webhook, and resume its pending deliveries. If its API key is revoked or expired, your key takes
+        /// it over
         #[arg(long)]
         enable: bool,
         /// Disable the webhook. Events that occur while the webhook is disabled are never delivered to it

@@ -1,26 +1,30 @@
 //! API keys: listed, made, changed, rotated and ended.
 
+mod offboarding;
 mod s3;
 
 use std::collections::HashSet;
 
 use serde::Serialize;
-use wcdn_json::{keys::Key, time};
+use wcdn_json::{
+    keys::{Key, roles::KEY_ROLES},
+    time,
+};
 use wcdn_proto::{
     ByteSize,
     pb::admin::v1::{
         ApiKey, CreateKeyRequest, GetCallerRequest, GetKeyRequest, KeySettings, ListKeysRequest,
-        RevokeKeyRequest, RotateKeyRequest, UpdateKeyRequest,
+        RotateKeyRequest, UpdateKeyRequest,
     },
 };
 
+use super::sites::fetch_site;
 use crate::{
-    args::{KeysArgs, KeysCommand, SettingsArgs, WaitArgs},
+    args::{KeysArgs, KeysCommand, SettingsArgs},
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
     output::{Output, complain},
-    receipt,
     table::Table,
     text::{self, Moment, NOTHING},
 };
@@ -65,8 +69,9 @@ pub(super) async fn run(
             let at_ms = at.map_or(0, Moment::unix_ms);
             rotate(client, output, RotateKeyRequest { key, grace_ms, at_ms }).await
         }
-        Some(KeysCommand::Revoke { key, reason, wait }) => {
-            revoke(client, output, RevokeKeyRequest { key, reason }, &wait).await
+        Some(KeysCommand::Revoke(args)) => offboarding::delete(client, output, args).await,
+        Some(KeysCommand::Transfer { key, to, dry_run }) => {
+            offboarding::transfer(client, output, &key, &to, dry_run).await
         }
         Some(KeysCommand::S3 { key }) => s3::run(client, output, key).await,
     }
@@ -111,10 +116,15 @@ async fn list(
         output.document(&Document { keys: keys.into_iter().map(key_document).collect() })?;
         return Ok(CommandOutcome::Done);
     }
-    let mut table = Table::new(["ID", "NAME", "STATE", "LAST USED", "LAST IP", "SCOPES"]);
+    let mut table = Table::new(["ID", "NAME", "STATE", "LAST USED", "LAST IP", "ACCESS", "SCOPES"]);
+    // Scripts depend on the positions of the columns.
+    if output.is_quiet() {
+        table.hide(&["ACCESS"]);
+    }
     table.set_secondary(&["ID", "LAST IP", "LAST USED"]);
     for key in keys {
         let (state, used) = (state(output, &key), output.time(key.used_at_ms));
+        let access = describe_access(&key_document(key.clone()));
         let scopes = key.settings.unwrap_or_default().scopes.join(" ");
         let from = if key.used_from.is_empty() { NOTHING } else { &key.used_from };
         table.row([
@@ -123,11 +133,35 @@ async fn list(
             state.into(),
             used.into(),
             from.into(),
+            access.into(),
             scopes.into(),
         ]);
     }
     output.table(&table)?;
     Ok(CommandOutcome::Done)
+}
+
+/// Describes the tenants and vaults that a key is restricted to.
+fn describe_access(key: &Key) -> String {
+    let owners = key.owners.iter().map(|owner| format!("tenant {owner}"));
+    let vaults = key.vaults.iter().map(|vault| format!("vault {vault}"));
+    let shared = key.member_only.then(|| "shared vaults".to_owned());
+    let parts: Vec<String> = owners.chain(vaults).chain(shared).collect();
+    if parts.is_empty() { "all vaults".to_owned() } else { parts.join(", ") }
+}
+
+/// Adds the scopes of `--role` and the vaults of `--site`.
+async fn expand_shorthands(
+    client: &mut Client,
+    mut args: SettingsArgs,
+) -> Result<SettingsArgs, Failure> {
+    if let Some(role) = KEY_ROLES.iter().find(|role| args.role.as_deref() == Some(role.name)) {
+        args.scopes.extend(role.scopes.iter().map(|&scope| scope.to_owned()));
+    }
+    for site in &args.sites {
+        args.vaults.push(fetch_site(client, site).await?.vault_id);
+    }
+    Ok(args)
 }
 
 async fn create(
@@ -136,6 +170,7 @@ async fn create(
     name: String,
     args: SettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
+    let args = expand_shorthands(client, args).await?;
     let settings = Some(applied(args, KeySettings::default()));
     let question = CreateKeyRequest { name, settings };
     let rpc = async |admin: &mut Admin, request| admin.keys.create_key(request).await;
@@ -156,6 +191,7 @@ async fn set(
     key: String,
     args: SettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
+    let args = expand_shorthands(client, args).await?;
     let before = get(client, key.clone()).await?;
     let revision = before.revision;
     let settings = Some(applied(args, before.settings.unwrap_or_default()));
@@ -180,31 +216,6 @@ async fn rotate(
     if is_at_once {
         name_those_made_by(client, name).await;
     }
-    Ok(done)
-}
-
-async fn revoke(
-    client: &mut Client,
-    output: &Output,
-    question: RevokeKeyRequest,
-    wait: &WaitArgs,
-) -> Result<CommandOutcome, Failure> {
-    let rpc = async |admin: &mut Admin, request| admin.keys.revoke_key(request).await;
-    let told = client.call(KEY, question, rpc).await?;
-    let change = client.present(KEY, told.change, "no change")?;
-    let name = told.key.unwrap_or_default().name;
-    if !output.is_json() {
-        output.remark(&format!("revoked API key {name:?}"))?;
-    }
-    let done = receipt::committed(client, output, change, wait).await?;
-    if !told.channels.is_empty() {
-        let channels = told.channels.join(", ");
-        complain(&format!(
-            "these alert channels still send to destinations set by the revoked key: {channels}; remove them \
-             with `wcdn alerts channels delete`"
-        ));
-    }
-    name_those_made_by(client, name).await;
     Ok(done)
 }
 

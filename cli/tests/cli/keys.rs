@@ -56,3 +56,14 @@ async fn an_owners_key_shows_that_it_covers_all_their_vaults() {
     assert!(shell.run("keys show web").await.done().contains("all vaults of the owners below"));
     assert!(shell.run("keys show web -q").await.done().contains("\nvaults          -\n"));
 }
+
+#[tokio::test]
+async fn an_older_control_plane_revokes_a_key_but_never_for_a_dry_run_or_transfer() {
+    let control_plane = ControlPlane::start().await;
+    let shell = Shell::of(&control_plane);
+    shell.run("keys create web --role viewer").await.done();
+    for (flags, keys_left) in [("--dry-run", 1), ("--transfer-to ci", 1), ("--yes", 0)] {
+        shell.run(&format!("keys delete web {flags}")).await;
+        assert_eq!(control_plane.state().keys.len(), keys_left, "{flags}");
+    }
+}

@@ -1,5 +1,8 @@
 //! API keys at the edge: whom they stand for, how much that may take, and when it is over.
 
+#[path = "keys/cli.rs"]
+mod cli;
+
 use std::sync::Arc;
 
 use futures_util::future::join_all;
