@@ -93,6 +93,9 @@ const mockKeyFromRequest = ({ rotateEveryDays: days, ...rest }: NewKey): Key => 
   usedFrom: null,
 });
 
+/** Purge hooks, by the name of their key. */
+const mockKeyHooks = createMockState(() => [{ name: "cms", key: "ci-deploy" }]);
+
 export const handlers: MockHandlers = {
   listKeys: ({ ended }) => ({ items: mockKeyStore.value.filter((key) => ended || !key.revokedAt) }),
   getKey: ({ id }) => findKey(id),
@@ -121,6 +124,26 @@ export const handlers: MockHandlers = {
     const rotateAt = days ? isoTimeAgo(-days * DAY_MS) : null;
     const about = patchKey(id, { rotatedAt: new Date().toISOString(), rotateAt, previousUntil });
     return { id: about.id, key: mockSecret(about.id), about };
+  },
+  getKeyImpact: ({ id }) => {
+    const owner = findKey(id).name;
+    const hooks = mockKeyHooks.value.filter(({ key }) => key === owner);
+    const children = mockKeyStore.value.filter((key) => key.createdBy === owner && !key.revokedAt);
+    return {
+      stops: hooks.map(({ name }) => ({ kind: "hook", name, description: `Purge hook "${name}"` })),
+      remains: children.map((child) => ({
+        kind: "child_key",
+        name: child.name,
+        description: `API key "${child.name}", created with this key`,
+        command: `wcdn keys delete ${child.id}`,
+      })),
+      truncated: false,
+    };
+  },
+  transferKey: ({ id, body }) => {
+    const moved = mockKeyHooks.value.filter(({ key }) => key === findKey(id).name);
+    for (const hook of moved) hook.key = findKey(body.to).name;
+    return { webhooks: [], disabledWebhooks: [], hooks: moved.map(({ name }) => name) };
   },
   revokeKey: ({ id }) => {
     const { name } = patchKey(id, { revokedAt: new Date().toISOString() });

@@ -6,6 +6,7 @@ import { Badge, Tag } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FormattedTimestamp } from "@/ui/value";
+import { vaultRestrictions } from "./properties";
 import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./status";
 import { words } from "./words";
 
@@ -29,6 +30,13 @@ export const keyColumns = (ownKeyId: string | undefined): readonly Column<Key>[]
           />
           {key.id === ownKeyId && <Tag>{words.currentSession}</Tag>}
         </span>
+        {(key.memberOnly || key.vaults.length + key.owners.length > 0) && (
+          <UntrustedText
+            truncate="lines"
+            text={vaultRestrictions(key).join(", ")}
+            className="line-clamp-1 text-xs text-muted-foreground"
+          />
+        )}
         {isRotationOverdue(key) && (
           // Replaces the rotation column on narrow screens.
           <small className="hidden text-xs text-warn @max-[860px]:block">

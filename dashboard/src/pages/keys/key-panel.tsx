@@ -4,7 +4,6 @@ import type { Key, MadeKey } from "@wcdn/client";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { Button, CloseButton } from "@/ui/button";
-import { Notice } from "@/ui/notice";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
@@ -16,6 +15,7 @@ import { RotateKeyDialog } from "./rotate";
 import { S3CredentialsButton } from "./s3-credentials";
 import { KeySecretDialog } from "./secret-dialog";
 import { isRevokedOrExpired } from "./status";
+import { EndedKeyImpact } from "./transfer";
 import { words } from "./words";
 
 interface Props {
@@ -28,7 +28,6 @@ interface Props {
 export function KeyPanel({ id, keys, close }: Props) {
   const [dialog, setDialog] = useState<"change" | "rotate" | "extend" | "revoke">();
   const [newSecret, setNewSecret] = useState<MadeKey>();
-  const [survivingKeys, setSurvivingKeys] = useState<readonly string[]>([]);
   const query = useApiQuery("getKey", { id });
   // Placeholder data belongs to the previously selected key, so it is not shown.
   const found = query.isPlaceholderData ? undefined : query.data;
@@ -42,15 +41,8 @@ export function KeyPanel({ id, keys, close }: Props) {
         {(key) => (
           <>
             <PanelBody className="grid gap-4">
-              {survivingKeys.length > 0 && (
-                <Notice tone="warn">
-                  {words.revoke.stillActive(survivingKeys.length)}{" "}
-                  <b>
-                    <UntrustedText text={survivingKeys.join(", ")} />
-                  </b>
-                </Notice>
-              )}
               <KeyProperties apiKey={key} />
+              {isRevokedOrExpired(key) && <EndedKeyImpact key={key.id} apiKey={key} keys={keys} />}
               {!isRevokedOrExpired(key) && (
                 <div className="flex flex-wrap gap-2">
                   <Button onClick={() => setDialog("change")}>{words.edit.open}</Button>
@@ -81,15 +73,7 @@ export function KeyPanel({ id, keys, close }: Props) {
               />
             )}
             {dialog === "revoke" && (
-              <RevokeKeyDialog
-                apiKey={key}
-                keys={keys}
-                close={handleClose}
-                onRevoked={(created) => {
-                  handleClose();
-                  setSurvivingKeys(created);
-                }}
-              />
+              <RevokeKeyDialog apiKey={key} keys={keys} close={handleClose} />
             )}
           </>
         )}

@@ -7,6 +7,7 @@ import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { MultiValueInput } from "@/ui/multi-value-input";
 import { SegmentedControl } from "@/ui/segments";
 import type { FieldErrors, KeyDraft } from "./draft";
+import { RoleField } from "./role-field";
 import { ScopeLabel } from "./scope-label";
 import { SCOPES, type Scope } from "./scopes";
 import { words } from "./words";
@@ -24,6 +25,11 @@ export function PermissionFields({ draft, onChange, problems }: PermissionFields
   const vaults = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
   return (
     <>
+      <RoleField
+        scopes={draft.isAll ? ["*"] : draft.scopes}
+        ownScopes={ownScopes}
+        onChange={(scopes) => onChange({ scopes, isAll: false })}
+      />
       <ScopePicker
         draft={draft}
         onChange={onChange}

@@ -69,7 +69,7 @@ function isFuture(at: string | null | undefined): boolean {
   return Boolean(at) && Date.parse(at ?? "") > Date.now();
 }
 
-function vaultRestrictions({ vaults, owners, memberOnly }: Key): readonly string[] {
+export function vaultRestrictions({ vaults, owners, memberOnly }: Key): readonly string[] {
   const all = [
     ...vaults,
     ...owners.map(propertiesText.ownedBy),

@@ -3,55 +3,47 @@
 import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
-import { signOut, useCanCall, useSession } from "@/api/session";
+import { signOut, useSession } from "@/api/session";
 import { formatInlineName } from "@/format/escape";
-import { formatInteger } from "@/format/numbers";
 import { wcdnCommand } from "@/format/shell";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
+import { QueryStateView } from "@/ui/state-view";
 import { FormattedTimestamp } from "@/ui/value";
+import { ImpactLists, isTransferable } from "./impact";
+import { SuccessorField, useKeyTransfer } from "./transfer";
 import { words } from "./words";
 
 interface Props {
   apiKey: Key;
-  /** All active keys, used to count those that this key created. */
+  /** The keys to choose a successor from. */
   keys: readonly Key[];
   close: () => void;
-  /** Called with the names of the still-active keys that the revoked key created. */
-  onRevoked: (created: string[]) => void;
 }
 
 const { revoke } = words;
 
-export function RevokeKeyDialog({ apiKey: key, keys, close, onRevoked }: Props) {
+export function RevokeKeyDialog({ apiKey: key, keys, close }: Props) {
   const [reason, setReason] = useState("");
   const isOwn = useSession((session) => session.key?.id === key.id);
-  const canReadHooks = useCanCall("listHooks");
-  const hooks = useApiQuery("listHooks", {}, { enabled: canReadHooks });
-  const webhooks = useApiQuery("listWebhooks", {}, { enabled: canReadHooks });
+  const [successor, setSuccessor] = useState("");
+  const impact = useApiQuery("getKeyImpact", { id: key.id }, { keepPrevious: false });
+  const transfer = useKeyTransfer();
   const onChange = useApiMutation("revokeKey", {
-    invalidates: ["listKeys", "getKey", "listHooks", "listWebhooks"],
+    invalidates: ["listKeys", "getKey", "getKeyImpact", "listHooks", "listWebhooks"],
     successMessage: () => revoke.done(formatInlineName(key.name)),
     errorMessage: revoke.failed,
   });
-  const isCreatedByKey = (item: { createdBy?: string | null }) => item.createdBy === key.name;
-  const countCreated = (items?: readonly { createdBy?: string | null }[]) =>
-    items ? formatInteger(items.filter(isCreatedByKey).length) : "–";
-  const affected: [string, string][] = [
-    [revoke.impact.hooks, countCreated(hooks.data?.items)],
-    [revoke.impact.webhooks, countCreated(webhooks.data?.items)],
-  ];
-  const survivingKeys: [string, string] = [revoke.impact.keys, countCreated(keys)];
-  const run = () =>
+  const revokeKey = () =>
     onChange.mutate(
       { id: key.id, ...(reason.trim() && { reason: reason.trim() }) },
-      {
-        onSuccess: ({ made: created }) => {
-          if (isOwn) signOut();
-          else onRevoked(created);
-        },
-      },
+      { onSuccess: () => (isOwn ? signOut() : close()) },
     );
+  const run = () => {
+    if (successor)
+      transfer.mutate({ id: key.id, body: { to: successor } }, { onSuccess: revokeKey });
+    else revokeKey();
+  };
   return (
     <ConfirmDialog
       isOpen
@@ -59,13 +51,13 @@ export function RevokeKeyDialog({ apiKey: key, keys, close, onRevoked }: Props) 
       title={revoke.title(formatInlineName(key.name))}
       confirmLabel={revoke.action}
       onConfirm={run}
-      isRunning={onChange.isPending}
+      isRunning={onChange.isPending || transfer.isPending}
       isDestructive
       command={wcdnCommand("keys delete", [key.id], {
         reason: reason.trim() || undefined,
+        "transfer-to": successor || undefined,
         wait: true,
       })}
-      impact={canReadHooks ? [...affected, survivingKeys] : [survivingKeys]}
     >
       <div className="grid gap-3">
         <p>{revoke.detail}</p>
@@ -75,6 +67,12 @@ export function RevokeKeyDialog({ apiKey: key, keys, close, onRevoked }: Props) 
           {key.usedAt ? <FormattedTimestamp at={key.usedAt} relative /> : words.unused}
           {key.usedFrom && ` ${words.from(key.usedFrom)}`}
         </p>
+        <QueryStateView query={impact} resourceName={words.impact.noun}>
+          {(data) => <ImpactLists impact={data} />}
+        </QueryStateView>
+        {impact.data?.stops.some(isTransferable) && (
+          <SuccessorField apiKey={key} keys={keys} value={successor} onChange={setSuccessor} />
+        )}
         <Field label={revoke.reason} hint={revoke.reasonHint}>
           {(control) => (
             <Input

@@ -2,8 +2,6 @@
 
 import { plural, selectTranslation } from "@/format/words";
 
-const formatKeyCount = (count: number) => plural(count, "# key", "# keys");
-
 export const words = selectTranslation({
   en: {
     scopes: {
@@ -85,6 +83,9 @@ export const words = selectTranslation({
       nameHint:
         "The name identifies the key in the audit log. A name cannot be reused, even after its key is revoked.",
       scopes: "Scopes",
+      role: "Role",
+      roleHint: "A role is a preset for the scopes below.",
+      customRole: "Custom",
       scopesHint: "You can grant only the scopes that your own key has.",
       everything: "All scopes",
       selectedScopes: "Selected scopes",
@@ -173,21 +174,33 @@ export const words = selectTranslation({
     revoke: {
       open: "Revoke key",
       title: (name: string) => `Revoke API key ${name}?`,
-      detail:
-        "A revoked key stops working on every control plane and edge. Webhooks created with this key are disabled, and its purge hooks (URLs that trigger a purge) are deleted. Other API keys created with this key stay active. This cannot be undone.",
+      detail: "A revoked key stops working on every control plane and edge. This cannot be undone.",
       ownKeyWarning: "You are signed in with this key, so revoking it signs you out.",
-      impact: {
-        hooks: "Purge hooks",
-        webhooks: "Webhooks",
-        keys: "Keys created",
-      },
       reason: "Reason",
       reasonHint: "Optional. Recorded in the audit log.",
       action: "Revoke key",
       done: (name: string) => `API key ${name} revoked`,
       failed: "Could not revoke the key",
-      stillActive: (count: number) =>
-        `${formatKeyCount(count)} created by this key ${count === 1 ? "is" : "are"} still active:`,
+    },
+    impact: {
+      noun: "the resources of this key",
+      stops: "Stops with the key",
+      stopped: "Stopped with the key",
+      remains: "Stays valid until you revoke it",
+      until: "until",
+      none: "Found nothing that depends on this key or outlives it.",
+      truncated: "The list is incomplete. Revoke these items to see the rest.",
+    },
+    transfer: {
+      to: "Transfer webhooks and purge hooks to",
+      hint: "They keep their URLs and secrets, which their creator still knows.",
+      noKey: "No key",
+      action: "Transfer",
+      done: (disabled: number) =>
+        disabled > 0
+          ? `Transferred. Enable ${plural(disabled, "1 disabled webhook", "# disabled webhooks")} on the Webhooks page.`
+          : "Webhooks and purge hooks transferred",
+      failed: "Could not transfer the webhooks and purge hooks",
     },
     statusText: {
       active: (count: number) => plural(count, "1 active key", "# active keys"),
