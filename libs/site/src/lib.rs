@@ -11,6 +11,7 @@ mod header_names;
 mod headers;
 mod ignored;
 mod lines;
+mod matched;
 pub mod media_type;
 mod origin;
 pub mod passwords;
@@ -38,9 +39,10 @@ pub use self::{
     headers::REMOVABLE_HEADERS,
     ignored::{Ignored, Reason, Severity},
     lines::{is_blank, normalize_blanks},
+    matched::MatchedRule,
     passwords::Credential,
     request::{RequestUrl, merge_slashes},
-    search::{PathResolution, Step},
+    search::{PathResolution, Step, candidate_names},
 };
 
 /// Name of the redirect rules file in a vault.

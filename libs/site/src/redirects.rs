@@ -99,6 +99,15 @@ impl Redirects {
         url: RequestUrl<'_>,
         query: Option<&str>,
     ) -> Option<(RuleAction, bool)> {
+        self.first_rule(url, query).map(|(action, rule)| (action, rule.is_forced))
+    }
+
+    /// Returns the first rule that matches a path, with its result.
+    pub(super) fn first_rule(
+        &self,
+        url: RequestUrl<'_>,
+        query: Option<&str>,
+    ) -> Option<(RuleAction, &Redirect)> {
         let (requested, offsets) = (url, LazyCell::new(|| url.raw_offsets()));
         let raw_part = |start: usize, end: usize| {
             offsets.as_ref().and_then(|at| url.raw_path.get(at[start]..at[end]))
@@ -125,8 +134,7 @@ impl Redirects {
         // A placeholder also matches `a%2Fb`, but no spelling of a path may evade a forced rule.
         let is_forced = decoded.as_ref().is_some_and(|(_, rule)| rule.is_forced);
         let raw = url.with_raw_segments().filter(|_| !is_forced).and_then(|url| find(url, true));
-        let (action, rule) = decoded.into_iter().chain(raw).min_by_key(|(_, rule)| rule.line)?;
-        Some((action, rule.is_forced))
+        decoded.into_iter().chain(raw).min_by_key(|(_, rule)| rule.line)
     }
 }
 

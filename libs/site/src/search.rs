@@ -197,7 +197,7 @@ impl<'r> PathResolution<'r> {
 
 /// Returns the candidate file names for a path. If there are several, the last one belongs to the path with its
 /// trailing slash added or removed.
-fn candidate_names(path: &str) -> Vec<String> {
+pub fn candidate_names(path: &str) -> Vec<String> {
     match path.strip_suffix('/') {
         Some(folder) => vec![format!("{path}index.html"), format!("{folder}.html")],
         None if path.is_empty() => vec!["index.html".to_owned()],
