@@ -14,6 +14,7 @@ const FILES: &[&str] = &[
     "wcdn/edge/v1/walrus_sites.proto",
     "wcdn/admin/v1/admin.proto",
     "wcdn/admin/v1/doctor.proto",
+    "wcdn/admin/v1/explain.proto",
     "wcdn/admin/v1/keys.proto",
     "wcdn/admin/v1/audit.proto",
     "wcdn/admin/v1/hooks.proto",

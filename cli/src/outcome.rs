@@ -6,6 +6,8 @@ use std::process::ExitCode;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CommandOutcome {
     Done,
+    /// A URL resolves to no content. The output has the cause.
+    Unresolved,
     /// A node has not applied the change, or does not have the expected content.
     Incomplete,
     /// The user pressed Ctrl-C.
@@ -17,6 +19,7 @@ impl CommandOutcome {
     pub(crate) fn exit_code(self) -> ExitCode {
         ExitCode::from(match self {
             Self::Done => 0,
+            Self::Unresolved => 2,
             Self::Incomplete => 5,
             Self::Interrupted => 130,
         })

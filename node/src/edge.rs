@@ -70,6 +70,7 @@ pub(crate) use self::{
     named::{HashChecker, SiteRulesCache, fetch_rule_file},
     own_content::OwnContent,
     response_headers::ResponseHeaders,
+    serve::dry_run::dry_run,
 };
 use crate::{
     access_log::AccessLog,

@@ -279,7 +279,10 @@ JSON output:
 pub(super) const EXPLAIN: &str = "\
 JSON output:
   {id, blocked, pinned, restriction, nodes: [{node, region, unanswered, holding: {tier, partial, blocked, pinned, length, verified, contentType, \
-  token, removed, fetchedAt, applied}, pin: {state, reason}}]}
+  token, removed, fetchedAt, applied}, pin: {state, reason}}], explanation: {url, status, code, reason, summary, notes, edge, site, \
+  deploy, vault, file, version, rule, redirects: [{url, status, rule}], fixes: [{description, command, url}]}}
+
+  `explanation` is omitted for an ID. The other fields are omitted if no cache status is available.
 
   `tier` shows where the edge has cached the content: memory, disk, redis, filling (being fetched) or null (not cached). \
   `partial` is true if the disk holds only some ranges of the content. `verified` \

@@ -23,17 +23,18 @@ use wcdn_proto::pb::{
     DESCRIPTORS,
     admin::v1::{
         BackupStatus, BarrierRequest, BarrierResponse, BlockRequest, BlockResponse, Committee,
-        CordonNodeRequest, CordonNodeResponse, ExplainRequest, ExplainResponse, ForgetNodeRequest,
-        ForgetNodeResponse, GetOriginHealthRequest, GetOriginHealthResponse, GetOriginsRequest,
-        GetOriginsResponse, GetReceiptRequest, GetReceiptResponse, GetStatusRequest,
-        GetStatusResponse, ImportBlocksRequest, ImportBlocksResponse, ListBlocksRequest,
-        ListBlocksResponse, ListNodesRequest, ListNodesResponse, ListPinsRequest, ListPinsResponse,
-        NodeReceipt, NodeState, PinRequest, PinResponse, PreloadRequest, PreloadResponse,
-        ProbeOriginsRequest, ProbeOriginsResponse, PurgeRequest, PurgeResponse, Receipt,
-        RefreshOriginsRequest, RefreshOriginsResponse, SetOriginsRequest, SetOriginsResponse,
-        TailEventsRequest, TailEventsResponse, UnblockRequest, UnblockResponse, UnpinRequest,
-        UnpinResponse, WatchPinsRequest, WatchPinsResponse, WatchPreloadRequest,
-        WatchPreloadResponse, WatchReceiptRequest, WatchReceiptResponse,
+        CordonNodeRequest, CordonNodeResponse, ExplainRequest, ExplainResponse, ExplainUrlRequest,
+        ExplainUrlResponse, ForgetNodeRequest, ForgetNodeResponse, GetOriginHealthRequest,
+        GetOriginHealthResponse, GetOriginsRequest, GetOriginsResponse, GetReceiptRequest,
+        GetReceiptResponse, GetStatusRequest, GetStatusResponse, ImportBlocksRequest,
+        ImportBlocksResponse, ListBlocksRequest, ListBlocksResponse, ListNodesRequest,
+        ListNodesResponse, ListPinsRequest, ListPinsResponse, NodeReceipt, NodeState, PinRequest,
+        PinResponse, PreloadRequest, PreloadResponse, ProbeOriginsRequest, ProbeOriginsResponse,
+        PurgeRequest, PurgeResponse, Receipt, RefreshOriginsRequest, RefreshOriginsResponse,
+        SetOriginsRequest, SetOriginsResponse, TailEventsRequest, TailEventsResponse,
+        UnblockRequest, UnblockResponse, UnpinRequest, UnpinResponse, WatchPinsRequest,
+        WatchPinsResponse, WatchPreloadRequest, WatchPreloadResponse, WatchReceiptRequest,
+        WatchReceiptResponse,
         admin_service_server::{AdminService, AdminServiceServer},
         domain_service_server::DomainServiceServer,
         file_service_server::FileServiceServer,
@@ -372,6 +373,13 @@ impl AdminService for Service {
             pinned: true,
             nodes,
         }))
+    }
+
+    async fn explain_url(
+        &self,
+        _: Request<ExplainUrlRequest>,
+    ) -> Result<Response<ExplainUrlResponse>, Status> {
+        Err(Status::unimplemented("as in an older control plane"))
     }
 
     async fn get_status(

@@ -36,7 +36,7 @@
 //! - `auth`: authentication, and the table of operations with their scopes
 //! - `background`: periodic cleanup
 //! - `purge`: matching of blocks with batched uploads
-//! - `files`, `members`, `signed_urls`, `tenants`, `vaults`: features that consist of operations only
+//! - `explain`, `files`, `members`, `signed_urls`, `tenants`, `vaults`: features that consist of operations only
 //! - `ops`: helpers for operations
 //! - `s3`: credentials, buckets, objects and multipart uploads
 //! - `pending`: reads of pending files by edges
@@ -57,6 +57,7 @@ pub mod backups;
 pub mod committee;
 pub mod doctor;
 pub mod domains;
+pub mod explain;
 pub mod files;
 pub mod fleet;
 pub mod imports;

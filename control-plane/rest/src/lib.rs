@@ -14,6 +14,7 @@ mod analytics;
 mod audit;
 mod doctor;
 mod domains;
+mod explain;
 mod files;
 mod fleet;
 mod imports;

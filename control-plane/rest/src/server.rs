@@ -62,6 +62,7 @@ fn api_routes() -> OpenApiRouter<Arc<Services>> {
         .routes(route!(purge, change))
         .routes(route!(purge, blob))
         .routes(route!(purge, explain))
+        .routes(route!(explain, explain_url))
         .routes(route!(fleet::preloads, begin))
         .routes(route!(fleet::preloads, get))
         .routes(route!(fleet::pins, list))

@@ -23,6 +23,7 @@ pub mod base32;
 pub mod catalog;
 pub mod db;
 pub mod domains;
+mod explain;
 pub mod files;
 pub mod fleet;
 pub mod imports;

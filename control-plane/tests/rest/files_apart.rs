@@ -184,7 +184,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 // What is one's own, which has nothing of another's in it; or a result for each, which says no.
                 "GetCaller" | "ListVaults" | "TrashFiles" | "RestoreFiles" | "DeleteFiles"
                 | "GetUsage" | "GetUsageSummary" | "ListWebhooks" | "ListSites" => Code::Ok,
-                "Purge" | "CreateWebhook" | "SetLimits" => Code::InvalidArgument,
+                "Purge" | "CreateWebhook" | "SetLimits" | "ExplainUrl" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
                 | "GetVault"

@@ -24,8 +24,8 @@ const EVENT_BATCH_WINDOW_MS = 250;
 /** Operations whose cached responses each kind of event invalidates. */
 const INVALIDATED_BY_EVENT: Record<string, Operation[]> = {
   purge: ["listEvents", "listAudit", "getReceipt", "getBlob", "explain"],
-  block: ["listEvents", "listBlocks", "getReceipt", "getBlob", "explain"],
-  unblock: ["listEvents", "listBlocks", "getReceipt", "getBlob", "explain"],
+  block: ["listEvents", "listBlocks", "getReceipt", "getBlob", "explain", "explainUrl"],
+  unblock: ["listEvents", "listBlocks", "getReceipt", "getBlob", "explain", "explainUrl"],
   pin: ["listEvents", "listPins", "getPin", "getReceipt", "getBlob", "explain"],
   unpin: ["listEvents", "listPins", "getPin", "getReceipt", "getBlob", "explain"],
   origins: ["listEvents", "getOrigins", "getOriginHealth"],

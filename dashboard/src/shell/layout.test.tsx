@@ -9,7 +9,10 @@ describe("the frame", () => {
   it.each<[Partial<Key>, string]>([
     [{ scopes: ["pins:read"] }, "Overview Pins Settings"],
     [{ scopes: ["sites:deploy"] }, "Overview Sites Settings"],
-    [{ owners: ["acme"] }, "Overview Sites Files Uploads Analytics Usage Purges Webhooks Settings"],
+    [
+      { owners: ["acme"] },
+      "Overview Sites Files Uploads Analytics Usage Purges Explorer Webhooks Settings",
+    ],
     [{ scopes: ["analytics:read"], memberOnly: true }, "Overview Analytics Usage Settings"],
   ])("lists only the pages that the key %j can use", async (key, expected) => {
     await visitPage("/settings", { getCaller: () => mockCaller(key) });

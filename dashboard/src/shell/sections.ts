@@ -127,7 +127,7 @@ export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly Na
         name: pages.explorer,
         icon: FileSearch,
         letter: "e",
-        requiredOperations: ["getBlob"],
+        requiredOperations: ["getBlob", "explainUrl"],
       },
     ],
   ],

@@ -16,6 +16,7 @@ mod disk_cache;
 pub mod doctor;
 pub mod domains;
 pub mod estimates;
+pub mod explain;
 pub mod file_keys;
 pub mod files;
 pub mod fleet;

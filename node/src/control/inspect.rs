@@ -5,7 +5,7 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use tokio::time::timeout;
+use tokio::{sync::Semaphore, time::timeout};
 use wcdn_types::{
     ContentId,
     pb::edge::v1::{Answer, Ask, DiskCacheStatus, Holding, SelfTestResult},
@@ -14,7 +14,7 @@ use wcdn_types::{
 use crate::{
     cache::{Cache, Lookup, disk::Object, fill::Fills},
     content::etag::etag,
-    edge::{Edge, fetch_rule_file},
+    edge::{Edge, dry_run, fetch_rule_file},
     entry::{Key, Part, Record},
     pending, quilt,
     self_test::SelfTest,
@@ -23,6 +23,12 @@ use crate::{
 /// Timeout for reading a record's metadata. It is shorter than the time that the control plane waits for a response.
 const DISK_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Maximum concurrent dry runs. Tenants can request them, and a session stops reading while too many queries are open.
+const MAX_DRY_RUNS: usize = 4;
+
+/// Timeout of a dry run. By then, the control plane has stopped waiting.
+const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Looks in every tier.
 #[derive(Debug, Clone)]
 pub struct Inspector {
@@ -30,12 +36,14 @@ pub struct Inspector {
     fills: Fills,
     self_test: Option<Arc<SelfTest>>,
     edge: Option<Arc<Edge>>,
+    dry_runs: Arc<Semaphore>,
 }
 
 impl Inspector {
     /// What there is to look into.
     pub fn new(cache: Arc<Cache>, fills: Fills) -> Self {
-        Self { cache, fills, self_test: None, edge: None }
+        let dry_runs = Arc::new(Semaphore::new(MAX_DRY_RUNS));
+        Self { cache, fills, self_test: None, edge: None, dry_runs }
     }
 
     /// Enables responses to self-test requests.
@@ -50,7 +58,14 @@ impl Inspector {
 
     /// The answer to a question.
     pub async fn answer(&self, ask: Ask) -> Answer {
-        let Ask { id, content, self_test, read_rules, load_manifests } = ask;
+        let Ask { id, content, self_test, read_rules, load_manifests, dry_run: to_route } = ask;
+        if let Some((edge, request)) = self.edge.as_ref().zip(to_route) {
+            let Ok(_permit) = self.dry_runs.try_acquire() else {
+                return Answer { id, ..Answer::default() };
+            };
+            let result = timeout(DRY_RUN_TIMEOUT, Box::pin(dry_run(edge, request))).await;
+            return Answer { id, dry_run: result.ok(), ..Answer::default() };
+        }
         if let Some(edge) = self.edge.as_ref().filter(|_| !load_manifests.is_empty()) {
             Box::pin(edge.hosting.prepare_deploy(&load_manifests)).await;
             return Answer { id, ..Answer::default() };

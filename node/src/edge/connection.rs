@@ -68,6 +68,21 @@ pub(super) struct Connection {
 }
 
 impl Connection {
+    /// Creates a connection without a socket. `tls_host` is the server name, if the viewer would use TLS.
+    pub(super) fn for_dry_run(edge: &Edge, address: IpAddr, tls_host: Option<&str>) -> Self {
+        let viewer = Viewer {
+            address,
+            account: edge.viewers.clients.own_account(),
+            is_proxy: false,
+            is_encrypted: tls_host.is_some(),
+            server_name: tls_host.map(Box::from),
+            log: Arc::clone(&edge.log),
+            metrics: Arc::clone(&edge.metrics),
+            reset: ResetFlag::default(),
+        };
+        viewer.connection(None)
+    }
+
     /// Takes responses for cut that still send what is withheld by now, as far as is known: how many
     /// were not cut before, if there are any at all.
     pub(super) fn cut_withheld(&self) -> Option<u64> {

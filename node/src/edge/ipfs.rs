@@ -76,15 +76,7 @@ const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 /// # Errors
 /// Invalid requests, and fill errors with [`Code::IpfsNotFound`] in place of [`Code::BlobNotFound`].
 pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
-    let path_and_query = request.path.as_ref().expect("whoever asks for it has a path");
-    let ipfs_request = &IpfsRequest::parse(path_and_query)?.negotiate_format(&request.headers);
-    ipfs_request.validate(&request.headers)?;
-    edge.own_content.may_ask(&edge.log, &ipfs::id(&ipfs_request.root))?;
-    if !edge.ipfs.has_gateways() {
-        let message =
-            "IPFS is not enabled on this edge: no gateways are configured (ipfs.gateways)";
-        return Err(ServeError::new(Code::IpfsNotFound, message));
-    }
+    let ipfs_request = &admit(edge, request)?;
     let handler =
         IpfsHandler { edge, request, ipfs_request, resolver: PathResolver::new(edge, request) };
     handler.reply().await.map_err(|error| match error.code() {
@@ -93,6 +85,24 @@ pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeE
         }
         _ => error,
     })
+}
+
+/// Returns the error that a request gets before anything is fetched.
+pub(super) fn check(edge: &Edge, request: &Asked) -> Result<(), ServeError> {
+    admit(edge, request).map(drop)
+}
+
+fn admit<'a>(edge: &Edge, request: &'a Asked) -> Result<IpfsRequest<'a>, ServeError> {
+    let path_and_query = request.path.as_ref().expect("whoever asks for it has a path");
+    let ipfs_request = IpfsRequest::parse(path_and_query)?.negotiate_format(&request.headers);
+    ipfs_request.validate(&request.headers)?;
+    edge.own_content.may_ask(&edge.log, &ipfs::id(&ipfs_request.root))?;
+    if !edge.ipfs.has_gateways() {
+        let message =
+            "IPFS is not enabled on this edge: no gateways are configured (ipfs.gateways)";
+        return Err(ServeError::new(Code::IpfsNotFound, message));
+    }
+    Ok(ipfs_request)
 }
 
 impl IpfsHandler<'_> {

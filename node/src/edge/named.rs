@@ -8,6 +8,7 @@
 //! - `viewer_url`, `precompressed`: their canonical URLs and compressed files
 //! - `walrus`: Walrus Sites
 //! - `execute`: performs the lookups and fetches that routing asks for
+//! - `dry_run`: performs only the lookups, for `wcdn cache explain`
 //! - `generated`: redirects and 404s
 //! - `attribution`: the vault of a response, for analytics and the access log
 //! - `pending`: files that are not on Walrus yet
@@ -25,6 +26,7 @@
 mod access;
 mod attribution;
 mod basic_auth;
+mod dry_run;
 mod encrypted;
 mod execute;
 mod generated;
@@ -50,6 +52,7 @@ use wcdn_types::{ContentId, pb::edge::v1::FindNamesRequest};
 pub(super) use self::{
     access::AccessDenied,
     attribution::{response_details, vault_of},
+    dry_run::dry_run,
     execute::{fetch_and_respond, try_respond_from_cache},
     headers::{NamedHeaders, ResolvedFile},
     pending::stream_chunks,

@@ -3,6 +3,8 @@
 //! What can be answered from memory or from the URL alone is answered without a future of its own
 //! ([`Answer::Ready`]); only what must wait is boxed.
 
+pub(super) mod dry_run;
+
 use std::{future::Future, net::IpAddr, ops::Range, pin::Pin, sync::Arc};
 
 use http::{

@@ -59,6 +59,7 @@ mod slot;
 mod span;
 pub mod stored_headers;
 mod text;
+pub mod typos;
 mod vault_url;
 pub mod walrus_site;
 pub mod written;

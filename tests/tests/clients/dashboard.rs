@@ -141,7 +141,7 @@ async fn tenant_deploys_from_the_overview_and_sees_only_pages_that_it_can_use() 
     .await;
     browser.go_on().await;
 
-    let pages = "Overview Sites Files Uploads Analytics Usage Purges Webhooks Settings";
+    let pages = "Overview Sites Files Uploads Analytics Usage Purges Explorer Webhooks Settings";
     assert_eq!(browser.tells("pages").await, pages.split(' ').collect::<Value>());
     browser.ends().await;
 }

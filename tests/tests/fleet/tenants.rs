@@ -25,6 +25,8 @@ pub(crate) mod account;
 mod batches;
 #[path = "tenants/encryption.rs"]
 mod encryption;
+#[path = "tenants/explain.rs"]
+mod explain;
 #[path = "tenants/immutable_deploys.rs"]
 mod immutable_deploys;
 #[path = "tenants/limits.rs"]

@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use crate::{
     alerts, analytics, audit,
     auth::Operation,
-    doctor, domains, files, fleet,
+    doctor, domains, explain, files, fleet,
     fleet::ops::{pins, preloads},
     imports, keys, log, members, origins,
     origins::ops::health,
@@ -48,6 +48,7 @@ handlers! {
     RefreshOrigins          => origins::ops::refresh(health).await;
     TailEvents              => log::ops::tail(records, streams).await as stream;
     Explain                 => fleet::ops::explain(records, nodes, urls).await;
+    ExplainUrl              => explain::ops::url(urls, committees).await;
     GetStatus               => fleet::ops::status(records, nodes, committees, doctor).await;
 
     // AlertService

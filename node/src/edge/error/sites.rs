@@ -8,6 +8,11 @@ use super::{Code, ServeError};
 use crate::edge::ipfs::escape_html;
 
 impl ServeError {
+    /// Returns the text for the viewer.
+    pub(in crate::edge) fn message(&self) -> &str {
+        &self.message
+    }
+
     /// No site is served at the request's host name.
     pub(in crate::edge) fn site_not_found() -> Self {
         let message = "no site is deployed at this host name; check the address, or publish a site with `wcdn deploy`";

@@ -19,7 +19,7 @@ use crate::edge::{
 };
 
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
-const MAX_RESOLUTION_STEPS: usize = 16;
+pub(super) const MAX_RESOLUTION_STEPS: usize = 16;
 
 /// Number of fetches after which a request gets the version that it fetched last, although an upload has replaced it since. A name
 /// that is overwritten all the time could otherwise never be served.

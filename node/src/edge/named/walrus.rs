@@ -42,7 +42,7 @@ use crate::{
 /// The file that a path on a Walrus Site resolves to.
 pub(super) struct ResolvedWalrusFile {
     pub(super) file: Arc<WalrusFile>,
-    status: StatusCode,
+    pub(super) status: StatusCode,
     cache_control: HeaderValue,
 }
 

@@ -1,7 +1,10 @@
 //! Recognizes a mistyped site name.
 
 use tonic::Status;
-use wcdn_proto::pb::admin::v1::{ListSitesRequest, Site};
+use wcdn_proto::{
+    pb::admin::v1::{ListSitesRequest, Site},
+    typos::is_within,
+};
 
 use crate::{
     client::{Admin, Client},
@@ -43,19 +46,6 @@ pub(super) fn explain_forbidden(mut failure: Failure, name: &str) -> Failure {
 fn count_typos(one: &str, other: &str) -> Option<usize> {
     let limit = if one.len().min(other.len()) < 8 { 1 } else { 2 };
     (1..=limit).find(|edits| one != other && is_within(one.as_bytes(), other.as_bytes(), *edits))
-}
-
-/// Returns whether at most `edits` insertions, deletions, replacements or swaps of neighbors make two names equal.
-fn is_within(one: &[u8], other: &[u8], edits: usize) -> bool {
-    let shared = one.iter().zip(other).take_while(|(a, b)| a == b).count();
-    let one = &one[shared..];
-    let other = &other[shared..];
-    if edits == 0 || one.is_empty() || other.is_empty() {
-        return one.len().max(other.len()) <= edits;
-    }
-    let is_swap = one.get(1) == other.first() && one.first() == other.get(1);
-    let mut skips = [(1, 0), (0, 1), (1, 1)].into_iter().chain(is_swap.then_some((2, 2)));
-    skips.any(|(a, b): (usize, usize)| is_within(&one[a..], &other[b..], edits - 1))
 }
 
 #[cfg(test)]

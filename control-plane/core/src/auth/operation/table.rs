@@ -20,6 +20,7 @@ operations! {
     Purge               [CachePurge]                 Contributor PURGE                [purge(404, 409) + idempotent,
                                                                                        purgeOne(409) + idempotent];
     Explain             [CacheRead]                  -           -                    [explain, getBlob];
+    ExplainUrl          [FilesRead]                  Viewer      -                    [explainUrl];
     GetReceipt          [CacheRead, CachePurge,
                          BlocksWrite, PinsWrite,
                          OriginsWrite, FilesWrite,

@@ -1,0 +1,77 @@
+//! Routes a URL for `wcdn cache explain` as a viewer's request is routed, without fetching the file or counting traffic.
+
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    sync::Arc,
+};
+
+use http::{Request, Version};
+use wcdn_types::pb::edge::v1::{DryRunRequest, DryRunResult};
+
+use super::{Asked, quickly};
+use crate::edge::{
+    Edge, admission,
+    blocked::is_confirmed,
+    connection::Connection,
+    error::{Code, ServeError},
+    ipfs, lookup, named,
+    path::Target,
+    repacked,
+    respond::Reply,
+};
+
+/// Returns the outcome of a GET request without credentials. The URL's host only selects a site, and is never contacted.
+pub(crate) async fn dry_run(edge: &Edge, request: DryRunRequest) -> DryRunResult {
+    route(edge, request).await.unwrap_or_else(|error| DryRunResult {
+        status: error.status().as_u16().into(),
+        code: error.code().as_str().to_owned(),
+        message: error.message().to_owned(),
+        ..DryRunResult::default()
+    })
+}
+
+async fn route(edge: &Edge, request: DryRunRequest) -> Result<DryRunResult, ServeError> {
+    let (asked, passed) = {
+        // HTTP/2 takes the host from the URI.
+        let built = Request::get(request.url).version(Version::HTTP_2).body(());
+        let malformed = |_| ServeError::new(Code::MalformedRequest, "the URL is malformed");
+        let head = built.map_err(malformed)?.into_parts().0;
+        let client = request.client.parse().unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+        let tls_host = head.uri.host().filter(|_| head.uri.scheme_str() == Some("https"));
+        let connection = Arc::new(Connection::for_dry_run(edge, client, tls_host));
+        let mut asked = Asked::new(&connection, &head);
+        asked.site = edge.hosting.find_site(|| admission::host(&head, &head.headers));
+        let passed = admission::pass(edge, &mut asked, &head);
+        (asked, passed.map_err(|reply| (*reply).map(status_of)))
+    };
+    match passed {
+        Ok(Target::Named) => {
+            is_confirmed(&edge.log)?;
+            Box::pin(named::dry_run(edge, &asked)).await
+        }
+        Ok(target) => route_by_id(edge, &asked, &target),
+        Err(result) => result,
+    }
+}
+
+fn route_by_id(edge: &Edge, asked: &Asked, target: &Target) -> Result<DryRunResult, ServeError> {
+    match quickly(edge, asked, target) {
+        Some(Err(error)) if repacked::may_have_moved(edge, asked, target, &error) => {}
+        Some(reply) => return reply.map(status_of),
+        None => {}
+    }
+    let mut result = DryRunResult { status: 200, needs_fetch: true, ..DryRunResult::default() };
+    match target {
+        Target::Ipfs => ipfs::check(edge, asked)?,
+        Target::Blob(id) | Target::ByteRange(id) | Target::QuiltPatches(id) => {
+            result.needs_fetch = !edge.cache.may_hold(&lookup::blob_key(*id));
+            result.blob = id.to_string();
+        }
+        _ => {}
+    }
+    Ok(result)
+}
+
+fn status_of(reply: Reply) -> DryRunResult {
+    DryRunResult { status: reply.response.status().as_u16().into(), ..DryRunResult::default() }
+}
