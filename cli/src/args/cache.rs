@@ -9,7 +9,13 @@ use super::{
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CacheCommand {
-    /// Show whether content is cached, blocked or pinned on each live edge
+    /// Show why a URL fails and how to fix it, and where its content is cached
+    ///
+    /// For a URL or VAULT/NAME, prints the status that a viewer without credentials gets, the site, vault, rule and
+    /// version that apply, the cause and suggested fixes. This requires the files:read scope. The cache status on each
+    /// edge requires cache:read and an unrestricted API key.
+    ///
+    /// The exit code is 2 if the URL is not served and no cache status is available.
     #[command(after_long_help = examples(&[
         "wcdn cache explain https://cdn.example.com/cdn/n/photos/cat.jpg",
     ]) + help::EXPLAIN)]

@@ -1,6 +1,9 @@
 //! What every live node holds of an id, and why.
 
+mod url;
+
 use serde::Serialize;
+use wcdn_json::explain::UrlExplanation;
 use wcdn_proto::pb::{
     admin::v1::{ExplainRequest, ExplainResponse, NodeHolding},
     edge::v1::{Holding, Keeping, PinState},
@@ -17,6 +20,14 @@ use crate::{
 
 #[derive(Debug, Serialize)]
 struct Document<'a> {
+    #[serde(flatten)]
+    cache: Option<CacheDocument<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explanation: Option<UrlExplanation>,
+}
+
+#[derive(Debug, Serialize)]
+struct CacheDocument<'a> {
     id: &'a str,
     blocked: bool,
     pinned: bool,
@@ -64,14 +75,37 @@ pub(super) async fn id(
     id: String,
 ) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.explain(request).await;
-    let found = client.call("explain", ExplainRequest { id }, rpc).await?;
+    let found = match client.call("explain", ExplainRequest { id: id.clone() }, rpc).await {
+        // A failing URL has no cache status, and a restricted key may not read one.
+        Err(failure) if failure.is_about("id") || failure.is_forbidden() => Err(failure),
+        found => Ok(found?),
+    };
+    // Scripts read the rows of the table with `--quiet`.
+    let is_table_only = found.is_ok() && output.is_quiet() && !output.is_json();
+    let explanation = match id.contains('/') && !is_table_only {
+        true => Box::pin(url::request(client, id)).await,
+        false => None,
+    };
+    let found = if explanation.is_some() { found.ok() } else { Some(found?) };
+    let is_resolved =
+        found.is_some() || explanation.as_ref().is_some_and(|it| it.reason == "SERVED");
+    let outcome = if is_resolved { CommandOutcome::Done } else { CommandOutcome::Unresolved };
     if output.is_json() {
-        output.document(&Document::from(&found))?;
-        return Ok(CommandOutcome::Done);
+        let cache = found.as_ref().map(CacheDocument::from);
+        output.document(&Document { cache, explanation: explanation.map(Into::into) })?;
+        return Ok(outcome);
     }
-    output.table(&table(output, &found.nodes))?;
-    output.remark(&summary(&found))?;
-    Ok(CommandOutcome::Done)
+    if let Some(explanation) = &explanation {
+        url::print(output, explanation)?;
+    }
+    if let Some(found) = &found {
+        if explanation.is_some() {
+            output.write("\n")?;
+        }
+        output.table(&table(output, &found.nodes))?;
+        output.remark(&summary(found))?;
+    }
+    Ok(outcome)
 }
 
 fn table(output: &Output, nodes: &[NodeHolding]) -> Table<9> {
@@ -172,7 +206,7 @@ fn some(text: &str) -> Option<&str> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-impl<'a> From<&'a ExplainResponse> for Document<'a> {
+impl<'a> From<&'a ExplainResponse> for CacheDocument<'a> {
     fn from(found: &'a ExplainResponse) -> Self {
         let nodes = found.nodes.iter().map(|node| NodeDocument {
             node: &node.node,

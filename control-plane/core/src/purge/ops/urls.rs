@@ -3,11 +3,11 @@
 //! The host decides first, as on an edge (`hosts`, `by_host`). On any other host the path decides: a named or signed URL
 //! is looked up (`named`), and the rest is left to the parser of IDs.
 
-mod address;
+pub(crate) mod address;
 mod by_host;
 mod deploy;
-mod hosts;
-mod named;
+pub(crate) mod hosts;
+pub(crate) mod named;
 mod walrus_site;
 
 use std::{
@@ -194,6 +194,20 @@ impl UrlContext {
         Ok(outcomes)
     }
 
+    pub(crate) async fn load_hosts(&self, caller: &Caller) -> Result<Hosts, Refusal> {
+        let Self { records, nodes, domains, s3, .. } = self;
+        let list = domains::edges::list_hosts(records, domains, Default::default());
+        let list = records.store.in_turn(caller.owner_key(), Box::pin(list)).await?;
+        let nodes = nodes.tracker.lock().nodes(Instant::now());
+        let edges = nodes.iter().filter_map(|node| node.who.edge_url.parse().ok());
+        Ok(Hosts::new(list, edges.collect(), s3.clone()))
+    }
+
+    /// Returns the redirect rules of a website vault, unless they cannot be read.
+    pub(crate) async fn website_rules(&self, caller: &Caller, vault: &VaultId) -> Option<Rules> {
+        UrlResolver::new(self, caller).fetch_redirect_rules(vault).await.ok()
+    }
+
     /// Returns the vault that serves a URL or a host name, even if the path has no file. Returns `None` for other text.
     pub(crate) async fn vault_of(
         &self,
@@ -288,22 +302,15 @@ impl<'a> UrlResolver<'a> {
     }
 
     async fn hosts(&mut self) -> Result<&Hosts, Refusal> {
-        let UrlContext { records, nodes, domains, s3, .. } = self.context;
         let hosts = match self.hosts.take() {
             Some(hosts) => hosts,
-            None => {
-                let list = domains::edges::list_hosts(records, domains, Default::default());
-                let list = records.store.in_turn(self.caller.owner_key(), Box::pin(list)).await?;
-                let nodes = nodes.tracker.lock().nodes(Instant::now());
-                let edges = nodes.iter().filter_map(|node| node.who.edge_url.parse().ok());
-                Hosts::new(list, edges.collect(), s3.clone())
-            }
+            None => self.context.load_hosts(self.caller).await?,
         };
         Ok(self.hosts.insert(hosts))
     }
 
     async fn resolve(&mut self, target: Target) -> Result<Resolved, ResolveError> {
-        use Operation::{Block, Explain, ImportBlocks, Purge, Unblock};
+        use Operation::{Block, Explain, ExplainUrl, ImportBlocks, Purge, Unblock};
         let is_takedown = matches!(self.operation(), Some(Block | Unblock | ImportBlocks));
         let mut resolved = match target {
             Target::Host(kind, url) => Box::pin(self.resolve_by_host(kind, url)).await?,
@@ -314,7 +321,7 @@ impl<'a> UrlResolver<'a> {
         if resolved.contents.is_empty() {
             return Err(NOT_FOUND_MESSAGE.into());
         }
-        if !is_takedown && !matches!(self.operation(), Some(Explain | Purge)) {
+        if !is_takedown && !matches!(self.operation(), Some(Explain | ExplainUrl | Purge)) {
             resolved.contents.retain(|content| content.cid().is_none());
         }
         match resolved.contents.is_empty() {

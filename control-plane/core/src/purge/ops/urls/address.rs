@@ -15,7 +15,7 @@ pub(super) const INVALID_PATH: &str = "has an invalid path";
 const MAX_HOST_BYTES: usize = 1024;
 
 /// Parses a URL or a bare host name. Returns `None` for an ID or a path.
-pub(super) fn parse(text: &str) -> Option<Url> {
+pub(crate) fn parse(text: &str) -> Option<Url> {
     let text = text.strip_prefix("//").unwrap_or(text);
     let with_slash = || VaultUrl::with_host(&format!("{text}/"));
     let url = VaultUrl::with_host(text).or_else(|| text.contains('.').then(with_slash)?)?;
@@ -27,12 +27,12 @@ pub(super) fn parse(text: &str) -> Option<Url> {
 }
 
 /// Returns the host name in lowercase ASCII, without a final dot.
-pub(super) fn host(url: &Url) -> &str {
+pub(crate) fn host(url: &Url) -> &str {
     url.host_str().unwrap_or_default().trim_end_matches('.')
 }
 
 /// Returns the decoded path without its leading slash.
-pub(super) fn decoded_path(url: &Url) -> Result<String, &'static str> {
+pub(crate) fn decoded_path(url: &Url) -> Result<String, &'static str> {
     url.path().strip_prefix('/').and_then(percent_decode_utf8).ok_or(INVALID_PATH)
 }
 

@@ -13,7 +13,7 @@ use super::address;
 
 /// What a host serves, other than the CDN's own paths.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum HostKind {
+pub(crate) enum HostKind {
     /// A site, by its custom domain, `SITE` or `DEPLOY--SITE`.
     Site(String),
     WalrusSite,
@@ -30,10 +30,10 @@ pub struct S3Addresses {
 }
 
 /// A snapshot of the deployment's host names.
-pub(super) struct Hosts {
-    list: ListHostsResponse,
+pub(crate) struct Hosts {
+    pub(crate) list: ListHostsResponse,
     custom: HashMap<String, HostKind>,
-    edges: Vec<Url>,
+    pub(crate) edges: Vec<Url>,
     s3: S3Addresses,
 }
 
@@ -57,7 +57,7 @@ impl Hosts {
     }
 
     /// Returns `None` for an edge's own host and for a foreign one. Their URLs resolve by path.
-    pub(super) fn classify(&self, url: &Url) -> Option<HostKind> {
+    pub(crate) fn classify(&self, url: &Url) -> Option<HostKind> {
         let (host, port, list) = (address::host(url), url.port(), &self.list);
         let public_url = self.s3.public_url.as_ref();
         let s3_host = public_url.map_or("", address::host);

@@ -25,11 +25,11 @@ use crate::{auth::Operation, refusal::Refusal, vaults::ops};
 const INVALID_URL: &str = "is not a valid named or signed URL";
 
 /// The decoded parts of a URL, as an edge reads them.
-struct UrlParts {
-    link: Option<String>,
-    vault: String,
-    name: String,
-    query: Option<String>,
+pub(crate) struct UrlParts {
+    pub(crate) link: Option<String>,
+    pub(crate) vault: String,
+    pub(crate) name: String,
+    pub(crate) query: Option<String>,
 }
 
 impl UrlResolver<'_> {
@@ -172,7 +172,12 @@ impl UrlResolver<'_> {
 
 impl UrlParts {
     fn parse(url: &VaultUrl) -> Option<Self> {
-        let (path, query) = split_query(url.expose());
+        Self::from_path(url.expose())
+    }
+
+    /// Parses a path with an optional query.
+    pub(crate) fn from_path(text: &str) -> Option<Self> {
+        let (path, query) = split_query(text);
         let (link, rest) = match path.strip_prefix("/cdn/l/") {
             Some(rest) => rest.split_once('/').map(|(link, rest)| (Some(link), rest))?,
             None => (None, path.strip_prefix("/cdn/n/")?),
@@ -191,7 +196,7 @@ impl UrlParts {
     }
 
     /// Returns the version that the query selects. Edges ignore it in a signed URL.
-    fn requested_file_version(&self) -> Option<u32> {
+    pub(crate) fn requested_file_version(&self) -> Option<u32> {
         let pairs = self.query.as_deref().filter(|_| self.link.is_none())?.split('&');
         let numbers = pairs.filter_map(|pair| pair.strip_prefix("version="));
         numbers.filter(|text| !text.starts_with('+')).find_map(|text| text.parse().ok())

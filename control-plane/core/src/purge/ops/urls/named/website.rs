@@ -105,7 +105,10 @@ impl UrlResolver<'_> {
     }
 
     /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
-    async fn fetch_redirect_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
+    pub(in crate::purge::ops::urls) async fn fetch_redirect_rules(
+        &self,
+        vault: &VaultId,
+    ) -> Result<Rules, ResolveError> {
         let store = &self.records.store;
         let pending = store.in_time(store.pending_for_name(vault, REDIRECTS)).await?;
         if let Some(upload) = pending.and_then(|(_, details)| details.upload) {

@@ -1,0 +1,3 @@
+//! Explanations of the response that a URL gets.
+
+pub mod ops;

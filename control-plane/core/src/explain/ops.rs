@@ -1,0 +1,143 @@
+//! Explains a URL: an edge routes it in a dry run, and the database supplies the cause and the fixes.
+//!
+//! Nothing connects to the URL's host. A restricted key gets an edge's result only for a site or a vault that it can
+//! access, and the same explanation for another tenant's name as for an unused one.
+
+mod by_id;
+mod edge;
+mod file;
+mod host;
+mod near_miss;
+mod page;
+mod report;
+mod restriction;
+mod shell;
+mod site;
+mod vault;
+
+use url::Url;
+use wcdn_proto::{VaultUrl, pb::admin::v1 as admin, site::subdomain_of};
+use wcdn_store::{Store, vaults::model::VaultScope};
+
+use self::report::Report;
+use crate::{
+    auth::Caller,
+    committee::CommitteeTracker,
+    purge::ops::urls::{
+        UrlContext, address,
+        hosts::{HostKind, Hosts},
+        named::UrlParts,
+    },
+    refusal::Refusal,
+};
+
+const MAX_URL_BYTES: usize = 8_192;
+
+/// Number of redirects after which a chain counts as a loop, as in browsers.
+const MAX_REDIRECTS: usize = 20;
+
+/// Maximum number of vaults, sites or domains that are searched for near misses.
+const MAX_CANDIDATES: u32 = 1_000;
+
+/// The state of one request.
+struct Explainer<'a> {
+    urls: &'a UrlContext,
+    store: &'a Store,
+    committees: &'a CommitteeTracker,
+    caller: &'a Caller,
+    /// The vaults that the caller may learn about.
+    scope: VaultScope,
+    hosts: Hosts,
+}
+
+/// Explains the response to a GET request without credentials, following redirects within the deployment.
+///
+/// # Errors
+/// [`Refusal::Invalid`] for text that is not a URL, and database errors.
+pub async fn url(
+    urls: &UrlContext,
+    committees: &CommitteeTracker,
+    caller: &Caller,
+    request: admin::ExplainUrlRequest,
+) -> Result<admin::ExplainUrlResponse, Refusal> {
+    if request.url.len() > MAX_URL_BYTES {
+        return Err(Refusal::invalid("url", format!("is longer than {MAX_URL_BYTES} bytes")));
+    }
+    let store = &urls.records.store;
+    let scope = caller.accessible_vaults(store).await?;
+    let hosts = urls.load_hosts(caller).await?;
+    let explainer = Explainer { urls, store, committees, caller, scope, hosts };
+    let url = explainer.parse(request.url.trim()).await?;
+    Box::pin(explainer.follow_redirects(url)).await
+}
+
+impl Explainer<'_> {
+    fn is_operator(&self) -> bool {
+        self.scope == VaultScope::All
+    }
+
+    async fn parse(&self, text: &str) -> Result<Url, Refusal> {
+        // The CLI reads `example.com/page` as `VAULT/NAME`. It is a URL if no vault has that name.
+        if let Some(parts) = UrlParts::from_path(text).filter(|parts| parts.link.is_none())
+            && let Some(url) = address::parse(&format!("{}/{}", parts.vault, parts.name))
+            && self.find_vault(&parts.vault).await?.is_none()
+        {
+            return Ok(url);
+        }
+        let on_edge = || {
+            let edge = self.hosts.edges.first().cloned().or_else(|| address::parse("127.0.0.1"))?;
+            edge.join(text).ok().filter(|_| text.starts_with('/'))
+        };
+        let problem = "is not a URL; give one such as https://cdn.example.com/cdn/n/VAULT/NAME";
+        address::parse(text).or_else(on_edge).ok_or_else(|| Refusal::invalid("url", problem))
+    }
+
+    async fn follow_redirects(&self, mut url: Url) -> Result<admin::ExplainUrlResponse, Refusal> {
+        let mut earlier: Vec<Report> = Vec::new();
+        loop {
+            let mut report = Report::new(url);
+            Box::pin(self.explain(&mut report)).await?;
+            let Some(next) = report.redirect_target() else { return Ok(report.finish(earlier)) };
+            let is_loop = earlier.iter().any(|it| it.url == report.url);
+            if is_loop || earlier.len() >= MAX_REDIRECTS {
+                page::explain_loop(&mut report);
+                return Ok(report.finish(earlier));
+            }
+            if address::host(&next) != address::host(&report.url)
+                && self.find_site(&next).await?.is_none()
+            {
+                let location = VaultUrl::redact(next.as_str());
+                report.cause("REDIRECT", format!("The URL redirects to {location}."));
+                return Ok(report.finish(earlier));
+            }
+            earlier.push(report);
+            url = next;
+        }
+    }
+
+    /// Explains one response. The host decides first, as on an edge.
+    async fn explain(&self, report: &mut Report) -> Result<(), Refusal> {
+        if let Some((site, deploy)) = self.find_site(&report.url).await? {
+            return Box::pin(self.explain_site(report, &site, deploy)).await;
+        }
+        let host = address::host(&report.url);
+        let is_subdomain = subdomain_of(host, &self.hosts.list.sites_domain).is_some();
+        match self.hosts.classify(&report.url) {
+            Some(HostKind::S3(bucket)) => Box::pin(self.explain_s3(report, bucket)).await,
+            Some(HostKind::WalrusSite) if self.is_operator() => {
+                Box::pin(self.explain_walrus_site(report)).await
+            }
+            // To a restricted key, another tenant's custom domain is like any unknown host.
+            Some(_) if is_subdomain || self.is_operator() => {
+                if self.is_operator() {
+                    self.route_by_host(report).await;
+                }
+                Box::pin(self.explain_unknown_host(report)).await
+            }
+            _ => match UrlParts::from_path(report.path_and_query()) {
+                Some(parts) => Box::pin(self.explain_named(report, &parts)).await,
+                None => Box::pin(self.explain_by_id(report)).await,
+            },
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! URLs that no vault or deploy routes: those with a content ID, those of Walrus Sites, and unknown paths.
+
+use wcdn_proto::{BlobId, ContentId, pb::edge::v1::DryRunResult};
+use wcdn_store::files::{FileQuery, model::File};
+use wcdn_walrus::BlobStatus;
+
+use super::{Explainer, file, report::Report, vault::suggest_file};
+use crate::{purge::ops::urls::address, refusal::Refusal};
+
+/// The edge's error codes that follow from the path alone, and so reveal no content.
+const PATH_ERRORS: [&str; 5] =
+    ["UNKNOWN_PATH", "INVALID_ID", "INVALID_IDENTIFIER", "MALFORMED_REQUEST", "NOT_OFFERED"];
+
+/// Number of leading path segments that may be the vault or the ID of a URL with a wrong prefix.
+const MAX_PREFIX_SEGMENTS: usize = 4;
+
+impl Explainer<'_> {
+    pub(super) async fn explain_by_id(&self, report: &mut Report) -> Result<(), Refusal> {
+        self.route_by_path(report, String::new()).await;
+        if PATH_ERRORS.contains(&report.routed.code.as_str()) {
+            return Box::pin(self.explain_wrong_path(report)).await;
+        }
+        match self.find_file_with_content(report.url.path()).await? {
+            Some(found) => {
+                report.response.vault.clone_from(&found.vault_name);
+                report.response.file = found.name.as_str().to_owned();
+                report.response.version = found.current.number;
+                if report.routed.code == "NOT_SERVED_HERE"
+                    && let Some(vault) = self.find_vault(found.vault.as_str()).await?
+                {
+                    suggest_file(report, "Request the file by name", &vault, found.name.as_str());
+                }
+                self.explain_content_policy(report).await;
+                file::explain_state(report, &found, &found.current);
+            }
+            None if self.is_operator() => {
+                self.explain_content_policy(report).await;
+                self.explain_missing_blob(report).await;
+            }
+            None => {
+                report.routed = DryRunResult::default();
+                let text =
+                    "This ID is not the current version of a file that this API key can access.";
+                report.cause("FILE_NOT_FOUND", text);
+            }
+        }
+        self.note_fetch(report);
+        Ok(())
+    }
+
+    pub(super) async fn explain_walrus_site(&self, report: &mut Report) -> Result<(), Refusal> {
+        self.route_by_host(report).await;
+        self.explain_content_policy(report).await;
+        self.explain_missing_blob(report).await;
+        report
+            .note("The host serves a Walrus Site, whose owner manages its files and rules on Sui.");
+        if report.routed.status >= 400 {
+            report.suggest_command("Check the site's state and expiry", "wcdn walrus-sites list");
+        }
+        self.note_fetch(report);
+        Ok(())
+    }
+
+    /// Returns a file whose current version has the ID in a path.
+    async fn find_file_with_content(&self, path: &str) -> Result<Option<File>, Refusal> {
+        // Only where the ID is the whole rest is it certain that the edge routes by it.
+        let prefixes = ["/cdn/", "/v1/blobs/", "/v1/blobs/by-quilt-patch-id/"];
+        let content: Option<ContentId> =
+            prefixes.into_iter().find_map(|prefix| path.strip_prefix(prefix)?.parse().ok());
+        if content.is_none() {
+            return Ok(None);
+        }
+        let mut files = self.search_files(&FileQuery { content, ..self.all_files() }).await?;
+        files.retain(|file| file.current.stored.content == content);
+        // One copy on Walrus serves the ID, whatever became of the others.
+        Ok(files.into_iter().max_by_key(|file| file.current.stored.end_epoch))
+    }
+
+    /// Queries storage nodes for a blob that the edge would have to fetch.
+    async fn explain_missing_blob(&self, report: &mut Report) {
+        if report.routed.needs_fetch
+            && let Ok(blob) = report.routed.blob.parse::<BlobId>()
+            && let Some(BlobStatus::Nonexistent | BlobStatus::Invalid) =
+                Box::pin(self.committees.blob_status(&blob)).await
+        {
+            report.set_missing_on_walrus();
+        }
+        if report.routed.code == "BLOB_NOT_FOUND" {
+            report.cause(
+                "BLOB_NOT_FOUND",
+                "Walrus does not have the blob. Its ID is mistyped, its storage has expired, or it is on another \
+                 Walrus network.",
+            );
+        }
+    }
+
+    async fn explain_wrong_path(&self, report: &mut Report) -> Result<(), Refusal> {
+        let host = address::host(&report.url);
+        let is_edge_host = report.url.domain().is_none_or(|domain| domain == "localhost")
+            || self.urls.domains.own_hosts().contains(host);
+        let may_be_site = !is_edge_host && report.routed.code == "UNKNOWN_PATH";
+        if may_be_site && !self.is_operator() {
+            // The host may serve another tenant's site.
+            report.routed = DryRunResult::default();
+        }
+        let is_claimed = may_be_site && self.find_unverified_domain(host).await?.is_some();
+        if !is_claimed && Box::pin(self.suggest_prefix(report)).await? {
+            let text =
+                "The path has the wrong form. Edges serve /cdn/n/VAULT/NAME and /cdn/BLOB_ID.";
+            report.cause("WRONG_PREFIX", text);
+        } else if may_be_site {
+            Box::pin(self.explain_unknown_host(report)).await?;
+        } else {
+            report.cause_from_edge("INVALID_PATH");
+            report.suggest_command("Look up the file's name and ID", "wcdn files list");
+        }
+        Ok(())
+    }
+
+    /// Suggests the right URL if the path contains an ID, or a vault and one of its files.
+    async fn suggest_prefix(&self, report: &mut Report) -> Result<bool, Refusal> {
+        let path = address::decoded_path(&report.url).unwrap_or_default();
+        let mut rest = path.as_str();
+        for _ in 0..MAX_PREFIX_SEGMENTS {
+            let (segment, name) = rest.split_once('/').unwrap_or((rest, ""));
+            // An extension or punctuation often follows a pasted ID.
+            let id = segment.split(['.', ',', ')', '=', ' ']).next().unwrap_or_default();
+            if let Ok(content) = id.parse::<ContentId>() {
+                let url = report.with_path(&format!("cdn/{content}"));
+                report.suggest_url("Use the blob URL", url);
+                return Ok(true);
+            }
+            if let Some(vault) = self.find_vault(segment).await?
+                && (vault.settings.is_site || self.find_file(&vault, name).await?.is_some())
+            {
+                suggest_file(report, "Request the file by name", &vault, name);
+                return Ok(true);
+            }
+            rest = name;
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,25 @@
+//! Lookups of what a URL used to serve.
+
+use crate::{Store, StoreError, vaults::model::VaultId};
+
+impl Store {
+    /// Returns the ID and the owner of the vault that had a name, in Unicode NFC, before it was renamed or deleted.
+    pub async fn former_vault(&self, name: &str) -> Result<Option<(String, String)>, StoreError> {
+        let select = sqlx::query_as("SELECT vault, owner FROM reserved_names WHERE name = $1");
+        Ok(select.bind(name).fetch_optional(&self.readers).await?)
+    }
+
+    /// Returns the ID of the newest published deploy in a site's vault that has a file at `path`.
+    pub async fn last_deploy_with_path(
+        &self,
+        vault: &VaultId,
+        path: &str,
+    ) -> Result<Option<String>, StoreError> {
+        let select = sqlx::query_scalar(
+            "SELECT p.id FROM deploys p WHERE p.vault = $1 AND p.remove_at_ms = 0 \
+             AND EXISTS (SELECT 1 FROM deploy_files d WHERE d.deploy = p.id AND d.path = $2) \
+             ORDER BY p.number DESC LIMIT 1",
+        );
+        Ok(select.bind(vault.as_str()).bind(path.as_bytes()).fetch_optional(&self.readers).await?)
+    }
+}
