@@ -76,6 +76,15 @@ setEdgeFetch(async (input) => {
 
 export const handlers: MockHandlers = {
   explain: ({ id }) => mockExplainResponse(id),
+  explainUrl: ({ body: { url } }) => ({
+    url,
+    status: 200,
+    reason: "SERVED",
+    summary: "The edge serves this URL.",
+    notes: [],
+    redirects: [],
+    fixes: [],
+  }),
   getBlob: ({ id }) => ({
     id,
     blocked: isBlocked(id),

@@ -50,6 +50,27 @@ describe("the explorer", () => {
     expect([...requested]).toEqual([url, BLOB]);
   });
 
+  it("shows the cause and the fix of a failing URL as text", async () => {
+    const url = "https://cdn.example/cdn/n/photos/cat.jpg";
+    const { container } = await visitPage(`/explorer?id=${encodeURIComponent(url)}`, {
+      explain: vi.fn().mockRejectedValue(new Error("matches no file")),
+      explainUrl: ({ body }) => ({
+        url: body.url,
+        status: 404,
+        reason: "FILE_TRASHED",
+        summary: "The file is in the trash.",
+        file: HOSTILE_STRINGS.markup,
+        notes: [],
+        redirects: [],
+        fixes: [{ description: "Restore it", command: "wcdn files restore --wait fil_1" }],
+      }),
+    });
+    expect(await screen.findByText("The file is in the trash.")).toBeTruthy();
+    expect(screen.getByText("wcdn files restore --wait fil_1")).toBeTruthy();
+    expect(getPageStatusText()).toContain("returns 404");
+    expect(container.querySelector("img")).toBeNull();
+  });
+
   it("labels a fully verified copy as verified, not as full memory", async () => {
     await visitPage(`/explorer?id=${BLOB}`);
     expect(await screen.findAllByText("in memory, verified")).not.toHaveLength(0);

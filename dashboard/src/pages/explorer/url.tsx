@@ -1,13 +1,15 @@
 /** Explorer view of a URL. The control plane resolves it, because a site owns every path on its host. */
 
+import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { useApiQuery } from "@/api/calls";
+import { type RequestError, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { QueryStateView } from "@/ui/state-view";
 import { BlobLookupView } from "./blob";
+import { UrlResponsePanel } from "./response";
 import { type LookupTarget, parseLookupTarget } from "./target";
 import { words } from "./words";
 
@@ -17,17 +19,35 @@ interface Props {
 }
 
 export function UrlLookupView({ url, render }: Props): ReactNode {
-  const canExplain = useCanCall("explain");
-  const query = useApiQuery("explain", { id: url }, { enabled: canExplain });
+  const canReadCache = useCanCall("explain");
+  const canExplain = useCanCall("explainUrl");
+  const cache = useApiQuery("explain", { id: url }, { enabled: canReadCache });
+  const response = useApiQuery("explainUrl", { body: { url } }, { enabled: canExplain });
   const byPath = parseLookupTarget(url);
-  if (!canExplain) return render(byPath);
-  if (query.data) {
-    const { id, resolvedByHost } = query.data;
-    if (!resolvedByHost && byPath.kind === "cid") return render(byPath);
-    return <BlobLookupView id={id} isPatch={parseLookupTarget(id).kind === "patch"} />;
+  if (!canReadCache && !canExplain) return render(byPath);
+
+  let content: ReactNode;
+  // The control plane does not resolve paths in IPFS folders. That view only probes edges.
+  if (byPath.kind === "cid" && (cache.data ? !cache.data.resolvedByHost : cache.error)) {
+    content = render(byPath);
+  } else if (cache.data) {
+    const { id } = cache.data;
+    content = <BlobLookupView id={id} isPatch={parseLookupTarget(id).kind === "patch"} />;
+  } else if (response.data) {
+    const summary = words.urlResponse.status(response.data.status);
+    content = <PageHeader name={shellWords.pages.explorer} summary={summary} />;
+  } else {
+    content = <PendingLookup query={canExplain ? response : cache} />;
   }
-  // The control plane does not resolve paths in IPFS folders. This view only probes edges.
-  if (query.error && byPath.kind === "cid") return render(byPath);
+  return (
+    <>
+      {response.data && <UrlResponsePanel explanation={response.data} />}
+      {content}
+    </>
+  );
+}
+
+function PendingLookup({ query }: { query: UseQueryResult<unknown, RequestError> }) {
   const { lookupFailed, loading } = words.statusText;
   return (
     <>
