@@ -146,7 +146,8 @@ impl Project {
     fn rule_file_in_root(&self, path: &Path) -> Result<PathBuf, ConfigError> {
         self.relative_to_root(path).map_err(|_worded_for_dir| {
             self.error(&format!(
-                "`rules` ({}) is missing or outside this file's folder; correct the path, or use --rules without --save",
+                "`rules` ({}) is missing or outside this file's folder; \
+                 correct the path, or use --rules without --save",
                 path.display()
             ))
         })

@@ -117,11 +117,12 @@ async fn upsert_member(
         return Ok(false);
     }
     sqlx::query(
-        "INSERT INTO members (vault, member, role, until_ms, recipient, created_at_ms, created_by, consent) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (vault, member) DO UPDATE SET \
-         consent = CASE WHEN excluded.consent = 1 THEN 1 ELSE members.consent END, \
-         role = excluded.role, until_ms = excluded.until_ms, \
-         recipient = CASE WHEN excluded.recipient = '' THEN members.recipient ELSE excluded.recipient END",
+        "INSERT INTO members (vault, member, role, until_ms, recipient, created_at_ms, \
+         created_by, consent) VALUES ($1, $2, $3, $4, $5, $6, $7, $8) \
+         ON CONFLICT (vault, member) DO UPDATE SET consent = CASE WHEN excluded.consent = 1 THEN \
+         1 ELSE members.consent END, role = excluded.role, until_ms = excluded.until_ms, \
+         recipient = CASE WHEN excluded.recipient = '' THEN members.recipient ELSE \
+         excluded.recipient END",
     )
     .bind(vault.as_str())
     .bind(member.key.as_str())

@@ -226,7 +226,8 @@ impl Store {
                 "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, \
                  spool, expires_at_ms, writer, writer_until_ms, file, owner) \
                  VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, \
-                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $12, $13, $14) ON CONFLICT DO NOTHING",
+                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $12, $13, $14) \
+                 ON CONFLICT DO NOTHING",
             )
             .bind(&upload.id)
             .bind(&upload.key)
@@ -305,9 +306,9 @@ impl Store {
     ) -> Result<bool, StoreError> {
         self.execute(None, || {
             sqlx::query(
-                "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, sealed_bytes = $8, \
-                 writer_until_ms = CASE WHEN $4 = 0 THEN 0 \
-                 ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
+                "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, \
+                 sealed_bytes = $8, writer_until_ms = CASE WHEN $4 = 0 THEN 0 ELSE \
+                 CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
                  WHERE id = $6 AND writer = $7",
             )
             .bind(upload_length_to_db(upload))
@@ -315,7 +316,10 @@ impl Store {
             .bind(sql(upload.expires_at_ms))
             .bind(i64::from(keep_lease))
             .bind(LEASE_MS)
-            .bind(&lease.upload).bind(&lease.writer).bind(sql(upload.sealed_bytes)) })
+            .bind(&lease.upload)
+            .bind(&lease.writer)
+            .bind(sql(upload.sealed_bytes))
+        })
         .await
         .map(|rows| rows == 1)
     }

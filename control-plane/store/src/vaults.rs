@@ -255,10 +255,10 @@ pub(crate) async fn insert_vault(
     } = &vault.settings;
     let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
-         created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, max_age_s, \
-         site, compress, batch_delay_s, server_side_encryption, repacks) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17, $18, $19, $20) \
-         ON CONFLICT DO NOTHING",
+         created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, \
+         max_age_s, site, compress, batch_delay_s, server_side_encryption, repacks) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, \
+         $17, $18, $19, $20) ON CONFLICT DO NOTHING",
     )
     .bind(vault.id.as_str())
     .bind(&vault.name)

@@ -157,7 +157,8 @@ async fn find_by_id_or_name(
     id_or_name: &str,
 ) -> Result<Option<Webhook>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!(
-        counted "WHERE w.id = $1 OR w.name = $1 ORDER BY CASE WHEN w.id = $1 THEN 0 ELSE 1 END LIMIT 1"
+        counted "WHERE w.id = $1 OR w.name = $1 \
+                 ORDER BY CASE WHEN w.id = $1 THEN 0 ELSE 1 END LIMIT 1"
     ))
     .bind(id_or_name)
     .fetch_optional(conn)

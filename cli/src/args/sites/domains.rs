@@ -157,7 +157,8 @@ fn parse_walrus_site(text: &str) -> Result<ObjectId, String> {
              refresh {}",
             quoted(text.trim())
         )),
-        Err(_) => Err("expected a Sui object ID in hexadecimal (0x…) or base36; `wcdn walrus-sites list` lists the IDs"
+        Err(_) => Err("expected a Sui object ID in hexadecimal (0x…) or base36; \
+                       `wcdn walrus-sites list` lists the IDs"
             .to_owned()),
     }
 }

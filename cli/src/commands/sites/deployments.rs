@@ -163,7 +163,8 @@ pub(super) async fn make_live(
     let response = client.call(ROLLBACK_LABEL, request, rpc).await.inspect_err(|failure| {
         if failure.may_heal() {
             complain(&format!(
-                "the change may have been applied; before you retry, run: wcdn deploys list --site {}",
+                "the change may have been applied; before you retry, run: \
+                 wcdn deploys list --site {}",
                 site.name
             ));
         }

@@ -98,7 +98,8 @@ fn evaluate(problem: Option<String>, status: &MasterKeyStatus, earlier_uploads: 
     } else if status.unreadable > 0 {
         check.fail(
             format!("no configured master key can decrypt {}", versions(status.unreadable)),
-            "Set encryption.previous_master_key_file to the missing key, and restart the control plane.",
+            "Set encryption.previous_master_key_file to the missing key, \
+             and restart the control plane.",
         )
     } else if status.previous > 0 {
         let remaining = versions(status.previous);

@@ -307,10 +307,10 @@ impl PublishFailure {
     }
 
     fn no_publisher() -> Self {
-        let problem =
-            "no publisher is configured, and mainnet has no public one; run your own and add it as \
-             [[publisher]] in the configuration or with `wcdn origins create --publisher`"
-                .to_owned();
+        let problem = "no publisher is configured, and mainnet has no public one; \
+                       run your own and add it as [[publisher]] in the configuration or with \
+                       `wcdn origins create --publisher`"
+            .to_owned();
         Self { problem, retry: RetrySchedule::ShortBackoff, needs_operator: true, attempts_made: 1 }
     }
 

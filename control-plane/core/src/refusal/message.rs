@@ -14,26 +14,33 @@ impl Refusal {
     pub fn message(&self) -> String {
         match self {
             Self::NoCall { name } => format!("unknown method {name:?}"),
-            Self::KeyMissing => "an API key is required: send it in \"x-api-key\" or as \"authorization: Bearer …\"; create a key \
-                with `wcdn keys create` or ask the operator for one; to create the first key, run \
-                `wcdn-control-plane create-key NAME` with this control plane's configuration file"
+            Self::KeyMissing => "an API key is required: \
+                                 send it in \"x-api-key\" or as \"authorization: Bearer …\"; \
+                                 create a key with `wcdn keys create` or ask the operator for \
+                                 one; to create the first key, \
+                                 run `wcdn-control-plane create-key NAME` with this control \
+                                 plane's configuration file"
                 .into(),
-            Self::KeyDamaged => "the API key is malformed: characters are missing or changed; copy it again"
-                .into(),
-            Self::KeyUnknown => "the API key is unknown to this control plane; create a key with `wcdn keys create` or ask the \
-                operator for one; to create the first key, run `wcdn-control-plane create-key NAME` with this \
-                control plane's configuration file"
+            Self::KeyDamaged => {
+                "the API key is malformed: characters are missing or changed; copy it again".into()
+            }
+            Self::KeyUnknown => "the API key is unknown to this control plane; \
+                                 create a key with `wcdn keys create` or ask the operator for \
+                                 one; to create the first key, \
+                                 run `wcdn-control-plane create-key NAME` with this control \
+                                 plane's configuration file"
                 .into(),
             Self::KeyRevoked { key } => format!("the API key {key:?} was revoked; use another key"),
             Self::KeyExpired { key } => format!("the API key {key:?} has expired; use another key"),
             Self::KeyRotated { key } => {
-                format!("the API key {key:?} was rotated and this secret is no longer valid; use the new secret")
+                format!(
+                    "the API key {key:?} was rotated and this secret is no longer valid; use the new secret"
+                )
             }
-            Self::TooManyConnections => {
-                "this IP address has too many open connections (limits.max_connections_per_client); lower the client's \
-                 concurrency, and try again"
-                    .into()
-            }
+            Self::TooManyConnections => "this IP address has too many open connections \
+                                         (limits.max_connections_per_client); \
+                                         lower the client's concurrency, and try again"
+                .into(),
             Self::TooManyFailures { wait } => format!(
                 "too many invalid API keys were sent from this IP address; try again in {} s",
                 wait.as_secs().max(1)
@@ -45,7 +52,9 @@ impl Refusal {
             ),
             Self::AddressRefused { key, address } => {
                 let address = address.map_or("an unknown address".to_owned(), |it| it.to_string());
-                format!("the API key {key:?} is not allowed from {address}; check the key's allowed networks")
+                format!(
+                    "the API key {key:?} is not allowed from {address}; check the key's allowed networks"
+                )
             }
             Self::ScopeMissing { key, any_of } => {
                 let names: Vec<&str> = any_of.iter().map(|scope| scope.as_str()).collect();
@@ -62,9 +71,7 @@ impl Refusal {
                 )
             }
             Self::BeyondCaller { what } => {
-                format!(
-                    "the request exceeds your API key's own permissions: {what}"
-                )
+                format!("the request exceeds your API key's own permissions: {what}")
             }
             Self::NoHook => "purge hook not found; `wcdn cache hooks list` lists the hooks".into(),
             Self::HookNameTaken { name } => {
@@ -72,24 +79,31 @@ impl Refusal {
             }
             Self::HookNotSigned { problem } => format!("signature verification failed: {problem}"),
             Self::HookExpired { hook } => {
-                format!("the purge hook {hook:?} is no longer valid because the API key that created it expired or \
-                    was revoked; create a new hook")
+                format!(
+                    "the purge hook {hook:?} is no longer valid because the API key that created it expired or \
+                     was revoked; create a new hook"
+                )
             }
             Self::HookMayNotForce { hook } => format!(
                 "the purge hook {hook:?} is not allowed to purge pinned content; omit \"force\" from the \
                  request, or create a hook that is allowed to force purges"
             ),
             Self::NoWebhook { webhook } => {
-                format!("webhook {webhook:?} not found for this API key; `wcdn webhooks list` lists your webhooks")
+                format!(
+                    "webhook {webhook:?} not found for this API key; `wcdn webhooks list` lists your webhooks"
+                )
             }
             Self::WebhookNameTaken { name } => {
-                format!("a webhook named {name:?} already exists, possibly for another API key; choose another name")
+                format!(
+                    "a webhook named {name:?} already exists, possibly for another API key; choose another name"
+                )
             }
-            Self::NoDelivery => {
-                "delivery not found, or older than 30 days; `wcdn webhooks deliveries` lists the deliveries"
-                    .into()
+            Self::NoDelivery => "delivery not found, or older than 30 days; \
+                                 `wcdn webhooks deliveries` lists the deliveries"
+                .into(),
+            Self::NoKey { key } => {
+                format!("API key {key:?} not found; specify the key's ID or name")
             }
-            Self::NoKey { key } => format!("API key {key:?} not found; specify the key's ID or name"),
             Self::NoReadableKey { key } => format!(
                 "API key {key:?} not found, or you may not read its S3 credentials; specify the ID or name of \
                  your own key, or of a key that you may rotate"
@@ -97,31 +111,37 @@ impl Refusal {
             Self::TargetKeyExpired { key } => {
                 format!("the API key {key:?} has expired; extend its expiry, or create a new key")
             }
-            Self::S3Disabled => "the S3 API is disabled on this control plane; ask the operator to set listen.s3"
-                .into(),
+            Self::S3Disabled => {
+                "the S3 API is disabled on this control plane; ask the operator to set listen.s3"
+                    .into()
+            }
             Self::KeyNameTaken { name } => format!(
                 "the API key name {name:?} is taken by an active or revoked key; choose another name"
             ),
             Self::KeyEnded { key } => format!("the API key {key:?} was revoked; create a new key"),
             Self::KeyChanged { revision } => {
-                format!("the API key was modified and is now at revision {revision}; fetch it again and retry")
+                format!(
+                    "the API key was modified and is now at revision {revision}; fetch it again and retry"
+                )
             }
             Self::KeyTexts { key } => format!(
                 "the API key {key:?} already has the maximum number of valid secrets; wait for an old secret \
                  to expire, or rotate the key without a grace period"
             ),
-            Self::EdgeUnknown => {
-                "edge authentication failed: no valid bearer token or client certificate was sent; check that \
-                 cluster.key_file holds the same key on the edge and the control plane"
-                    .into()
-            }
+            Self::EdgeUnknown => "edge authentication failed: \
+                                  no valid bearer token or client certificate was sent; \
+                                  check that cluster.key_file holds the same key on the edge and \
+                                  the control plane"
+                .into(),
             Self::Invalid { violations } => summarize_violations(violations),
             Self::TokenReused { change } => format!(
                 "the idempotency token was already used for a different request, which created the change \
                  {change}; use a new token"
             ),
             Self::PoolChanged { revision } => {
-                format!("the origin pool was modified and is now at revision {revision}; fetch it again and retry")
+                format!(
+                    "the origin pool was modified and is now at revision {revision}; fetch it again and retry"
+                )
             }
             Self::List { problem } => format!("the origin pool was not updated: {problem}"),
             Self::NoChange { id } => {
@@ -140,11 +160,15 @@ impl Refusal {
                 format!("the limit of {most} {what} has been reached; delete one first")
             }
             Self::BlocksFull { most } => {
-                format!("the request would exceed the limit of {most} blocked IDs; unblock some, or raise \
-                    limits.max_blocks")
+                format!(
+                    "the request would exceed the limit of {most} blocked IDs; unblock some, or raise \
+                     limits.max_blocks"
+                )
             }
             Self::PinsFull { most } => {
-                format!("the request would exceed the limit of {most} pinned blobs; unpin some, or raise limits.max_pins")
+                format!(
+                    "the request would exceed the limit of {most} pinned blobs; unpin some, or raise limits.max_pins"
+                )
             }
             Self::KeysFull { most } => format!(
                 "the request would exceed the limit of {most} active API keys; revoke some, or raise \
@@ -168,13 +192,17 @@ impl Refusal {
                 "no edge is connected to this control plane".into()
             }
             Self::NoSite { site } => {
-                format!("site {site:?} does not exist, or this API key cannot access it; `wcdn sites list` lists your sites")
+                format!(
+                    "site {site:?} does not exist, or this API key cannot access it; `wcdn sites list` lists your sites"
+                )
             }
             Self::SiteNameTaken { name } => {
                 format!("the site name {name:?} is in use or reserved; choose another name")
             }
             Self::NoDeploy { deploy } => {
-                format!("deploy {deploy:?} does not exist; `wcdn deploys list --site SITE` lists the retained deploys")
+                format!(
+                    "deploy {deploy:?} does not exist; `wcdn deploys list --site SITE` lists the retained deploys"
+                )
             }
             Self::DeployNotReady { deploy, missing, storing, failed } => format!(
                 "deploy {deploy} is not ready: {missing} files are missing, {storing} are being stored and {failed} \
@@ -206,7 +234,9 @@ impl Refusal {
                 "site {site:?} has no previous deploy to roll back to; name one from `wcdn deploys list --site {site}`"
             ),
             Self::WalrusSitesDisabled => {
-                "Walrus Sites are disabled; set walrus_sites.domain in the control plane's configuration".into()
+                "Walrus Sites are disabled; set walrus_sites.domain in the control plane's \
+                 configuration"
+                    .into()
             }
             Self::NoWalrusSite { problem }
             | Self::WalrusSiteRejected { problem }
@@ -229,7 +259,9 @@ impl Refusal {
                  or have an operator run `wcdn vaults release`"
             ),
             Self::NameNotReserved { name } => {
-                format!("the name {name:?} is not reserved; `wcdn vaults reserved` and `wcdn sites reserved` list the reserved names")
+                format!(
+                    "the name {name:?} is not reserved; `wcdn vaults reserved` and `wcdn sites reserved` list the reserved names"
+                )
             }
             Self::TooManyReserved { most } => format!(
                 "this tenant has reached the limit of {most} reserved vault names; reuse one of the tenant's \
@@ -249,7 +281,9 @@ impl Refusal {
                  together with its files"
             ),
             Self::VaultChanged { revision } => {
-                format!("the vault was modified and is now at revision {revision}; fetch it again and retry")
+                format!(
+                    "the vault was modified and is now at revision {revision}; fetch it again and retry"
+                )
             }
             Self::VaultFull { most } => format!(
                 "the vault would exceed its storage quota of {}, which counts all file versions; delete \
@@ -264,7 +298,8 @@ impl Refusal {
                 format!("the vault would exceed the limit of {most} {what}; remove some first")
             }
             Self::NoInvitation => {
-                "the invitation does not exist, has expired or has no uses left; ask for a new invitation"
+                "the invitation does not exist, has expired or has no uses left; \
+                 ask for a new invitation"
                     .into()
             }
             Self::SecretChanged { latest } => format!(
@@ -275,14 +310,18 @@ impl Refusal {
                 "vault {vault:?} only accepts encrypted files; upload with `wcdn upload`, or encrypt the file \
                  with the age tool and the vault's public key"
             ),
-            Self::VaultEncrypted => "files cannot be moved into or out of an encrypted vault, because each vault has its own keys; \
-                download the file and upload it to the destination"
+            Self::VaultEncrypted => "files cannot be moved into or out of an encrypted vault, \
+                                     because each vault has its own keys; \
+                                     download the file and upload it to the destination"
                 .into(),
-            Self::QuiltShared => "moving this file would expose other private files that are stored in the same Walrus blob (a \
-                quilt); download the file and upload it to the destination instead"
+            Self::QuiltShared => "moving this file would expose other private files that are \
+                                  stored in the same Walrus blob (a quilt); \
+                                  download the file and upload it to the destination instead"
                 .into(),
             Self::NotRetained { name } => {
-                format!("the control plane no longer has the uploaded data of {name:?}; upload the file again")
+                format!(
+                    "the control plane no longer has the uploaded data of {name:?}; upload the file again"
+                )
             }
             Self::KeyFull { most } => format!(
                 "the API key would exceed its upload quota of {}, which counts all file versions; delete \
@@ -297,23 +336,31 @@ impl Refusal {
                 format!("a file named {name:?} already exists in the vault; choose another name")
             }
             Self::FileChanged { revision } => {
-                format!("the file was modified and is now at revision {revision}; fetch it again and retry")
+                format!(
+                    "the file was modified and is now at revision {revision}; fetch it again and retry"
+                )
             }
             Self::NoRule { rule } => {
                 format!("alert rule {rule:?} not found; `wcdn alerts rules list` lists the rules")
             }
             Self::NoChannel { channel } => {
-                format!("alert channel {channel:?} not found; `wcdn alerts channels list` lists the channels")
+                format!(
+                    "alert channel {channel:?} not found; `wcdn alerts channels list` lists the channels"
+                )
             }
             Self::NoSilence => "the alert silence does not exist, or has expired".into(),
-            Self::NoNode { node } => format!("edge {node:?} not found; `wcdn edges list` lists the edges"),
+            Self::NoNode { node } => {
+                format!("edge {node:?} not found; `wcdn edges list` lists the edges")
+            }
             Self::NodeNotLost { node, state } => format!(
                 "edge {node:?} is {state} and may still be serving traffic; stop the edge, or wait until \
                  `wcdn edges list` shows it as lost"
             ),
             Self::NoVersion { number } => format!("the file has no version {number}"),
             Self::FileExpired { number } => {
-                format!("version {number} of the file has expired on Walrus, so nothing was changed; upload its content again")
+                format!(
+                    "version {number} of the file has expired on Walrus, so nothing was changed; upload its content again"
+                )
             }
             Self::NoFiles => "no stored file matches the filter; nothing was purged".into(),
             Self::NoImport { id } => {
@@ -323,60 +370,76 @@ impl Refusal {
             }
             Self::NoContent { id } => format!("{id} was not found on Walrus"),
             Self::NoSource { id } => {
-                format!("cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again")
+                format!(
+                    "cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again"
+                )
             }
-            Self::NoCopy => {
-                "cannot convert between this content's IPFS CID and Walrus blob ID; conversion works only for \
-                 files that were uploaded through this CDN and not bundled with other files"
-                    .into()
-            }
+            Self::NoCopy => "cannot convert between this content's IPFS CID and Walrus blob ID; \
+                             conversion works only for files that were uploaded through this CDN \
+                             and not bundled with other files"
+                .into(),
             Self::FileTooLarge { most } => {
                 format!("the file is too large; the maximum is {}", ByteSize::new(*most))
             }
             Self::MediaRefused { media } => {
-                format!("the file type {media}, detected from the file's content or name, is not allowed")
+                format!(
+                    "the file type {media}, detected from the file's content or name, is not allowed"
+                )
             }
             Self::Infected { found } => format!("the virus scanner found {found:?} in the file"),
             Self::Unscannable { finding } => format!(
                 "the file cannot be scanned for viruses because it exceeds a scanner limit ({finding}); \
-                if it is an archive, upload its contents separately"
+                 if it is an archive, upload its contents separately"
             ),
             Self::TooLargeToScan { most } => {
-                format!("the file is too large for the virus scanner; the maximum is {}", ByteSize::new(*most))
+                format!(
+                    "the file is too large for the virus scanner; the maximum is {}",
+                    ByteSize::new(*most)
+                )
             }
-            Self::MasterKeyUnavailable { problem } => format!("server-side encryption is unavailable: {problem}"),
-Self::EncryptionEnabled => "server-side encryption was turned on during this upload; retry it".into(),
-Self::ContentBlocked => "the operator has blocked this content, so it was not stored".into(),
-Self::ScannerFailed => {
-                "the virus scanner is not responding, and uploads must be scanned; try again"
-                    .into()
+            Self::MasterKeyUnavailable { problem } => {
+                format!("server-side encryption is unavailable: {problem}")
+            }
+            Self::EncryptionEnabled => {
+                "server-side encryption was turned on during this upload; retry it".into()
+            }
+            Self::ContentBlocked => {
+                "the operator has blocked this content, so it was not stored".into()
+            }
+            Self::ScannerFailed => {
+                "the virus scanner is not responding, and uploads must be scanned; try again".into()
             }
             Self::TuskyFailed => {
-                "the Tusky storage service is unreachable or dropped the connection; check its health with `wcdn \
-                 origins list`"
+                "the Tusky storage service is unreachable or dropped the connection; \
+                 check its health with `wcdn origins list`"
                     .into()
             }
-            Self::SpoolFull => {
-                "the queue of pending uploads (the spool) is full, or your share of it is used up; wait for \
-                 pending uploads to finish, empty the trash, or clear failed uploads by deleting them or running \
-                 `wcdn files retry`; an operator can also raise uploads.max_spool"
-                    .into()
-            }
-            Self::DiskFull => {
-                "the control plane's disk for pending uploads is full; retry after an operator has freed disk \
-                 space or enlarged the volume"
-                    .into()
-            }
+            Self::SpoolFull => "the queue of pending uploads (the spool) is full, \
+                                or your share of it is used up; \
+                                wait for pending uploads to finish, empty the trash, \
+                                or clear failed uploads by deleting them or running `wcdn files \
+                                retry`; an operator can also raise uploads.max_spool"
+                .into(),
+            Self::DiskFull => "the control plane's disk for pending uploads is full; \
+                               retry after an operator has freed disk space or \
+                               enlarged the volume"
+                .into(),
             Self::NoUpload => "upload not found; start a new upload".into(),
-            Self::UploadExpired => "the upload expired after being idle for too long; start a new upload".into(),
-            Self::UploadOffset { offset } => format!("the upload offset does not match the number of bytes received; resume the upload at byte {offset}"),
+            Self::UploadExpired => {
+                "the upload expired after being idle for too long; start a new upload".into()
+            }
+            Self::UploadOffset { offset } => format!(
+                "the upload offset does not match the number of bytes received; resume the upload at byte {offset}"
+            ),
             Self::UploadBusy => "another request is writing to this upload; try again".into(),
             Self::ChecksumDiffers => {
                 "the received data does not match the checksum; send it again".into()
             }
-            Self::UploadJoined => "this upload cannot accept more data, because it was created by joining partial uploads".into(),
-            Self::UploadBroken => "the upload was interrupted or incomplete; send the file again, or resume the upload if it is \
-                resumable"
+            Self::UploadJoined => "this upload cannot accept more data, \
+                                   because it was created by joining partial uploads"
+                .into(),
+            Self::UploadBroken => "the upload was interrupted or incomplete; \
+                                   send the file again, or resume the upload if it is resumable"
                 .into(),
             Self::Unproven { applied, head } => format!(
                 "the edge claims to be at event log position {}:{}, but the control plane's log ends at \
@@ -385,10 +448,14 @@ Self::ScannerFailed => {
                 applied.epoch, applied.seq, head.epoch, head.seq
             ),
             Self::NameTaken { node } => {
-                format!("a newer instance of edge {node:?} is already connected; check that no two edges have the \
-                    same name")
+                format!(
+                    "a newer instance of edge {node:?} is already connected; check that no two edges have the \
+                     same name"
+                )
             }
-            Self::Superseded => "this session was closed because the edge opened a newer session".into(),
+            Self::Superseded => {
+                "this session was closed because the edge opened a newer session".into()
+            }
             Self::EpochRaised => "the control plane started a new event log; reconnect".into(),
             Self::AuditRewritten { seq } => format!(
                 "cannot sign the audit log, because entry {seq} is missing or has changed (the log was \
@@ -404,9 +471,12 @@ Self::ScannerFailed => {
             }
             Self::Deadline => "the request deadline was exceeded".into(),
             Self::Stalled => "the stream was closed because the client stopped reading".into(),
-            Self::Draining => "the control plane is shutting down; retry, or use another replica".into(),
-            Self::StoreFailed => "the database request failed, and the change may or may not have been saved; it is safe to retry \
-                with the same idempotency token"
+            Self::Draining => {
+                "the control plane is shutting down; retry, or use another replica".into()
+            }
+            Self::StoreFailed => "the database request failed, \
+                                  and the change may or may not have been saved; \
+                                  it is safe to retry with the same idempotency token"
                 .into(),
         }
     }

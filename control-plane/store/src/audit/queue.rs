@@ -19,7 +19,8 @@ pub(super) async fn push(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), Store
     let lock = sqlx::query("SELECT 1 FROM pg_advisory_xact_lock_shared($1)");
     tx.execute(lock.bind(SUBSCRIPTIONS_LOCK_KEY)).await?;
     let (now, subscriptions): (i64, String) = sqlx::query_as(
-        "SELECT GREATEST(at_ms, CAST(unixepoch('subsec') * 1000 AS BIGINT)), wanted FROM audit_head",
+        "SELECT GREATEST(at_ms, CAST(unixepoch('subsec') * 1000 AS BIGINT)), wanted \
+         FROM audit_head",
     )
     .fetch_one(&mut **tx)
     .await?;

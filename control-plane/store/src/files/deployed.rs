@@ -124,7 +124,10 @@ pub(crate) async fn check_deletion(
     match deletion {
         _ if author.deploy_access == DeployAccess::Live => return Ok(Ok(())),
         FileDeletion::Files(ids) if !ids.is_empty() => select
-            .push("files f CROSS JOIN sites s WHERE s.vault = f.vault AND f.trashed_at_ms = 0 AND f.id IN ")
+            .push(
+                "files f CROSS JOIN sites s WHERE s.vault = f.vault AND f.trashed_at_ms = 0 \
+                 AND f.id IN ",
+            )
             .list(ids.iter().map(ToString::to_string)),
         FileDeletion::OfVault(vault) => select
             .push(

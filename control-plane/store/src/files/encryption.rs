@@ -93,8 +93,16 @@ impl Store {
     ) -> Result<(), StoreError> {
         self.transaction(fence, |mut tx| async {
             for key in keys {
-                let update = sqlx::query("UPDATE versions SET master_key_id = $1, wrapped_key = $2 WHERE key_id = $3 AND master_key_id <> $1");
-                update.bind(&key.master_key_id).bind(&key.bytes[..]).bind(&key.id).execute(&mut *tx).await?;
+                let update = sqlx::query(
+                    "UPDATE versions SET master_key_id = $1, wrapped_key = $2 \
+                     WHERE key_id = $3 AND master_key_id <> $1",
+                );
+                update
+                    .bind(&key.master_key_id)
+                    .bind(&key.bytes[..])
+                    .bind(&key.id)
+                    .execute(&mut *tx)
+                    .await?;
             }
             Ok(Commit(tx, ()))
         })

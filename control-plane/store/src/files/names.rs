@@ -253,7 +253,8 @@ impl Store {
         name: &FileName,
     ) -> Result<bool, StoreError> {
         let found: Option<String> = sqlx::query_scalar(
-            "SELECT id FROM moved_names WHERE vault = $1 AND (name = $2 OR LENGTH(name) = 0) LIMIT 1",
+            "SELECT id FROM moved_names WHERE vault = $1 AND (name = $2 \
+             OR LENGTH(name) = 0) LIMIT 1",
         )
         .bind(vault.as_str())
         .bind(name.as_str().as_bytes())

@@ -103,7 +103,8 @@ pub(super) async fn claim_for_renewal(
 ) -> Result<Option<ExceededBudget>, StoreError> {
     // The retry goes to the publisher that has a hold, and draws on it.
     let held: i64 = sqlx::query_scalar(
-        "SELECT COALESCE(MAX(frost), 0) FROM spent WHERE at_ms > $1 AND SUBSTR(id, 1, LENGTH($2)) = $2",
+        "SELECT COALESCE(MAX(frost), 0) FROM spent \
+         WHERE at_ms > $1 AND SUBSTR(id, 1, LENGTH($2)) = $2",
     )
     .bind(sql(now_ms.saturating_sub(DAY_MS)))
     .bind(hold_id(purchase.blob, ""))
@@ -310,7 +311,8 @@ async fn add_spending(
 ) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO spent (id, at_ms, frost, owner) VALUES ($1, $2, $3, $4) \
-         ON CONFLICT (id) DO UPDATE SET at_ms = excluded.at_ms, frost = excluded.frost, owner = excluded.owner",
+         ON CONFLICT (id) DO UPDATE SET at_ms = excluded.at_ms, frost = excluded.frost, \
+         owner = excluded.owner",
     )
     .bind(id)
     .bind(sql(now_ms))

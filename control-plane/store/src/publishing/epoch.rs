@@ -136,11 +136,12 @@ impl Store {
                 return Ok(Commit(tx, ()));
             }
             sqlx::query(
-                "INSERT INTO walrus_epoch (one, network, clock, committee) VALUES (1, $1, $2, $3) \
-                 ON CONFLICT (one) DO UPDATE SET network = excluded.network, clock = excluded.clock, \
+                "INSERT INTO walrus_epoch (one, network, clock, committee) \
+                 VALUES (1, $1, $2, $3) ON CONFLICT (one) DO UPDATE SET network = \
+                 excluded.network, clock = excluded.clock, \
                  committee = CASE WHEN LENGTH(excluded.committee) = 0 \
-                 AND walrus_epoch.network = excluded.network THEN walrus_epoch.committee \
-                 ELSE excluded.committee END",
+                 AND walrus_epoch.network = excluded.network THEN walrus_epoch.committee ELSE \
+                 excluded.committee END",
             )
             .bind(network.to_owned())
             .bind(serde_json::json!(saved.clock).to_string())

@@ -97,8 +97,9 @@ impl Store {
     ) -> Result<(), StoreError> {
         self.execute(fence, || {
             sqlx::query(
-                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, 0) \
-                 ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring",
+                "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) \
+                 VALUES (1, $1, 0) ON CONFLICT (one) DO UPDATE SET files_expiring = \
+                 excluded.files_expiring",
             )
             .bind(sql(files))
         })

@@ -53,10 +53,13 @@ impl Store {
     ) -> Result<bool, StoreError> {
         // Matching the new name too makes it safe to repeat this after a timeout.
         let update = || {
-            sqlx::query("UPDATE blobs SET spool = $1, problem = '', next_at_ms = $2 WHERE spool <> '' AND spool IN ($1, $3)")
-                .bind(recovered)
-                .bind(sql(now_ms()))
-                .bind(lost)
+            sqlx::query(
+                "UPDATE blobs SET spool = $1, problem = '', next_at_ms = $2 \
+                 WHERE spool <> '' AND spool IN ($1, $3)",
+            )
+            .bind(recovered)
+            .bind(sql(now_ms()))
+            .bind(lost)
         };
         Ok(self.execute(fence, update).await? > 0)
     }
@@ -72,8 +75,8 @@ impl Store {
             sqlx::query(with_states!(
                 "UPDATE blobs SET next_at_ms = $1, needs_operator = 1, \
                  problem = CASE WHEN state = {blob.certified} THEN '' ELSE $2 END, \
-                 state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE {blob.received} END \
-                 WHERE spool <> '' AND spool = $3"
+                 state = CASE WHEN state = {blob.certified} THEN {blob.certified} ELSE \
+                 {blob.received} END WHERE spool <> '' AND spool = $3"
             ))
             .bind(sql(next_at_ms))
             .bind(SEARCHING_MESSAGE)

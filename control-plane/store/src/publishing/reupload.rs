@@ -31,10 +31,10 @@ impl Store {
     ) -> Result<bool, StoreError> {
         self.transaction(fence, |mut tx| async {
             let patch: Option<Vec<u8>> = sqlx::query_scalar(with_states!(
-                "UPDATE blobs SET state = {blob.received}, served = '', problem = '', attempts = 0, \
-                 cost_frost = 0, estimated_cost_frost = 0, received_at_ms = $4, next_at_ms = $4 \
-                 WHERE id = $1 AND spool = $2 AND state = {blob.certified} AND LENGTH(content) > 32 \
-                 AND end_epoch BETWEEN 1 AND $3 RETURNING content"
+                "UPDATE blobs SET state = {blob.received}, served = '', problem = '', \
+                 attempts = 0, cost_frost = 0, estimated_cost_frost = 0, received_at_ms = $4, \
+                 next_at_ms = $4 WHERE id = $1 AND spool = $2 AND state = {blob.certified} \
+                 AND LENGTH(content) > 32 AND end_epoch BETWEEN 1 AND $3 RETURNING content"
             ))
             .bind(upload.id.to_vec())
             .bind(&upload.spool)
@@ -43,7 +43,9 @@ impl Store {
             .fetch_optional(&mut *tx)
             .await?;
             let Some(patch) = patch else { return Ok(Rollback(false)) };
-            let record = sqlx::query("INSERT INTO former_patches (patch, blob) VALUES ($1, $2) ON CONFLICT DO NOTHING");
+            let record = sqlx::query(
+                "INSERT INTO former_patches (patch, blob) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+            );
             record.bind(patch).bind(upload.id.to_vec()).execute(&mut *tx).await?;
             let clear = sqlx::query("UPDATE blobs SET content = $1 WHERE id = $2");
             clear.bind(Vec::<u8>::new()).bind(upload.id.to_vec()).execute(&mut *tx).await?;

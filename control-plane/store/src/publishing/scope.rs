@@ -191,7 +191,8 @@ async fn assign_blob_row_to_vault(
     .execute(&mut **tx)
     .await?;
     sqlx::query(
-        "INSERT INTO former_patches (patch, blob) SELECT patch, $1 FROM former_patches WHERE blob = $2",
+        "INSERT INTO former_patches (patch, blob) SELECT patch, $1 FROM former_patches \
+         WHERE blob = $2",
     )
     .bind(copy.to_vec())
     .bind(key.to_vec())
@@ -272,9 +273,10 @@ async fn shares_quilt_with_private_files(
         .await?;
     let Some((quilt, [_, ..])) = content.split_first_chunk::<32>() else { return Ok(false) };
     let vault: Option<String> = sqlx::query_scalar(with_states!(
-        "SELECT v.id FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
-         JOIN vaults v ON v.id = f.vault WHERE b.content > $1 AND b.content < $2 \
-         AND b.content <> $3 AND r.key_id IS NULL AND v.access > {access.public} AND v.owner = $4 LIMIT 1"
+        "SELECT v.id FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = \
+         r.file JOIN vaults v ON v.id = f.vault \
+         WHERE b.content > $1 AND b.content < $2 AND b.content <> $3 AND r.key_id IS NULL \
+         AND v.access > {access.public} AND v.owner = $4 LIMIT 1"
     ))
     .bind(&quilt[..])
     .bind(super::content_id_upper_bound(&BlobId::from_bytes(*quilt)))

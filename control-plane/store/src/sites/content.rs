@@ -65,9 +65,10 @@ impl Store {
     ) -> Result<Vec<String>, StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let existing: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
-            "SELECT f.name, COALESCE(r.plain_digest, b.digest) FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
-             WHERE f.vault = $1 AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current \
-             AND b.id = r.blob",
+            "SELECT f.name, COALESCE(r.plain_digest, b.digest) \
+             FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
+             WHERE f.vault = $1 AND f.trashed_at_ms = 0 AND r.file = f.id \
+             AND r.number = f.current AND b.id = r.blob",
         )
         .bind(site.vault.id.as_str())
         .fetch_all(&mut *tx)
@@ -195,8 +196,8 @@ impl Store {
     ) -> Result<(u64, bool), StoreError> {
         let mut tx = self.begin_index_scan_snapshot().await?;
         let (cost, pending): (i64, i64) = sqlx::query_as(concat!(
-            "SELECT CAST(COALESCE(SUM(CASE WHEN received_at_ms >= $3 THEN cost_frost END), 0) AS BIGINT), \
-             COUNT(NULLIF(spool, '')) \
+            "SELECT CAST(COALESCE(SUM(CASE WHEN received_at_ms >= $3 THEN cost_frost END), \
+             0) AS BIGINT), COUNT(NULLIF(spool, '')) \
              FROM (SELECT DISTINCT b.id, b.cost_frost, b.spool, b.received_at_ms",
             from_deploy_content!(),
             ") content"

@@ -221,8 +221,9 @@ impl Store {
             sqlx::query(
                 "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, \
                  headers, files, bytes, cost_frost, created_at_ms, created_by, published_at_ms, \
-                 fallback_until_ms, remove_at_ms, charged_bytes, encrypted, has_passwords, protected) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13, $14, $15, $16, $17)",
+                 fallback_until_ms, remove_at_ms, charged_bytes, encrypted, has_passwords, \
+                 protected) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, \
+                 $13, $14, $15, $16, $17)",
             )
             .bind(&id)
             .bind(site.vault.id.as_str())

@@ -164,12 +164,13 @@ async fn fallback_files(
     tag: &str,
 ) -> Result<Vec<ServedRow>, StoreError> {
     let sources: Vec<String> = sqlx::query_scalar(
-        "SELECT p.id FROM sites s CROSS JOIN deploys p WHERE s.vault = $1 AND p.vault = $1 \
-         AND p.id <> $2 AND (p.id = s.live OR p.fallback_until_ms > 0) \
-         AND p.has_passwords = 0 \
-         AND (p.protected = 0 OR (s.fallback_tag = $4 AND s.password_hash <> '' AND s.previews_only = 0)) \
-         AND (s.fallback_tag = $4 OR p.encrypted <= (SELECT q.encrypted FROM deploys q WHERE q.id = $2)) \
-         ORDER BY CASE WHEN p.id = s.live THEN 0 ELSE 1 END, p.fallback_since_ms DESC LIMIT $3",
+        "SELECT p.id FROM sites s CROSS JOIN deploys p \
+         WHERE s.vault = $1 AND p.vault = $1 AND p.id <> $2 AND (p.id = s.live \
+         OR p.fallback_until_ms > 0) AND p.has_passwords = 0 AND (p.protected = 0 \
+         OR (s.fallback_tag = $4 AND s.password_hash <> '' AND s.previews_only = 0)) \
+         AND (s.fallback_tag = $4 OR p.encrypted <= (SELECT q.encrypted FROM deploys q \
+         WHERE q.id = $2)) ORDER BY CASE WHEN p.id = s.live THEN 0 ELSE 1 END, \
+         p.fallback_since_ms DESC LIMIT $3",
     )
     .bind(vault)
     .bind(base)

@@ -101,11 +101,14 @@ pub(super) async fn secure_vault(
     vault.settings.server_side_encryption = true;
     vault.settings.access = VaultAccessPolicy::Private;
     vault.revision += 1;
-    sqlx::query("UPDATE vaults SET server_side_encryption = 1, access = $1, revision = revision + 1 WHERE id = $2")
-        .bind(vault.settings.access.to_number())
-        .bind(vault.id.as_str())
-        .execute(&mut **tx)
-        .await?;
+    sqlx::query(
+        "UPDATE vaults SET server_side_encryption = 1, access = $1, revision = revision + 1 \
+         WHERE id = $2",
+    )
+    .bind(vault.settings.access.to_number())
+    .bind(vault.id.as_str())
+    .execute(&mut **tx)
+    .await?;
     // A revoked S3 grant must not return if the vault becomes public again.
     let public_access = crate::s3::access::load(tx, &vault.id).await?;
     sqlx::query("UPDATE vaults SET public_access = $1 WHERE id = $2")

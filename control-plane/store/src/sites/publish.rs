@@ -105,14 +105,15 @@ impl Store {
             deploy.is_protected = site.protects(is_preview) || keeps_mark;
             // Edges have loaded an announced deploy's fallback manifest. It stays valid unless retention deletes a source.
             if replaces.is_some()
-                && (i64::from(retained) <= MAX_FALLBACK_DEPLOYS || !serves_assets(&mut tx, &deploy.id).await?)
+                && (i64::from(retained) <= MAX_FALLBACK_DEPLOYS
+                    || !serves_assets(&mut tx, &deploy.id).await?)
             {
                 invalidate::replace_fallback_tag(&mut tx, site.vault.id.as_str()).await?;
             }
             sqlx::query(
-                "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, preview = $4, \
-                 remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6, instant = instant | $6, \
-                 protected = $7 WHERE id = $5",
+                "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, \
+                 preview = $4, remove_at_ms = 0, fallback_until_ms = 0, cost_pending = $6, \
+                 instant = instant | $6, protected = $7 WHERE id = $5",
             )
             .bind(sql(now))
             .bind(sql(cost_frost))
@@ -163,7 +164,8 @@ async fn serve_assets_for(tx: &mut Tx, deploy: &str, duration_ms: u64) -> Result
     let now = now_ms();
     sqlx::query(
         "UPDATE deploys SET fallback_since_ms = $1, \
-         fallback_until_ms = CASE WHEN fallback_until_ms < $2 THEN $2 ELSE fallback_until_ms END WHERE id = $3",
+         fallback_until_ms = CASE WHEN fallback_until_ms < $2 THEN $2 ELSE fallback_until_ms END \
+         WHERE id = $3",
     )
     .bind(sql(now))
     .bind(sql(now + duration_ms))

@@ -26,9 +26,11 @@ impl Store {
             let former = sqlx::query_scalar("SELECT owner FROM sites WHERE name = $1").bind(name);
             let former: Option<String> = former.fetch_optional(&mut *tx).await?;
             let reserve = sqlx::query(
-                "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, created_at_ms, \
-                 deployed_at_ms, reserved_at_ms) VALUES ($1, '', $2, '', $3, $3, 0, 0, 0, $4) \
-                 ON CONFLICT (name) DO UPDATE SET owner = $2, reserved_at_ms = $4 WHERE sites.vault = ''",
+                "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, \
+                 deploys, created_at_ms, deployed_at_ms, reserved_at_ms) \
+                 VALUES ($1, '', $2, '', $3, $3, 0, 0, 0, $4) \
+                 ON CONFLICT (name) DO UPDATE SET owner = $2, reserved_at_ms = $4 \
+                 WHERE sites.vault = ''",
             )
             .bind(name)
             .bind(owner)

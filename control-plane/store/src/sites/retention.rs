@@ -28,12 +28,14 @@ pub(super) async fn limit_unpublished(
     is_preview: bool,
 ) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE deploys SET remove_at_ms = $1 WHERE vault = $2 AND remove_at_ms > $1 AND preview >= $4 AND id NOT IN \
-         (SELECT id FROM deploys WHERE vault = $2 AND remove_at_ms > $1 ORDER BY number DESC LIMIT $3)",
+        "UPDATE deploys SET remove_at_ms = $1 \
+         WHERE vault = $2 AND remove_at_ms > $1 AND preview >= $4 AND id NOT IN (SELECT id \
+         FROM deploys WHERE vault = $2 AND remove_at_ms > $1 ORDER BY number DESC LIMIT $3)",
     )
     .bind(DELETED)
     .bind(site.vault.id.as_str())
-    .bind(MAX_UNPUBLISHED).bind(i64::from(is_preview))
+    .bind(MAX_UNPUBLISHED)
+    .bind(i64::from(is_preview))
     .execute(&mut **tx)
     .await?;
     Ok(())
@@ -47,9 +49,11 @@ pub(super) async fn limit_published(
     retained: u32,
 ) -> Result<(), StoreError> {
     sqlx::query(
-        "UPDATE deploys SET remove_at_ms = $1, fallback_until_ms = 0 WHERE vault = $2 AND remove_at_ms = 0 \
-         AND preview = $3 AND id <> $4 AND id NOT IN (SELECT id FROM deploys WHERE vault = $2 \
-         AND remove_at_ms = 0 AND preview = $3 AND id <> $4 ORDER BY published_at_ms DESC, number DESC LIMIT $5)",
+        "UPDATE deploys SET remove_at_ms = $1, fallback_until_ms = 0 \
+         WHERE vault = $2 AND remove_at_ms = 0 AND preview = $3 AND id <> $4 \
+         AND id NOT IN (SELECT id FROM deploys \
+         WHERE vault = $2 AND remove_at_ms = 0 AND preview = $3 AND id <> $4 \
+         ORDER BY published_at_ms DESC, number DESC LIMIT $5)",
     )
     .bind(DELETED)
     .bind(site.vault.id.as_str())
@@ -69,8 +73,9 @@ impl Store {
         fence: FencingToken,
     ) -> Result<bool, StoreError> {
         let due: Option<(String, String)> = sqlx::query_as(
-            "SELECT id, vault FROM deploys WHERE remove_at_ms > 0 AND remove_at_ms <= $1 UNION ALL \
-             SELECT id, vault FROM deploys WHERE fallback_until_ms > 0 AND fallback_until_ms <= $1 LIMIT 1",
+            "SELECT id, vault FROM deploys \
+             WHERE remove_at_ms > 0 AND remove_at_ms <= $1 UNION ALL SELECT id, vault \
+             FROM deploys WHERE fallback_until_ms > 0 AND fallback_until_ms <= $1 LIMIT 1",
         )
         .bind(sql(now_ms))
         .fetch_optional(&self.readers)

@@ -26,12 +26,12 @@ impl SpoolCapacity {
         upload: &Upload,
     ) -> Result<bool, StoreError> {
         let (reserved, key_bytes): (i64, i64) = sqlx::query_as(
-            "SELECT CAST(COALESCE(SUM(CASE WHEN expires_at_ms > $1 THEN whole - received ELSE 0 END), 0) \
-             AS BIGINT), \
-             CAST(COALESCE(SUM(CASE WHEN key <> $2 THEN 0 WHEN expires_at_ms > $1 THEN whole \
-             ELSE received END), 0) AS BIGINT) \
-             FROM (SELECT key, received, expires_at_ms, CASE WHEN length < 0 THEN $3 ELSE length END \
-             AS whole FROM uploads WHERE spool <> '') AS begun",
+            "SELECT CAST(COALESCE(SUM(CASE WHEN expires_at_ms > $1 THEN whole - received ELSE 0 \
+             END), 0) AS BIGINT), CAST(COALESCE(SUM(CASE WHEN key <> $2 THEN 0 WHEN \
+             expires_at_ms > $1 THEN whole ELSE received END), 0) AS BIGINT) \
+             FROM (SELECT key, received, expires_at_ms, \
+             CASE WHEN length < 0 THEN $3 ELSE length END AS whole FROM uploads \
+             WHERE spool <> '') AS begun",
         )
         .bind(sql(self.idle_cutoff_ms))
         .bind(&upload.key)
@@ -57,19 +57,21 @@ impl Store {
         unknown_length: u64,
     ) -> Result<(u64, u64), StoreError> {
         // Older rows have no vault, and count for the owner that uploaded them.
-        let (total, own): (i64, i64) = sqlx::query_as(
-            with_states!(
-            "WITH is_limited AS (SELECT 1 WHERE EXISTS (SELECT 1 FROM vaults WHERE owner <> $1) \
-             OR EXISTS (SELECT 1 FROM blobs WHERE retained <> '' AND state <> {blob.received})) \
-             SELECT CAST(COALESCE(SUM(held), 0) AS BIGINT), CAST(COALESCE(SUM(held * is_own), 0) AS BIGINT) FROM ( \
-             SELECT CASE WHEN expires_at_ms <= $3 THEN received WHEN length >= 0 THEN length \
-             ELSE COALESCE((SELECT NULLIF(k.max_file, 0) FROM api_keys k WHERE k.id = uploads.key), $4) END AS held, \
-             CASE WHEN $2 <> '' AND $2 IN (id, parts) THEN 1 ELSE 0 END AS is_own \
-             FROM is_limited CROSS JOIN uploads WHERE spool <> '' AND owner = $1 \
-             UNION ALL SELECT b.length, 0 FROM is_limited CROSS JOIN vaults v CROSS JOIN blobs b \
-             WHERE v.owner = $1 AND b.vault = v.id AND b.spool <> '' \
-             UNION ALL SELECT length, 0 FROM blobs WHERE spool <> '' AND vault = '' AND owner = $1 \
-             UNION ALL SELECT b.length, 0 FROM blobs b LEFT JOIN vaults v ON v.id = b.vault \
+        let (total, own): (i64, i64) = sqlx::query_as(with_states!(
+            "WITH is_limited AS (SELECT 1 WHERE EXISTS (SELECT 1 FROM vaults \
+             WHERE owner <> $1) OR EXISTS (SELECT 1 FROM blobs \
+             WHERE retained <> '' AND state <> {blob.received})) SELECT CAST(COALESCE(SUM(held), \
+             0) AS BIGINT), CAST(COALESCE(SUM(held * is_own), 0) AS BIGINT) \
+             FROM ( SELECT CASE WHEN expires_at_ms <= $3 THEN received WHEN length >= 0 THEN \
+             length ELSE COALESCE((SELECT NULLIF(k.max_file, 0) FROM api_keys k \
+             WHERE k.id = uploads.key), $4) END AS held, CASE WHEN $2 <> '' AND $2 IN (id, \
+             parts) THEN 1 ELSE 0 END AS is_own FROM is_limited CROSS JOIN uploads \
+             WHERE spool <> '' AND owner = $1 UNION ALL SELECT b.length, 0 \
+             FROM is_limited CROSS JOIN vaults v CROSS JOIN blobs b \
+             WHERE v.owner = $1 AND b.vault = v.id AND b.spool <> '' UNION ALL SELECT length, 0 \
+             FROM blobs WHERE spool <> '' AND vault = '' \
+             AND owner = $1 UNION ALL SELECT b.length, 0 \
+             FROM blobs b LEFT JOIN vaults v ON v.id = b.vault \
              WHERE b.retained <> '' AND COALESCE(v.owner, b.owner) = $1) AS entries"
         ))
         .bind(owner)

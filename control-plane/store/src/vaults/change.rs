@@ -263,10 +263,10 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
         repacks,
     } = &vault.settings;
     sqlx::query(
-        "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, renews = $6, \
-         batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, site = $12, \
-         compress = $13, batch_delay_s = $14, server_side_encryption = $15, repacks = $16, \
-         revision = revision + 1 WHERE id = $17",
+        "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, \
+         renews = $6, batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, \
+         site = $12, compress = $13, batch_delay_s = $14, server_side_encryption = $15, \
+         repacks = $16, revision = revision + 1 WHERE id = $17",
     )
     .bind(&vault.name)
     .bind(fold_for_search(&vault.name))

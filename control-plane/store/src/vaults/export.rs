@@ -117,9 +117,10 @@ impl Store {
             return Ok(None);
         };
         let mut rows: Vec<Row> = sqlx::query_as(
-            "SELECT r.number, r.media_type, r.created_at_ms, r.etag, r.s3_details, r.key_id, r.wrapped_key, \
-             r.plain_size, r.plain_digest, r.plain_cid, b.length, b.state, b.content, b.end_epoch \
-             FROM versions r CROSS JOIN blobs b WHERE r.file = $1 AND b.id = r.blob \
+            "SELECT r.number, r.media_type, r.created_at_ms, r.etag, r.s3_details, r.key_id, \
+             r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, b.length, b.state, \
+             b.content, b.end_epoch FROM versions r CROSS JOIN blobs b \
+             WHERE r.file = $1 AND b.id = r.blob \
              ORDER BY CASE WHEN r.number = $2 THEN 0 ELSE 1 END, r.number DESC LIMIT $3",
         )
         .bind(&file.id)

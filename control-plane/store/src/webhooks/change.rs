@@ -53,8 +53,8 @@ pub(super) async fn disable_webhook(
 /// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
 pub(crate) async fn disable_webhooks_of_api_key(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
     let disabled: Vec<(String, String)> = sqlx::query_as(
-        "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE created_by = $2 AND enabled = 1 \
-         RETURNING id, name",
+        "UPDATE webhooks SET enabled = 0, disabled_reason = $1 \
+         WHERE created_by = $2 AND enabled = 1 RETURNING id, name",
     )
     .bind(API_KEY_INVALID_REASON)
     .bind(key)

@@ -55,7 +55,8 @@ impl Store {
         self.chain_audit_unless_damaged().await?;
         // The outbox is usually empty, and checking on a reader blocks no writer.
         let rows: Vec<Row> = sqlx::query_as(
-            "SELECT number, kind, subject, vault, owner, key, body FROM outbox ORDER BY number LIMIT $1",
+            "SELECT number, kind, subject, vault, owner, key, body FROM outbox \
+             ORDER BY number LIMIT $1",
         )
         .bind(i64::try_from(ROWS).unwrap_or(i64::MAX))
         .fetch_all(&self.readers)

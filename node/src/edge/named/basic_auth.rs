@@ -111,7 +111,8 @@ mod tests {
             .map(rule)
             .concat();
         let rules = Rules::parse_for_site(
-            b"/open /plan.html 200\n/admin/plan /plan.html 200\n/admin/go / 302\n/admin/app /index.html 200",
+            b"/open /plan.html 200\n/admin/plan /plan.html 200\n/admin/go / 302\n/admin/app \
+              /index.html 200",
             headers.as_bytes(),
         );
         let files = ["index.html", "plan.html", "plan.html.gz", "docs/index.html"];

@@ -107,7 +107,8 @@ async fn other_hosts_redirect_to_the_primary_domain(database: Database) {
             "blog",
             &[(
                 "_redirects",
-                "/back http://www.example.com/back\nhttp://www.example.com/* https://a.test/:splat 302\n/* https://b.test/ 302",
+                "/back http://www.example.com/back\nhttp://www.example.com/* \
+                 https://a.test/:splat 302\n/* https://b.test/ 302",
             )],
         )
         .await;

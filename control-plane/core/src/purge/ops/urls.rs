@@ -336,7 +336,8 @@ impl<'a> UrlResolver<'a> {
     fn consume_file_budget(&mut self, files: usize) -> Result<(), Refusal> {
         self.budget = self.budget.checked_sub(files).ok_or_else(|| {
             let problem = format!(
-                "has URLs of more than {MAX_URLS} files; split the request, or purge by vault and prefix"
+                "has URLs of more than {MAX_URLS} files; \
+                 split the request, or purge by vault and prefix"
             );
             Refusal::invalid("ids", problem)
         })?;

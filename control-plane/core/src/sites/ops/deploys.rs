@@ -48,7 +48,10 @@ pub async fn create(
     if is_protected {
         let count = super::count_plain_text_files(records, &site).await?;
         warnings.extend((count > 0).then(|| {
-            format!("earlier deploys stored {count} of the site's files on Walrus in plain text, where no password protects them")
+            format!(
+                "earlier deploys stored {count} of the site's files on Walrus in plain text, \
+                 where no password protects them"
+            )
         }));
     }
     if new.has_passwords {

@@ -97,7 +97,8 @@ pub(super) async fn rule_warnings(
         }
     } else if live_password_rules(records, site).await?.is_some() {
         warnings.push(
-            "the live deploy has Basic-Auth rules, but this deploy has none; those passwords do not protect its files"
+            "the live deploy has Basic-Auth rules, but this deploy has none; \
+             those passwords do not protect its files"
                 .to_owned(),
         );
     }

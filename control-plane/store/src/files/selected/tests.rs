@@ -44,7 +44,10 @@ async fn a_scan_finds_every_file_even_if_many_share_a_name(on: Backend) {
     seed(&store, "ann", 0, 700).await;
     seed(&store, "ben", 700, 5).await;
     store
-        .run("UPDATE files SET trashed_at_ms = 1, name = CAST('10000200' AS BLOB) WHERE folded LIKE '100002%'")
+        .run(
+            "UPDATE files SET trashed_at_ms = 1, name = CAST('10000200' AS BLOB) \
+             WHERE folded LIKE '100002%'",
+        )
         .await;
     store.run("INSERT INTO tagged (tag, subject) SELECT 'a', id FROM files WHERE folded LIKE '%0' OR folded > '10000350'").await;
     assert_eq!(scan(&store, &of("ann")).await.len(), 700);

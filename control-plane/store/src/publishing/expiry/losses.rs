@@ -148,9 +148,10 @@ async fn add_losses(tx: &mut Tx, lost: &[ExpiredFile]) -> Result<(), StoreError>
     }
     for ((vault, name), files) in counts {
         sqlx::query(
-            "INSERT INTO expiry_losses (vault, vault_name, files, last_at_ms) VALUES ($1, $2, $3, $4) \
-             ON CONFLICT (vault) DO UPDATE SET vault_name = excluded.vault_name, \
-             files = expiry_losses.files + excluded.files, last_at_ms = excluded.last_at_ms",
+            "INSERT INTO expiry_losses (vault, vault_name, files, last_at_ms) \
+             VALUES ($1, $2, $3, $4) ON CONFLICT (vault) DO UPDATE SET vault_name = \
+             excluded.vault_name, files = expiry_losses.files + excluded.files, \
+             last_at_ms = excluded.last_at_ms",
         )
         .bind(vault)
         .bind(name)

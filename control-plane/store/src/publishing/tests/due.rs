@@ -140,8 +140,8 @@ async fn a_backlog_is_not_scanned_and_hides_no_other_vault(on: Backend) {
     store.run("UPDATE vaults SET batch_delay_s = 60 WHERE name = 'busy'").await;
     store
         .run(
-            "UPDATE blobs SET state = 1, spool = 'entry', content = SUBSTR(id, 1, 0), next_at_ms = 7, \
-             vault = (SELECT id FROM vaults WHERE name = 'busy')",
+            "UPDATE blobs SET state = 1, spool = 'entry', content = SUBSTR(id, 1, 0), \
+             next_at_ms = 7, vault = (SELECT id FROM vaults WHERE name = 'busy')",
         )
         .await;
     scene.upload("a", 1, 0).await;

@@ -128,7 +128,9 @@ impl UrlResolver<'_> {
         let fields = link.rsplit_once('~').and_then(|(fields, _)| fields.parse::<Link>().ok());
         match (SignedLink::new(link).and_then(|link| link.check(name, any_use, secret)), fields) {
             (Ok(_) | Err(LinkRefused::Ended | LinkRefused::Network), Some(link)) => Ok(link.covers),
-            _ => Err("was not signed for this vault and path; copy the whole URL, or use /cdn/n/VAULT/NAME".into()),
+            _ => Err("was not signed for this vault and path; \
+                      copy the whole URL, or use /cdn/n/VAULT/NAME"
+                .into()),
         }
     }
 
