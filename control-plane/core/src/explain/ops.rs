@@ -8,6 +8,7 @@ mod edge;
 mod file;
 mod host;
 mod near_miss;
+mod origins;
 mod page;
 mod report;
 mod restriction;
@@ -23,6 +24,7 @@ use self::report::Report;
 use crate::{
     auth::Caller,
     committee::CommitteeTracker,
+    origins::Monitor,
     purge::ops::urls::{
         UrlContext, address,
         hosts::{HostKind, Hosts},
@@ -44,6 +46,7 @@ struct Explainer<'a> {
     urls: &'a UrlContext,
     store: &'a Store,
     committees: &'a CommitteeTracker,
+    health: &'a Monitor,
     caller: &'a Caller,
     /// The vaults that the caller may learn about.
     scope: VaultScope,
@@ -57,6 +60,7 @@ struct Explainer<'a> {
 pub async fn url(
     urls: &UrlContext,
     committees: &CommitteeTracker,
+    health: &Monitor,
     caller: &Caller,
     request: admin::ExplainUrlRequest,
 ) -> Result<admin::ExplainUrlResponse, Refusal> {
@@ -66,7 +70,7 @@ pub async fn url(
     let store = &urls.records.store;
     let scope = caller.accessible_vaults(store).await?;
     let hosts = urls.load_hosts(caller).await?;
-    let explainer = Explainer { urls, store, committees, caller, scope, hosts };
+    let explainer = Explainer { urls, store, committees, health, caller, scope, hosts };
     let url = explainer.parse(request.url.trim()).await?;
     Box::pin(explainer.follow_redirects(url)).await
 }
@@ -97,6 +101,7 @@ impl Explainer<'_> {
         loop {
             let mut report = Report::new(url);
             Box::pin(self.explain(&mut report)).await?;
+            self.explain_fetch(&mut report).await?;
             let Some(next) = report.redirect_target() else { return Ok(report.finish(earlier)) };
             let is_loop = earlier.iter().any(|it| it.url == report.url);
             if is_loop || earlier.len() >= MAX_REDIRECTS {

@@ -48,7 +48,7 @@ handlers! {
     RefreshOrigins          => origins::ops::refresh(health).await;
     TailEvents              => log::ops::tail(records, streams).await as stream;
     Explain                 => fleet::ops::explain(records, nodes, urls).await;
-    ExplainUrl              => explain::ops::url(urls, committees).await;
+    ExplainUrl              => explain::ops::url(urls, committees, health).await;
     GetStatus               => fleet::ops::status(records, nodes, committees, doctor).await;
 
     // AlertService

@@ -6,7 +6,10 @@ use std::{
 };
 
 use http::{Request, Version};
-use wcdn_types::pb::edge::v1::{DryRunRequest, DryRunResult};
+use wcdn_types::{
+    ContentId,
+    pb::edge::v1::{DryRunRequest, DryRunResult},
+};
 
 use super::{Asked, quickly};
 use crate::edge::{
@@ -62,7 +65,14 @@ fn route_by_id(edge: &Edge, asked: &Asked, target: &Target) -> Result<DryRunResu
     }
     let mut result = DryRunResult { status: 200, needs_fetch: true, ..DryRunResult::default() };
     match target {
-        Target::Ipfs => ipfs::check(edge, asked)?,
+        Target::Ipfs => {
+            ipfs::check(edge, asked)?;
+            // Gateways supply the content, so the health of aggregators says nothing about it.
+            result.needs_fetch = false;
+        }
+        Target::Patch(id) => {
+            result.needs_fetch = !edge.cache.may_hold(&lookup::key(&ContentId::Patch(*id)));
+        }
         Target::Blob(id) | Target::ByteRange(id) | Target::QuiltPatches(id) => {
             result.needs_fetch = !edge.cache.may_hold(&lookup::blob_key(*id));
             result.blob = id.to_string();

@@ -155,6 +155,33 @@ async fn files_that_are_not_on_walrus_are_repaired() {
 }
 
 #[tokio::test]
+async fn an_origin_outage_is_the_cause_only_for_uncached_files() {
+    let network = Network::start(Database::Sqlite, |topology| {
+        topology.control.uploads.serve_pending = false;
+    })
+    .await;
+    let ann = network.tenant("ann").await;
+    ann.store("ann", "cached", "one").await;
+    ann.store("ann", "uncached", "two").await;
+    let cached = format!("{EDGE}/cdn/n/ann/cached");
+    let uncached = format!("{EDGE}/cdn/n/ann/uncached");
+    check(&network, &cached, 200, "SERVED").await;
+    // If this fetched the file, the outage would not affect it.
+    assert_eq!(explain(&ann, &uncached).await["reason"], "SERVED");
+
+    network.fleet.fault_all(json!({"status": 500})).await;
+    eventually("the outage is the cause", async || {
+        network.operator.cli.run("origins probe").await;
+        explain(&ann, &uncached).await["reason"] == "ORIGINS_DOWN"
+    })
+    .await;
+    assert!(network.visit(&uncached).await.status.is_server_error());
+    let found = explain(&ann, &uncached).await;
+    assert_eq!(found["fixes"][0]["command"], "wcdn origins probe");
+    check(&network, &cached, 200, "SERVED").await;
+}
+
+#[tokio::test]
 async fn broken_site_urls_are_repaired() {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let operator = &network.operator;
@@ -204,6 +231,9 @@ async fn passwords_are_explained() {
     operator.cli.write("DIR/_headers", "/staff/*\n  Basic-Auth: ann:correct-horse\n");
     operator.run("deploy DIR --site shop").await;
     check(&network, &format!("{SHOP}/staff/"), 401, "BASIC_AUTH_RULE").await;
+    // Explanations have no limit on guesses, so they must not check a password.
+    let with_password = explain(operator, "http://ann:correct-horse@shop.localhost/staff/").await;
+    assert_eq!(with_password, explain(operator, &format!("{SHOP}/staff/")).await);
 
     operator.run("sites protect shop --previews-only --password-file password --wait").await;
     let preview = operator.run_json("deploy DIR --site shop --preview").await;

@@ -44,7 +44,6 @@ impl Explainer<'_> {
                 report.cause("FILE_NOT_FOUND", text);
             }
         }
-        self.note_fetch(report);
         Ok(())
     }
 
@@ -57,7 +56,6 @@ impl Explainer<'_> {
         if report.routed.status >= 400 {
             report.suggest_command("Check the site's state and expiry", "wcdn walrus-sites list");
         }
-        self.note_fetch(report);
         Ok(())
     }
 

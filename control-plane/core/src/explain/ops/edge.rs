@@ -61,14 +61,4 @@ impl Explainer<'_> {
         report.cause("NO_EDGE", text);
         report.suggest_command("As an operator, check the deployment", "wcdn doctor");
     }
-
-    /// Notes that the status assumes a successful fetch. Tenants do not learn what is cached.
-    pub(super) fn note_fetch(&self, report: &mut Report) {
-        if self.is_operator() && report.is_served() && report.routed.needs_fetch {
-            report.note(
-                "This edge has not cached the content, and did not test whether an origin returns it. If viewers get \
-                 404, 502, 503 or 504, run `wcdn origins probe`.",
-            );
-        }
-    }
 }

@@ -63,7 +63,6 @@ impl Explainer<'_> {
             );
         } else {
             Box::pin(self.explain_page(report, site, &deploy, deploy_in_host.is_some())).await?;
-            self.note_fetch(report);
         }
         Ok(())
     }

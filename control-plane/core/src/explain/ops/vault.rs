@@ -73,7 +73,6 @@ impl Explainer<'_> {
         if is_denied {
             suggest_file(report, "Share the file", &vault, found.name.as_str());
         }
-        self.note_fetch(report);
         Ok(())
     }
 
