@@ -182,6 +182,34 @@ async fn an_origin_outage_is_the_cause_only_for_uncached_files() {
 }
 
 #[tokio::test]
+async fn website_vault_urls_are_repaired() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let operator = &network.operator;
+    let url = |path: &str| format!("{EDGE}/cdn/n/www/{path}");
+    operator.rest.has_vault(json!({"name": "www"})).await;
+    let rules = "/old /about 302\n/team /missing.html 200\n/news /about.html 200";
+    operator.store("www", "_redirects", rules).await;
+    operator.store("www", "about.html", "about").await;
+    operator.store("www", "news.html", "news").await;
+    // The fix makes the vault a website.
+    repair(&network, &url("about"), 404, "FILE_NOT_FOUND").await;
+
+    let found = explain(operator, &url("old")).await;
+    assert_eq!(found["redirects"][0]["rule"], "_redirects line 1");
+    assert_eq!(found["file"], "about.html");
+
+    operator.run("files trash www/news.html --wait").await;
+    let found = check(&network, &url("news"), 200, "SERVED").await;
+    assert_eq!(found["rule"], "_redirects line 3");
+    assert_eq!(found["file"], "about.html");
+
+    operator.run("files trash www/about.html --wait").await;
+    repair(&network, &url("about"), 404, "FILE_TRASHED").await;
+    operator.cli.write("_redirects", "/team /about.html 200");
+    repair(&network, &url("team"), 404, "RULE_TARGET_MISSING").await;
+}
+
+#[tokio::test]
 async fn broken_site_urls_are_repaired() {
     let network = Network::start(Database::Sqlite, |_| {}).await;
     let operator = &network.operator;

@@ -135,6 +135,9 @@ impl Explainer<'_> {
         parts: &UrlParts,
     ) -> Result<Option<File>, Refusal> {
         let rules = Box::pin(self.urls.website_rules(self.caller, &vault.id)).await;
+        if rules.is_none() {
+            report.note("The _redirects file could not be read, so a rule may be the cause.");
+        }
         let rules = rules.unwrap_or_default();
         let url = RequestUrl::from(&parts.name);
         let query = parts.query.as_deref();
@@ -149,7 +152,9 @@ impl Explainer<'_> {
         names.retain(|name| own_names.contains(name) || targets.contains(name));
         let mut found = None;
         for name in names {
-            found = self.find_file(vault, &name).await?;
+            let candidate = self.find_file(vault, &name).await?;
+            // The edge skips a trashed file, which matters only if no other file is served.
+            found = candidate.filter(|it| it.trashed_at_ms == 0 || !report.is_served());
             if found.is_some() {
                 break;
             }
