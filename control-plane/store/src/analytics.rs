@@ -46,7 +46,8 @@ pub use self::{
     rows::{TrafficFilter, TrafficRow, sum_by_time},
     samples::SampledCount,
     tally::BucketCounters,
-    top_lists::ContentTraffic,
+    top_lists::{ContentTraffic, sum_by_content},
+    vaults::PendingAlias,
     viewers::is_sketch,
 };
 use crate::{StoreError, Tx, number};

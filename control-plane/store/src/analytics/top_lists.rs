@@ -24,6 +24,13 @@ pub struct ContentTraffic {
     pub vault: String,
 }
 
+/// Merges the entries that have the same content. The result is unordered.
+pub fn sum_by_content(entries: Vec<ContentTraffic>) -> Vec<ContentTraffic> {
+    let mut list = TopList::default();
+    list.add(entries);
+    list.contents
+}
+
 impl TopList {
     /// Adds entries, and merges those with the same content.
     pub(super) fn add(&mut self, entries: impl IntoIterator<Item = ContentTraffic>) {

@@ -9,6 +9,14 @@ use crate::{
     files::served::pending_id,
 };
 
+/// A version of a file, found by the ID that it had while it was pending.
+#[derive(Debug)]
+pub struct PendingAlias {
+    pub attribution: ContentAttribution,
+    /// Its content ID on Walrus; empty until it is stored.
+    pub content: Vec<u8>,
+}
+
 /// Number of versions before and after a file's current one that are searched for a pending ID.
 const NEARBY_VERSIONS: i64 = 16;
 
@@ -17,6 +25,7 @@ from_row! {
         id: Vec<u8>,
         digest: Vec<u8>,
         cid: String,
+        content: Vec<u8>,
         file: Vec<u8>,
         vault: String,
         vault_name: String,
@@ -82,13 +91,14 @@ impl Store {
     pub async fn files_by_pending_id(
         &self,
         files: &[Vec<u8>],
-    ) -> Result<HashMap<(String, Vec<u8>), ContentAttribution>, StoreError> {
+    ) -> Result<HashMap<(String, Vec<u8>), PendingAlias>, StoreError> {
         let mut connection = self.readers.acquire().await?;
         let mut found = HashMap::new();
         for ids in files.chunks(ROWS) {
             let mut select = Statement::new(
                 &connection,
-                "SELECT b.id, b.digest, b.cid, f.name AS file, f.vault, v.name AS vault_name, v.owner \
+                "SELECT b.id, b.digest, b.cid, b.content, f.name AS file, f.vault, \
+                 v.name AS vault_name, v.owner \
                  FROM files f CROSS JOIN versions r CROSS JOIN blobs b CROSS JOIN vaults v \
                  WHERE r.file = f.id AND b.id = r.blob AND v.id = f.vault AND f.id IN ",
             );
@@ -96,11 +106,12 @@ impl Store {
             select.push(" AND r.number >= f.current - ").bind(NEARBY_VERSIONS);
             select.push(" AND r.number <= f.current + ").bind(NEARBY_VERSIONS);
             let rows: Vec<VersionRow> = select.build_as().fetch_all(&mut *connection).await?;
-            for VersionRow { id, digest, cid, file, vault, vault_name, owner } in rows {
+            for VersionRow { id, digest, cid, content, file, vault, vault_name, owner } in rows {
                 let Some(pending) = pending_id(&id, &digest, &cid) else { continue };
                 let key = (vault.clone(), pending.id().to_vec());
                 let file = bytes_to_string(&file);
-                found.insert(key, ContentAttribution { vault, vault_name, owner, file });
+                let attribution = ContentAttribution { vault, vault_name, owner, file };
+                found.insert(key, PendingAlias { attribution, content });
             }
         }
         Ok(found)

@@ -30,7 +30,7 @@ async fn tenants_see_only_their_own_failing_paths_and_referrers(database: Databa
     bob.host("blog", &[("index.html", "home")]).await;
     // These files stay pending. The small S3 object has no blob ID until it is stored.
     ann.rest.has_vault(json!({"name": "media", "batch": true, "batchDelay": 3_600})).await;
-    ann.rest.upload_to("media", "film.bin", &bytes(1, FILM_BYTES)).await;
+    let film_id = ann.rest.upload_to("media", "film.bin", &bytes(1, FILM_BYTES)).await;
     assert_eq!(ann.s3(Method::PUT, "/media/note.txt", "note").await.status, 200);
 
     let film = fleet.edge(0, "/cdn/n/media/film.bin");
@@ -77,4 +77,14 @@ async fn tenants_see_only_their_own_failing_paths_and_referrers(database: Databa
     eventually("the requests are logged", async || read_log().matches(&vault).count() == 3).await;
     assert!(read_log().contains(r#""referrer":"https://forum.example/""#));
     assert!(!read_log().contains("secret"));
+
+    // In its batch, the film gets another ID, but keeps one row.
+    ann.run("vaults update media --batch-delay 1s").await;
+    ann.rest.sees(&film_id, "certified", 1).await;
+    network.assert_status(&film, 200).await;
+    eventually("both requests are in one row", async || {
+        let top = ann.get("/analytics/top?kind=content&by=bytes&limit=1").await;
+        top["items"][0]["requests"] == 2 && top["items"][0]["file"] == "media/film.bin"
+    })
+    .await;
 }

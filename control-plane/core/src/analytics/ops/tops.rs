@@ -8,13 +8,12 @@ use std::{
 use wcdn_config as config;
 use wcdn_proto::{
     ContentId, KeyId,
-    billing::NO_VAULT,
     pb::admin::v1::{self as admin, TopKind},
 };
 use wcdn_store::{
     analytics::{
-        BucketCounters, BucketSize, ContentAttribution, ContentTraffic, TrafficDimension,
-        TrafficFilter, TrafficRow,
+        BucketCounters, BucketSize, ContentAttribution, ContentTraffic, PendingAlias,
+        TrafficDimension, TrafficFilter, TrafficRow, sum_by_content,
     },
     now_ms,
     vaults::model::VaultScope,
@@ -39,6 +38,9 @@ const MAX_HOURLY_RANGE_MS: u64 = 7 * 86_400_000;
 
 /// A name with its request and byte counts.
 type NamedTotals = (String, (u64, u64));
+
+/// Versions by vault ID and pending ID.
+type PendingAliases = HashMap<(String, Vec<u8>), PendingAlias>;
 
 pub async fn list(
     records: &Records,
@@ -65,14 +67,13 @@ pub async fn list(
         return Ok(admin::ListTopResponse { top });
     }
     let store = &records.store;
-    let sums = if matches!(kind, TopKind::Content | TopKind::Name) {
+    if kind == TopKind::Content {
+        let top = rank_contents(records, &query, by_bytes, limit).await?;
+        return with_site_paths(records, top, |entry| &entry.file).await;
+    }
+    let sums = if kind == TopKind::Name {
         let mut traffic = store.in_time(store.top_contents(&query, by_bytes)).await?;
         traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
-        if kind == TopKind::Content {
-            traffic.truncate(limit);
-            let top = attach_files_to_content_ids(records, traffic, &query, by_bytes).await?;
-            return with_site_paths(records, top, |entry| &entry.file).await;
-        }
         traffic.truncate(MAX_FILE_NAME_LOOKUPS);
         sum_by_file_name(records, traffic, &filter.scope).await?
     } else {
@@ -206,34 +207,49 @@ fn sum_by_label(rows: Vec<TrafficRow<BucketCounters>>) -> Vec<NamedTotals> {
     labels.into_iter().map(named).filter(|(_, (requests, _))| *requests > 0).collect()
 }
 
+/// Returns the top contents. Requests under a pending ID count for the ID that the content has on Walrus.
+async fn rank_contents(
+    records: &Records,
+    query: &TrafficFilter,
+    by_bytes: bool,
+    limit: usize,
+) -> Result<Vec<admin::Top>, Refusal> {
+    let store = &records.store;
+    let mut traffic = store.in_time(store.top_contents(query, by_bytes)).await?;
+    let pending = top_files_by_pending_id(records, query, by_bytes).await?;
+    for entry in &mut traffic {
+        let alias = pending.get(&(entry.vault.clone(), entry.content.clone()));
+        if let Some(alias) = alias.filter(|alias| !alias.content.is_empty()) {
+            entry.content.clone_from(&alias.content);
+        }
+    }
+    let mut traffic = sum_by_content(traffic);
+    traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
+    traffic.truncate(limit);
+    attach_files_to_content_ids(records, traffic, &query.scope, pending).await
+}
+
 /// Adds to each content ID a file that has it, if the caller may see the file. The file is from the vault that served
 /// the content most.
 async fn attach_files_to_content_ids(
     records: &Records,
     traffic: Vec<ContentTraffic>,
-    query: &TrafficFilter,
-    by_bytes: bool,
+    scope: &VaultScope,
+    mut pending: PendingAliases,
 ) -> Result<Vec<admin::Top>, Refusal> {
     let contents: Vec<Vec<u8>> = traffic.iter().map(|traffic| traffic.content.clone()).collect();
     let owners = records.store.in_time(records.store.content_owners(&contents)).await?;
     let mut top = Vec::with_capacity(traffic.len());
-    let mut pending = None;
     for ContentTraffic { content, requests, bytes, vault } in traffic {
-        let mut attribution = match owners.get(&content) {
+        let attribution = match owners.get(&content) {
             Some(attribution) if !vault.is_empty() && attribution.vault != vault => {
                 records.store.in_time(records.store.file_with_content(&vault, &content)).await?
             }
             attribution => attribution.cloned(),
         };
-        if attribution.is_none() && !vault.is_empty() && vault != NO_VAULT {
-            if pending.is_none() {
-                pending = Some(top_files_by_pending_id(records, query, by_bytes).await?);
-            }
-            attribution =
-                pending.as_mut().and_then(|files| files.remove(&(vault, content.clone())));
-        }
         let file = attribution
-            .and_then(|attribution| file_path_if_in_scope(&query.scope, &attribution))
+            .or_else(|| Some(pending.remove(&(vault, content.clone()))?.attribution))
+            .and_then(|attribution| file_path_if_in_scope(scope, &attribution))
             .unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
         top.push(admin::Top { name, requests, bytes, file, ..Default::default() });
@@ -249,7 +265,7 @@ async fn top_files_by_pending_id(
     records: &Records,
     contents: &TrafficFilter,
     by_bytes: bool,
-) -> Result<HashMap<(String, Vec<u8>), ContentAttribution>, Refusal> {
+) -> Result<PendingAliases, Refusal> {
     let store = &records.store;
     let subject = match contents.subject {
         TrafficDimension::VaultContents => TrafficDimension::VaultNames,
