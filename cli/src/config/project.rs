@@ -43,6 +43,11 @@ pub(crate) fn locate() -> Option<PathBuf> {
     Some(PathBuf::from("../".repeat(depth) + FILE_NAME))
 }
 
+/// Returns the folder of the nearest project file, if it is above the current folder.
+pub(crate) fn parent_root() -> Option<PathBuf> {
+    locate()?.parent().filter(|root| root.starts_with("..")).map(Path::to_owned)
+}
+
 /// Returns the given site, or else the project's. `argument` is what the error asks for if there is neither.
 pub(crate) fn site_or_default(
     given: Option<String>,
@@ -139,7 +144,8 @@ impl Project {
         self.relative_to_root(path).is_ok()
     }
 
-    fn is_own_folder(&self, folder: &Path) -> bool {
+    /// Returns whether `dir` names this folder.
+    pub(crate) fn is_own_folder(&self, folder: &Path) -> bool {
         self.folder().is_ok_and(|own| own.canonicalize().ok() == folder.canonicalize().ok())
     }
 

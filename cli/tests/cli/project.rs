@@ -1,4 +1,4 @@
-//! Errors in `wcdn.toml`, which are reported before any request.
+//! The effects and errors of `wcdn.toml` that are reported before any request.
 
 use super::program::Shell;
 
@@ -57,5 +57,42 @@ async fn a_parent_project_supplies_the_site_only_for_its_own_folder() {
         let ran = shell.command(line).current_dir(shell.path(folder)).output().await.unwrap();
         let error = String::from_utf8(ran.stderr).unwrap();
         assert!(ran.status.code() == Some(2) && error.contains(expected), "{line}: {error}");
+    }
+}
+
+#[tokio::test]
+async fn the_project_root_applies_to_a_deploy_from_any_subfolder() {
+    let shell = Shell::bare();
+    shell.file("wcdn.toml", "site = 'blog'\ndir = 'build/web'");
+    shell.file(".wcdnignore", "*.map\n/build/web/draft.html\n/index.html");
+    shell.file("build/.wcdnignore", "web/notes.txt\n!kept.map");
+    shell.file("src/middleware.ts", "next()");
+    for name in ["index.html", "draft.html", "notes.txt", "app.map", "kept.map"] {
+        shell.file(&format!("build/web/{name}"), name);
+    }
+    for (folder, line) in [
+        (".", "deploy"),
+        ("src", "deploy"),
+        ("build", "deploy web"),
+        ("build/web", "deploy . --site blog"),
+    ] {
+        let ran = shell.command(line).current_dir(shell.path(folder)).output().await.unwrap();
+        let notes = String::from_utf8(ran.stderr).unwrap();
+        for expected in ["skipped 3 ", "draft.html", "notes.txt", "app.map", "src/middleware.ts"] {
+            assert_eq!(notes.matches(expected).count(), 1, "{expected} in {folder}: {notes}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_flag_with_an_optional_value_does_not_consume_the_folder() {
+    let shell = Shell::bare();
+    shell.file("wcdn.toml", "site = 'blog'");
+    for folder in ["dist", "false"] {
+        shell.file(&format!("{folder}/index.html"), "home");
+        for flag in ["--spa", "--strict", "--instant", "--require-encryption"] {
+            let notes = shell.run(&format!("deploy {flag} {folder}")).await.stderr;
+            assert!(notes.contains(&format!("site blog, folder {folder}")), "{flag}: {notes}");
+        }
     }
 }

@@ -13,7 +13,7 @@ use ignore::{
 use wcdn_proto::normalize_nfc;
 use wcdn_site::{is_blank, normalize_blanks};
 
-use crate::{failure::UploadError, files};
+use crate::{config::project, failure::UploadError, files};
 
 /// Name of the files that list patterns.
 pub(super) const IGNORE_FILE: &str = ".wcdnignore";
@@ -30,8 +30,9 @@ pub(super) struct ExclusionRules {
     base: PathBuf,
     /// The patterns of each `.wcdnignore`, by its folder. These paths start with `base`.
     files: HashMap<PathBuf, Gitignore>,
-    /// The working directory's `.wcdnignore`, if the folder is not below it. It has the lowest precedence.
-    outer: Option<Gitignore>,
+    /// The files with the lowest precedence, each with the path that its patterns use for the folder: the working
+    /// directory's `.wcdnignore` if the folder is not below it, then those up to the root of a deploy's project.
+    outer: Vec<(Gitignore, PathBuf)>,
     /// For a deploy, the files that the site's previous host kept private. A deploy also skips hidden files by default.
     private: Option<Gitignore>,
 }
@@ -39,7 +40,7 @@ pub(super) struct ExclusionRules {
 impl ExclusionRules {
     /// Compiles `patterns`, and reads the `.wcdnignore` files from the working directory down to `folder`.
     pub(super) fn new(folder: &Path, patterns: &[String]) -> Result<Self, UploadError> {
-        let relative_folder = relative_to_working_directory(folder);
+        let relative_folder = relative_to(Path::new(""), folder);
         let base = relative_folder.as_deref().map(normalize_path).unwrap_or_default();
         let mut flags = GitignoreBuilder::new(".");
         for pattern in patterns {
@@ -53,12 +54,11 @@ impl ExclusionRules {
             flags: build_matcher(&flags, "--exclude")?,
             base,
             files: HashMap::new(),
-            outer: None,
+            outer: Vec::new(),
             private: None,
         };
         if relative_folder.is_none() {
-            rules.load_ignore_file(Path::new(""), PathBuf::new())?;
-            rules.outer = rules.files.remove(Path::new(""));
+            rules.outer.extend(read_ignore_file(Path::new(""))?.map(|file| (file, PathBuf::new())));
         }
         for parent in
             relative_folder.iter().flat_map(|relative_folder| relative_folder.ancestors().skip(1))
@@ -82,10 +82,12 @@ impl ExclusionRules {
         for pattern in private.iter().chain(&rule_files) {
             add_pattern(&mut builder, &normalize_nfc(pattern), "ws-resources.json")?;
         }
-        Ok(Self {
-            private: Some(build_matcher(&builder, ".assetsignore")?),
-            ..Self::new(folder, patterns)?
-        })
+        let mut rules = Self::new(folder, patterns)?;
+        rules.private = Some(build_matcher(&builder, ".assetsignore")?);
+        if let Some(root) = project::parent_root() {
+            rules.load_project_files(&root, folder)?;
+        }
+        Ok(rules)
     }
 
     /// Reads the `.wcdnignore` of a subfolder, if it has one.
@@ -117,7 +119,10 @@ impl ExclusionRules {
         let by_files = path.ancestors().skip(1).filter_map(|folder| {
             Some(self.files.get(folder)?.matched(path.strip_prefix(folder).ok()?, is_folder))
         });
-        let by_outer = self.outer.iter().map(|outer| outer.matched(&*relative, is_folder));
+        let by_outer = self
+            .outer
+            .iter()
+            .map(|(file, folder)| file.matched(folder.join(&*relative), is_folder));
         // A general pattern such as `!*/` must not publish `.git`.
         let applies = |verdict: &Match<&Glob>| match verdict {
             Match::Whitelist(glob) if self.hides(&relative) => {
@@ -138,9 +143,20 @@ impl ExclusionRules {
     }
 
     fn load_ignore_file(&mut self, folder: &Path, key: PathBuf) -> Result<(), UploadError> {
-        let path = folder.join(IGNORE_FILE);
-        if let Some(builder) = read_patterns(&path)? {
-            self.files.insert(key, build_matcher(&builder, &path.display().to_string())?);
+        if let Some(file) = read_ignore_file(folder)? {
+            self.files.insert(key, file);
+        }
+        Ok(())
+    }
+
+    /// Reads the `.wcdnignore` files that would apply to `folder` if the command ran in `root`.
+    fn load_project_files(&mut self, root: &Path, folder: &Path) -> Result<(), UploadError> {
+        let Some(relative) = relative_to(root, folder) else { return Ok(()) };
+        for parent in relative.ancestors().skip(1) {
+            if let Some(file) = read_ignore_file(&root.join(parent))? {
+                let rest = relative.strip_prefix(parent).expect("an ancestor is a prefix");
+                self.outer.push((file, normalize_path(rest)));
+            }
         }
         Ok(())
     }
@@ -157,6 +173,13 @@ pub(crate) fn completed_pattern(folder: &Path, pattern: &str) -> Option<String> 
 
 fn has_hidden_name(path: &str) -> bool {
     path.trim_end_matches('/').rsplit('/').next().is_some_and(|name| name.starts_with('.'))
+}
+
+/// Compiles the `.wcdnignore` of a folder, if it has one.
+fn read_ignore_file(folder: &Path) -> Result<Option<Gitignore>, UploadError> {
+    let path = folder.join(IGNORE_FILE);
+    let Some(builder) = read_patterns(&path)? else { return Ok(None) };
+    build_matcher(&builder, &path.display().to_string()).map(Some)
 }
 
 /// Reads a file of patterns, if it exists.
@@ -222,12 +245,12 @@ fn build_matcher(builder: &GitignoreBuilder, location: &str) -> Result<Gitignore
     builder.build().map_err(|error| invalid(error.to_string()))
 }
 
-/// Returns the path from the working directory to a folder. Symbolic links are resolved only until the path is inside it.
-fn relative_to_working_directory(folder: &Path) -> Option<PathBuf> {
-    let working_dir = canonicalize_path(Path::new(""))?;
+/// Returns the path from `root` to a folder below it. Symbolic links are resolved only until the path is inside `root`.
+fn relative_to(root: &Path, folder: &Path) -> Option<PathBuf> {
+    let root = canonicalize_path(root)?;
     let below = |start: &Path| {
         let relative = canonicalize_path(start)?
-            .strip_prefix(&working_dir)
+            .strip_prefix(&root)
             .ok()?
             .join(folder.strip_prefix(start).ok()?);
         let parts = relative.components().filter(|part| *part != Component::CurDir);
