@@ -115,8 +115,8 @@ impl PreparedDeploy {
         }
         self.note_excluded_live_assets(client, &site).await;
         client.raise_call_timeout(MIN_CALL_TIMEOUT);
-        let mut created = self.create_deploy(client).await?;
-        self.review_created(&mut risks, &site, &mut created)?;
+        let created = self.create_deploy(client).await?;
+        self.review_created(&mut risks, &site, &created)?;
         protection::print_rule_warnings(&created.warnings);
         if created.is_protected {
             protection::warn_about_plain_text(&fetch_site(client, &site.name).await?);

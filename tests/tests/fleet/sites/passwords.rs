@@ -138,8 +138,9 @@ async fn a_basic_auth_rule_protects_its_files_and_survives_a_download() {
         ("", "this deploy has none"),
     ] {
         let request = sites::manifest("blog", &[("index.html", "home"), ("_headers", headers)]);
-        let warnings = deployer.create_deploy(request).await.warnings;
-        assert!(warnings.iter().any(|it| it.contains(expected)), "{warnings:?}");
+        let created = deployer.create_deploy(request).await;
+        assert!(created.warnings.iter().any(|it| it.contains(expected)), "{created:?}");
+        assert_eq!(created.drops_passwords, headers.is_empty());
     }
     deployer.deploy("blog", SECOND).await;
     assert_status(&fleet, HOST, "/staff/app.js", 404).await;

@@ -23,9 +23,6 @@ use crate::{
 /// Requests that find out which sensitive files the site already has. More files are looked up in groups.
 const MAX_CONTENT_LOOKUPS: usize = 20;
 
-/// Part of the control plane's warning about a deploy without the live deploy's `Basic-Auth` rules.
-const DROPPED_PASSWORDS_WARNING: &str = "this deploy has none";
-
 impl PreparedDeploy {
     /// Collects the risks without changing anything. `site` is `None` if the deploy would create it.
     pub(super) async fn review(
@@ -70,17 +67,15 @@ impl PreparedDeploy {
         &self,
         review: &mut Review,
         site: &Site,
-        created: &mut CreateDeployResponse,
+        created: &CreateDeployResponse,
     ) -> Result<(), Failure> {
         let sensitive =
             created.missing.iter().filter_map(|file| self.manifest.sensitive.get(&file.path));
         let mut risks: Vec<Risk> =
             sensitive.filter(|risk| !review.contains(risk)).cloned().collect();
-        for warning in created.warnings.extract_if(.., |it| it.contains(DROPPED_PASSWORDS_WARNING))
-        {
-            if !review.has(RiskKind::DroppedPasswords) {
-                risks.extend(self.site_risk(SiteRisk::DroppedPasswords, &warning));
-            }
+        if created.drops_passwords && !review.has(RiskKind::DroppedPasswords) {
+            let problem = "this deploy drops the live deploy's Basic-Auth rules; restore them";
+            risks.extend(self.site_risk(SiteRisk::DroppedPasswords, problem));
         }
         review.extend(risks.clone());
         let mut late = Review::default();

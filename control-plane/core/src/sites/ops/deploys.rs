@@ -42,7 +42,9 @@ pub async fn create(
         }
         new.headers = passwords::hash_rules(records, sites, &site, new.headers).await?;
     }
-    warnings.extend(passwords::rule_warnings(records, &site, &new).await?);
+    let drops_passwords =
+        !new.has_passwords && passwords::live_password_rules(records, &site).await?.is_some();
+    warnings.extend(passwords::rule_warnings(&site, &new, drops_passwords));
     let mut deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
     let is_protected = new.has_passwords || deploy.is_protected;
     if is_protected {
@@ -66,6 +68,7 @@ pub async fn create(
         missing,
         warnings,
         is_protected,
+        drops_passwords,
     })
 }
 

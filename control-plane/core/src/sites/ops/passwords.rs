@@ -75,11 +75,7 @@ pub(super) async fn hash_rules(
 /// Returns warnings about content that a deploy's hashed rules leave public.
 ///
 /// Each contains `Basic-Auth`, by which the CLI tells them from the warnings that it finds locally.
-pub(super) async fn rule_warnings(
-    records: &Records,
-    site: &Site,
-    new: &NewDeploy,
-) -> Result<Vec<String>, Refusal> {
+pub(super) fn rule_warnings(site: &Site, new: &NewDeploy, drops_passwords: bool) -> Vec<String> {
     let mut warnings = Vec::new();
     if new.has_passwords {
         let files: Vec<_> = new.files.iter().map(|file| file.path.as_str()).collect();
@@ -95,14 +91,14 @@ pub(super) async fn rule_warnings(
                 site.name
             ));
         }
-    } else if live_password_rules(records, site).await?.is_some() {
+    } else if drops_passwords {
         warnings.push(
             "the live deploy has Basic-Auth rules, but this deploy has none; \
              those passwords do not protect its files"
                 .to_owned(),
         );
     }
-    Ok(warnings)
+    warnings
 }
 
 /// Checks that switching to `target` opens none of its files that the live deploy's `Basic-Auth` rules cover.
@@ -133,7 +129,10 @@ pub(super) async fn check_keeps_rules(
 }
 
 /// Returns the header rules of the live deploy, if they include a `Basic-Auth` rule.
-async fn live_password_rules(records: &Records, site: &Site) -> Result<Option<Rules>, Refusal> {
+pub(super) async fn live_password_rules(
+    records: &Records,
+    site: &Site,
+) -> Result<Option<Rules>, Refusal> {
     // The first such rule permanently enables encryption.
     if !site.vault.settings.server_side_encryption {
         return Ok(None);
