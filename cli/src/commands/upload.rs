@@ -156,8 +156,10 @@ impl PreparedUpload {
             outcome
         });
         let outcome = tokio::select! {
-            outcome = work => outcome,
+            // After Ctrl-C, the upload must not take the end of a pipe for the end of the file.
+            biased;
             _signal = tokio::signal::ctrl_c() => Ok(CommandOutcome::Interrupted),
+            outcome = work => outcome,
         };
         progress.clear();
         self.report_results(output, results, outcome)

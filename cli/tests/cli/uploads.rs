@@ -1,9 +1,10 @@
 //! Files and folders that are uploaded, whatever happens on the way.
 
-use std::{os::unix::fs::symlink, path::PathBuf, time::Duration};
+use std::{os::unix::fs::symlink, path::PathBuf, process::Stdio, time::Duration};
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
-use tokio::time::sleep;
+use tokio::{io::AsyncWriteExt as _, time::sleep};
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
@@ -108,6 +109,32 @@ async fn interrupted_upload_resumes_from_its_offset() {
     let state = control_plane.state();
     let shelf = &state.shelf;
     assert!(shelf.bytes[&shelf.heads[0].token] == film, "every byte came once, in its place");
+}
+
+#[tokio::test]
+async fn an_interrupted_piped_upload_creates_no_file() {
+    for writer_exits in [false, true] {
+        let control_plane = ControlPlane::start().await;
+        let shell = Shell::of(&control_plane);
+        let mut command = shell.command("upload - --name cut.bin --vault photos -q");
+        let mut child = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let mut pipe = child.stdin.take().unwrap();
+        while control_plane.state().shelf.bytes.values().all(Vec::is_empty) {
+            pipe.write_all(&[b'x'; 8192]).await.unwrap();
+        }
+
+        let id = i32::try_from(child.id().unwrap()).unwrap();
+        kill_process(Pid::from_raw(id).unwrap(), Signal::INT).unwrap();
+        if writer_exits {
+            drop(pipe);
+        }
+
+        assert_eq!(child.wait().await.unwrap().code(), Some(130));
+        shell.pipe("whole", "upload - --name whole.bin --vault photos -q").await.done();
+        let state = control_plane.state();
+        let stored: Vec<&str> = state.shelf.files.iter().map(|file| file.name.as_str()).collect();
+        assert_eq!(stored, ["whole.bin"], "writer exits: {writer_exits}");
+    }
 }
 
 #[tokio::test]

@@ -38,6 +38,10 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for the response after the last chunk. The control plane hashes the file then, and may scan it.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// Delay between the end of standard input and the end of its upload. Ctrl-C also ends the program that writes to the
+/// pipe, and the runtime may report that before it reports the signal.
+const INTERRUPT_GRACE: Duration = Duration::from_millis(50);
+
 /// Time to keep retrying a file that makes no progress. Long enough for a slow control plane restart.
 const MAX_RETRY_TIME_WITHOUT_PROGRESS: Duration = Duration::from_secs(60);
 
@@ -181,6 +185,9 @@ impl UploadWorker<'_> {
             all_sent = send_header_and_content(source, bytes, head, &parts, self.sent_bytes) => {
                 if !all_sent? {
                     return Err(timed_out(STALL_TIMEOUT));
+                }
+                if is_unsized {
+                    sleep(INTERRUPT_GRACE).await;
                 }
                 // Closing the stream marks the end of the file.
                 drop(parts);
