@@ -3,7 +3,8 @@
 use std::{fs, os::unix::fs::symlink};
 
 use serde_json::json;
-use wcdn_tests::{Fleet, sites};
+use tokio::process::Command;
+use wcdn_tests::{Fleet, program::program, sites};
 
 use super::{fail, run_json};
 use crate::cli_transfers::User;
@@ -16,6 +17,54 @@ async fn user_with_key(fleet: &Fleet, arguments: &str) -> User {
 async fn assert_stops(user: &User, line: &str, message: &str) {
     let error = fail(user, line, 2).await;
     assert!(error.contains(message), "{line}: {error}");
+}
+
+/// Runs a command on a pseudo-terminal, and types `answers`. Returns its exit status and its output.
+async fn run_on_terminal(
+    fleet: &Fleet,
+    user: &User,
+    line: &str,
+    answers: &str,
+) -> (Option<i32>, String) {
+    const SPAWN: &str =
+        "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+    let home = user.home.path();
+    let endpoint = format!("http://{}", fleet.cluster.control_plane().unwrap().grpc);
+    user.write("answers", answers);
+    let mut command = Command::new("python3");
+    command.args(["-c", SPAWN]).arg(program("wcdn")).args(line.split_whitespace());
+    command.current_dir(home).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
+    command.env("HOME", home).env("WCDN_ENDPOINT", endpoint).env("WCDN_API_KEY", &user.key);
+    command.stdin(fs::File::open(home.join("answers")).unwrap());
+    let output = command.output().await.unwrap();
+    (output.status.code(), String::from_utf8(output.stdout).unwrap())
+}
+
+#[tokio::test]
+async fn a_terminal_lists_every_risk_and_asks_once() {
+    let (fleet, _) = sites::fleet(|_| {}).await;
+    let user = User::of(&fleet);
+    user.succeed("sites create wiki").await;
+    for name in ["dist/index.html", "dist/slides.key", "dist/_worker.js", "notes.txt"] {
+        user.write(name, name);
+    }
+    symlink("../notes.txt", user.home.path().join("dist/link")).unwrap();
+    // The spare answers make an unexpected question fail the test instead of blocking it.
+    for (flag, answers, status, questions, site_count) in [
+        ("--dry-run", "n\n", 0, 0, 1),
+        ("--strict", "n\n", 2, 0, 1),
+        ("", "\nn\n", 1, 1, 1),
+        ("", "y\nn\n", 0, 1, 2),
+    ] {
+        let line = format!("deploy dist --site wikki {flag}");
+        let (code, text) = run_on_terminal(&fleet, &user, &line, answers).await;
+        assert_eq!((code, text.matches("[y/N]").count()), (Some(status), questions), "{text}");
+        let before_question = text.split("[y/N]").next().unwrap();
+        for risk in ["slides.key", "_worker.js", "dist/link", "new-site"] {
+            assert!(before_question.contains(risk), "{risk}: {text}");
+        }
+        assert_eq!(run_json(&user, "sites").await["sites"].as_array().unwrap().len(), site_count);
+    }
 }
 
 #[tokio::test]
