@@ -19,13 +19,10 @@ use super::{
     convert::{Conversion, ConvertedRule},
     middleware,
     report::Report,
+    settings::project_folders,
 };
 use crate::{
-    args::sites::DeployArgs,
-    commands::upload::LocalFile,
-    config::project::{Project, parent_root},
-    failure::UploadError,
-    text::count,
+    args::sites::DeployArgs, commands::upload::LocalFile, failure::UploadError, text::count,
 };
 
 /// Bytes of a rule file that are read.
@@ -266,21 +263,6 @@ fn convert(path: &Path) -> Result<Conversion, UploadError> {
         false
     });
     Ok(config)
-}
-
-/// Returns the folders that may hold the project's sources: the working directory, the deployed folder's parent, and the
-/// folder of a `wcdn.toml` that names the deployed folder.
-fn project_folders(deployed: &Path) -> Vec<PathBuf> {
-    let parent = deployed.parent().map(Path::to_owned);
-    let root =
-        parent_root().filter(|_| Project::nearest().is_ok_and(|it| it.is_own_folder(deployed)));
-    let mut folders = vec![PathBuf::new()];
-    for folder in parent.into_iter().chain(root) {
-        if !folders.iter().any(|other| is_same_file(&other.join("."), &folder.join("."))) {
-            folders.push(folder);
-        }
-    }
-    folders
 }
 
 /// Points out the rule files and middleware in a project's folder, which do not apply. Their access rules count if they are for this build.

@@ -1,6 +1,9 @@
 //! Combines the arguments of a deploy with `wcdn.toml`.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use wcdn_proto::normalize_nfc;
 use wcdn_site::checks;
@@ -115,6 +118,22 @@ impl ProjectContext {
             max_cost: args.max_cost,
         }
     }
+}
+
+/// Returns the folders that may hold the project's sources: the working directory, the deployed folder's parent, and the
+/// folder of a `wcdn.toml` that names the deployed folder.
+pub(super) fn project_folders(deployed: &Path) -> Vec<PathBuf> {
+    let parent = deployed.parent().map(Path::to_owned);
+    let root = project::parent_root()
+        .filter(|_| Project::nearest().is_ok_and(|it| it.is_own_folder(deployed)));
+    let resolve = |folder: &Path| folder.join(".").canonicalize().ok();
+    let mut folders = vec![PathBuf::new()];
+    for folder in parent.into_iter().chain(root) {
+        if !folders.iter().any(|other| resolve(other) == resolve(&folder)) {
+            folders.push(folder);
+        }
+    }
+    folders
 }
 
 fn invalid_project(error: &ConfigError) -> Risk {
