@@ -82,7 +82,8 @@ fn read_list(args: &IdArgs) -> Result<(Denylist, Vec<ListedUrl>), InvalidIds> {
 
 /// Counts IDs and URLs. A URL that contains an ID counts as that ID.
 pub(crate) fn count_distinct(ids: &[String]) -> usize {
-    let key = |id: &String| RemovalTarget::named(id).map_or(id.clone(), |it| it.to_string());
+    let key =
+        |id: &String| RemovalTarget::named(id).map_or(without_fragment(id), |it| it.to_string());
     ids.iter().map(key).collect::<HashSet<_>>().len()
 }
 
@@ -173,7 +174,7 @@ fn checked(
     }
     ids.extend(urls.iter().map(|listed| match RemovalTarget::named(listed.url.expose()) {
         Ok(id) if drops_hosts => id.to_string(),
-        _ => listed.url.expose().to_owned(),
+        _ => listed.url.expose_with_rest(),
     }));
     let damaged = list.damaged_lines.iter();
     let count = (ids.len() + wrong.len()) as u64 + list.damaged;
@@ -226,8 +227,12 @@ mod tests {
     #[test]
     fn named_and_signed_urls_are_sent_to_the_control_plane() {
         let args = [format!("http://a/cdn/n/v/a?version=2\n{}", id(1)), "/cdn/n/v/a b".into()];
-        let sent =
-            ["http://a/cdn/n/v/a?version=2", &id(1), "/cdn/n/v/a b", "http://a/cdn/l/1~1~f~x/v/c"];
+        let sent = [
+            "http://a/cdn/n/v/a?version=2",
+            &id(1),
+            "/cdn/n/v/a b",
+            "http://a/cdn/l/1~1~f~x/v/c#wcdn-rest= spam",
+        ];
         assert_eq!(of(&args, "http://a/cdn/l/1~1~f~x/v/c spam", 10).unwrap(), sent);
         let error = of(&["see /cdn/l/1~1~f~SECRET/v/c".into()], "", 10).unwrap_err();
         assert!(error.contains("/cdn/l/REDACTED/v/c"), "{error}");
@@ -260,7 +265,9 @@ mod tests {
             assert_eq!(of(&[arg.to_owned()], "", 10).unwrap(), [sent]);
             assert_eq!(crate::text::parse_id(arg).unwrap(), sent);
         }
-        for name in ["demo/hello.txt", "my vault/a b,100%?#.png", "demo/track # 1.mp3"] {
+        for name in
+            ["demo/hello.txt", "my vault/a b,100%?#.png", "demo/track # 1.mp3", "demo/a.txt # 2"]
+        {
             assert_eq!(of(&[], name, 10).unwrap(), of(&[name.to_owned()], "", 10).unwrap());
         }
     }

@@ -10,7 +10,6 @@ use wcdn_proto::{Denylist, DenylistReader, DenylistTooLarge, ListedUrl};
 
 use crate::{
     files,
-    output::complain,
     text::{count, named_url, plain},
 };
 
@@ -71,15 +70,7 @@ pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidLis
         };
         reader.push(piece.get(..read).unwrap_or_default()).map_err(too_large)?;
     }
-    let parsed = reader.finish().map_err(too_large)?;
-    if let Some(first) = parsed.doubtful_lines.first() {
-        let lines = count(parsed.doubtful_lines.len() as u64, "line");
-        complain(&format!(
-            "warning: the text after a URL is read as a note on {lines}, starting with line {first}; put each URL \
-             in double quotes to mark where it ends"
-        ));
-    }
-    Ok((parsed.list, parsed.urls))
+    reader.end_with_urls().map_err(too_large)
 }
 
 /// The damaged lines of a list, as far as they are known.

@@ -109,17 +109,6 @@ pub struct ListedUrl {
     pub reason: String,
 }
 
-/// Everything that a [`DenylistReader`] found.
-#[derive(Debug)]
-pub struct ParsedList {
-    /// The IDs and the invalid lines.
-    pub list: Denylist,
-    /// The URLs, which a control plane must resolve.
-    pub urls: Vec<ListedUrl>,
-    /// Numbers of the lines whose note could also be the rest of their URL.
-    pub doubtful_lines: Vec<u64>,
-}
-
 /// A list that names more than can be withheld, or does not come to an end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DenylistTooLarge {

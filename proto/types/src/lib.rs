@@ -71,7 +71,6 @@ pub use certified::CertifiedBlob;
 pub use content::{ContentId, InvalidContentId, MAX_BLOCKS, MAX_PINS};
 pub use denylist::{
     DamagedLine, Denylist, DenylistReader, DenylistTooLarge, InvalidLine, ListedUrl, NotServed,
-    ParsedList,
 };
 pub use event::{Change, Event, Events, InvalidEvents, Purge};
 pub use heads::{HEAD_BOUNDS_MS, HEAD_CLASSES, head_class, head_quantile_ms};

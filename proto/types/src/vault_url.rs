@@ -7,7 +7,13 @@ use crate::written;
 /// The path and query of a named or signed URL, or a [whole URL](Self::with_host).
 /// `Display` and `Debug` omit the signature.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct VaultUrl(String);
+pub struct VaultUrl {
+    url: String,
+    rest: Option<String>,
+}
+
+/// Precedes the [rest of a list's line](VaultUrl::rest_of_line). It is a fragment, so older control planes ignore it.
+const REST_MARK: &str = "#wcdn-rest=";
 
 /// Replaces a signature in messages and logs.
 const REDACTED: &str = "REDACTED";
@@ -19,12 +25,14 @@ impl VaultUrl {
     /// Parses a URL or a path, ignoring the scheme, the host, a path prefix and the fragment. Returns `None` for any other text,
     /// including URLs that contain an ID.
     pub fn parse(text: &str) -> Option<Self> {
+        let rest = Self::rest_of_line(text);
         let text = written::trim_pasted_text(text).split('#').next()?;
         let (origin, path) = text.split_at(text.find("/cdn/")?);
         let is_in_vault = path.starts_with("/cdn/n/") || path.starts_with("/cdn/l/");
         let is_origin = !origin.contains(|c: char| c.is_whitespace() || "?,;|!".contains(c))
             && !origin.contains("/ipfs/");
-        (is_in_vault && is_origin && !path.contains(char::is_control)).then(|| Self(path.into()))
+        (is_in_vault && is_origin && !path.contains(char::is_control))
+            .then(|| Self::new(path.into(), rest))
     }
 
     /// Keeps a whole URL without its fragment, if it has a host. Only a control plane knows whether the host belongs to a site.
@@ -34,6 +42,7 @@ impl VaultUrl {
         if !text.contains('/') {
             return None;
         }
+        let rest_of_line = Self::rest_of_line(text);
         let text = written::trim_pasted_text(text.trim_start_matches('=')).split('#').next()?;
         let text = text.replace("[.]", ".").replace("[:]", ":").replace("[://]", "://");
         let (scheme, rest) = match text.split_once("://") {
@@ -52,12 +61,30 @@ impl VaultUrl {
             scheme => matches!(scheme, "http://" | "https://") && !host.is_empty(),
         };
         let is_one = !host.contains(char::is_whitespace) && !rest.contains(char::is_control);
-        (is_http && is_one).then(|| Self(format!("{scheme}{host}{path}")))
+        (is_http && is_one).then(|| Self::new(format!("{scheme}{host}{path}"), rest_of_line))
+    }
+
+    pub(crate) fn new(url: String, rest: Option<&str>) -> Self {
+        Self { url, rest: rest.map(str::to_owned) }
     }
 
     /// Returns the path and query with the signature. Never print or log it.
     pub fn expose(&self) -> &str {
-        &self.0
+        &self.url
+    }
+
+    /// Returns the text that a control plane resolves: the URL and the [rest of its line](Self::rest_of_line). Never print or log it.
+    pub fn expose_with_rest(&self) -> String {
+        match &self.rest {
+            Some(rest) => format!("{}{REST_MARK}{rest}", self.url),
+            None => self.url.clone(),
+        }
+    }
+
+    /// Returns the text that followed a URL in a list, given the result of [`Self::expose_with_rest`]. It is either a note or the
+    /// end of a file name, and only a control plane can determine which.
+    pub fn rest_of_line(text: &str) -> Option<&str> {
+        text.split_once(REST_MARK).map(|(_, rest)| rest)
     }
 
     /// Removes the signature from every signed URL in `text`.
@@ -88,13 +115,13 @@ impl VaultUrl {
 
 impl fmt::Display for VaultUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&Self::redact(&self.0))
+        f.pad(&Self::redact(&self.url))
     }
 }
 
 impl fmt::Debug for VaultUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("VaultUrl").field(&Self::redact(&self.0)).finish()
+        f.debug_tuple("VaultUrl").field(&Self::redact(&self.url)).finish()
     }
 }
 

@@ -258,7 +258,8 @@ fn url_lines(urls: &[ListedUrl]) -> String {
     let (mut lines, mut next) = (String::new(), 1);
     for listed in urls {
         lines.extend((next..listed.line).map(|_| '\n'));
-        lines.push_str(&format!("{},{}\n", cell(listed.url.expose()), cell(&listed.reason)));
+        let url = listed.url.expose_with_rest();
+        lines.push_str(&format!("{},{}\n", cell(&url), cell(&listed.reason)));
         next = next.max(listed.line) + 1;
     }
     lines

@@ -91,16 +91,15 @@ impl ColumnLayout {
         item(&id, &reason, keeps_hosts)
     }
 
-    /// Returns the cells that an unquoted separator may have split off the ID cell, in a row that is wider than the header.
-    pub(super) fn surplus_after_id(&self, line: &str) -> String {
+    /// Returns whether an unquoted separator may have split the ID cell, because the row is wider than the header.
+    pub(super) fn may_split_id(&self, line: &str) -> bool {
         let cells = split_cells(line, self.separator).unwrap_or_default();
         let is_quoted = cells.get(self.id).is_some_and(|id| line.contains(&quote_cell(id)));
         if is_quoted || self.separator == '\t' {
-            return String::new();
+            return false;
         }
         let count = cells.len().saturating_sub(self.count);
-        let surplus = cells.into_iter().skip(self.id + 1).take(count);
-        Vec::from_iter(surplus.filter(|cell| !cell.is_empty())).join(" ")
+        cells.iter().skip(self.id + 1).take(count).any(|cell| !cell.is_empty())
     }
 
     /// Returns the ID cell and the reason of a data row.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::{
     DamagedLine, Denylist, DenylistTooLarge, InvalidLine, ListedUrl, MAX_BYTES, MAX_HEADER,
-    MAX_LINE, ParsedList,
+    MAX_LINE,
     columns::ColumnLayout,
     line::{self, Item, Line},
-    names::{self, NameParser, UrlEnd},
+    names::{self, NameParser},
 };
 use crate::{MAX_BLOCKS, RemovalTarget, written::Utf8Transcoder};
 
@@ -37,7 +37,6 @@ pub struct DenylistReader {
     name_parser: Option<NameParser>,
     /// Number of `urls` whose lines are titles if a header follows.
     possible_titles: usize,
-    doubtful_lines: Vec<u64>,
 }
 
 /// Whether what was read may turn out to be a header.
@@ -91,15 +90,7 @@ impl DenylistReader {
     ///
     /// # Errors
     /// Same as [`Self::push`].
-    pub fn end_with_urls(self) -> Result<(Denylist, Vec<ListedUrl>), DenylistTooLarge> {
-        self.finish().map(|parsed| (parsed.list, parsed.urls))
-    }
-
-    /// Ends the input, and returns everything that was found.
-    ///
-    /// # Errors
-    /// Same as [`Self::push`].
-    pub fn finish(mut self) -> Result<ParsedList, DenylistTooLarge> {
+    pub fn end_with_urls(mut self) -> Result<(Denylist, Vec<ListedUrl>), DenylistTooLarge> {
         let rest = self.decoder.flush_remaining();
         self.split(&rest)?;
         if !self.line.is_empty() || self.is_too_long {
@@ -110,7 +101,7 @@ impl DenylistReader {
             let id = RemovalTarget::named(listed.url.expose()).ok();
             id.and_then(|id| self.allowed_at.get(&id)).is_none_or(|line| *line < listed.line)
         });
-        Ok(ParsedList { list: self.list, urls, doubtful_lines: self.doubtful_lines })
+        Ok((self.list, urls))
     }
 
     fn names_nothing(&self) -> bool {
@@ -172,7 +163,7 @@ impl DenylistReader {
     /// Parses a line as IDs or URLs, or else as `VAULT/NAME`.
     fn parse(&mut self, text: &str) -> Result<Line, InvalidLine> {
         let layout = self.columns.as_ref();
-        let line = match line::parse(text, layout, self.names_nothing(), self.keeps_hosts) {
+        let mut line = match line::parse(text, layout, self.names_nothing(), self.keeps_hosts) {
             Ok(line) => line,
             Err(InvalidLine::Column) => return Err(InvalidLine::Column),
             Err(problem) => {
@@ -182,15 +173,10 @@ impl DenylistReader {
                 return Ok(Line::Items(vec![item]));
             }
         };
-        if self.urls.is_some()
-            && let Line::Items(items) = &line
-            && let [Item::DenyUrl(url, _)] = items.as_slice()
+        if let Line::Items(items) = &mut line
+            && let [Item::DenyUrl(url, _)] = items.as_mut_slice()
         {
-            match names::url_end(url, text, layout) {
-                UrlEnd::Clear => {}
-                UrlEnd::Doubtful => self.doubtful_lines.push(self.list.lines),
-                UrlEnd::Truncated => return Err(InvalidLine::AmbiguousName),
-            }
+            names::keep_rest_of_line(url, text, layout, self.name_parser.is_some());
         }
         Ok(line)
     }

@@ -267,3 +267,26 @@ async fn lists_and_the_site_option_select_the_intended_files() {
     ann.run("purge --site shop --wait").await;
     operator.assert_fails("purge --site shoop", "shoop").await;
 }
+
+#[tokio::test]
+async fn existing_names_decide_whether_a_listed_url_has_a_note() {
+    let network = Network::start(Database::Sqlite, |_| {}).await;
+    let ann = network.tenant("ann").await;
+    let operator = &network.operator;
+    ann.run("vaults create ann.docs").await;
+    for name in ["annual", "annual%20report", "a.txt", "a.txt%20copy"] {
+        success(ann.s3(Method::PUT, &format!("/ann.docs/{name}"), name).await);
+    }
+    for command in ["purge --from-file list.txt", "blocks import list.txt --dry-run"] {
+        for vault in ["http://cdn.test/cdn/n/ann.docs", "ann.docs"] {
+            for line in ["annual report", "a.txt copy, court order"] {
+                operator.cli.write("list.txt", format!("{vault}/{line}"));
+                operator.assert_fails(command, "double quotes").await;
+            }
+            let list = format!("{vault}/annual see proof.png\n\"{vault}/annual report\"");
+            operator.cli.write("list.txt", list);
+            operator.run(command).await;
+        }
+    }
+    assert_eq!(operator.run_json("blocks import list.txt --lenient").await["blocked"], 0);
+}

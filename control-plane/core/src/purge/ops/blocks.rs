@@ -96,7 +96,7 @@ async fn add_urls(
     lenient: bool,
 ) -> Result<Vec<admin::DamagedLine>, Refusal> {
     let mut unresolved = Vec::new();
-    let texts = Vec::from_iter(listed.iter().map(|it| it.url.expose().to_owned()));
+    let texts = Vec::from_iter(listed.iter().map(|it| it.url.expose_with_rest()));
     let mut outcomes = BTreeMap::from_iter(Box::pin(urls.resolve(caller, &texts)).await?);
     for (n, ListedUrl { line, url, reason }) in listed.into_iter().enumerate() {
         let contents = match outcomes.remove(&n) {
@@ -105,6 +105,12 @@ async fn add_urls(
                     && reason.split(' ').next().and_then(VaultUrl::with_host).is_some() =>
             {
                 Err(InvalidLine::IdInReason.to_string())
+            }
+            // Third-party lists have foreign hosts, and any tenant can give a vault the name of one.
+            Some(Ok(resolved))
+                if lenient && !resolved.is_by_host && VaultUrl::parse(url.expose()).is_none() =>
+            {
+                Err(InvalidLine::Unknown.to_string())
             }
             Some(Ok(resolved)) => Ok(resolved.contents),
             Some(Err(problem)) => Err(format!("the URL {problem}")),

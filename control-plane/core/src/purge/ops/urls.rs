@@ -7,6 +7,7 @@ pub(crate) mod address;
 mod by_host;
 mod deploy;
 pub(crate) mod hosts;
+mod listed;
 pub(crate) mod named;
 mod walrus_site;
 
@@ -170,7 +171,7 @@ impl UrlContext {
     ) -> Result<Vec<UrlOutcome>, Refusal> {
         let (mut resolver, mut targets) = (UrlResolver::new(self, caller), Vec::new());
         for (n, text) in texts.iter().enumerate() {
-            if let Some(target) = resolver.classify(text).await? {
+            if let Some(target) = resolver.classify_listed(text).await? {
                 resolver.consume_file_budget(1)?;
                 targets.push((n, target));
             }
@@ -183,7 +184,7 @@ impl UrlContext {
         });
         let mut outcomes = Vec::new();
         for (n, target) in targets {
-            outcomes.push(match resolver.resolve(target).await {
+            outcomes.push(match resolver.resolve_listed(target, &texts[n]).await {
                 Ok(resolved) => (n, Ok(resolved)),
                 Err(ResolveError::Url(problem)) => (n, Err(problem)),
                 Err(ResolveError::Request(refusal)) => return Err(refusal),
