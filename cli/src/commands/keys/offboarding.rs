@@ -174,6 +174,12 @@ fn transfer_lines(heading: &str, moved: &KeyTransfer) -> Vec<String> {
             lines.push(format!("  Webhook {name:?}"));
         }
     }
+    if !moved.webhooks.is_empty() {
+        lines.push(
+            "  Webhooks keep their URLs. Check that the old key's holder controls none:".to_owned(),
+        );
+        lines.push("    wcdn webhooks list".to_owned());
+    }
     for name in &moved.hooks {
         lines.push(format!("  Purge hook {name:?}, whose creator still knows its URL and secret"));
     }

@@ -57,7 +57,10 @@ fn to_wire(impact: &Impact) -> admin::KeyImpactItem {
         Kind::SignedUrls => ("signed_urls", format!("Signed URLs for vault {name:?}")),
         Kind::SigningSecret => ("signing_secret", format!("URL signing secret of vault {name:?}")),
         Kind::KeySecret => ("key_secret", format!("Secret or S3 credentials of API key {name:?}")),
-        Kind::WebhookSecret => ("webhook_secret", format!("Signing secret of webhook {name:?}")),
+        Kind::WebhookSecret => (
+            "webhook_secret",
+            format!("Signing secret of webhook {name:?}; also check who receives its events"),
+        ),
         Kind::HookSecret => ("hook_secret", format!("URL and secret of purge hook {name:?}")),
         Kind::Member => ("member", format!("Member {name:?}, added to vault {vault_name:?}")),
         Kind::VaultKeys => (
