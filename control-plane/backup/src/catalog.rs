@@ -84,7 +84,7 @@ pub(crate) async fn apply(segment: File, applier: &mut CatalogApplier) -> Result
 }
 
 /// Creates an unlinked file. With SQLite, the database's directory may be the only writable one.
-fn temporary_file(config: &Config) -> Result<File> {
+pub(crate) fn temporary_file(config: &Config) -> Result<File> {
     let beside_store =
         config.store.path.parent().filter(|folder| config.store.url.is_none() && folder.is_dir());
     let folder = beside_store.map_or_else(std::env::temp_dir, PathBuf::from);

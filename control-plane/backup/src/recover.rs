@@ -2,6 +2,7 @@
 //!
 //! Everything is prepared in a scratch database or an open transaction. Only the last steps change anything, and they can be repeated.
 
+mod ciphertext;
 mod key_plan;
 mod report;
 mod select;
@@ -128,6 +129,7 @@ impl Recovery<'_> {
         eprintln!("Comparing with the existing database, if any...");
         self.report.differences = restoration.compare(&store).await?;
         let keys = self.plan_keys(&store).await?;
+        Box::pin(self.rebuild_spool_files(&restoration, &keys.master_key())).await?;
         if self.request.is_dry_run {
             store.close().await;
             return Ok(());
@@ -154,7 +156,6 @@ impl Recovery<'_> {
         }
         self.report.complete_until_ms = state.started_segment;
         drop(self.apply_to_postgres(&store, &chain).await?);
-        self.plan_keys(&store).await?;
         self.verify_earlier_segments(&state).await
     }
 
@@ -164,8 +165,7 @@ impl Recovery<'_> {
         let state = self.postgres_state(&store).await?;
         self.report.complete_until_ms = state.started_segment;
         let chain = Chain::after(state.started_segment, &self.listing.segments);
-        let applier = self.apply_to_postgres(&store, &chain).await?;
-        let keys = self.plan_keys(&store).await?;
+        let (applier, keys) = self.apply_to_postgres(&store, &chain).await?;
         if chain.segments.is_empty()
             && let Some(at_ms) = Chain::after(0, &self.listing.segments).other_history_ms
         {
@@ -206,13 +206,20 @@ impl Recovery<'_> {
         Ok(if is_own { store.backup_state().await? } else { BackupState::default() })
     }
 
-    async fn apply_to_postgres(&mut self, store: &Store, chain: &Chain) -> Result<CatalogApplier> {
-        let applier = self.apply_catalog(store, chain).await?;
+    async fn apply_to_postgres(
+        &mut self,
+        store: &Store,
+        chain: &Chain,
+    ) -> Result<(CatalogApplier, KeyPlan)> {
+        let mut applier = self.apply_catalog(store, chain).await?;
+        let keys = self.plan_keys(store).await?;
         if let Some(folder) = &self.config.uploads.spool_dir {
             let pending = &mut self.report.catalog.pending;
             pending.retain(|version| !folder.join(&version.spool_entry).exists());
+        } else {
+            Box::pin(self.rebuild_spool_rows(&mut applier, &keys.master_key())).await?;
         }
-        Ok(applier)
+        Ok((applier, keys))
     }
 
     /// Checks every retained segment without using the database.

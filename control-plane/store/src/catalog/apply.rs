@@ -1,12 +1,15 @@
 //! Applying catalog segments to a restored database, in one transaction.
 
+mod ciphertext;
 mod files;
 mod vaults;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::Executor as _;
+use wcdn_crypto::content::ContentKey;
 
+pub use self::ciphertext::CiphertextSource;
 use self::{files::FileBatch, vaults::RestoredVault};
 use super::{
     column::replace,
@@ -21,6 +24,8 @@ use crate::{
 pub struct CatalogApplier {
     tx: Tx,
     files: FileBatch,
+    /// The spool entries that the database named before the first record.
+    earlier_entries: ciphertext::Entries,
     vaults: BTreeMap<String, RestoredVault>,
     unrestored: BTreeSet<(NoticeKind, String)>,
 }
@@ -38,6 +43,8 @@ pub struct AppliedCatalog {
     pub unrestored: BTreeSet<(NoticeKind, String)>,
     /// Versions that were not on Walrus yet.
     pub pending: Vec<PendingVersion>,
+    /// The encrypted spool entries that can be rebuilt, by name.
+    pub ciphertext_sources: BTreeMap<String, CiphertextSource>,
     /// One file key for each master key that is in use.
     pub sample_keys: Vec<WrappedKey>,
 }
@@ -58,8 +65,10 @@ impl Store {
             // Segments are downloaded while the transaction is open.
             tx.execute("SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0").await?;
         }
+        let earlier_entries = ciphertext::list_entries(&mut tx).await?;
         Ok(CatalogApplier {
             tx,
+            earlier_entries,
             files: FileBatch::default(),
             vaults: BTreeMap::new(),
             unrestored: BTreeSet::new(),
@@ -118,6 +127,7 @@ impl CatalogApplier {
             files: number(files),
             unrestored: std::mem::take(&mut self.unrestored),
             pending: pending_versions(tx).await?,
+            ciphertext_sources: ciphertext::find_sources(tx, &self.earlier_entries).await?,
             sample_keys: sample_keys(tx).await?,
             ..AppliedCatalog::default()
         };
@@ -126,6 +136,16 @@ impl CatalogApplier {
             applied.restricted_sites.extend(vault.restricted_site.clone());
         }
         Ok(applied)
+    }
+
+    /// Rebuilds an entry that is missing from the spool table. Returns false if its plain text is missing or damaged.
+    pub async fn rebuild_ciphertext(
+        &mut self,
+        entry: &str,
+        source: &CiphertextSource,
+        key: &ContentKey,
+    ) -> Result<bool, StoreError> {
+        source.encrypt_rows(&mut self.tx, key, entry).await
     }
 
     /// Commits after [`Self::finish`]. The next segment follows `last_segment`, if any was applied.

@@ -6,9 +6,12 @@ use http::Method;
 use serde_json::{Value, json};
 use wcdn_postgres::Postgres;
 use wcdn_store::now_ms;
-use wcdn_tests::backups::{DRILL, Deployment, RECOVER, content_of};
+use wcdn_tests::{
+    backups::{DRILL, Deployment, RECOVER, content_of},
+    eventually,
+};
 
-use super::{assert_mentions, file_names, read_keys, snapshots, start};
+use super::{assert_mentions, file_names, objects, read_keys, snapshots, start};
 
 /// The files that keep their names. The snapshot or the dump has only the old ones.
 const UNCHANGED: [&str; 7] = [
@@ -53,6 +56,17 @@ async fn change_files(deployment: &Deployment, old: &OldFiles) {
         deployment.call(method, &format!("/files/{id}"), body).await;
     }
     deployment.upload("pending/lost.txt").await;
+    deployment.wait_until_backed_up().await;
+}
+
+/// Enables encryption for the vault `pending`, and waits until the catalog has the key of its old file.
+async fn encrypt_pending_vault(deployment: &Deployment) {
+    let change = json!({"serverSideEncryption": true});
+    deployment.call(Method::PATCH, "/vaults/pending", change).await;
+    eventually("the pending file is encrypted", async || {
+        deployment.api().file("pending%2Fold.txt").await["serverSideEncryption"] == true
+    })
+    .await;
     deployment.wait_until_backed_up().await;
 }
 
@@ -133,6 +147,30 @@ async fn sqlite_is_recovered_into_an_empty_directory_with_the_changes_after_its_
 }
 
 #[tokio::test]
+async fn an_upload_that_was_encrypted_after_the_snapshot_is_recovered_with_its_key() {
+    let mut deployment = start(|_| {}).await;
+    let id = deployment.upload("pending/old.txt").await;
+    deployment.enable_backups().await;
+    let saved = deployment.files_in("backups");
+    encrypt_pending_vault(&deployment).await;
+    let export = format!("/files/{id}/export-key");
+    let key = deployment.call(Method::POST, &export, json!({"version": 1})).await;
+
+    // The disk is lost before the next snapshot.
+    deployment.destroy().await;
+    for folder in ["/snapshots/", "/spool/"] {
+        for path in objects(&deployment, folder).difference(&saved) {
+            fs::remove_file(path).unwrap();
+        }
+    }
+    let report = deployment.run(RECOVER, 0).await;
+    assert!(!report.contains("pending/old.txt"), "{report}");
+    deployment.start().await;
+    deployment.assert_served(&["pending/old.txt"]).await;
+    assert_eq!(deployment.call(Method::POST, &export, json!({"version": 1})).await, key);
+}
+
+#[tokio::test]
 async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
     let mut postgres = Postgres::temporary().await.unwrap();
     postgres.start(&[("fsync", "off")]).await.unwrap();
@@ -145,6 +183,7 @@ async fn postgres_is_recovered_with_pg_restore_and_the_catalog() {
     let dump = postgres.write("wcdn.dump", b"").unwrap();
     let dump = dump.to_str().unwrap();
     postgres.program("pg_dump", &["-Fc", "-f", dump, "wcdn"].map(OsStr::new)).await.unwrap();
+    encrypt_pending_vault(&deployment).await;
     change_files(&deployment, &old).await;
     assert_drill_changes_nothing(&deployment).await;
 
