@@ -271,7 +271,8 @@ pub(crate) async fn apply_change(
     }
     if change.server_side_encryption && !before.settings.server_side_encryption {
         // Counted first, because the publishing job starts to encrypt these files at once.
-        warnings.extend(encryption::unsent_warning(records, before).await?);
+        // The counts scan the vault, and their timeout must not fail a change that protects it.
+        warnings.extend(encryption::unsent_warning(records, before).await.unwrap_or_default());
     }
     let update = records.store.update_vault(&before.id, revision, change, &author);
     let vault = records.store.in_time(update).await??;
@@ -279,7 +280,11 @@ pub(crate) async fn apply_change(
         true => try_notify_edges(records, caller).await,
         false => None,
     };
-    let plain_text_files = encryption::count_plain_text_files(records, &vault).await?;
+    let plain_text_files =
+        encryption::count_plain_text_files(records, &vault).await.unwrap_or_else(|_| {
+            warnings.push("cannot count the files that remain in plain text on Walrus".to_owned());
+            None
+        });
     let vault = Some(admin::Vault { hosted_site, plain_text_files, ..vault.to_wire() });
     Ok(admin::UpdateVaultResponse { vault, change, warning: warnings.join("; ") })
 }

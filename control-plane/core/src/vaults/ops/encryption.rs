@@ -36,10 +36,13 @@ pub(super) fn check_update(
 ) -> Result<(), Refusal> {
     match (current.server_side_encryption, requested) {
         (false, Some(true)) => check_can_enable(records, current),
-        (true, Some(false)) => Err(Refusal::invalid(
-            FIELD,
-            "cannot be turned off; to store files in plain text, upload them to another vault",
-        )),
+        // As at creation, the operator's setting overrides `false`. The client may never have requested encryption.
+        (true, Some(false)) if !records.master_key.encrypts_private_vaults() => {
+            Err(Refusal::invalid(
+                FIELD,
+                "cannot be turned off; to store files in plain text, upload them to another vault",
+            ))
+        }
         _ => Ok(()),
     }
 }
