@@ -56,6 +56,7 @@ from_row! {
         cid: String,
         media_type: String,
         encrypted: i64,
+        vault_encrypts: i64,
         version_at_ms: i64,
         version_by: String,
         state: i64,
@@ -98,6 +99,7 @@ macro_rules! select {
              r.blob, b.length, r.media_type, r.created_at_ms AS version_at_ms, \
              r.created_by AS version_by, b.state, b.digest, b.cid, b.content, b.problem, \
              r.key_id, r.master_key_id, r.wrapped_key, r.plain_size, r.plain_digest, r.plain_cid, \
+             v.server_side_encryption AS vault_encrypts, \
              b.publisher, b.end_epoch, b.cost_frost, b.estimated_cost_frost, \
              COALESCE(CASE WHEN SUBSTR(f.folded, 17, 1) = '/' \
              THEN (SELECT s.name FROM sites s WHERE s.vault = f.vault LIMIT 1) END, '') AS hosted_site, \
@@ -151,6 +153,7 @@ impl Row {
                 .clone()
                 .map(|id| self.to_encryption(id).ok_or(CORRUPT_FILE_ERROR))
                 .transpose()?,
+            is_in_encrypted_vault: self.vault_encrypts != 0,
             cid: parse_cid(&self.cid)?,
             media_type: media_type::served_type(&self.media_type, &self.name, self.encrypted != 0),
             created_at_ms: number(self.version_at_ms),

@@ -85,6 +85,26 @@ async fn encrypt_private_skips_public_and_end_to_end_encrypted_vaults() {
 }
 
 #[tokio::test]
+async fn encrypt_private_accepts_repeated_updates_that_do_not_request_encryption() {
+    let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
+    post(&stage, "/vaults", json!({"name": "a"})).await;
+    for access in ["private", "private", "public"] {
+        let vault = update(&stage, "a", json!({"access": access, SSE: false})).await.json();
+        assert_eq!(vault["access"], access, "{vault}");
+        assert_eq!(vault[SSE], true);
+    }
+}
+
+#[tokio::test]
+async fn an_empty_file_is_reported_as_encrypted_and_exports_a_key() {
+    let stage = Stage::begin().await;
+    post(&stage, "/vaults", json!({"name": "docs", SSE: true})).await;
+    assert_eq!(upload(&stage, &stage.key, "docs", "a.txt", "").await[SSE], true);
+    let key = stage.ask("POST", EXPORT).send().await.json();
+    assert!(key["identity"].as_str().unwrap().starts_with("AGE-SECRET-KEY-1"));
+}
+
+#[tokio::test]
 async fn site_vault_is_not_encrypted_by_default_and_never_public_once_it_is() {
     let stage = Stage::with(|config| config.uploads.encrypt_private = true).await;
     let site = post(&stage, "/sites", json!({"name": "blog"})).await.json();

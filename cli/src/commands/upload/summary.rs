@@ -12,11 +12,8 @@ use crate::{
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
 pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
     if let Some((first, url_or_hint)) = results.files.first().zip(results.signed_url.as_ref()) {
-        let versions = || results.files.iter().filter_map(|file| file.current.as_ref());
-        // An empty file has no key.
-        if versions().any(|version| version.server_side_encryption)
-            && versions().all(|version| version.server_side_encryption || version.size == 0)
-        {
+        let mut versions = results.files.iter().filter_map(|file| file.current.as_ref());
+        if versions.all(|version| version.server_side_encryption) {
             complain(&format!("blob URLs (/cdn/ID) are {ENCRYPTED_BLOB_URLS}"));
             return;
         }

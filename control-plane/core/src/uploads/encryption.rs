@@ -159,6 +159,18 @@ impl UploadPipeline {
         staged
     }
 
+    /// Returns whether an empty file is stored without a key. Edges then serve it at no cost.
+    async fn omits_empty_ciphertext(&self, spec: &UploadSpec) -> Result<bool, Refusal> {
+        // Tusky would see the file's name.
+        if !self.0.config.serve_pending || !spec.vault.settings.backend.is_empty() {
+            return Ok(false);
+        }
+        // S3 also sets the flag in `spec` for one object in a plain vault, where only a key marks it as encrypted.
+        let store = &self.0.store;
+        let vault = store.in_time(store.vault(spec.vault.id.as_str())).await?;
+        Ok(vault.is_some_and(|vault| vault.settings.server_side_encryption))
+    }
+
     async fn encrypt_and_check(
         &self,
         spec: &UploadSpec,
@@ -174,8 +186,7 @@ impl UploadPipeline {
         if store.in_time(store.is_plaintext_blocked(&cid)).await? {
             return Err(Refusal::ContentBlocked);
         }
-        // Edges serve an empty file at no cost, and its ciphertext would hide nothing. Tusky would see its name, though.
-        if size == 0 && self.0.config.serve_pending && spec.vault.settings.backend.is_empty() {
+        if size == 0 && Box::pin(self.omits_empty_ciphertext(spec)).await? {
             drop(hash_task);
             let age_file = mem::replace(name, Spool::new_entry_name());
             self.remove_spooled(&age_file).await;

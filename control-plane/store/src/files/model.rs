@@ -65,6 +65,8 @@ pub struct Version {
     pub stored: BlobStorageStatus,
     /// If set, `size` and `digest` describe the plaintext, and all IDs describe the ciphertext.
     pub encryption: Option<Box<Encryption>>,
+    /// Whether the vault has server-side encryption.
+    pub is_in_encrypted_vault: bool,
 }
 
 /// The key and the plaintext's properties of a version with server-side encryption.
@@ -95,6 +97,13 @@ impl std::fmt::Debug for WrappedKey {
 }
 
 impl Version {
+    /// Returns whether the API reports server-side encryption. An empty version needs no key for that, because it stores no bytes.
+    pub fn has_server_side_encryption(&self) -> bool {
+        // A linked blob has no digest, and its size may be unknown.
+        let is_empty = self.size == 0 && self.digest.is_some();
+        self.encryption.is_some() || (is_empty && self.is_in_encrypted_vault)
+    }
+
     /// Describes the bytes on Walrus, which differ from the file's if it is encrypted.
     #[must_use]
     pub fn to_stored(&self) -> Self {

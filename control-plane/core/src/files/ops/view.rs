@@ -144,7 +144,7 @@ impl FileView {
         let urls = regions.iter().filter(|_| !content_id.is_empty()).map(url).collect();
         admin::Version {
             number: version.number,
-            server_side_encryption: version.encryption.is_some(),
+            server_side_encryption: version.has_server_side_encryption(),
             size: version.size,
             digest: version.digest.map(|digest| digest.to_vec().into()).unwrap_or_default(),
             media_type: version.media_type.clone(),
@@ -252,6 +252,7 @@ mod tests {
             digest: None,
             cid: None,
             encryption: None,
+            is_in_encrypted_vault: false,
             media_type: String::new(),
             created_at_ms: 1,
             created_by: String::new(),

@@ -195,7 +195,7 @@ async fn assert_all_served(net: &Deployment, files: &[File]) {
     for (file, content) in files {
         let document = net.file(file).await;
         assert_eq!(document["size"], content.len(), "{document}");
-        assert_eq!(document["serverSideEncryption"] == true, !content.is_empty(), "{document}");
+        assert_eq!(document["serverSideEncryption"], true, "{document}");
         let [url, _] = net.signed_urls(file).await;
         // Ranges come first, so that they are cache misses.
         assert_ranges(net, &url, content).await;
