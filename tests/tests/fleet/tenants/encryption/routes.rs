@@ -17,7 +17,12 @@ pub(super) struct Tus(String);
 impl Tus {
     /// Starts an upload to the encrypted vault.
     pub(super) async fn create(account: &Account, name: &str, size: usize) -> Self {
-        let request = tus(account, Method::POST, "").header("upload-metadata", &metadata(name));
+        Self::create_in(account, VAULT, name, size).await
+    }
+
+    pub(super) async fn create_in(account: &Account, vault: &str, name: &str, size: usize) -> Self {
+        let request =
+            tus(account, Method::POST, "").header("upload-metadata", &metadata(vault, name));
         Self::send(request.header("upload-length", &size.to_string())).await
     }
 
@@ -31,7 +36,8 @@ impl Tus {
 
     pub(super) async fn concatenate(account: &Account, name: &str, parts: [Self; 2]) {
         let urls = parts.map(|part| format!("/api/v1/uploads{}", part.0)).join(" ");
-        let request = tus(account, Method::POST, "").header("upload-metadata", &metadata(name));
+        let request =
+            tus(account, Method::POST, "").header("upload-metadata", &metadata(VAULT, name));
         Self::send(request.header("upload-concat", &format!("final;{urls}"))).await;
     }
 
@@ -133,6 +139,6 @@ fn tus<'a>(account: &'a Account, method: Method, path: &str) -> Asking<'a> {
     request.header("x-api-key", &rest.key).header("tus-resumable", "1.0.0")
 }
 
-fn metadata(name: &str) -> String {
-    format!("vault {},filename {}", BASE64_STANDARD.encode(VAULT), BASE64_STANDARD.encode(name))
+fn metadata(vault: &str, name: &str) -> String {
+    format!("vault {},filename {}", BASE64_STANDARD.encode(vault), BASE64_STANDARD.encode(name))
 }

@@ -11,7 +11,7 @@ use wcdn_tests::{eventually, signal::Signal, uploader::fault};
 use super::{
     MARKER,
     deployment::{Deployment, assert_body},
-    routes::{self, Multipart},
+    routes::{self, Multipart, Tus},
     secret,
 };
 use crate::tenants::{
@@ -103,6 +103,23 @@ async fn an_unsent_version_is_held_while_the_master_key_is_missing() {
     net.start_control_plane(|_| {}).await;
     assert_stored_as_ciphertext(&net, &id).await;
     net.assert_served("safe/a", &content).await;
+    Box::pin(net.stop()).await;
+}
+
+#[tokio::test]
+async fn a_tus_upload_that_began_before_encryption_is_stored_as_ciphertext() {
+    let net = Box::new(Box::pin(Deployment::start(Database::Sqlite, |_| {})).await);
+    let ann = &net.ann;
+    let content = secret(1, 2_000);
+    ann.rest.has_vault(json!({"name": "single"})).await;
+    let upload = Tus::create_in(ann, "single", "a", content.len()).await;
+    success(upload.patch(ann, 0, content.slice(..1_000)).send().await);
+    ann.run("vaults update single --server-side-encryption").await;
+    success(upload.patch(ann, 1_000, content.slice(1_000..)).send().await);
+
+    assert_stored_as_ciphertext(&net, &text(&net.file("single/a").await["id"])).await;
+    net.assert_served("single/a", &content).await;
+    assert_eq!(net.search("walrus", MARKER).await, "");
     Box::pin(net.stop()).await;
 }
 
