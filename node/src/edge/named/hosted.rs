@@ -49,10 +49,14 @@ pub(super) fn route_hosted_request(
         return Ok(ResolutionStep::Generated(GeneratedResponse::Preflight(response.into()), None));
     }
     // A rule that redirects the primary domain to this host wins, because both together would loop.
-    let redirects_back = !route.redirect_host.is_empty() && [false, true].into_iter().any(|is_https| {
-    let selection = select_by_rules(&manifest, RequestUrl { host: &route.redirect_host, is_https, ..url }, query);
-    matches!(selection, Selection::Redirect { to, .. } if to.split(['/', ':', '?']).nth(3) == Some(url.host) && !to.starts_with('/'))
-});
+    let targets_this_host =
+        |to: &str| !to.starts_with('/') && to.split(['/', ':', '?']).nth(3) == Some(url.host);
+    let redirects_back = !route.redirect_host.is_empty()
+        && [false, true].into_iter().any(|is_https| {
+            let primary_url = RequestUrl { host: &route.redirect_host, is_https, ..url };
+            let selection = select_by_rules(&manifest, primary_url, query);
+            matches!(selection, Selection::Redirect { to, .. } if targets_this_host(&to))
+        });
     let primary = if redirects_back { "" } else { &route.redirect_host };
     if let Some(location) = viewer_url::canonical(request, primary, route.force_https, url) {
         return authorized.redirect(&location, StatusCode::MOVED_PERMANENTLY);
