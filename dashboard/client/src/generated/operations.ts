@@ -125,8 +125,9 @@ export interface Operations {
     /**
      * Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
      * "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
+     * "failure" ranks the paths of sites and vaults that returned a 4xx or 5xx status, and has no region filter.
      */
-    kind: "content" | "name" | "vault" | "key" | "region" | "node" | "referrer" | "country" | "status";
+    kind: "content" | "name" | "vault" | "key" | "region" | "node" | "referrer" | "country" | "status" | "failure";
     /** Start of the time range, inclusive. Default: one day before `until`. */
     from?: string;
     /** End of the time range, exclusive. Default: now. */
@@ -430,6 +431,17 @@ export interface Operations {
     /** Maximum number of items per page, up to 1,000. Default: 100. */
     limit?: number;
   }; gives: Api.Page<Api.LogEvent> };
+  /**
+   * Explain the response to a URL
+   *
+   * Returns the status that an edge gives the URL, the site, vault, rule and version that apply, the cause of a failure, and
+   * suggested fixes. The URL's host is not contacted, and nothing changes.
+   *
+   * Requires an API key with the scope `files:read`.
+   */
+  explainUrl: { takes: {
+    body: Api.UrlToExplain;
+  }; gives: Api.UrlExplanation };
   /**
    * List files
    *
@@ -832,7 +844,7 @@ export interface Operations {
    *
    * Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
    * created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
-   * and alert channels that stay active.
+   * and alert channels that stay active. `GET /keys/{id}/impact` gives the full list, before or after the revocation.
    *
    * Requires an API key with the scope `keys:admin`.
    */
@@ -870,6 +882,18 @@ export interface Operations {
     body: Api.KeyPatch;
   }; gives: Api.Key };
   /**
+   * Get the impact of revoking an API key
+   *
+   * Lists what stops when the key is revoked, and the access that outlives it. Also accepts a revoked key. Signed URLs
+   * and secrets are found in the audit log, so those older than its retention period are missing.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  getKeyImpact: { takes: {
+    /** API key ID or name. */
+    id: string;
+  }; gives: Api.KeyImpact };
+  /**
    * Rotate an API key
    *
    * Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
@@ -896,6 +920,19 @@ export interface Operations {
     /** API key ID or name. */
     id: string;
   }; gives: Api.S3Credentials };
+  /**
+   * Transfer an API key's webhooks and purge hooks
+   *
+   * Moves them to another key, without widening their access. Restores purge hooks that were deleted when the key was
+   * revoked, for 30 days. If the transfer is rejected, nothing moves.
+   *
+   * Requires an API key with the scope `keys:admin`.
+   */
+  transferKey: { takes: {
+    /** API key ID or name. */
+    id: string;
+    body: Api.NewKeyTransfer;
+  }; gives: Api.KeyTransfer };
   /**
    * Set a traffic cap or a storage budget
    *
@@ -1494,6 +1531,8 @@ export interface Operations {
   getUsageSummary: { takes: {
     /** Only cover this owner (tenant). */
     owner?: string;
+    /** Only cover this vault (name or ID). For a site, pass its `vaultId`. */
+    vault?: string;
   }; gives: Api.UsageSummary };
   /**
    * List vaults
@@ -1928,6 +1967,7 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   listDomains: ["GET", "/domains", ["files:read"]],
   estimateCost: ["POST", "/estimates", ["files:upload","sites:preview"]],
   listEvents: ["GET", "/events", ["events:read"]],
+  explainUrl: ["POST", "/explain", ["files:read"]],
   listFiles: ["GET", "/files", ["files:read"]],
   uploadFiles: ["POST", "/files", ["files:upload","sites:preview"]],
   deleteFiles: ["POST", "/files/delete", ["files:write"]],
@@ -1960,8 +2000,10 @@ export const OPERATIONS: Record<keyof Operations, readonly [string, string, read
   revokeKey: ["DELETE", "/keys/{id}", ["keys:admin"]],
   getKey: ["GET", "/keys/{id}", ["keys:admin"]],
   updateKey: ["PATCH", "/keys/{id}", ["keys:admin"]],
+  getKeyImpact: ["GET", "/keys/{id}/impact", ["keys:admin"]],
   rotateKey: ["POST", "/keys/{id}/rotate", ["keys:admin"]],
   getS3Credentials: ["GET", "/keys/{id}/s3-credentials", []],
+  transferKey: ["POST", "/keys/{id}/transfer", ["keys:admin"]],
   setLimits: ["POST", "/limits", ["files:write"]],
   resume: ["POST", "/limits/resume", ["blocks:write"]],
   suspend: ["POST", "/limits/suspend", ["blocks:write"]],

@@ -136,6 +136,11 @@ export type AuditEntry = {
   seq: number;
   /** The resource that the action applied to. */
   target?: string | null;
+  /**
+   * Current name of the target, or the recorded name of a deleted one. Omitted if the target has no name. This field
+   * is not stored in the log, and `hash` does not cover it.
+   */
+  targetName?: string;
 };
 
 /** Status of automatic backups. */
@@ -1120,6 +1125,34 @@ export type Key = {
   vaults: string[];
 };
 
+/** The consequences of revoking an API key. */
+export type KeyImpact = {
+  /** Access that stays valid after the key is revoked. */
+  remains: KeyImpactItem[];
+  /** Resources that stop working when the key is revoked. */
+  stops: KeyImpactItem[];
+  /** Whether items were omitted, because there are more than 500 of one kind. */
+  truncated: boolean;
+};
+
+/** A resource or secret that depends on an API key, or outlives it. */
+export type KeyImpactItem = {
+  /** CLI command that revokes the access, quoted for a POSIX shell. Null if there is none. */
+  command?: string | null;
+  /** Description for users. */
+  description: string;
+  /** Time when the access expires by itself. Null if it never does, or the time is unknown. */
+  expiresAt?: string | null;
+  /**
+   * In `stops`: "webhook", "hook", "invitation" or "membership". In `remains`: "child_key", "alert_channel",
+   * "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret", "member", "vault_keys" or
+   * "file_keys". Later versions may add kinds.
+   */
+  kind: string;
+  /** Name of the resource, or of its vault if it has none. */
+  name: string;
+};
+
 /** Updates to an API key. Omitted fields are unchanged, and null clears a field. */
 export type KeyPatch = {
   endsIfNotRotated?: boolean | null;
@@ -1133,6 +1166,24 @@ export type KeyPatch = {
   rotateEveryDays?: number | null;
   scopes?: string[] | null;
   vaults?: string[] | null;
+};
+
+/** A named set of scopes for an API key. */
+export type KeyRole = {
+  /** Summary of what the scopes allow. */
+  description: string;
+  name: string;
+  scopes: string[];
+};
+
+/** The resources that moved to another API key. */
+export type KeyTransfer = {
+  /** The names in `webhooks` that are disabled. A transfer does not enable them. */
+  disabledWebhooks: string[];
+  /** Names of the transferred purge hooks. They keep their URLs and secrets. */
+  hooks: string[];
+  /** Names of the transferred webhooks. */
+  webhooks: string[];
 };
 
 /** A signed URL. The server does not store signed URLs, so save the URL from this response. */
@@ -1289,6 +1340,8 @@ export type Me = {
    */
   epochSeconds?: number;
   key?: Key | null;
+  /** Presets for the `scopes` of an API key. Older servers omit this field. */
+  keyRoles?: KeyRole[];
 };
 
 /** A vault member: an API key that the vault is shared with. */
@@ -1456,6 +1509,14 @@ export type NewKey = {
    * listed vaults, plus all vaults of the listed owners. The key keeps its access to a vault that is later renamed.
    */
   vaults?: string[];
+};
+
+/** Options for transferring the webhooks and purge hooks of an API key. */
+export type NewKeyTransfer = {
+  /** Validate the transfer and return its result, but change nothing. */
+  dryRun?: boolean;
+  /** ID or name of the API key that takes over. Its permissions must not exceed the caller's. */
+  to: string;
 };
 
 /** New limits for a site, a vault or an owner. Set exactly one of the three. An omitted limit is unchanged. */
@@ -2170,6 +2231,8 @@ export type Revoked = {
 export type RollbackTarget = {
   /** ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live. */
   deploy?: string | null;
+  /** Whether the switch may make password-protected content public. If false, such a request fails with `DEPLOY_PROTECTED`. */
+  makePublic?: boolean;
 };
 
 /** The result of rotating a vault's URL signing secret. */
@@ -2414,15 +2477,22 @@ export type TenantLimits = {
 export type Top = {
   /** Number of bytes sent for this item, or 0 if only the request count is known. */
   bytes: number;
-  /** When the ranked item is a blob, the name of one file stored in that blob, as "vault/path". */
+  /**
+   * When the ranked item is a blob, the name of one file stored in that blob, as "vault/path". For a failure, the
+   * requested file.
+   */
   file?: string | null;
   /** Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status. */
   name: string;
   /** Path of the file on that site, such as "/index.html". */
   path?: string;
   requests: number;
+  /** Whether `requests` and `bytes` are estimated from a sample of requests. Omitted if false. */
+  sampled?: boolean;
   /** Name of the site that the file belongs to, if any. */
   site?: string;
+  /** HTTP status of a failure. */
+  status?: number;
 };
 
 /** Traffic statistics for a time range. */
@@ -2466,6 +2536,62 @@ export type Upload = {
 /** The uploaded files, in the order of the form. */
 export type UploadedFiles = {
   files: File[];
+};
+
+/** The response to a GET request without credentials, after any redirects. Fields that do not apply are null. */
+export type UrlExplanation = {
+  /** The error code in the edge's response, such as `NAME_NOT_FOUND`. */
+  code?: string | null;
+  deploy?: string | null;
+  /** Name of the edge that routed the URL. */
+  edge?: string | null;
+  /** The file's name in the vault, or its path in the deploy. */
+  file?: string | null;
+  /** Suggested fixes, the most likely one first. */
+  fixes: UrlFix[];
+  /** Further findings, as text for people. */
+  notes: string[];
+  /** The cause, such as `SERVED` or `FILE_TRASHED`. Later versions may add values. */
+  reason: string;
+  /** The redirects that precede this response, in order. */
+  redirects: UrlRedirect[];
+  /** The line of `_redirects` that applies. */
+  rule?: string | null;
+  site?: string | null;
+  /** The HTTP status. Null if it is unknown, or if the API key cannot access the URL's site or vault. */
+  status?: number | null;
+  /** The cause, as text for people. */
+  summary: string;
+  /** The last URL, without its signature. */
+  url: string;
+  vault?: string | null;
+  /** The version of a vault's file. */
+  version?: number | null;
+};
+
+/** A suggested fix. It has a command or a URL. */
+export type UrlFix = {
+  /** A command for a POSIX shell. The description defines the placeholders DIR, FILE, SITE and USER. */
+  command?: string | null;
+  /** What the fix does, and any step to take first. */
+  description: string;
+  /** A URL to use instead. */
+  url?: string | null;
+};
+
+/** A redirect that was followed. */
+export type UrlRedirect = {
+  /** The line of `_redirects` that causes it, if any. */
+  rule?: string | null;
+  status: number;
+  /** The URL that redirects, without its signature. */
+  url: string;
+};
+
+/** The URL to explain. It is in the body because it may have a signature. */
+export type UrlToExplain = {
+  /** The URL, or a path on an edge such as `/cdn/n/VAULT/NAME`. At most 8,192 bytes. */
+  url: string;
 };
 
 /** The usage of one vault. */
@@ -2617,7 +2743,7 @@ export type VaultPatch = {
   /** Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs. */
   repack?: boolean | null;
   /**
-   * Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
+   * Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
    * encryption cannot be turned off again.
    */
   serverSideEncryption?: boolean | null;
@@ -2793,6 +2919,7 @@ export type Webhook = {
  * null to receive events for all vaults.
  */
 export type WebhookPatch = {
+  /** Enabling the webhook of a revoked or expired API key transfers it to the caller's key. */
   enabled?: boolean | null;
   events?: string[] | null;
   name?: string | null;

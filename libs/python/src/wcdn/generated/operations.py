@@ -143,7 +143,7 @@ class Operations(BaseClient):
     def list_top(
         self,
         *,
-        kind: Literal["content", "name", "vault", "key", "region", "node", "referrer", "country", "status"],
+        kind: Literal["content", "name", "vault", "key", "region", "node", "referrer", "country", "status", "failure"],
         from_: str | None = None,
         until: str | None = None,
         region: str | None = None,
@@ -157,7 +157,7 @@ class Operations(BaseClient):
     def list_top(
         self,
         *,
-        kind: Literal["content", "name", "vault", "key", "region", "node", "referrer", "country", "status"],
+        kind: Literal["content", "name", "vault", "key", "region", "node", "referrer", "country", "status", "failure"],
         from_: str | None = None,
         until: str | None = None,
         region: str | None = None,
@@ -170,7 +170,7 @@ class Operations(BaseClient):
     def list_top(
         self,
         *,
-        kind: Literal["content", "name", "vault", "key", "region", "node", "referrer", "country", "status"],
+        kind: Literal["content", "name", "vault", "key", "region", "node", "referrer", "country", "status", "failure"],
         from_: str | None = None,
         until: str | None = None,
         region: str | None = None,
@@ -187,6 +187,7 @@ class Operations(BaseClient):
 
         - `kind`: Dimension to rank: "content" (blobs), "name" (files requested by name), "vault", "key" (API keys), "region" or
         "node". You can also rank by "referrer", "country" or "status", which are measured from a sample of requests.
+        "failure" ranks the paths of sites and vaults that returned a 4xx or 5xx status, and has no region filter.
         - `from_`: Start of the time range, inclusive. Default: one day before `until`.
         - `until`: End of the time range, exclusive. Default: now.
         - `vault`: Filter by vault ID or name.
@@ -639,6 +640,17 @@ class Operations(BaseClient):
             "/events",
             query={"after": after, "cursor": cursor, "limit": limit},
         )
+
+    def explain_url(self, body: api.UrlToExplain) -> api.UrlExplanation:
+        """Explain the response to a URL
+
+        Returns the status that an edge gives the URL, the site, vault, rule and version that apply, the cause of a failure, and
+        suggested fixes. The URL's host is not contacted, and nothing changes.
+
+        Requires an API key with the scope `files:read`.
+        """
+        result: api.UrlExplanation = self._call("POST", "/explain", body=body)
+        return result
 
     def list_files(
         self,
@@ -1139,7 +1151,7 @@ class Operations(BaseClient):
 
         Permanently disables the key and its purge hooks on all edges. Revoking a key does not revoke other API keys that it
         created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
-        and alert channels that stay active.
+        and alert channels that stay active. `GET /keys/{id}/impact` gives the full list, before or after the revocation.
 
         Requires an API key with the scope `keys:admin`.
 
@@ -1188,6 +1200,19 @@ class Operations(BaseClient):
         )
         return result
 
+    def get_key_impact(self, id: str) -> api.KeyImpact:
+        """Get the impact of revoking an API key
+
+        Lists what stops when the key is revoked, and the access that outlives it. Also accepts a revoked key. Signed URLs
+        and secrets are found in the audit log, so those older than its retention period are missing.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: API key ID or name.
+        """
+        result: api.KeyImpact = self._call("GET", f"/keys/{quote_segment(id)}/impact")
+        return result
+
     def rotate_key(
         self,
         id: str,
@@ -1224,6 +1249,23 @@ class Operations(BaseClient):
         - `id`: API key ID or name.
         """
         result: api.S3Credentials = self._call("GET", f"/keys/{quote_segment(id)}/s3-credentials")
+        return result
+
+    def transfer_key(self, id: str, body: api.NewKeyTransfer) -> api.KeyTransfer:
+        """Transfer an API key's webhooks and purge hooks
+
+        Moves them to another key, without widening their access. Restores purge hooks that were deleted when the key was
+        revoked, for 30 days. If the transfer is rejected, nothing moves.
+
+        Requires an API key with the scope `keys:admin`.
+
+        - `id`: API key ID or name.
+        """
+        result: api.KeyTransfer = self._call(
+            "POST",
+            f"/keys/{quote_segment(id)}/transfer",
+            body=body,
+        )
         return result
 
     def set_limits(self, body: api.NewLimits) -> api.ChangedLimits:
@@ -1933,7 +1975,12 @@ class Operations(BaseClient):
         result: api.Upload = self._call("GET", f"/uploads/{quote_segment(id)}")
         return result
 
-    def get_usage_summary(self, *, owner: str | None = None) -> api.UsageSummary:
+    def get_usage_summary(
+        self,
+        *,
+        owner: str | None = None,
+        vault: str | None = None,
+    ) -> api.UsageSummary:
         """Get a summary of spending, limits and renewals
 
         Covers the vaults that the API key owns. An unrestricted key also gets the publishers' wallets. For each vault's
@@ -1942,8 +1989,13 @@ class Operations(BaseClient):
         Requires an API key with the scope `analytics:read`.
 
         - `owner`: Only cover this owner (tenant).
+        - `vault`: Only cover this vault (name or ID). For a site, pass its `vaultId`.
         """
-        result: api.UsageSummary = self._call("GET", "/usage", query={"owner": owner})
+        result: api.UsageSummary = self._call(
+            "GET",
+            "/usage",
+            query={"owner": owner, "vault": vault},
+        )
         return result
 
     def list_vaults(

@@ -145,6 +145,9 @@ AuditEntry = TypedDict(
         "seq": "int",
         # The resource that the action applied to.
         "target": "NotRequired[str | None]",
+        # Current name of the target, or the recorded name of a deleted one. Omitted if the target has no name. This field
+        # is not stored in the log, and `hash` does not cover it.
+        "targetName": "NotRequired[str]",
     },
 )
 """An audit log entry."""
@@ -1340,6 +1343,35 @@ class Key(TypedDict):
     """
 
 
+class KeyImpact(TypedDict):
+    """The consequences of revoking an API key."""
+
+    remains: list[KeyImpactItem]
+    """Access that stays valid after the key is revoked."""
+    stops: list[KeyImpactItem]
+    """Resources that stop working when the key is revoked."""
+    truncated: bool
+    """Whether items were omitted, because there are more than 500 of one kind."""
+
+
+class KeyImpactItem(TypedDict):
+    """A resource or secret that depends on an API key, or outlives it."""
+
+    command: NotRequired[str | None]
+    """CLI command that revokes the access, quoted for a POSIX shell. Null if there is none."""
+    description: str
+    """Description for users."""
+    expiresAt: NotRequired[str | None]
+    """Time when the access expires by itself. Null if it never does, or the time is unknown."""
+    kind: str
+    """In `stops`: "webhook", "hook", "invitation" or "membership". In `remains`: "child_key", "alert_channel",
+    "signed_urls", "signing_secret", "key_secret", "webhook_secret", "hook_secret", "member", "vault_keys" or
+    "file_keys". Later versions may add kinds.
+    """
+    name: str
+    """Name of the resource, or of its vault if it has none."""
+
+
 class KeyPatch(TypedDict):
     """Updates to an API key. Omitted fields are unchanged, and null clears a field."""
 
@@ -1354,6 +1386,26 @@ class KeyPatch(TypedDict):
     rotateEveryDays: NotRequired[int | None]
     scopes: NotRequired[list[str] | None]
     vaults: NotRequired[list[str] | None]
+
+
+class KeyRole(TypedDict):
+    """A named set of scopes for an API key."""
+
+    description: str
+    """Summary of what the scopes allow."""
+    name: str
+    scopes: list[str]
+
+
+class KeyTransfer(TypedDict):
+    """The resources that moved to another API key."""
+
+    disabledWebhooks: list[str]
+    """The names in `webhooks` that are disabled. A transfer does not enable them."""
+    hooks: list[str]
+    """Names of the transferred purge hooks. They keep their URLs and secrets."""
+    webhooks: list[str]
+    """Names of the transferred webhooks."""
 
 
 class Link(TypedDict):
@@ -1516,6 +1568,8 @@ class Me(TypedDict):
     network with a Sui full node, the control plane assumes one day.
     """
     key: NotRequired[Key | None]
+    keyRoles: NotRequired[list[KeyRole]]
+    """Presets for the `scopes` of an API key. Older servers omit this field."""
 
 
 class Member(TypedDict):
@@ -1689,6 +1743,15 @@ class NewKey(TypedDict):
     """IDs or names of the vaults to restrict the key to. A key with `vaults` or `owners` set can only access the
     listed vaults, plus all vaults of the listed owners. The key keeps its access to a vault that is later renamed.
     """
+
+
+class NewKeyTransfer(TypedDict):
+    """Options for transferring the webhooks and purge hooks of an API key."""
+
+    dryRun: NotRequired[bool]
+    """Validate the transfer and return its result, but change nothing."""
+    to: str
+    """ID or name of the API key that takes over. Its permissions must not exceed the caller's."""
 
 
 class NewLimits(TypedDict):
@@ -2421,6 +2484,8 @@ class RollbackTarget(TypedDict):
 
     deploy: NotRequired[str | None]
     """ID of the deploy to make live. Default: the deploy that the live one replaced when it first went live."""
+    makePublic: NotRequired[bool]
+    """Whether the switch may make password-protected content public. If false, such a request fails with `DEPLOY_PROTECTED`."""
 
 
 class RotatedLinks(TypedDict):
@@ -2640,14 +2705,20 @@ class Top(TypedDict):
     bytes: int
     """Number of bytes sent for this item, or 0 if only the request count is known."""
     file: NotRequired[str | None]
-    """When the ranked item is a blob, the name of one file stored in that blob, as "vault/path"."""
+    """When the ranked item is a blob, the name of one file stored in that blob, as "vault/path". For a failure, the
+    requested file.
+    """
     name: str
     """Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status."""
     path: NotRequired[str]
     """Path of the file on that site, such as "/index.html"."""
     requests: int
+    sampled: NotRequired[bool]
+    """Whether `requests` and `bytes` are estimated from a sample of requests. Omitted if false."""
     site: NotRequired[str]
     """Name of the site that the file belongs to, if any."""
+    status: NotRequired[int]
+    """HTTP status of a failure."""
 
 
 class Traffic(TypedDict):
@@ -2696,6 +2767,66 @@ class UploadedFiles(TypedDict):
     """The uploaded files, in the order of the form."""
 
     files: list[File]
+
+
+class UrlExplanation(TypedDict):
+    """The response to a GET request without credentials, after any redirects. Fields that do not apply are null."""
+
+    code: NotRequired[str | None]
+    """The error code in the edge's response, such as `NAME_NOT_FOUND`."""
+    deploy: NotRequired[str | None]
+    edge: NotRequired[str | None]
+    """Name of the edge that routed the URL."""
+    file: NotRequired[str | None]
+    """The file's name in the vault, or its path in the deploy."""
+    fixes: list[UrlFix]
+    """Suggested fixes, the most likely one first."""
+    notes: list[str]
+    """Further findings, as text for people."""
+    reason: str
+    """The cause, such as `SERVED` or `FILE_TRASHED`. Later versions may add values."""
+    redirects: list[UrlRedirect]
+    """The redirects that precede this response, in order."""
+    rule: NotRequired[str | None]
+    """The line of `_redirects` that applies."""
+    site: NotRequired[str | None]
+    status: NotRequired[int | None]
+    """The HTTP status. Null if it is unknown, or if the API key cannot access the URL's site or vault."""
+    summary: str
+    """The cause, as text for people."""
+    url: str
+    """The last URL, without its signature."""
+    vault: NotRequired[str | None]
+    version: NotRequired[int | None]
+    """The version of a vault's file."""
+
+
+class UrlFix(TypedDict):
+    """A suggested fix. It has a command or a URL."""
+
+    command: NotRequired[str | None]
+    """A command for a POSIX shell. The description defines the placeholders DIR, FILE, SITE and USER."""
+    description: str
+    """What the fix does, and any step to take first."""
+    url: NotRequired[str | None]
+    """A URL to use instead."""
+
+
+class UrlRedirect(TypedDict):
+    """A redirect that was followed."""
+
+    rule: NotRequired[str | None]
+    """The line of `_redirects` that causes it, if any."""
+    status: int
+    url: str
+    """The URL that redirects, without its signature."""
+
+
+class UrlToExplain(TypedDict):
+    """The URL to explain. It is in the body because it may have a signature."""
+
+    url: str
+    """The URL, or a path on an edge such as `/cdn/n/VAULT/NAME`. At most 8,192 bytes."""
 
 
 class Usage(TypedDict):
@@ -2770,7 +2901,7 @@ class VaultPatch(TypedDict):
     repack: NotRequired[bool | None]
     """Whether renewal rebuilds sparse quilts and merges small ones, which changes blob IDs."""
     serverSideEncryption: NotRequired[bool | None]
-    """Set to true to encrypt new file versions before storing them. Existing versions stay in plain text. Server-side
+    """Set to true to encrypt new and unsent versions before storing them. Versions on Walrus stay in plain text. Server-side
     encryption cannot be turned off again.
     """
     site: NotRequired[bool | None]
@@ -2876,6 +3007,7 @@ class WebhookPatch(TypedDict):
     """
 
     enabled: NotRequired[bool | None]
+    """Enabling the webhook of a revoked or expired API key transfers it to the caller's key."""
     events: NotRequired[list[str] | None]
     name: NotRequired[str | None]
     url: NotRequired[str | None]
