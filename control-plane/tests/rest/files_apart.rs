@@ -183,7 +183,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
             let expected = match method.name() {
                 // What is one's own, which has nothing of another's in it; or a result for each, which says no.
                 "GetCaller" | "ListVaults" | "TrashFiles" | "RestoreFiles" | "DeleteFiles"
-                | "GetUsage" | "GetUsageSummary" | "ListWebhooks" | "ListSites" => Code::Ok,
+                | "GetUsage" | "ListWebhooks" | "ListSites" => Code::Ok,
                 "Purge" | "CreateWebhook" | "SetLimits" | "ExplainUrl" => Code::InvalidArgument,
                 "GetReceipt"
                 | "WatchReceipt"
@@ -218,6 +218,7 @@ async fn no_grpc_call_reaches_another_tenants_resources() {
                 | "GetLinkSecret"
                 | "GetS3Credentials"
                 | "RotateLinkKey"
+                | "GetUsageSummary"
                 | "GetTraffic"
                 | "ListTop"
                 | "GetWebhook"
