@@ -147,3 +147,20 @@ async fn audit_entries_name_their_targets_but_keep_the_ids() {
     assert_eq!(page["items"][0]["target"], file["id"]);
     assert_eq!(page["items"][0]["targetName"], "photos/a.txt");
 }
+
+#[tokio::test]
+async fn the_impact_includes_secrets_that_revoked_descendants_read() {
+    let (stage, _) = start().await;
+    let ann = stage.make("ann", &["*"]).await;
+    for name in ["kid", "twin"] {
+        let child =
+            post(&stage, &ann, "/keys", json!({"name": name, "scopes": ["*"]})).await.json();
+        let secret = child["key"].as_str().unwrap();
+        stage.ask("GET", "/vaults/photos/link-secret").header("x-api-key", secret).send().await;
+    }
+    for path in ["/keys/ann", "/keys/kid", "/keys/twin"] {
+        assert_eq!(stage.ask("DELETE", path).send().await.status, 202);
+    }
+    let impact = stage.ask("GET", "/keys/ann/impact").send().await.json();
+    assert_eq!(column(&impact["remains"], "command"), ["wcdn links rotate photos"]);
+}

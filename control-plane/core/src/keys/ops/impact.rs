@@ -1,5 +1,7 @@
 //! The report of what revoking an API key stops and leaves behind, with the commands that revoke the rest.
 
+use std::cmp::Reverse;
+
 use wcdn_proto::{KeyId, pb::admin::v1 as admin};
 use wcdn_store::{
     keys::impact::{Impact, ImpactKind as Kind},
@@ -10,6 +12,9 @@ use super::{all_made_by, channels_by, named};
 use crate::{auth::Caller, records::Records, refusal::Refusal};
 
 const MAX_ITEMS_PER_KIND: usize = 500;
+
+/// Maximum number of descendant keys whose own impact is included. Each costs a dozen queries.
+const MAX_DESCENDANTS: usize = 100;
 
 pub async fn get_impact(
     records: &Records,
@@ -22,6 +27,13 @@ pub async fn get_impact(
     records.audit.write(true).await?;
     let mut found = store.in_time(store.key_impact(&key.id, MAX_ITEMS_PER_KIND + 1)).await?;
     let children = all_made_by(records, &key.name).await?;
+    let truncated = children.len() > MAX_DESCENDANTS;
+    // The key's holder also had the secrets of its descendants, including those that are now revoked.
+    for child in children.iter().take(MAX_DESCENDANTS) {
+        let mut items = store.in_time(store.key_impact(&child.id, MAX_ITEMS_PER_KIND + 1)).await?;
+        items.retain(|item| !stops_with_key(item.kind) && item.id != key.id.as_str());
+        found.extend(items);
+    }
     found.extend(children.into_iter().filter(|child| !child.has_ended(now_ms())).map(|child| {
         Impact {
             expires_at_ms: child.settings.expires_at_ms,
@@ -31,18 +43,29 @@ pub async fn get_impact(
     for name in channels_by(records, &key.name).await? {
         found.push(Impact::new(Kind::AlertChannel, String::new(), name));
     }
-    found.sort_by_key(|impact| impact.kind);
+    sort_and_deduplicate(&mut found);
 
-    let mut response = admin::GetKeyImpactResponse::default();
+    let mut response = admin::GetKeyImpactResponse { truncated, ..Default::default() };
     for group in found.chunk_by(|a, b| a.kind == b.kind) {
         response.truncated |= group.len() > MAX_ITEMS_PER_KIND;
-        let list = match group[0].kind {
-            Kind::Webhook | Kind::Hook | Kind::Invitation | Kind::Membership => &mut response.stops,
-            _ => &mut response.remains,
+        let list = match stops_with_key(group[0].kind) {
+            true => &mut response.stops,
+            false => &mut response.remains,
         };
         list.extend(group.iter().take(MAX_ITEMS_PER_KIND).map(to_wire));
     }
     Ok(response)
+}
+
+fn stops_with_key(kind: Kind) -> bool {
+    matches!(kind, Kind::Webhook | Kind::Hook | Kind::Invitation | Kind::Membership)
+}
+
+/// Sorts by kind and name, and keeps each resource's item that expires last.
+fn sort_and_deduplicate(items: &mut Vec<Impact>) {
+    let resource = |it: &Impact| (it.kind, it.name.clone(), it.id.clone(), it.vault_id.clone());
+    items.sort_by_cached_key(|it| (resource(it), it.expires_at_ms != 0, Reverse(it.expires_at_ms)));
+    items.dedup_by_key(|it| resource(it));
 }
 
 fn to_wire(impact: &Impact) -> admin::KeyImpactItem {
