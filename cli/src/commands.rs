@@ -138,10 +138,14 @@ async fn run_blocks(
     match args.command.unwrap_or(BlocksCommand::List) {
         BlocksCommand::List => blocks::list(&mut connect().await?, output).await,
         BlocksCommand::Create(args) => {
-            Asked::block(&args)?.make(&mut connect().await?, output, &args.wait).await
+            let (change, urls) = Asked::block(&args)?;
+            let result = change.make(&mut connect().await?, output, &args.wait).await;
+            result.map_err(|failure| failure.with_list_lines(&urls))
         }
         BlocksCommand::Delete(args) => {
-            Asked::unblock(&args)?.make(&mut connect().await?, output, &args.wait).await
+            let (change, urls) = Asked::unblock(&args)?;
+            let result = change.make(&mut connect().await?, output, &args.wait).await;
+            result.map_err(|failure| failure.with_list_lines(&urls))
         }
         BlocksCommand::Import(args) => {
             blocks::Import::read(args)?.make(&mut connect().await?, output).await

@@ -14,7 +14,8 @@ mod verify;
 use std::{error::Error as _, io, path::Path, process::ExitCode, time::Duration};
 
 use tonic::{Code, Status};
-use tonic_types::StatusExt as _;
+use tonic_types::{FieldViolation, StatusExt as _};
+use wcdn_proto::ListedUrl;
 
 pub(crate) use self::{
     catalog::CatalogError,
@@ -25,7 +26,12 @@ pub(crate) use self::{
     upload::UploadError,
     verify::AuditVerifyError,
 };
-use crate::{config::ConfigError, ids::InvalidIds, list::InvalidList, text::plain};
+use crate::{
+    config::ConfigError,
+    ids::InvalidIds,
+    list::{InvalidList, find_quoted_line},
+    text::plain,
+};
 
 /// Why a command did not do what it was asked.
 #[derive(Debug, thiserror::Error)]
@@ -195,6 +201,35 @@ impl Failure {
             Self::Output(cause) => FetchError::Unwritable { path: path.to_owned(), cause }.into(),
             failure => failure,
         }
+    }
+
+    /// Restates invalid request fields in the terms of the command line. The exit status and error code are unchanged.
+    pub(crate) fn reword_violations(
+        mut self,
+        reword: impl Fn(&FieldViolation) -> Option<FieldViolation>,
+    ) -> Self {
+        let Self::Refused { status, .. } = &mut self else { return self };
+        let Some(mut invalid) = status.get_details_bad_request() else { return self };
+        let sentence = |it: &FieldViolation| format!("{} {}", it.field, it.description);
+        let mut message = status.message().to_owned();
+        for violation in &mut invalid.field_violations {
+            if let Some(reworded) = reword(violation) {
+                message = message.replacen(&sentence(violation), &sentence(&reworded), 1);
+                *violation = reworded;
+            }
+        }
+        let mut details = status.get_error_details();
+        details.set_bad_request(invalid.field_violations);
+        **status = Status::with_error_details(status.code(), message, details);
+        self
+    }
+
+    /// Replaces positions in a request, such as `ids[0]`, with the lines of the list file.
+    pub(crate) fn with_list_lines(self, urls: &[ListedUrl]) -> Self {
+        self.reword_violations(|it| {
+            let line = find_quoted_line(urls, &it.description)?;
+            Some(FieldViolation::new(format!("line {line} of the list"), it.description.as_str()))
+        })
     }
 
     /// Whether it is only that nobody reads what was found.

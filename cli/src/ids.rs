@@ -19,6 +19,12 @@ pub(crate) enum InvalidIds {
     #[error("no IDs given; pass IDs or URLs as arguments, or list them in a file with --from-file")]
     None,
     #[error(
+        "--site purges a whole site, and cannot be combined with paths, IDs, --from-file, --prefix or --pattern; \
+         run `wcdn purge --site {site}`, or purge a page by its URL with `wcdn purge SITE_URL/index.html` \
+         (`wcdn sites show {site}` prints the site's URL)"
+    )]
+    PartOfSite { site: String },
+    #[error(
         "too many IDs: got {count}, but one change allows at most {most}; split them across several commands"
     )]
     TooMany { count: usize, most: usize },
@@ -37,13 +43,21 @@ const MAX_WHOLE_URLS: usize = 50_000;
 const MAX_LISTED: usize = 100;
 
 /// All IDs, CIDs and named or signed URLs of the arguments and the file, each once; at least one, at most `most`.
-pub(crate) fn read(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
+/// Also returns the file's URLs, so that errors can name their lines.
+pub(crate) fn read(
+    args: &IdArgs,
+    most: usize,
+) -> Result<(Vec<String>, Vec<ListedUrl>), InvalidIds> {
     let (list, urls) = read_list(args)?;
-    checked(&args.ids, named, (&list, &urls), most)
+    let ids = checked(&args.ids, named, (&list, &urls), most)?;
+    Ok((ids, urls))
 }
 
 /// The same, of a command that keeps no reasons but its own.
-pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, InvalidIds> {
+pub(crate) fn read_to_block(
+    args: &IdArgs,
+    most: usize,
+) -> Result<(Vec<String>, Vec<ListedUrl>), InvalidIds> {
     let (list, urls) = read_list(args)?;
     let reasons = list.denied().map(|(_, reason)| reason);
     if reasons.chain(urls.iter().map(|it| &*it.reason)).any(|reason| !reason.is_empty()) {
@@ -51,7 +65,8 @@ pub(crate) fn read_to_block(args: &IdArgs, most: usize) -> Result<Vec<String>, I
             "warning: this command ignores the reasons in the list; use `wcdn blocks import` to keep them",
         );
     }
-    checked(&args.ids, named, (&list, &urls), most)
+    let ids = checked(&args.ids, named, (&list, &urls), most)?;
+    Ok((ids, urls))
 }
 
 /// The same of blobs alone, which are to be fetched. What a list names of IPFS is left out.

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use wcdn_proto::{Denylist, DenylistReader, DenylistTooLarge, ListedUrl};
+use wcdn_proto::{Denylist, DenylistReader, DenylistTooLarge, ListedUrl, VaultUrl};
 
 use crate::{
     files,
@@ -71,6 +71,22 @@ pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidLis
         reader.push(piece.get(..read).unwrap_or_default()).map_err(too_large)?;
     }
     reader.end_with_urls().map_err(too_large)
+}
+
+/// Returns the first line with the URL that the control plane quotes in `problem`, unless different URLs match.
+///
+/// Positions cannot identify the line, because the control plane splits some entries before it numbers them.
+pub(crate) fn find_quoted_line(urls: &[ListedUrl], problem: &str) -> Option<u64> {
+    /// Number of characters of a URL that the control plane quotes.
+    const QUOTED: usize = 200;
+    let mut matching = urls.iter().filter(|listed| {
+        let url = VaultUrl::redact(listed.url.expose());
+        let url: String = url.chars().take_while(|c| *c != '#').take(QUOTED).collect();
+        problem.starts_with(&format!("is {url:?},"))
+    });
+    let first = matching.next()?;
+    let sent = first.url.expose_with_rest();
+    matching.all(|other| other.url.expose_with_rest() == sent).then_some(first.line)
 }
 
 /// The damaged lines of a list, as far as they are known.

@@ -47,9 +47,10 @@ pub(crate) struct PurgeArgs {
     pub(crate) all: bool,
     #[command(flatten)]
     pub(crate) files: SelectorArgs,
-    /// Purge the files of every deploy of this site; also requires the files:read scope
+    /// Purge the files of every deploy of this site; also requires the files:read scope. Cannot be combined with paths,
+    /// --prefix or --pattern: to purge one page, pass its URL instead
     #[arg(long, value_name = "NAME")]
-    #[arg(conflicts_with_all = ["ids", "from_file", "all", "vault", "prefix", "pattern"])]
+    #[arg(conflicts_with_all = ["all", "vault"])]
     pub(crate) site: Option<String>,
     /// Also purge pinned content, which stays pinned and is fetched again by the edges
     #[arg(long)]

@@ -37,7 +37,7 @@ pub(crate) enum KeysCommand {
     /// Create an API key, and print its secret, which is shown only once
     ///
     /// A --role or at least one --scope is required. Use --site, --vault or --owner to restrict the key to certain
-    /// sites, vaults or tenants.
+    /// sites, vaults or tenants. These flags add up: --site blog --owner acme allows the site and all of acme's vaults.
     #[command(after_long_help = examples(&[
         "wcdn keys create blog-ci --role ci --site blog --expires 90d",
         "wcdn keys create bob --role developer --owner acme",
@@ -150,13 +150,13 @@ pub(crate) struct SettingsArgs {
     /// Permission to grant, such as cache:purge, or "*" for all; can be repeated
     #[arg(long = "scope", value_name = "SCOPE", value_parser = scope)]
     pub(crate) scopes: Vec<String>,
-    /// Restrict the key to this vault (name or ID); can be repeated
+    /// Restrict the key to this vault (name or ID), plus any --site and --owner; can be repeated
     #[arg(long = "vault", value_name = "VAULT")]
     pub(crate) vaults: Vec<String>,
-    /// Restrict the key to this site; can be repeated
+    /// Restrict the key to this site, plus any --vault and --owner; can be repeated
     #[arg(long = "site", value_name = "SITE")]
     pub(crate) sites: Vec<String>,
-    /// Restrict the key to this tenant's vaults; can be repeated
+    /// Restrict the key to all of this tenant's vaults, plus any --site and --vault; can be repeated
     #[arg(long = "owner", value_name = "OWNER")]
     pub(crate) owners: Vec<String>,
     /// Restrict the key to vaults that are shared with it. Vaults that you allow with --vault or --owner also stay

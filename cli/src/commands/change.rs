@@ -1,9 +1,12 @@
 //! Purge, block, unblock, pin, unpin, barrier: what goes into the log, and its receipt.
 
 use wcdn_json::purge::spared_warning;
-use wcdn_proto::pb::admin::v1::{
-    BarrierRequest, BlockRequest, Change, FileSelector, GetReceiptRequest, PinRequest,
-    PurgeRequest, UnblockRequest, UnpinRequest,
+use wcdn_proto::{
+    ListedUrl,
+    pb::admin::v1::{
+        BarrierRequest, BlockRequest, Change, FileSelector, GetReceiptRequest, PinRequest,
+        PurgeRequest, UnblockRequest, UnpinRequest,
+    },
 };
 
 use crate::{
@@ -43,31 +46,32 @@ pub(super) enum Asked {
 }
 
 impl Asked {
-    pub(super) fn purge(args: &PurgeArgs) -> Result<Self, InvalidIds> {
+    pub(super) fn purge(args: &PurgeArgs) -> Result<(Self, Vec<ListedUrl>), InvalidIds> {
         let files = selector(&args.files);
-        let ids = match args.all || args.site.is_some() || files.is_some() {
-            true => Vec::new(),
+        let (ids, urls) = match args.all || args.site.is_some() || files.is_some() {
+            true => (Vec::new(), Vec::new()),
             false => ids::read(&args.ids, MAX_PURGED)?,
         };
-        Ok(Self::Purge(PurgeRequest {
+        let request = PurgeRequest {
             ids,
             all: args.all,
             force: args.force,
             idempotency_token: args.token.text(),
             files,
             dry_run: false,
-        }))
+        };
+        Ok((Self::Purge(request), urls))
     }
 
-    pub(super) fn block(args: &BlockArgs) -> Result<Self, InvalidIds> {
-        let ids = ids::read_to_block(&args.ids, MAX_BLOCKED)?;
+    pub(super) fn block(args: &BlockArgs) -> Result<(Self, Vec<ListedUrl>), InvalidIds> {
+        let (ids, urls) = ids::read_to_block(&args.ids, MAX_BLOCKED)?;
         let (reason, idempotency_token) = (args.reason.clone(), args.token.text());
-        Ok(Self::Block(BlockRequest { ids, reason, idempotency_token }))
+        Ok((Self::Block(BlockRequest { ids, reason, idempotency_token }), urls))
     }
 
-    pub(super) fn unblock(args: &UnblockArgs) -> Result<Self, InvalidIds> {
-        let ids = ids::read(&args.ids, MAX_BLOCKED)?;
-        Ok(Self::Unblock(UnblockRequest { ids, idempotency_token: args.token.text() }))
+    pub(super) fn unblock(args: &UnblockArgs) -> Result<(Self, Vec<ListedUrl>), InvalidIds> {
+        let (ids, urls) = ids::read(&args.ids, MAX_BLOCKED)?;
+        Ok((Self::Unblock(UnblockRequest { ids, idempotency_token: args.token.text() }), urls))
     }
 
     pub(super) fn pin(args: &PinArgs) -> Result<Self, InvalidIds> {

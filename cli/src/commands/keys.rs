@@ -6,6 +6,7 @@ mod s3;
 use std::collections::HashSet;
 
 use serde::Serialize;
+use tonic_types::FieldViolation;
 use wcdn_json::{
     keys::{Key, roles::KEY_ROLES},
     time,
@@ -24,7 +25,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     outcome::CommandOutcome,
-    output::{Output, complain},
+    output::{Output, complain, print_warning},
     table::Table,
     text::{self, Moment, NOTHING},
 };
@@ -150,6 +151,30 @@ fn describe_access(key: &Key) -> String {
     if parts.is_empty() { "all vaults".to_owned() } else { parts.join(", ") }
 }
 
+/// Warns that `--role ci` alone does not allow uploads to a `--vault`.
+fn warn_about_ci_role(args: &SettingsArgs) {
+    let can_upload =
+        args.scopes.iter().any(|it| matches!(it.as_str(), "files:upload" | "files:write" | "*"));
+    if args.role.as_deref() == Some("ci") && !args.vaults.is_empty() && !can_upload {
+        print_warning(
+            "--role ci only deploys sites, and cannot upload to other vaults; to allow uploads, run \
+             `wcdn keys update KEY --role ci --scope files:upload`",
+        );
+    }
+}
+
+/// Prints a key's access if it has both owners and vaults, which users may mistake for an intersection.
+fn note_combined_access(key: &ApiKey) {
+    let key = key_document(key.clone());
+    if !key.owners.is_empty() && !key.vaults.is_empty() {
+        let owners = key.owners.join(", ");
+        let vaults = key.vaults.join(", ");
+        complain(&format!(
+            "note: --owner, --site and --vault add up: this key can access all vaults of {owners}, plus {vaults}"
+        ));
+    }
+}
+
 /// Adds the scopes of `--role` and the vaults of `--site`.
 async fn expand_shorthands(
     client: &mut Client,
@@ -170,12 +195,21 @@ async fn create(
     name: String,
     args: SettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
+    warn_about_ci_role(&args);
     let args = expand_shorthands(client, args).await?;
+    let has_no_scopes = args.scopes.is_empty();
     let settings = Some(applied(args, KeySettings::default()));
     let question = CreateKeyRequest { name, settings };
     let rpc = async |admin: &mut Admin, request| admin.keys.create_key(request).await;
-    let made = client.call(KEY, question, rpc).await?;
+    let made = client.call(KEY, question, rpc).await.map_err(|failure| {
+        failure.reword_violations(|it| {
+            let problem = "is required, such as --role developer or --scope cache:purge";
+            (has_no_scopes && it.field == "scopes")
+                .then(|| FieldViolation::new("--role or --scope", problem))
+        })
+    })?;
     let key = client.present(KEY, made.key, "no key")?;
+    note_combined_access(&key);
     print_made(output, made.text, key)
 }
 
@@ -191,6 +225,7 @@ async fn set(
     key: String,
     args: SettingsArgs,
 ) -> Result<CommandOutcome, Failure> {
+    warn_about_ci_role(&args);
     let args = expand_shorthands(client, args).await?;
     let before = get(client, key.clone()).await?;
     let revision = before.revision;
@@ -199,6 +234,7 @@ async fn set(
     let rpc = async |admin: &mut Admin, request| admin.keys.update_key(request).await;
     let told = client.call(KEY, question, rpc).await?;
     let key = client.present(KEY, told.key, "no key")?;
+    note_combined_access(&key);
     show(output, key)
 }
 

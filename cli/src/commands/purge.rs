@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use serde::Serialize;
-use wcdn_proto::{ContentId, RemovalTarget, pb::admin::v1::PurgeRequest};
+use wcdn_proto::{ContentId, ListedUrl, RemovalTarget, pb::admin::v1::PurgeRequest};
 
 use super::{change::Asked, confirm::confirm, pins, site_option};
 use crate::{
@@ -13,12 +13,14 @@ use crate::{
     ids::{InvalidIds, count_distinct},
     outcome::CommandOutcome,
     output::Output,
-    text::count,
+    text::{count, quoted},
 };
 
 /// A validated purge command.
 pub(super) struct PurgeCommand {
     change: Asked,
+    /// The URLs of `--from-file`.
+    urls: Vec<ListedUrl>,
     args: PurgeArgs,
 }
 
@@ -39,7 +41,15 @@ impl PurgeCommand {
     /// # Errors
     /// If the IDs are invalid.
     pub(super) fn from_args(args: PurgeArgs) -> Result<Self, InvalidIds> {
-        Ok(Self { change: Asked::purge(&args)?, args })
+        let has_ids = !args.ids.ids.is_empty() || args.ids.from_file.is_some();
+        let has_name_filter = args.files.prefix.is_some() || args.files.pattern.is_some();
+        if let Some(site) = &args.site
+            && (has_ids || has_name_filter)
+        {
+            return Err(InvalidIds::PartOfSite { site: quoted(site) });
+        }
+        let (change, urls) = Asked::purge(&args)?;
+        Ok(Self { change, urls, args })
     }
 
     /// Prompts for confirmation on a terminal before purging everything.
@@ -67,10 +77,11 @@ impl PurgeCommand {
         {
             request.files.get_or_insert_default().vault = vault;
         }
-        if self.args.dry_run {
-            return self.preview(client, output).await;
-        }
-        self.change.make(client, output, &self.args.wait).await
+        let result = match self.args.dry_run {
+            true => self.preview(client, output).await,
+            false => self.change.make(client, output, &self.args.wait).await,
+        };
+        result.map_err(|failure| failure.with_list_lines(&self.urls))
     }
 
     async fn preview(

@@ -4,6 +4,7 @@ use std::io::{self, Write as _};
 
 use serde::Serialize;
 use tonic::Code;
+use tonic_types::FieldViolation;
 use wcdn_json::keys::offboarding::{KeyImpact, KeyTransfer};
 use wcdn_proto::pb::admin::v1::{GetKeyImpactRequest, RevokeKeyRequest, TransferKeyRequest};
 
@@ -42,7 +43,7 @@ pub(super) async fn delete(
         confirm(&question, "the API key was not revoked")?;
     }
     if let Some(to) = &args.transfer_to {
-        request_transfer(client, &args.key, to, false).await?;
+        request_transfer(client, &args.key, "--transfer-to", to, false).await?;
     }
     let request = RevokeKeyRequest { key: args.key, reason: args.reason };
     let rpc = async |admin: &mut Admin, request| admin.keys.revoke_key(request).await;
@@ -72,20 +73,27 @@ pub(super) async fn transfer(
     to: &str,
     dry_run: bool,
 ) -> Result<CommandOutcome, Failure> {
-    let moved = request_transfer(client, key, to, dry_run).await?;
+    let moved = request_transfer(client, key, "--to", to, dry_run).await?;
     let heading = if dry_run { "Moves to the new key:" } else { "Moved to the new key:" };
     print_result(output, &moved, &transfer_lines(heading, &moved), dry_run)
 }
 
+/// Requests a transfer. Errors refer to the new key by `to_flag`.
 async fn request_transfer(
     client: &mut Client,
     key: &str,
+    to_flag: &str,
     to: &str,
     dry_run: bool,
 ) -> Result<KeyTransfer, Failure> {
     let request = TransferKeyRequest { key: key.to_owned(), to: to.to_owned(), dry_run };
     let rpc = async |admin: &mut Admin, request| admin.keys.transfer_key(request).await;
-    Ok(client.call(KEY, request, rpc).await?.into())
+    let response = client.call(KEY, request, rpc).await.map_err(|failure| {
+        failure.reword_violations(|it| {
+            (it.field == "to").then(|| FieldViolation::new(to_flag, it.description.as_str()))
+        })
+    })?;
+    Ok(response.into())
 }
 
 async fn fetch_preview(client: &mut Client, args: &DeleteKeyArgs) -> Result<Preview, Failure> {
@@ -93,7 +101,7 @@ async fn fetch_preview(client: &mut Client, args: &DeleteKeyArgs) -> Result<Prev
     let rpc = async |admin: &mut Admin, request| admin.keys.get_key_impact(request).await;
     let mut impact = KeyImpact::from(client.call(KEY, request, rpc).await?);
     let Some(to) = &args.transfer_to else { return Ok(Preview { impact, transfer: None }) };
-    let moved = request_transfer(client, &args.key, to, true).await?;
+    let moved = request_transfer(client, &args.key, "--transfer-to", to, true).await?;
     impact.stops.retain(|item| match item.kind.as_str() {
         "webhook" => !moved.webhooks.contains(&item.name),
         "hook" => !moved.hooks.contains(&item.name),
@@ -181,7 +189,18 @@ fn transfer_lines(heading: &str, moved: &KeyTransfer) -> Vec<String> {
         lines.push("    wcdn webhooks list".to_owned());
     }
     for name in &moved.hooks {
-        lines.push(format!("  Purge hook {name:?}, whose creator still knows its URL and secret"));
+        lines.push(format!(
+            "  Purge hook {name:?}, whose creator still knows its URL and secret. To replace it:"
+        ));
+        lines.push(format!("    wcdn cache hooks delete {}", last_argument(name)));
+        lines.push(format!("    wcdn cache hooks create {}", last_argument(name)));
+    }
+    if !moved.hooks.is_empty() {
+        lines.push(
+            "  Use the new key, and keep any --all or --force that `wcdn cache hooks list` shows."
+                .to_owned(),
+        );
+        lines.push("  Then give each hook's caller the new URL and secret.".to_owned());
     }
     lines
 }

@@ -266,6 +266,16 @@ async fn lists_and_the_site_option_select_the_intended_files() {
     assert_eq!(operator.run_json("purge --site shop --dry-run").await["ids"], 1);
     ann.run("purge --site shop --wait").await;
     operator.assert_fails("purge --site shoop", "shoop").await;
+    for part in ["/index.html", "--prefix index", "--pattern *.html", "--from-file names.txt"] {
+        operator.assert_fails(&format!("purge --site shop {part}"), "by its URL").await;
+    }
+
+    operator.cli.write("typo.txt", "# names\nann/press\nann/my fiel.txt\n");
+    for command in ["purge", "purge --dry-run", "blocks create", "blocks delete"] {
+        operator
+            .assert_fails(&format!("{command} --from-file typo.txt"), "line 3 of the list is")
+            .await;
+    }
 }
 
 #[tokio::test]
