@@ -73,6 +73,18 @@ pub(super) fn print_top_list(
         ReportFormat::Json => {
             output.document(&TopListJson { top: entries.iter().cloned().map(Into::into).collect() })
         }
+        ReportFormat::Csv if kind == TopKind::Failure => {
+            let line = |it: &admin::Top| {
+                let counts = [it.requests, it.bytes].map(|count| count.to_string());
+                [
+                    vec![failing_path(it)],
+                    counts.to_vec(),
+                    vec![it.file.clone(), it.status.to_string()],
+                ]
+                .concat()
+            };
+            write_csv(&["name", "requests", "bytes", "file", "status"], entries.iter().map(line))
+        }
         ReportFormat::Csv => {
             let line = |it: &admin::Top| {
                 let counts = [it.requests, it.bytes].map(|count| count.to_string());
@@ -103,15 +115,23 @@ pub(super) fn print_top_list(
     }
 }
 
+/// Returns `SITE/PATH` or `VAULT/NAME`.
+fn failing_path(entry: &admin::Top) -> String {
+    if entry.site.is_empty() { entry.file.clone() } else { format!("{}{}", entry.site, entry.path) }
+}
+
 fn print_failures(output: &Output, entries: &[admin::Top]) -> io::Result<()> {
     if entries.is_empty() {
         return output.remark("no failed requests in this period");
     }
-    let mut table = Table::new(["REQUESTS", "STATUS", "PATH"]);
+    let mut table = Table::new(["REQUESTS", "BYTES", "STATUS", "PATH"]);
     for it in entries {
-        let path =
-            if it.site.is_empty() { it.file.clone() } else { format!("{}{}", it.site, it.path) };
-        table.row([format_count(it.requests).into(), it.status.to_string().into(), path.into()]);
+        table.row([
+            format_count(it.requests).into(),
+            bytes(it.bytes).into(),
+            it.status.to_string().into(),
+            failing_path(it).into(),
+        ]);
     }
     output.table(&table)
 }

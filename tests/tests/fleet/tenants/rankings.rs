@@ -65,6 +65,11 @@ async fn tenants_see_only_their_own_failing_paths_and_referrers(database: Databa
     }
     let printed = bob.run("stats --site blog").await;
     assert!(printed.contains(" blog/gone.css") && printed.contains("404"), "{printed}");
+    let printed = bob.run("stats --top failure --by-bytes").await;
+    assert!(printed.contains("BYTES"), "{printed}");
+    let csv = bob.run("stats --top failure --csv").await;
+    assert!(csv.starts_with("name,requests,bytes,file,status\nblog/gone.css,2,"), "{csv}");
+    assert!(csv.trim_end().ends_with(",404"), "{csv}");
     let printed = ann.run("stats --vault media").await;
     assert!(printed.contains("forum.example") && printed.contains("~1"), "{printed}");
 
