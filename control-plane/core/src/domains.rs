@@ -49,6 +49,10 @@ pub struct DomainManager {
 }
 
 impl DomainManager {
+    pub(crate) fn sites_config(&self) -> &Sites {
+        &self.config
+    }
+
     /// Starts the background job.
     ///
     /// # Errors

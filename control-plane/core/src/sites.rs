@@ -106,7 +106,7 @@ pub(crate) fn site_url(config: &config::Sites, label: &str) -> String {
     }
 }
 
-fn host_url(config: &config::Sites, host: &str) -> String {
+pub(crate) fn host_url(config: &config::Sites, host: &str) -> String {
     match config.url_port {
         0 => format!("{}://{host}/", config.url_scheme),
         port => format!("{}://{host}:{port}/", config.url_scheme),

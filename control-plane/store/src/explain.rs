@@ -1,8 +1,23 @@
-//! Lookups of what a URL used to serve.
+//! Lookups of what a URL used to serve, and why it no longer does.
+
+use wcdn_proto::ContentId;
 
 use crate::{Store, StoreError, vaults::model::VaultId};
 
 impl Store {
+    /// Returns the reason for the block of an ID, which may be empty, or `None` if the ID is not blocked.
+    pub async fn block_reason(&self, id: ContentId) -> Result<Option<String>, StoreError> {
+        let select = sqlx::query_scalar("SELECT reason FROM blocks WHERE content = $1");
+        Ok(select.bind(id.to_vec()).fetch_optional(&self.readers).await?)
+    }
+
+    /// Returns whether a deploy has a file at `path`.
+    pub async fn deploy_has_path(&self, deploy: &str, path: &str) -> Result<bool, StoreError> {
+        let select = sqlx::query("SELECT 1 FROM deploy_files WHERE deploy = $1 AND path = $2");
+        let row = select.bind(deploy).bind(path.as_bytes()).fetch_optional(&self.readers).await?;
+        Ok(row.is_some())
+    }
+
     /// Returns the ID and the owner of the vault that had a name, in Unicode NFC, before it was renamed or deleted.
     pub async fn former_vault(&self, name: &str) -> Result<Option<(String, String)>, StoreError> {
         let select = sqlx::query_as("SELECT vault, owner FROM reserved_names WHERE name = $1");

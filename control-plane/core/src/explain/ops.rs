@@ -7,6 +7,7 @@ mod by_id;
 mod edge;
 mod file;
 mod host;
+mod input;
 mod near_miss;
 mod origins;
 mod page;
@@ -71,29 +72,15 @@ pub async fn url(
     let scope = caller.accessible_vaults(store).await?;
     let hosts = urls.load_hosts(caller).await?;
     let explainer = Explainer { urls, store, committees, health, caller, scope, hosts };
-    let url = explainer.parse(request.url.trim()).await?;
-    Box::pin(explainer.follow_redirects(url)).await
+    let (url, assumption) = Box::pin(explainer.parse(request.url.trim())).await?;
+    let mut response = Box::pin(explainer.follow_redirects(url)).await?;
+    response.notes.extend(assumption);
+    Ok(response)
 }
 
 impl Explainer<'_> {
     fn is_operator(&self) -> bool {
         self.scope == VaultScope::All
-    }
-
-    async fn parse(&self, text: &str) -> Result<Url, Refusal> {
-        // The CLI reads `example.com/page` as `VAULT/NAME`. It is a URL if no vault has that name.
-        if let Some(parts) = UrlParts::from_path(text).filter(|parts| parts.link.is_none())
-            && let Some(url) = address::parse(&format!("{}/{}", parts.vault, parts.name))
-            && self.find_vault(&parts.vault).await?.is_none()
-        {
-            return Ok(url);
-        }
-        let on_edge = || {
-            let edge = self.hosts.edges.first().cloned().or_else(|| address::parse("127.0.0.1"))?;
-            edge.join(text).ok().filter(|_| text.starts_with('/'))
-        };
-        let problem = "is not a URL; give one such as https://cdn.example.com/cdn/n/VAULT/NAME";
-        address::parse(text).or_else(on_edge).ok_or_else(|| Refusal::invalid("url", problem))
     }
 
     async fn follow_redirects(&self, mut url: Url) -> Result<admin::ExplainUrlResponse, Refusal> {
@@ -103,9 +90,9 @@ impl Explainer<'_> {
             Box::pin(self.explain(&mut report)).await?;
             self.explain_fetch(&mut report).await?;
             let Some(next) = report.redirect_target() else { return Ok(report.finish(earlier)) };
-            let is_loop = earlier.iter().any(|it| it.url == report.url);
-            if is_loop || earlier.len() >= MAX_REDIRECTS {
-                page::explain_loop(&mut report);
+            let loop_start = earlier.iter().position(|it| it.url == report.url);
+            if loop_start.is_some() || earlier.len() >= MAX_REDIRECTS {
+                page::explain_loop(&mut report, &earlier[loop_start.unwrap_or(0)..]);
                 return Ok(report.finish(earlier));
             }
             if address::host(&next) != address::host(&report.url)

@@ -20,6 +20,11 @@ async fn explain(account: &Account, url: &str) -> Value {
     account.post("/explain", json!({"url": url})).await
 }
 
+#[track_caller]
+fn assert_mentions(found: &Value, phrase: &str) {
+    assert!(found.to_string().contains(phrase), "{phrase:?} is not in {found}");
+}
+
 async fn wait_for_status(network: &Network, url: &str, status: u16) {
     let what = format!("{url} returns {status}");
     eventually(&what, async || network.visit(url).await.status == status).await;
@@ -77,15 +82,16 @@ async fn broken_file_urls_are_repaired() {
     check(&network, &format!("{EDGE}/cdn/{unknown}"), 404, "BLOB_NOT_FOUND").await;
 
     let url = format!("{EDGE}/cdn/n/photos/Cat.txt");
-    for (mistake, status, reason) in [
-        ("files trash photos/Cat.txt", 404, "FILE_TRASHED"),
-        ("blocks create photos/Cat.txt", 451, "BLOCKED"),
-        ("vaults suspend photos", 451, "SUSPENDED"),
-        ("owners suspend ann", 451, "SUSPENDED"),
-        ("vaults update photos --name pictures", 404, "VAULT_RENAMED"),
+    for (mistake, status, reason, phrase) in [
+        ("files trash photos/Cat.txt", 404, "FILE_TRASHED", "trash"),
+        ("blocks create photos/Cat.txt --reason malware", 451, "BLOCKED", "malware"),
+        ("vaults suspend photos", 451, "SUSPENDED", "No reason was given"),
+        ("owners suspend ann --reason unpaid", 451, "SUSPENDED", "unpaid"),
+        ("vaults update photos --name pictures", 404, "VAULT_RENAMED", "pictures"),
     ] {
         operator.run(&format!("{mistake} --wait")).await;
-        repair(&network, &url, status, reason).await;
+        let found = repair(&network, &url, status, reason).await;
+        assert_mentions(&found, phrase);
     }
 
     let served = operator.run_json("cache explain pictures/Cat.txt").await;
@@ -121,10 +127,13 @@ async fn denied_urls_are_repaired() {
         let found = repair(&network, &url, 403, "SIGNED_URL_REJECTED").await;
         assert!(text(&found["summary"]).contains(word), "{found}");
         assert_eq!(found["url"], format!("{EDGE}/cdn/l/REDACTED/papers/a"));
+        assert_mentions(&found, "1 hour unless you add --expires");
     }
 
     operator.run("vaults limit papers --traffic 1B --wait").await;
-    repair(&network, &sign("").await, 429, "TRAFFIC_CAP").await;
+    let found = repair(&network, &sign("").await, 429, "TRAFFIC_CAP").await;
+    assert_mentions(&found, "The cap is 1 B, and this month's traffic is");
+    assert_mentions(&found, "0 removes the cap");
 }
 
 #[tokio::test]
@@ -221,20 +230,27 @@ async fn broken_site_urls_are_repaired() {
     repair(&network, &format!("{SHOP}/Pricing"), 404, "PAGE_NOT_FOUND").await;
 
     let without_prices = operator.sites.deploy("shop", &[("index.html", "home")]).await;
-    repair(&network, &format!("{SHOP}/pricing"), 404, "FILE_IN_OTHER_DEPLOY").await;
+    let found = repair(&network, &format!("{SHOP}/pricing"), 404, "FILE_IN_OTHER_DEPLOY").await;
+    assert_mentions(&found, "replaces the whole live deploy");
+    assert_mentions(&found, "source folder");
+    assert_mentions(&found, "wcdn sites download shop --deploy");
     operator.sites.delete_deploy(&without_prices).await;
     let deleted = format!("http://{}--shop.localhost/", without_prices.id);
     repair(&network, &deleted, 404, "DEPLOY_NOT_FOUND").await;
 
     let rules = "/a /b 301\n/b /a 301\n/plans /pricng.html 200\n/old /pricing 302\n\
-                 /out https://example.com/ 302\n/gone /index.html 410";
+                 /out https://example.com/ 302\n/gone /index.html 410\n/c /faq 301\n/faq /c 301!";
     operator.cli.write("DIR/_redirects", rules);
+    operator.cli.write("DIR/faq.html", "answers");
     operator.run("deploy DIR --site shop").await;
     check(&network, &format!("{SHOP}/out"), 302, "REDIRECT").await;
     check(&network, &format!("{SHOP}/gone"), 410, "RULE_STATUS").await;
     assert_eq!(explain(operator, &format!("{SHOP}/old")).await["file"], "pricing.html");
     let found = check(&network, &format!("{SHOP}/a"), 301, "REDIRECT_LOOP").await;
     assert_eq!(found["redirects"][1]["rule"], "_redirects line 2: /b /a 301");
+    assert_mentions(&found, "In the loop: _redirects line 1: /a /b 301");
+    let found = check(&network, &format!("{SHOP}/c"), 301, "REDIRECT_LOOP").await;
+    assert_mentions(&found, "Remove _redirects line 8, or its `!`");
     operator.cli.write("DIR/_redirects", "/plans /pricing.html 200");
     let found = repair(&network, &format!("{SHOP}/plans"), 404, "RULE_TARGET_MISSING").await;
     assert!(found.to_string().contains("line 3 of _redirects to /pricing.html"), "{found}");
@@ -285,6 +301,8 @@ async fn a_restricted_key_learns_only_about_its_own_content(database: Database) 
         "http://127.0.0.1/plans/a.txt",
         "http://shop.localhost/",
         "http://shopp.localhost/",
+        "/cdn/n/shop/index.html",
+        "shop.test/",
         "http://shop.test/",
         "http://www.shop.test/",
         "http://shop.test/cdn/n/bob/a.txt",
@@ -312,4 +330,17 @@ async fn a_restricted_key_learns_only_about_its_own_content(database: Database) 
     assert_eq!(explain(&ann, urls[2]).await["reason"], "VAULT_RENAMED");
     assert_eq!(explain(&ann, &format!("{SHOP}/missing")).await["reason"], "PAGE_NOT_FOUND");
     assert_eq!(ann.run_json(&format!("cache explain {SHOP}/")).await["explanation"]["status"], 200);
+    assert_mentions(&explain(&ann, &format!("{SHOP}/missing")).await, "the deploy's only page");
+
+    let found = ann.run_json("cache explain shop/index.html").await;
+    assert_eq!(found["explanation"]["site"], "shop");
+    let url = text(&found["explanation"]["url"]);
+    let found = explain(&ann, url.strip_prefix("http://").unwrap()).await;
+    assert_eq!(found["url"], url);
+    assert_mentions(&found, "http:// was assumed");
+
+    network.operator.run("vaults suspend ann --reason unpaid --wait").await;
+    let url = format!("{EDGE}/cdn/n/ann/a.txt");
+    assert_mentions(&check(&network, &url, 451, "SUSPENDED").await, "unpaid");
+    assert!(!explain(&one_vault, &url).await.to_string().contains("unpaid"));
 }

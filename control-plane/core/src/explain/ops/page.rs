@@ -39,7 +39,13 @@ impl Explainer<'_> {
         let rules = Rules::parse_for_site(&redirects, &headers);
         let rule = rules.matching_rule(url, requested.query());
         if report.redirect_target().is_some() {
-            record_redirect(report, rule, &redirects);
+            let is_forced = record_redirect(report, rule, &redirects);
+            for name in candidate_names(&path) {
+                if is_forced && store.in_time(store.deploy_has_path(&deploy.id, &name)).await? {
+                    report.shadowed_file = Some(name);
+                    break;
+                }
+            }
             return Ok(());
         }
         if report.routed.code == "PASSWORD_REQUIRED" {
@@ -111,7 +117,13 @@ impl Explainer<'_> {
                 if report.response.deploy == site.live {
                     suggest_switch(report, &other);
                 }
-                report.suggest_deploy("To keep this deploy's changes, add the file and", "");
+                report.note("Return the file to the site's source folder, or the next deploy will lack it too.");
+                report.suggest_command(
+                    "To get a copy of the file, download that deploy",
+                    format!("wcdn sites download {} --deploy {id} --to deploy-{id}", site.name),
+                );
+                let step = "To keep this deploy's changes, copy the file into DIR and";
+                report.suggest_deploy(step, "");
                 return Ok(());
             }
         }
@@ -123,12 +135,25 @@ impl Explainer<'_> {
         }
         let has_extension = path.rsplit('/').next().is_some_and(|name| name.contains('.'));
         if !has_extension && files.contains_key("index.html") {
+            report.note(describe_spa_evidence(files));
             let step = "If this is a route of a single-page app, it needs a fallback to index.html. To add one,";
             report.suggest_deploy(step, " --spa");
         }
         report.suggest_deploy("If the file should exist, add it and", "");
         Ok(())
     }
+}
+
+/// Describes whether a deploy that has an `index.html` resembles a single-page app.
+fn describe_spa_evidence(files: &DeployFiles) -> String {
+    let pages = files.keys().filter(|name| name.ends_with(".html") && *name != "404.html").count();
+    if pages > 1 {
+        return format!("The deploy has {pages} pages, so it may not be a single-page app.");
+    }
+    let exception = if files.contains_key("404.html") { " besides 404.html" } else { "" };
+    format!(
+        "index.html is the deploy's only page{exception}, and the path has no extension. This suggests a single-page app."
+    )
 }
 
 fn has_file(files: &DeployFiles, path: &str) -> bool {
@@ -153,18 +178,29 @@ pub(super) fn suggest_switch(report: &mut Report, deploy: &Deploy) {
         let verb = if *is_preview { "promote" } else { "rollback --to" };
         let kind = if *is_preview { "preview" } else { "deploy" };
         let command = format!("wcdn {verb} {id} --site {}", report.response.site);
-        report.suggest_command(format!("Make {kind} {id} live, with all of its files"), command);
+        let effect = match report.response.deploy.is_empty() {
+            true => "",
+            false => ". This replaces the whole live deploy, not only this file",
+        };
+        report.suggest_command(format!("Make {kind} {id} live{effect}"), command);
     }
 }
 
 /// Records the rule that causes the edge's redirect. A trailing slash or a site's settings can cause one too.
-pub(super) fn record_redirect(report: &mut Report, rule: Option<MatchedRule>, redirects: &[u8]) {
+/// Returns whether a forced rule causes it.
+pub(super) fn record_redirect(
+    report: &mut Report,
+    rule: Option<MatchedRule>,
+    redirects: &[u8],
+) -> bool {
     if let Some(rule) = rule
         && u32::from(rule.status.as_u16()) == report.routed.status
         && report.routed.location.ends_with(&rule.target)
     {
         record_rule(report, &rule, redirects);
+        return rule.is_forced;
     }
+    false
 }
 
 /// Explains a rule that applies to a request which the edge does not redirect.
@@ -192,10 +228,36 @@ pub(super) fn explain_rewrite(
     }
 }
 
-pub(super) fn explain_loop(report: &mut Report) {
+/// Explains a redirect loop. `hops` has the redirects of one round.
+pub(super) fn explain_loop(report: &mut Report, hops: &[Report]) {
     report.cause("REDIRECT_LOOP", "The redirects form a loop, and never reach a file.");
-    let step = format!("Remove the rule in {REDIRECTS} that redirects away from the intended page");
-    suggest_rule_change(report, &step);
+    for hop in hops.iter().filter(|hop| !hop.response.rule.is_empty()) {
+        let rule = &hop.response.rule;
+        let site = &hop.response.site;
+        let note = match site.is_empty() || *site == report.response.site {
+            true => format!("In the loop: {rule}"),
+            false => format!("In the loop, on site {site}: {rule}"),
+        };
+        if !report.response.notes.contains(&note) {
+            report.note(note);
+        }
+    }
+    let shadowing = hops.iter().find_map(|hop| Some((hop, hop.shadowed_file.as_ref()?)));
+    let Some((hop, file)) = shadowing else {
+        suggest_rule_change(report, &format!("Remove one of the loop's rules from {REDIRECTS}"));
+        return;
+    };
+    let rule = &hop.response.rule;
+    let line = rule.split_once(':').map_or(rule.as_str(), |(line, _)| line);
+    report.note(format!(
+"The rule in {line} hides the file {file:?}. A `!` after the status applies a rule even if the path has a file."
+));
+    // The rule can belong to another site or vault than the loop's first URL.
+    let mut owner = Report::new(hop.url.clone());
+    owner.response.site.clone_from(&hop.response.site);
+    owner.response.vault.clone_from(&hop.response.vault);
+    suggest_rule_change(&mut owner, &format!("Remove {line}, or its `!`"));
+    report.response.fixes.append(&mut owner.response.fixes);
 }
 
 /// Records a rule, with its text if the caller has the file.

@@ -16,6 +16,8 @@ pub(super) struct Report {
     /// The edge's result. Its status is 0 if there is none.
     pub(super) routed: DryRunResult,
     pub(super) response: admin::ExplainUrlResponse,
+    /// The existing file that a forced redirect rule hides.
+    pub(super) shadowed_file: Option<String>,
 }
 
 impl Report {
@@ -23,7 +25,12 @@ impl Report {
         // Neither a password nor a fragment, which can hold a key, may be sent on or repeated.
         let rest = &url[Position::BeforeHost..Position::AfterQuery];
         let bare = Url::parse(&format!("{}://{rest}", url.scheme()));
-        Self { url: bare.unwrap_or(url), routed: Default::default(), response: Default::default() }
+        Self {
+            url: bare.unwrap_or(url),
+            routed: Default::default(),
+            response: Default::default(),
+            shadowed_file: None,
+        }
     }
 
     pub(super) fn path_and_query(&self) -> &str {

@@ -1,13 +1,13 @@
 //! Blocks, pins, suspensions and traffic caps.
 
-use wcdn_proto::{ContentId, RemovalTarget, pb::admin::v1::Limits};
+use wcdn_proto::{ByteSize, ContentId, RemovalTarget, pb::admin::v1::Limits};
 use wcdn_store::{
     now_ms,
     vaults::model::{Vault, VaultScope},
 };
 
 use super::{Explainer, report::Report, shell::last_argument};
-use crate::refusal::Refusal;
+use crate::{auth::Operation, refusal::Refusal};
 
 impl Explainer<'_> {
     /// Explains a block or a missing pin, if the edge reported one.
@@ -24,7 +24,7 @@ impl Explainer<'_> {
         let resolved = Box::pin(self.urls.resolve_one(self.caller, report.url.as_str())).await;
         let content = resolved.ok().and_then(|(text, _)| RemovalTarget::named(&text).ok());
         match content {
-            Some(content) if is_blocked => self.suggest_unblock(report, &content),
+            Some(content) if is_blocked => self.explain_block(report, &content).await,
             Some(content) => report.suggest_command(
                 "If the edge has content.only = \"pinned\", pin the content",
                 format!("wcdn cache pins create --wait {content}"),
@@ -34,7 +34,8 @@ impl Explainer<'_> {
         }
     }
 
-    fn suggest_unblock(&self, report: &mut Report, content: &RemovalTarget) {
+    async fn explain_block(&self, report: &mut Report, content: &RemovalTarget) {
+        let mut blocked = content.id();
         let mut command = format!("wcdn blocks delete --wait {content}");
         if let ContentId::Patch(patch) = content.id()
             && self
@@ -48,10 +49,14 @@ impl Explainer<'_> {
         {
             report.note("The block covers the whole batch that stores the file.");
             command = format!("{command} {}", patch.quilt());
+            blocked = ContentId::Blob(patch.quilt());
         }
-        let text =
-            "Read the reason in `wcdn blocks list`. If it no longer applies, remove the block";
-        report.suggest_command(text, command);
+        if self.caller.may(Operation::ListBlocks).is_ok()
+            && let Ok(Some(reason)) = self.store.in_time(self.store.block_reason(blocked)).await
+        {
+            report.note(describe_reason("block", &reason));
+        }
+        report.suggest_command("If the block no longer applies, remove it", command);
     }
 
     /// Explains a suspension or a traffic cap, if the edge reported one. Several can apply at once.
@@ -69,30 +74,52 @@ impl Explainer<'_> {
         limits.retain(|it| it.kind == "owner" && it.name == *owner);
         let scope = VaultScope::Only { owners: Vec::new(), vaults: vec![vault.id.clone()] };
         limits.extend(store.in_time(store.list_limits(&scope, owner, now_ms())).await?);
-        for Limits { kind, name, .. } in limits.iter().filter(|it| it.suspended_at_ms > 0) {
-            let text = format!("The {kind} {name:?} is suspended. `wcdn usage` shows the reason.");
-            report.cause("SUSPENDED", text);
+        // Reasons and amounts need the same scope as in `wcdn usage`.
+        let shows_usage = self.caller.may(Operation::GetUsageSummary).is_ok();
+        for Limits { kind, name, reason, .. } in limits.iter().filter(|it| it.suspended_at_ms > 0) {
+            report.cause("SUSPENDED", format!("The {kind} {name:?} is suspended."));
+            if shows_usage {
+                report.note(describe_reason(&format!("{kind}'s suspension"), reason));
+            }
             let command = format!("wcdn {kind}s resume --wait {}", last_argument(name));
             report.suggest_command("As an operator, lift the suspension", command);
         }
         for subject in &limits {
-            explain_cap(report, subject, "an operator's", subject.operator_cap_bytes);
-            explain_cap(report, subject, "the tenant's", subject.tenant_cap_bytes);
+            explain_cap(report, subject, "an operator's", subject.operator_cap_bytes, shows_usage);
+            explain_cap(report, subject, "the tenant's", subject.tenant_cap_bytes, shows_usage);
         }
         Ok(())
     }
 }
 
-fn explain_cap(report: &mut Report, subject: &Limits, set_by: &str, cap_bytes: u64) {
+fn describe_reason(restriction: &str, reason: &str) -> String {
+    match reason {
+        "" => format!("No reason was given for the {restriction}."),
+        _ => format!("Reason for the {restriction}: {reason:?}."),
+    }
+}
+
+fn explain_cap(
+    report: &mut Report,
+    subject: &Limits,
+    set_by: &str,
+    cap_bytes: u64,
+    shows_usage: bool,
+) {
     let Limits { kind, name, traffic_bytes, .. } = subject;
     if !(1..=*traffic_bytes).contains(&cap_bytes) {
         return;
     }
-    let text =
-        format!("The {kind} {name:?} has reached its monthly traffic cap. See `wcdn usage`.");
+    let text = format!("The {kind} {name:?} has reached its monthly traffic cap.");
     report.cause("TRAFFIC_CAP", text);
+    if shows_usage {
+        let cap = ByteSize::new(cap_bytes);
+        let used = ByteSize::new(*traffic_bytes);
+        let percent = traffic_bytes.saturating_mul(100) / cap_bytes;
+        report.note(format!("The cap is {cap}, and this month's traffic is {used} ({percent} %)."));
+    }
     report.suggest_command(
-        format!("With {set_by} API key, remove the cap, or replace 0 with a higher one"),
+        format!("With {set_by} API key, change the cap. 0 removes the cap; to raise it instead, give a size such as 500GiB"),
         format!("wcdn {kind}s limit --traffic 0 --wait {}", last_argument(name)),
     );
 }

@@ -143,7 +143,15 @@ impl Explainer<'_> {
         let query = parts.query.as_deref();
         let rule = rules.matching_rule(url, query);
         if report.redirect_target().is_some() {
-            page::record_redirect(report, rule, b"");
+            let is_forced = page::record_redirect(report, rule, b"");
+            for name in candidate_names(&parts.name) {
+                if is_forced
+                    && self.find_file(vault, &name).await?.is_some_and(|it| it.trashed_at_ms == 0)
+                {
+                    report.shadowed_file = Some(name);
+                    break;
+                }
+            }
             return Ok(None);
         }
         let own_names = candidate_names(&parts.name);
@@ -266,7 +274,10 @@ pub(super) fn suggest_file(report: &mut Report, text: &str, vault: &Vault, name:
         report.suggest_url(text, url);
     } else {
         let command = format!("wcdn links create {}", last_argument(&path));
-        report.suggest_command(format!("{text}. This command prints a new signed URL"), command);
+        let text = format!(
+            "{text}. This command prints a new signed URL, valid for 1 hour unless you add --expires DURATION"
+        );
+        report.suggest_command(text, command);
     }
 }
 
