@@ -48,6 +48,12 @@ pub(crate) enum SiteError {
     )]
     Sensitive,
     #[error(
+        "pages that {path} protects would be served without a login, so nothing was deployed; protect them with a \
+         Basic-Auth rule in _headers or remove them from the build, then add --allow {}",
+        quoted(path)
+    )]
+    LostLogin { path: String },
+    #[error(
         "the list of {files} files exceeds the control plane's limits.max_message ({detail}); deploy fewer files, \
          or ask the operator to raise the limit"
     )]

@@ -90,9 +90,48 @@ async fn a_flag_with_an_optional_value_does_not_consume_the_folder() {
     shell.file("wcdn.toml", "site = 'blog'");
     for folder in ["dist", "false"] {
         shell.file(&format!("{folder}/index.html"), "home");
+        shell.file(&format!("{folder}/.hidden"), "");
         for flag in ["--spa", "--strict", "--instant", "--require-encryption"] {
             let notes = shell.run(&format!("deploy {flag} {folder}")).await.stderr;
-            assert!(notes.contains(&format!("site blog, folder {folder}")), "{flag}: {notes}");
+            assert!(notes.contains(&format!("{folder}/.hidden")), "{flag}: {notes}");
         }
     }
+}
+
+#[tokio::test]
+async fn an_invalid_project_file_cannot_disable_its_safeguards() {
+    let shell = Shell::bare();
+    shell.file("dist/index.html", "home");
+    for (text, flags, expected) in [
+        ("require-encryption = true", "", "unknown key"),
+        ("strict = true\nspa = 'true'", "", "`spa` must be"),
+        ("strict = yes", "--no-saved-options", "no API key"),
+        ("site = district\n# strict", "", "no API key"),
+    ] {
+        shell.file("wcdn.toml", text);
+        let notes = shell.run(&format!("deploy dist {flags} --site a")).await.stderr;
+        assert!(notes.contains(expected), "{text}: {notes}");
+    }
+}
+
+#[tokio::test]
+async fn the_notice_omits_values_that_flags_replace() {
+    let shell = Shell::bare();
+    shell.file("dist/index.html", "home");
+    shell.file("wcdn.toml", "site = 'a'\ndir = 'dist'\nspa = true\nstrict = true");
+    let notes = shell.run("deploy --site b --spa=false").await.stderr;
+    assert!(notes.contains("using wcdn.toml: folder dist, strict\n"), "{notes}");
+}
+
+#[tokio::test]
+async fn a_password_file_beside_the_folder_must_move_into_it() {
+    let shell = Shell::bare();
+    shell.file("dist/index.html", "home");
+    shell.file("_headers", "/*\n  Basic-Auth: ann:sesame");
+    for line in ["deploy dist --site a", "deploy dist --site a --rules _headers"] {
+        let notes = shell.run(line).await.stderr;
+        assert!(notes.contains("apply; move the rule") && notes.contains("1 error"), "{notes}");
+    }
+    shell.file("dist/_headers", "/*\n  Basic-Auth: ann:sesame");
+    assert!(shell.run("deploy dist --site a --rules _headers").await.stderr.contains("no API key"));
 }

@@ -105,7 +105,8 @@ impl PreparedDeploy {
             Some(site) => site,
             None => {
                 let site = self.create_site(client, output).await?;
-                self.check_rule_targets(&site, |reason| matches!(reason, Reason::UnknownHost(_)))?;
+                let is_host = |reason: &Reason| matches!(reason, Reason::UnknownHost(_));
+                self.check_warnings(self.check_rule_targets(&site, is_host)?)?;
                 site
             }
         };
@@ -117,7 +118,10 @@ impl PreparedDeploy {
         client.raise_call_timeout(MIN_CALL_TIMEOUT);
         let created = self.create_deploy(client).await?;
         self.review_created(&mut risks, &site, &created)?;
-        protection::print_rule_warnings(&created.warnings);
+        // The review has covered dropped passwords, and such a deploy has no other rule to warn about.
+        if !created.drops_passwords {
+            protection::print_rule_warnings(&created.warnings);
+        }
         if created.is_protected {
             protection::warn_about_plain_text(&fetch_site(client, &site.name).await?);
         } else if has_passwords {
@@ -215,14 +219,15 @@ impl PreparedDeploy {
             site => Some(site?),
         };
         let site = existing.clone().unwrap_or_default();
-        if existing.is_some() || self.args.dry_run {
-            self.check_rule_targets(&site, |_| true)?;
+        let warnings = if existing.is_some() || self.args.dry_run {
+            self.check_rule_targets(&site, |_| true)?
         } else {
             // The host name of a new site is unknown until it is created.
-            self.check_rule_targets(&site, |reason| !matches!(reason, Reason::UnknownHost(_)))?;
-        }
+            self.check_rule_targets(&site, |reason| !matches!(reason, Reason::UnknownHost(_)))?
+        };
         let risks = Box::pin(self.review(client, existing.as_ref())).await?;
         risks.print();
+        self.check_warnings(self.manifest.warnings + warnings)?;
         if self.args.dry_run || self.args.max_cost.is_some() {
             Box::pin(self.check_cost(client, output, &site, &risks)).await?;
         }

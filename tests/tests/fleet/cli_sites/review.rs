@@ -91,8 +91,17 @@ async fn links_are_judged_by_their_final_target_before_the_site_is_created() {
         assert_stops(&user, &format!("deploy dist --site blog {flags}"), message).await;
         fs::remove_file(&link).unwrap();
     }
+    symlink("../chain", &link).unwrap();
+    symlink("../folder", home.join("dist/skipped")).unwrap();
+    for message in ["dist/skipped", "dist/link (credentials)"] {
+        assert_stops(&user, "deploy dist --site blog --dry-run --strict", message).await;
+    }
+    fs::remove_file(&link).unwrap();
+    fs::remove_file(home.join("dist/skipped")).unwrap();
+
     user.write("src/middleware.ts", "redirect('/login')");
     assert_stops(&user, "deploy dist --site blog", "src/middleware.ts (may protect").await;
+    assert_stops(&user, "deploy dist --site blog", "served without a login").await;
 
     let outside = tempfile::NamedTempFile::new().unwrap();
     symlink(outside.path(), &link).unwrap();
@@ -121,6 +130,9 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
     assert_stops(&ci, "deploy dist --site wikki --strict", "the existing site wiki").await;
     let error = fail(&ci, "deploy dist --site wikki", 3).await;
     assert!(error.contains("no site named wikki") && !error.contains("files:write"), "{error}");
+    assert!(!error.contains("--accept"), "{error}");
+    let (_, notes) = ci.succeed("deploy dist --site other --dry-run").await;
+    assert!(notes.contains("the deploy will fail"), "{notes}");
 
     let line = "deploy dist --site wiki --strict --require-encryption";
     assert_stops(&ci, line, "wcdn sites protect wiki").await;
@@ -132,6 +144,8 @@ async fn a_ci_key_is_stopped_by_dropped_rules_and_a_mistyped_name() {
     let deploys = run_json(&ci, "deploys list --site wiki").await;
     assert_eq!(deploys["deploys"].as_array().unwrap().len(), 1);
     assert_stops(&previews, &format!("{line} --preview"), "--accept dropped-passwords").await;
+    let (_, notes) = ci.succeed("deploy dist --site wiki --spa --preview").await;
+    assert_eq!(notes.matches("Basic-Auth").count(), 1, "{notes}");
 
     ci.succeed(&format!("{line} --accept dropped-passwords,dropped-fallback")).await;
     assert_eq!(sites::get(&fleet, 0, "wiki.localhost", "/staff/plan.html").await.status, 200);
@@ -172,4 +186,20 @@ async fn saved_options_apply_until_a_flag_overrides_them() {
     user.write("wcdn.toml", "require_encryptoin = true");
     assert_stops(&user, "deploy dist --site shop --rules netlify.toml --strict", "unknown key")
         .await;
+}
+
+#[tokio::test]
+async fn a_typo_does_not_hide_a_login_redirect() {
+    let (fleet, _) = sites::fleet(|_| {}).await;
+    let user = User::of(&fleet);
+    user.write("dist/index.html", "home");
+    let condition = json!({"type": "cookie", "key": "id"});
+    let rule = json!({"source": "/staff", "destination": "/login", "missing": [condition]});
+    let config = json!({"redirects": [rule]}).to_string();
+    for (correct, typo) in [("]", ",]"), ("redirects", "redirect"), ("missing", "mising")] {
+        fs::write(user.home.path().join("dist/vercel.json"), config.replace(correct, typo))
+            .unwrap();
+        assert_stops(&user, "deploy dist --site blog", "vercel.json (possible access rule").await;
+        user.succeed("deploy dist --site blog --dry-run --allow dist/vercel.json").await;
+    }
 }

@@ -30,9 +30,6 @@ pub(super) fn private_paths(
     let mut private = Review::default();
     let mut add =
         |path: &str, reason: &str| private.add(Risk::of_path(RiskKind::PrivateFile, path, reason));
-    for path in &report.gates {
-        add(path, "may protect the site, but will not run");
-    }
     let guards: Vec<_> = report.guarded.iter().map(|path| format!("{path} / 403!")).collect();
     let guards = Rules::parse_for_site(guards.join("\n").as_bytes(), b"");
     let find_reason = |name: &str, file: &LocalFile| {
@@ -67,6 +64,27 @@ pub(super) fn private_paths(
         report.warn(format!("a rule hides {first}{others}, but every deployed file is public on Walrus; list private files in .wcdnignore"));
     }
     private
+}
+
+/// Returns the files that may have required a login on the previous host.
+pub(super) fn lost_logins(report: &Report, allowed: &[String]) -> Vec<Risk> {
+    let risk = |subject: String, reason: &str| Risk {
+        kind: RiskKind::PrivateFile,
+        message: format!("pages may lose their login: {subject} ({reason})"),
+        subject,
+    };
+    let mut risks = Vec::new();
+    for path in &report.gates {
+        risks.push(risk(path.clone(), "may protect the site, but will not run"));
+    }
+    for path in &report.login_configs {
+        if !allowed.iter().any(|name| !name.is_empty() && path.ends_with(name)) {
+            let reason =
+                "possible access rule: an invalid or misspelled part looks like a login redirect";
+            risks.push(risk(path.display().to_string(), reason));
+        }
+    }
+    risks
 }
 
 fn is_server_code(name: &str, file: &LocalFile, function_folders: &[String]) -> bool {

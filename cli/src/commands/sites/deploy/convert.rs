@@ -1,6 +1,7 @@
 //! Converts the configuration files of other hosts to the syntax of `_redirects` and `_headers`.
 
 mod fields;
+mod login;
 mod netlify;
 mod site_builder;
 mod vercel;
@@ -21,6 +22,8 @@ pub(super) struct Conversion {
     pub(super) private: Vec<String>,
     /// Path patterns of the files that the host did not serve, although no converted rule hides them.
     pub(super) guarded: Vec<String>,
+    /// Whether an invalid or misspelled part looks like a login redirect.
+    pub(super) may_require_login: bool,
     /// Folders whose scripts the host ran as functions.
     pub(super) function_folders: Vec<String>,
     /// The folder that the host published, relative to the file.
@@ -67,6 +70,8 @@ impl Conversion {
             }
             Ok(config) => vercel::convert(&config, &mut conversion),
             Err(error) => {
+                conversion.may_require_login =
+                    login::has_condition(text) && login::is_mentioned(text);
                 let active = lines.iter().filter(|line| !line.trim_start().starts_with('#'));
                 conversion.skip_text(
                     &active.cloned().collect::<Vec<_>>().join(" "),

@@ -48,6 +48,10 @@ pub(super) struct Manifest {
     pub(super) skipped: Vec<PathBuf>,
     /// The risks that do not depend on the site.
     pub(super) risks: Review,
+    /// The first file among the risks that may have required a login on the previous host.
+    pub(super) lost_login: Option<String>,
+    /// The number of warnings that were printed.
+    pub(super) warnings: usize,
     /// The files that look like secrets and are not allowed, by path. They are risks only if their content is new.
     pub(super) sensitive: BTreeMap<String, Risk>,
 }
@@ -92,7 +96,10 @@ impl Manifest {
         let is_allowed =
             |file: &LocalFile| checks::is_allowed(&normalize_nfc(&file.name), &args.allow);
         risks.extend(links::outside_links(&files, is_allowed));
-        report.print(args.strict)?;
+        let logins = advice::lost_logins(&report, &args.allow);
+        let lost_login = logins.first().map(|risk| risk.subject.clone());
+        risks.extend(logins);
+        let warnings = report.print()?;
         // The configuration in a project's root may cover `/` too.
         let suggestion = find_build_folder(folder).filter(|_| !files.contains_key(INDEX));
         if suggestion.is_some() && !args.yes
@@ -112,7 +119,7 @@ impl Manifest {
             }
             hashed.insert(name, (file, hash?));
         }
-        Ok(Self { files: hashed, rules, skipped, risks, sensitive })
+        Ok(Self { files: hashed, rules, skipped, risks, lost_login, warnings, sensitive })
     }
 
     /// Returns the entry that marks the folder as a project's source code instead of its build output.

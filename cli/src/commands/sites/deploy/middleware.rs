@@ -10,6 +10,10 @@ const LOCATIONS: [&str; 4] =
 
 const EXTENSIONS: [&str; 8] = ["js", "jsx", "mjs", "cjs", "ts", "tsx", "mts", "cts"];
 
+/// Parts of the names that login code and common login libraries use.
+const LOGIN_WORDS: &str = "401 403 auth password login logged signin sign-in session jwt bearer oidc saml \
+                           clerk cloudflare-access descope kinde okta stytch supabase";
+
 /// Returns the project's middleware files, except for the allowed ones.
 pub(super) fn find(project: &Path, allowed: &[String]) -> Vec<PathBuf> {
     let edge_functions = project.join("netlify/edge-functions").read_dir();
@@ -29,6 +33,28 @@ pub(super) fn find(project: &Path, allowed: &[String]) -> Vec<PathBuf> {
 }
 
 pub(super) fn may_check_login(code: &str) -> bool {
-    let code = code.to_ascii_lowercase();
-    ["401", "403", "authenticate", "password", "login"].iter().any(|word| code.contains(word))
+    // "author" is unrelated, but "authorize" is not.
+    let code = code.to_ascii_lowercase().replace("authori", "auth").replace("author", "");
+    LOGIN_WORDS.split(' ').any(|word| code.contains(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_login_libraries_are_recognized() {
+        for code in [
+            "export { auth as middleware } from '@/auth'",
+            "export { default } from 'next-auth/middleware'",
+            "export default clerkMiddleware()",
+            "return updateSession(request)",
+            "headers.get('Authorization')",
+        ] {
+            assert!(may_check_login(code), "{code}");
+        }
+        for code in ["export { default } from 'next-intl/middleware'", "rewrite('/authors')"] {
+            assert!(!may_check_login(code), "{code}");
+        }
+    }
 }

@@ -70,18 +70,26 @@ impl PreparedDeploy {
         Ok(Self { args, context, manifest, progress: Progress::new(output.is_quiet()) })
     }
 
-    /// Checks the rules against the site's files and host names.
+    /// Checks the rules against the site's files and host names. Returns the number of warnings.
     pub(super) fn check_rule_targets(
         &self,
         site: &Site,
         is_reported: fn(&Reason) -> bool,
-    ) -> Result<(), SiteError> {
+    ) -> Result<usize, SiteError> {
         let mut hosts = site.domains.clone();
         hosts.extend(site.url.parse::<Uri>().ok().and_then(|url| url.host().map(str::to_owned)));
         self.manifest
             .rules
             .check_targets(&hosts, |name| self.manifest.files.contains_key(name), is_reported)
-            .print(self.args.strict)
+            .print()
+    }
+
+    /// Applies `--strict` to the warnings that were printed.
+    pub(super) fn check_warnings(&self, warnings: usize) -> Result<(), SiteError> {
+        if self.args.strict && warnings > 0 {
+            return Err(SiteError::Strict { warnings });
+        }
+        Ok(())
     }
 
     /// Points out an excluded asset that the live deploy has, because the site keeps serving it.

@@ -1,6 +1,6 @@
 //! The warnings and errors that the checks of a deploy find.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, path::PathBuf};
 
 use wcdn_site::Severity;
 
@@ -16,6 +16,8 @@ pub(super) struct Report {
     pub(super) guarded: Vec<String>,
     /// Middleware that may have required a login on the previous host.
     pub(super) gates: Vec<String>,
+    /// Configuration files in which a mistake hides a possible login redirect.
+    pub(super) login_configs: Vec<PathBuf>,
 }
 
 impl Report {
@@ -23,8 +25,8 @@ impl Report {
         self.problems.push((Severity::Unsupported, message));
     }
 
-    /// Prints the errors, or else the warnings, and returns whether the deploy may proceed.
-    pub(super) fn print(mut self, is_strict: bool) -> Result<(), SiteError> {
+    /// Prints the errors and fails, or else prints the warnings and returns their number.
+    pub(super) fn print(mut self) -> Result<usize, SiteError> {
         let mut seen = HashSet::new();
         self.problems.retain(|(_, message)| seen.insert(message.clone()));
         let (warnings, errors): (Vec<_>, Vec<_>) =
@@ -39,10 +41,6 @@ impl Report {
         for (_, message) in &warnings {
             complain(&format!("warning: {message}"));
         }
-        if is_strict && !warnings.is_empty() {
-            Err(SiteError::Strict { warnings: warnings.len() })
-        } else {
-            Ok(())
-        }
+        Ok(warnings.len())
     }
 }

@@ -45,7 +45,8 @@ impl PreparedDeploy {
             dropped::password_path(&live.headers, &rules.headers.content, files.keys())
         {
             let problem = format!(
-                "a Basic-Auth rule protects {path} in the live deploy, but not in this one; restore the rule"
+                "a Basic-Auth rule protects {path} in the live deploy, but this deploy has none for that path; \
+                 restore the rule"
             );
             review.extend(self.site_risk(SiteRisk::DroppedPasswords, &problem));
         }
@@ -74,7 +75,8 @@ impl PreparedDeploy {
         let mut risks: Vec<Risk> =
             sensitive.filter(|risk| !review.contains(risk)).cloned().collect();
         if created.drops_passwords && !review.has(RiskKind::DroppedPasswords) {
-            let problem = "this deploy drops the live deploy's Basic-Auth rules; restore them";
+            let problem =
+                "the live deploy has Basic-Auth rules, but this deploy has none; restore them";
             risks.extend(self.site_risk(SiteRisk::DroppedPasswords, problem));
         }
         review.extend(risks.clone());
@@ -99,7 +101,11 @@ impl PreparedDeploy {
         let stops_scripts = review.has(RiskKind::PrivateFile)
             || (review.has(RiskKind::SensitiveFile) && !args.dry_run);
         if stops_scripts && !args.yes && !can_prompt() {
-            return Err(SiteError::Sensitive.into());
+            let error = match &self.manifest.lost_login {
+                Some(path) => SiteError::LostLogin { path: path.clone() },
+                None => SiteError::Sensitive,
+            };
+            return Err(error.into());
         }
         if args.strict {
             review.check_strict(args.yes)?;
@@ -113,16 +119,26 @@ impl PreparedDeploy {
     async fn new_site_risk(&self, client: &mut Client) -> Result<Option<Risk>, Failure> {
         let name = self.args.site.as_str();
         let saved = self.context.project.as_ref().and_then(Project::site_name);
-        let problem = if let Some(saved) = saved.filter(|saved| *saved != name) {
-            format!("{name} would be a new site, but wcdn.toml names the site {saved}")
-        } else if let Some(similar) = site_name::find_similar(client, name).await? {
-            format!(
-                "{name} would be a new site, but its name is close to the existing site {similar}"
-            )
-        } else {
-            return Ok(None);
+        let hint = match saved.filter(|saved| *saved != name) {
+            Some(saved) => Some(format!("wcdn.toml names the site {saved}")),
+            None => site_name::find_similar(client, name)
+                .await?
+                .map(|similar| format!("its name is close to the existing site {similar}")),
         };
-        Ok(self.site_risk(SiteRisk::NewSite, &problem))
+        let risk = hint.as_ref().and_then(|hint| {
+            self.site_risk(SiteRisk::NewSite, &format!("{name} would be a new site, but {hint}"))
+        });
+        // A real run without a risk gets the control plane's error next.
+        if (risk.is_some() || self.args.dry_run)
+            && site_name::can_create(client).await == Some(false)
+        {
+            let hint = hint.as_deref().unwrap_or("check the name with `wcdn sites list`");
+            let message = format!(
+                "the deploy will fail, because this API key cannot create the site {name}; {hint}"
+            );
+            return Ok(Some(Risk { kind: RiskKind::NewSite, subject: name.to_owned(), message }));
+        }
+        Ok(risk)
     }
 
     /// Returns the sensitive files whose content the site lacks. The user accepted the others in an earlier deploy.

@@ -1,20 +1,19 @@
 //! Finds, validates and merges the rule files of a deploy.
 
+mod source;
+
 use std::{
     collections::BTreeMap,
-    fs::File,
-    io::Read as _,
     path::{Path, PathBuf},
 };
 
-use wcdn_proto::{site::is_asset_path, written};
 use wcdn_site::{
     HEADERS, Ignored, REDIRECTS, Reason, Rules, Severity,
     checks::{self, HOST_CONFIG_FILES, RULE_FILES},
-    is_blank,
     passwords::first_rule_line,
 };
 
+use self::source::{decode, intended_name, is_same_file, native_name, read};
 use super::{
     convert::{Conversion, ConvertedRule},
     middleware,
@@ -24,9 +23,6 @@ use super::{
 use crate::{
     args::sites::DeployArgs, commands::upload::LocalFile, failure::UploadError, text::count,
 };
-
-/// Bytes of a rule file that are read.
-const MAX_READ_BYTES: u64 = 16 << 20;
 
 /// The configuration files of other hosts that apply to a deploy.
 pub(super) type HostConfigs = Vec<(PathBuf, Conversion)>;
@@ -56,7 +52,8 @@ pub(super) fn read_host_configs(args: &DeployArgs) -> Result<HostConfigs, Upload
     let mut configs = HostConfigs::new();
     let in_folder =
         HOST_CONFIG_FILES.iter().map(|name| args.folder.join(name)).filter(|path| path.is_file());
-    for path in in_folder.chain(args.rules.iter().cloned()) {
+    let named = args.rules.iter().filter(|path| native_name(path).is_none());
+    for path in in_folder.chain(named.cloned()) {
         if !configs.iter().any(|(other, _)| is_same_file(other, &path)) {
             configs.push((path.clone(), convert(&path)?));
         }
@@ -86,6 +83,14 @@ impl SiteRules {
         });
         let mut rules =
             Self { redirects: redirects?, headers: headers?, sources, notices: Vec::new() };
+        for path in &args.rules {
+            if let Some(name) = native_name(path)
+                && Some(read(path)?) != read(&args.folder.join(name)).ok()
+            {
+                report.warn(copy_advice(path, &args.folder));
+                report_restrictions(name, path, report)?;
+            }
+        }
         for project in project_folders(&args.folder) {
             report_project(&project, args, &configs, report)?;
         }
@@ -121,6 +126,7 @@ impl SiteRules {
             }
             report.problems.append(&mut config.problems);
             report.guarded.append(&mut config.guarded);
+            report.login_configs.extend(config.may_require_login.then_some(path));
         }
         if args.spa {
             let text = format!(
@@ -295,11 +301,7 @@ fn report_project(
         } else if folder.join(name).exists() {
             continue;
         } else {
-            report.warn(format!(
-                "{} does not apply; copy it to {}",
-                path.display(),
-                folder.display()
-            ));
+            report.warn(copy_advice(&path, folder));
         }
         if output_folder.and_then(|it| contains_folder(&it)).unwrap_or(is_inside) {
             report_restrictions(name, &path, report)?;
@@ -324,6 +326,7 @@ fn report_restrictions(
     let (problems, text): (_, String) = if HOST_CONFIG_FILES.contains(&name) {
         let config = convert(path)?;
         report.guarded.extend(config.guarded);
+        report.login_configs.extend(config.may_require_login.then(|| path.to_owned()));
         (config.problems, config.rules.into_iter().map(|rule| rule.text + "\n").collect())
     } else {
         let mut file = RuleFile::new(name, path.to_owned());
@@ -333,14 +336,20 @@ fn report_restrictions(
         problems.into_iter().filter(|(severity, _)| *severity == Severity::RestrictsAccess),
     );
     if has_password(&text) {
+        let flag = if HOST_CONFIG_FILES.contains(&name) { "pass it to --rules, or " } else { "" };
         let message = format!(
-            "{}: Basic-Auth restricts access, but this file does not apply; use --rules, or move the rule to the deployed {HEADERS}",
+            "{}: Basic-Auth restricts access, but this file does not apply; \
+             {flag}move the rule to {HEADERS} in the deployed folder, and do not exclude that file",
             path.display()
         );
         report.problems.push((Severity::RestrictsAccess, message));
     }
     report.guarded.extend(text.split(['\r', '\n']).filter_map(denied_path).map(str::to_owned));
     Ok(())
+}
+
+fn copy_advice(path: &Path, folder: &Path) -> String {
+    format!("{} does not apply; copy it to {}", path.display(), folder.display())
 }
 
 fn has_password(rules: &str) -> bool {
@@ -353,33 +362,4 @@ fn denied_path(line: &str) -> Option<&str> {
     words.next().filter(|_| {
         words.nth(1).is_some_and(|status| status.starts_with('4') && status.ends_with('!'))
     })
-}
-
-/// Returns the rule file that a misspelled or misplaced file was meant to be.
-fn intended_name(path: &str) -> Option<&'static str> {
-    let name = path.rsplit('/').next()?.trim_matches(is_blank).to_ascii_lowercase();
-    let stem = name.strip_suffix(".txt").unwrap_or(&name);
-    match stem {
-        "_redirect" | "__redirects" | "_redirects.file" | "redirects" if !path.contains('/') => {
-            Some(REDIRECTS)
-        }
-        "_header" | "__headers" | "headers" if !path.contains('/') => Some(HEADERS),
-        _ => RULE_FILES.into_iter().find(|it| {
-            stem.starts_with(it) && !stem.ends_with(".html") && !is_asset_path(stem) || *it == stem
-        }),
-    }
-}
-
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, UploadError> {
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(MAX_READ_BYTES).read_to_end(&mut bytes));
-    read.map(|_| bytes).map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })
-}
-
-fn decode(bytes: &[u8]) -> String {
-    written::text(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes)).into_owned()
 }

@@ -44,14 +44,18 @@ impl ProjectContext {
                 match Project::nearest() {
                     Ok(project) => context.project = Some(project),
                     Err(_) if args.no_saved_options => {}
+                    Err(error) if project::mentions_safeguard() => return Err(error),
                     Err(error) => context.risk = Some(invalid_project(&error)),
                 }
             }
             (site, folder) => {
                 let project = Project::nearest()?;
+                let is_saved_site = site.is_none();
+                let is_saved_folder = folder.is_none();
                 args.site = site.map_or_else(|| project.site_for(folder.as_deref()), Ok)?;
                 args.folder = folder.map_or_else(|| project.folder(), Ok)?;
-                used.push(format!("site {}, folder {}", args.site, args.folder.display()));
+                used.extend(is_saved_site.then(|| format!("site {}", args.site)));
+                used.extend(is_saved_folder.then(|| format!("folder {}", args.folder.display())));
                 context.project = Some(project);
             }
         }
@@ -61,7 +65,7 @@ impl ProjectContext {
                 saved = project.options()?;
                 saved.exclude = anchor_patterns(&saved.exclude, project.dir());
             }
-            let entries = saved.entries().into_iter();
+            let entries = saved.entries().into_iter().filter(|(key, _)| !is_overridden(key, args));
             used.extend(entries.filter_map(|(key, value)| value.map(|_| key.to_owned())));
             if !used.is_empty() && !output.is_quiet() {
                 complain(&format!("using {}: {}", project.path.display(), used.join(", ")));
@@ -134,6 +138,18 @@ pub(super) fn project_folders(deployed: &Path) -> Vec<PathBuf> {
         }
     }
     folders
+}
+
+/// Returns whether a flag replaces the saved value of `key`.
+fn is_overridden(key: &str, args: &DeployArgs) -> bool {
+    match key {
+        "spa" => args.given_spa.is_some(),
+        "strict" => args.given_strict.is_some(),
+        "require_encryption" => args.given_require_encryption.is_some(),
+        "instant" => args.given_instant.is_some(),
+        "max_cost" => args.max_cost.is_some(),
+        _ => false,
+    }
 }
 
 fn invalid_project(error: &ConfigError) -> Risk {

@@ -2,7 +2,8 @@
 
 use tonic::Status;
 use wcdn_proto::{
-    pb::admin::v1::{ListSitesRequest, Site},
+    Scope, Scopes,
+    pb::admin::v1::{GetCallerRequest, ListSitesRequest, Site},
     typos::is_within,
 };
 
@@ -27,6 +28,19 @@ pub(super) async fn find_similar(
     let similar =
         sites.into_iter().filter_map(|site| Some((count_typos(name, &site.name)?, site.name)));
     Ok(similar.min().map(|(_, name)| name))
+}
+
+/// Returns whether the API key may create sites, or `None` if that is unknown.
+pub(super) async fn can_create(client: &mut Client) -> Option<bool> {
+    let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
+    let caller = client.call("the API key", GetCallerRequest {}, rpc).await.ok()?;
+    let settings = caller.key?.settings?;
+    let mut scopes = Scopes::NONE;
+    for scope in &settings.scopes {
+        scopes.add(scope).ok()?;
+    }
+    let is_unrestricted = settings.vaults.is_empty() && !settings.member_only();
+    Some(scopes.has(Scope::FilesWrite) && (is_unrestricted || !settings.owners.is_empty()))
 }
 
 /// Rewords the error of a key that cannot create sites. Its user needs the right name, not more permissions.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Conversion, plain};
+use super::{Conversion, login, plain};
 
 /// The fields of an object: each type, with the space-separated names that have it.
 pub(super) type Schema = [(FieldType, &'static str)];
@@ -51,6 +51,8 @@ pub(super) fn check_fields(object: &Value, schema: &Schema, out: &mut Conversion
         if !is_known && !is_comment {
             let reason = format!("the field {name:?}; correct its spelling or remove it");
             out.skip_text(&format!("{name}={value}"), &reason);
+            out.may_require_login |= login::has_condition(&value.to_string())
+                && login::is_mentioned(&object.to_string());
         }
     }
     check_types(object, schema, out);

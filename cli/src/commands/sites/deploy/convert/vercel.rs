@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{
     Conversion,
     fields::{FieldType, Schema, check_fields},
-    list, plain, rooted, string,
+    list, login, plain, rooted, string,
     vercel_pattern::{Pattern, Syntax, expand},
 };
 
@@ -143,20 +143,9 @@ fn add_redirect(
     status: &str,
     out: &mut Conversion,
 ) -> Result<(), String> {
-    let mentions = |text: &str, words: &str| {
-        words.split(' ').any(|word| text.to_ascii_lowercase().contains(word))
-    };
-    let is_gate = mentions(
-        target,
-        "login signin sign-in auth. auth/ password denied forbidden /401 /403 /404",
-    );
-    let is_credential = |condition: &Value| {
-        is_gate
-            || mentions(
-                &plain(&condition["key"]),
-                "auth session token jwt pass logged login access secret",
-            )
-    };
+    let is_gate = login::is_page(target);
+    let is_credential =
+        |condition: &Value| is_gate || login::is_credential(&plain(&condition["key"]));
     let sources = sources(rule, &["https", "http"], status == "200");
     if list(&rule["missing"]).iter().any(is_credential)
         || sources.is_err() && ["404!", "410!"].contains(&status)
