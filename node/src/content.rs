@@ -2,6 +2,7 @@
 
 pub(crate) mod coding;
 pub mod etag;
+pub(crate) mod last_modified;
 pub mod owner_headers;
 
 use std::{sync::Arc, time::Duration};

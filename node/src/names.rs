@@ -2,6 +2,7 @@
 //!
 //! - `files`: the latest known target of each name
 //! - `version`: the file version that a name resolves to
+//! - `certifications`: notifying downloads that their pending version is on Walrus
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
@@ -24,6 +25,7 @@
 //! After a log snapshot or a new log epoch, the intervening changes are unknown. Earlier entries become stale, and are
 //! never used again.
 
+mod certifications;
 mod clock;
 mod content_keys;
 mod disk;
@@ -59,6 +61,7 @@ use wcdn_types::{
 };
 
 use self::{
+    certifications::CertificationWatchers,
     clock::SyncedClock,
     files::FileNameCache,
     lookups::PendingLookups,
@@ -88,6 +91,7 @@ pub struct NameCache {
     /// Whether a control plane is configured.
     is_control_plane_configured: bool,
     files: FileNameCache,
+    certifications: CertificationWatchers,
     /// Stored headers by their digest, which is all that events carry.
     headers: RecentlyUsedCache<Vec<u8>, Arc<StoredHeaders>>,
     /// Vaults by ID or name.
@@ -111,6 +115,7 @@ pub struct NameCache {
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
     is_dirty: AtomicBool,
+    has_had_session: AtomicBool,
     site_hosts_changed: Notify,
     metrics: Arc<NameMetrics>,
 }
@@ -173,6 +178,7 @@ impl NameCache {
             log,
             is_control_plane_configured,
             files: FileNameCache::new(memory - memory / VAULT_MEMORY_DIVISOR),
+            certifications: CertificationWatchers::default(),
             headers: RecentlyUsedCache::new(MAX_HEADER_SETS),
             vaults: RecentlyUsedCache::new(vaults),
             read_permissions: RecentlyUsedCache::new(vaults),
@@ -189,6 +195,7 @@ impl NameCache {
             routes: RouteTable::default(),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
+            has_had_session: AtomicBool::new(false),
             site_hosts_changed: Notify::new(),
             metrics,
         }
@@ -214,6 +221,9 @@ impl NameCache {
                 Some(NameTarget::File(file)) => Some(Arc::new(FileVersion::from(file))),
                 Some(NameTarget::Detailed(file, details)) => {
                     let mut file = FileVersion::with_details(file.as_ref(), details);
+                    if let Some(file) = &file {
+                        self.certifications.notify(file);
+                    }
                     if let Some(file) = file.as_mut().filter(|_| !details.headers_digest.is_empty())
                     {
                         file.headers = self.headers.find(&details.headers_digest[..]);
@@ -270,8 +280,17 @@ impl NameCache {
     /// Records the start of a control plane session. `now_ms` is its Unix time in milliseconds, or 0 if it sent none.
     pub(crate) fn on_session_start(&self, now_ms: u64) {
         self.clock.sync(now_ms);
+        // Names that an older release saved are served only until a control plane can resolve them again.
+        if !self.has_had_session.swap(true, Relaxed) {
+            self.files.evict_if(FileVersion::may_lack_validators);
+        }
         self.routes.request_listing();
         self.site_hosts_changed.notify_one();
+    }
+
+    /// Makes [`FileVersion::certified_as`] report a later certification. Call it before reading a pending version.
+    pub(crate) fn watch_certification(&self, version: &Arc<FileVersion>) {
+        self.certifications.watch(version);
     }
 
     /// Returns whether a control plane is configured to resolve names.
@@ -372,6 +391,9 @@ impl NameCache {
 
     /// Caches a name that did not come from an event, and its headers.
     fn insert_file(&self, key: NameKey, entry: NameEntry) {
+        if let Some(file) = &entry.leads_to {
+            self.certifications.notify(file);
+        }
         if let Some(headers) = entry.leads_to.as_ref().and_then(|file| file.headers.as_ref()) {
             self.headers
                 .insert_if(headers.digest.clone(), Arc::clone(headers), |cached| cached.is_none());

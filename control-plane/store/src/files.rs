@@ -5,7 +5,9 @@ mod change;
 pub(crate) mod delete;
 pub mod deployed;
 mod encryption;
+pub(crate) mod etag;
 pub(crate) mod expired;
+pub(crate) mod last_modified;
 mod list;
 pub mod log_change;
 pub mod media_type;
@@ -290,10 +292,14 @@ pub(crate) async fn bump_revision(
     file: &FileId,
     now_ms: u64,
 ) -> Result<(), StoreError> {
-    sqlx::query("UPDATE files SET revision = revision + 1, changed_at_ms = $1 WHERE id = $2")
-        .bind(sql(now_ms))
-        .bind(file.as_str())
-        .execute(&mut **tx)
-        .await?;
+    sqlx::query(concat!(
+        "UPDATE files SET revision = revision + 1, changed_at_ms = $1, min_modified_s = ",
+        last_modified::file_date!("files"),
+        " + 1 WHERE id = $2"
+    ))
+    .bind(sql(now_ms))
+    .bind(file.as_str())
+    .execute(&mut **tx)
+    .await?;
     Ok(())
 }

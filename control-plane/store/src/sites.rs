@@ -7,12 +7,14 @@
 //! - `protection`: passwords
 //! - `routes`, `manifests`: what edges load
 //! - `invalidate`: telling edges to load it again
+//! - `last_modified`: the date that edges send
 //! - `reserved`: names without a site
 //! - `retention`: removing old deploys and their content
 
 mod content;
 mod deploys;
 pub(crate) mod invalidate;
+pub(crate) mod last_modified;
 pub mod manifests;
 pub mod model;
 pub(crate) mod protection;
@@ -58,6 +60,7 @@ from_row! {
         fallback_tag: String,
         created_at_ms: i64,
         deployed_at_ms: i64,
+        modified_s: i64,
         primary_domain: String,
         force_https: i64,
         password_hash: String,
@@ -70,8 +73,9 @@ macro_rules! select {
         concat!(
             "SELECT s.name, s.vault, s.live, s.content_tag, s.fallback_tag, s.created_at_ms, \
              s.deployed_at_ms, s.primary_domain, s.force_https, s.password_hash, s.previews_only, \
-             COALESCE((SELECT p.message FROM deploys p WHERE p.id = s.live), '') AS live_message \
-             FROM sites s JOIN vaults v ON v.id = s.vault ",
+             COALESCE((SELECT p.message FROM deploys p WHERE p.id = s.live), '') AS live_message, ",
+            last_modified::site_date!(),
+            " AS modified_s FROM sites s JOIN vaults v ON v.id = s.vault ",
             $rest
         )
     };
@@ -88,6 +92,7 @@ impl Row {
             fallback_tag: self.fallback_tag,
             created_at_ms: number(self.created_at_ms),
             deployed_at_ms: number(self.deployed_at_ms),
+            last_modified_s: number(self.modified_s),
             primary_domain: self.primary_domain,
             force_https: self.force_https != 0,
             password_hash: self.password_hash,
@@ -266,6 +271,8 @@ pub(crate) async fn delete_for_vault(
     author: &Author,
 ) -> Result<(), StoreError> {
     let Some(site) = load(tx, vault.clone()).await? else { return Ok(()) };
+    // The domains pass on the site's date, which they find by the vault.
+    domains::delete_for_vault(tx, vault.id.as_str()).await?;
     sqlx::query("UPDATE sites SET vault = '', owner = $1, reserved_at_ms = $3 WHERE name = $2")
         .bind(&vault.settings.owner)
         .bind(&site.name)
@@ -277,7 +284,6 @@ pub(crate) async fn delete_for_vault(
         .bind(vault.id.as_str())
         .execute(&mut **tx)
         .await?;
-    domains::delete_for_vault(tx, vault.id.as_str()).await?;
     names::enqueue_vault(tx, &[vault.id.as_str(), &lookup_name(&site.name)]).await?;
     record(tx, AuditAction::SITE_DELETE, &site, json!({}), author).await
 }

@@ -119,6 +119,15 @@ impl FileNameCache {
         self.positive.iter().map(|(key, (at, file))| (*key, at, file))
     }
 
+    /// Evicts the names whose version matches `is_outdated`.
+    pub(super) fn evict_if(&self, is_outdated: impl Fn(&FileVersion) -> bool) {
+        for (key, _, file) in self.resolved_entries() {
+            if is_outdated(&file) {
+                self.positive.invalidate(&key);
+            }
+        }
+    }
+
     /// Inserts the new entry before removing the old one, so that readers never see a miss in between.
     fn replace_entry(&self, key: NameKey, entry: NameEntry) {
         match entry.leads_to {

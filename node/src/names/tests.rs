@@ -27,6 +27,7 @@ use crate::{
 };
 
 mod encryption;
+mod validators;
 mod walrus_sites;
 
 const VAULT: &str = "vlt_1";

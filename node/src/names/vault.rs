@@ -7,12 +7,15 @@ use wcdn_types::{
     pb::edge::v1::{Access, NamedVault, Restriction, SiteRoute},
 };
 
+use crate::content::last_modified::LastModified;
+
 /// A vault's settings, as received from a control plane.
 #[derive(Debug, PartialEq)]
 pub(crate) struct VaultSettings {
     settings: NamedVault,
     /// `Cache-Control` for public responses: verified, then unverified.
     public_cache_controls: [HeaderValue; 2],
+    route_last_modified: Option<LastModified>,
 }
 
 /// Maximum cache lifetime of unverified bytes in seconds; see [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
@@ -27,7 +30,9 @@ impl VaultSettings {
         let max_age_s = u64::from(settings.max_age_s);
         let public_cache_controls = [max_age_s, max_age_s.min(UNVERIFIED_MAX_AGE_S)]
             .map(|age| format_cache_control("public", age));
-        Some(Self { settings, public_cache_controls })
+        let route_last_modified =
+            settings.route.as_ref().and_then(|it| LastModified::from_wire(it.last_modified_s));
+        Some(Self { settings, public_cache_controls, route_last_modified })
     }
 
     /// Returns the protobuf form.
@@ -68,6 +73,11 @@ impl VaultSettings {
     /// Returns the manifests to serve, if this is a site on its own host name.
     pub(crate) fn route(&self) -> Option<&SiteRoute> {
         self.settings.route.as_ref()
+    }
+
+    /// Returns the date of all files on the host name of a deployed site.
+    pub(crate) fn route_last_modified(&self) -> Option<&LastModified> {
+        self.route_last_modified.as_ref()
     }
 
     /// Returns the manifest's ID, if this is a Walrus Site.

@@ -10,7 +10,11 @@ use wcdn_types::{
 };
 
 use crate::{
-    content::media_type::{MediaType, content_coding},
+    content::{
+        etag,
+        last_modified::LastModified,
+        media_type::{MediaType, content_coding},
+    },
     traffic::{EntryTrafficCounters, NamedFileCounterKey},
 };
 
@@ -19,6 +23,9 @@ const ARC_OVERHEAD: usize = 32;
 
 /// Bytes of a file's traffic counters, including its IDs.
 const TRAFFIC_COUNTERS_BYTES: usize = 176;
+
+/// Heap bytes of a formatted `ETag` and date.
+const VALIDATOR_BYTES: usize = size_of::<Validators>() + 128;
 
 /// The version that an edge serves.
 #[derive(Debug, PartialEq, Eq)]
@@ -31,6 +38,13 @@ pub(crate) struct FileVersion {
     pub(crate) version: u32,
     /// The file's revision; 0 if the control plane sent none.
     revision: u64,
+    /// The ID in the `ETag`.
+    etag_id: ContentId,
+    /// The suffix of the `ETag`; 0 if it has none.
+    etag_suffix: u32,
+    /// Unix seconds; 0 if there is no date. 32 bits keep the versions of a manifest small.
+    last_modified_s: u32,
+    validators: LazyValidators,
     /// The declared media type; `None` if it is detected from the bytes.
     pub(crate) media: Option<MediaType>,
     pub(crate) headers: Option<Arc<StoredHeaders>>,
@@ -42,6 +56,17 @@ pub(crate) struct FileVersion {
     /// Traffic counters for requests by this name.
     pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
 }
+
+/// The formatted validators of a version.
+#[derive(Debug)]
+struct Validators {
+    etag: HeaderValue,
+    last_modified: Option<LastModified>,
+}
+
+/// Validators that the first request formats, because events and manifests bring many versions that are never requested.
+#[derive(Debug, Default)]
+struct LazyValidators(OnceLock<Box<Validators>>);
 
 /// The public properties of a version with server-side encryption.
 #[derive(Debug, PartialEq, Eq)]
@@ -70,6 +95,9 @@ pub(crate) struct PendingVersion {
     certified: Option<NamedFile>,
     /// Set once a control plane has reported that the version no longer exists.
     gone: OnceLock<()>,
+    /// Set once a download waits for `certified_as`.
+    pub(super) watched: OnceLock<()>,
+    pub(super) certified_as: OnceLock<ContentId>,
 }
 
 /// The response headers that were uploaded with a version.
@@ -105,12 +133,17 @@ impl FileVersion {
                     alias,
                     certified: certified.cloned(),
                     gone: OnceLock::new(),
+                    watched: OnceLock::new(),
+                    certified_as: OnceLock::new(),
                 }));
                 Self { pending, ..Self::from(&NamedFile::from_wire(file).ok()?) }
             }
         };
         Some(Self {
             revision: details.revision,
+            etag_id: ContentId::try_from(&details.etag_id[..]).unwrap_or(version.content),
+            etag_suffix: details.etag_suffix,
+            last_modified_s: u32::try_from(details.last_modified_s).unwrap_or(0),
             headers: StoredHeaders::parse(details).map(Arc::new),
             upload: details.upload.as_ref().and_then(Upload::from_wire).map(Box::new),
             encryption: details.encryption.as_ref().map(|it| {
@@ -119,6 +152,29 @@ impl FileVersion {
             }),
             ..version
         })
+    }
+
+    /// Returns the public, strong `ETag` of the verified bytes. Certification, renewal and repacking do not change it.
+    pub(crate) fn etag(&self) -> &HeaderValue {
+        &self.validators().etag
+    }
+
+    /// Returns the date of the name's last change. The files of a manifest use that of their route instead.
+    pub(crate) fn last_modified(&self) -> Option<&LastModified> {
+        self.validators().last_modified.as_ref()
+    }
+
+    /// Returns the ID of the bytes on Walrus. A pending version learns it only after `NameCache::watch_certification`.
+    pub(crate) fn certified_as(&self) -> Option<ContentId> {
+        match &self.pending {
+            Some(pending) => pending.certified_as.get().copied(),
+            None => Some(self.content),
+        }
+    }
+
+    /// Returns whether the version has details, but possibly from a release without validators.
+    pub(super) fn may_lack_validators(&self) -> bool {
+        self.revision > 0 && self.last_modified_s == 0
     }
 
     /// Returns another ID by which a pending version can be blocked.
@@ -163,9 +219,13 @@ impl FileVersion {
             media_type: self.media.as_ref().map_or("", MediaType::as_str).into(),
         };
         let headers = self.headers.as_deref();
+        let etag_id = (self.etag_id != self.content).then_some(self.etag_id);
         let details = Box::new(event::FileDetails {
             pending: self.pending.is_some().then(|| file.to_wire()),
             revision: self.revision,
+            etag_id: etag_id.map_or_else(Bytes::new, |id| id.to_vec().into()),
+            etag_suffix: self.etag_suffix,
+            last_modified_s: self.last_modified_s.into(),
             upload: self.upload_to_wire(),
             alias: self.alias().map_or_else(Bytes::new, |id| id.as_bytes().to_vec().into()),
             headers_digest: headers.map_or_else(Bytes::new, |it| it.digest.clone().into()),
@@ -188,6 +248,8 @@ impl FileVersion {
         let media = self.media.as_ref().map_or(0, |media| ARC_OVERHEAD + media.as_bytes().len());
         let headers = self.headers.as_ref().map_or(0, |it| 512 + 2 * it.text.len());
         let pending = if self.pending.is_some() { 2 * size_of::<PendingVersion>() } else { 0 };
+        // The files of a manifest have no date. Their estimate omits the validators, which only the requested ones allocate.
+        let validators = if self.last_modified_s > 0 { VALIDATOR_BYTES } else { 0 };
         ARC_OVERHEAD
             + size_of::<Self>()
             + self.id.len()
@@ -196,7 +258,19 @@ impl FileVersion {
             + pending
             + self.upload.as_deref().map_or(0, size_of_val)
             + self.encryption.as_deref().map_or(0, |it| size_of_val(it) + it.key_id.len())
+            + validators
             + TRAFFIC_COUNTERS_BYTES
+    }
+
+    fn validators(&self) -> &Validators {
+        self.validators.0.get_or_init(|| {
+            let mut etag = etag::etag(&self.etag_id);
+            if self.etag_suffix != 0 {
+                etag = etag::with_metadata_suffix(&etag, self.etag_suffix);
+            }
+            let last_modified = LastModified::from_wire(self.last_modified_s.into());
+            Box::new(Validators { etag, last_modified })
+        })
     }
 }
 
@@ -207,6 +281,10 @@ impl From<&NamedFile> for FileVersion {
             id: file.file.clone(),
             version: file.version,
             revision: 0,
+            etag_id: file.content,
+            etag_suffix: 0,
+            last_modified_s: 0,
+            validators: LazyValidators::default(),
             media: MediaType::declared(&file.media_type),
             headers: None,
             upload: None,
@@ -216,6 +294,15 @@ impl From<&NamedFile> for FileVersion {
         }
     }
 }
+
+impl PartialEq for LazyValidators {
+    /// Ignores the validators, which are derived from other fields of the version.
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for LazyValidators {}
 
 impl Upload {
     pub(crate) fn from_wire(wire: &event::UploadedBytes) -> Option<Self> {

@@ -42,7 +42,7 @@ def test_pending_etag_of_a_batched_file_stays_valid(network, alice):
         _, headers, body = network.fetch(url)
         assert body == b"batched a"
     network.wait_until_certified(bucket)
-    eventually(lambda: network.fetch(url, "HEAD")[1]["etag"] != headers["etag"])
+    assert network.fetch(url, "HEAD")[1]["etag"] == headers["etag"]
     assert network.fetch(url, headers={"if-none-match": headers["etag"]})[0] == 304
 
 

@@ -153,7 +153,8 @@ async fn named_url_serves_the_same_file_as_its_id_even_from_a_quilt() {
         assert_eq!((whole.status, &whole.body[..]), (StatusCode::OK, style.as_bytes()));
         assert_eq!(whole.header("content-type"), "text/css; charset=utf-8");
         assert_eq!(whole.header("cache-control"), "public, max-age=0, must-revalidate");
-        assert_eq!(whole.header("etag"), format!("\"{id}\""));
+        // A batched file keeps the ETag that it had before it got a patch ID.
+        assert_eq!(whole.header("etag") == format!("\"{id}\""), vault == "alone");
         let part = fleet.client.range(&url, "bytes=3-6").await;
         assert_eq!(part.status, StatusCode::PARTIAL_CONTENT, "{part:?}");
         assert_eq!(part.body, style.as_bytes()[3..=6]);

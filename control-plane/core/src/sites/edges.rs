@@ -51,11 +51,14 @@ pub(crate) async fn resolve_host(
     let Some((deploy, name)) = host.split_once("--").filter(|_| !host.contains('.')) else {
         return Ok(store.live_routes(Some(&[site::lookup_name(host)])).await?.into_values().next());
     };
-    let Some(site) = store.site(name).await? else { return Ok(None) };
+    let Some(mut site) = store.site(name).await? else { return Ok(None) };
     let published =
         store.deploy(&site, deploy).await?.filter(|deploy| site.serves_deploy_host(deploy));
     let restriction = store.restriction(&site.vault).await?;
-    Ok(published.map(|deploy| site.deploy_settings(&deploy.id).restricted(restriction)))
+    let Some(deploy) = published else { return Ok(None) };
+    // A preview does not change the site's date.
+    site.last_modified_s = site.last_modified_s.max(deploy.created_at_ms / 1000);
+    Ok(Some(site.deploy_settings(&deploy.id).restricted(restriction)))
 }
 
 /// Returns the routes that every edge holds, or the requested ones among them.

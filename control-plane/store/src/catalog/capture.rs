@@ -28,7 +28,7 @@ const RULES: &[Rule] = &[
     rule("INSERT ON files", "file", "NEW.id"),
     rule("UPDATE ON files", "file", "NEW.id"),
     rule("DELETE ON files", "file", "OLD.id"),
-    // A new version also updates its file.
+    // A new version also updates its file. The `etag_` columns change together with the file or the blob.
     rule("UPDATE OF blob, media_type, etag, s3_details, from_s3 ON versions", "file", "NEW.file"),
     // A pending version was encrypted, and no snapshot has its new spool entry.
     rule("UPDATE OF key_id ON versions", "snapshot", "''"),

@@ -137,6 +137,7 @@ table_rows! {
         s3_size: i64,
         spelling: Option<Utf8>,
         spelling_of: Option<Utf8>,
+        min_modified_s: i64,
     }
 
     struct VersionRow in "versions" {
@@ -156,6 +157,9 @@ table_rows! {
         plain_size: Option<i64>,
         plain_digest: Option<Binary>,
         plain_cid: Option<String>,
+        etag_from_upload: i64,
+        etag_id: Option<Binary>,
+        etag_has_headers: i64,
     }
 
     struct BlobRow in "blobs" {

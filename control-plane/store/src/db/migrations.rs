@@ -66,6 +66,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0050_log_lineage"
     "0051_master_key_problems"
     "0052_revoked_hooks"
+    "0053_validators"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -16,7 +16,9 @@ use crate::{
     },
     files::names,
     jobs::FencingToken,
-    now_ms, sql,
+    now_ms,
+    sites::last_modified,
+    sql,
     tenants::inherit,
     vaults::load_and_lock,
 };
@@ -112,6 +114,7 @@ impl Store {
             if after.is_verified && !before.is_verified {
                 inherit::from_host(&mut tx, &after).await?;
                 entries.extend(revoke_other_claim(&mut tx, &mut after).await?);
+                last_modified::claim_host(&mut tx, vault, host).await?;
                 entries.push(audit_entry(AuditAction::DOMAIN_VERIFY, &after, updater));
             } else if after.certificate_id() != before.certificate_id() {
                 entries.push(certificate_entry(&after, updater));
@@ -186,6 +189,7 @@ async fn delete(tx: &mut Tx, vault: &str, host: &str) -> Result<(), StoreError> 
     claim.bind(host).bind(vault).execute(&mut **tx).await?;
     let verified = sqlx::query("DELETE FROM verified_hosts WHERE host = $1 AND vault = $2");
     if verified.bind(host).bind(vault).execute(&mut **tx).await?.rows_affected() > 0 {
+        last_modified::release_host(tx, vault, host).await?;
         return notify_edges(tx, vault, host).await;
     }
     names::enqueue_vault(tx, &[site::HOSTS_LOOKUP_NAME]).await
@@ -248,6 +252,7 @@ async fn revoke_other_claim(
     former.status = DomainStatus::default();
     PROBLEM.clone_into(&mut former.status.ownership.problem);
     save(tx, &former).await?;
+    last_modified::release_host(tx, &former.vault, &former.host).await?;
     names::enqueue_vault(tx, &[former.vault.as_str()]).await?;
     Ok(Some(failure_entry(&former, PROBLEM)))
 }

@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 use super::{
     FileRefused, bump_revision,
     deployed::{self, SiteFile},
+    etag,
     expired::{has_version_expired, is_recoverable, may_version_have_expired},
-    load_existing_file,
+    last_modified, load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
 };
@@ -82,6 +83,9 @@ impl Store {
             if is_name_taken(&mut tx, id, &vault, &name).await? {
                 return Ok(Rollback(Err(FileRefused::NameTaken(name.to_string()))));
             }
+            if is_moved {
+                last_modified::release_files(&mut tx, &[id.as_str()]).await?;
+            }
             sqlx::query(
                 "UPDATE files SET vault = $1, name = $2, folded = $3, tags = $4, metadata = $5 \
                  WHERE id = $6",
@@ -108,6 +112,7 @@ impl Store {
             bump_revision(&mut tx, id, now_ms()).await?;
             let after = load_existing_file(&mut tx, id).await?;
             if is_moved {
+                update_validators(&mut tx, &after).await?;
                 queue_name_change(&mut tx, &before).await?;
                 queue_name_change(&mut tx, &after).await?;
             }
@@ -167,6 +172,7 @@ impl Store {
                 Err(refused) => return Ok(Rollback(Err(refused))),
             };
             if before.current.number != number {
+                etag::mark_changed_headers(&mut tx, &[id.as_str()]).await?;
                 queue_name_change(&mut tx, &after).await?;
             }
             let (name, before) = (after.name.as_str(), before.current.number);
@@ -210,6 +216,9 @@ impl Store {
             if let Err(refused) = deployed::check(site_file.as_ref(), author) {
                 return Ok(Rollback(Err(refused)));
             }
+            if is_trashed {
+                last_modified::release_files(&mut tx, &[id.as_str()]).await?;
+            }
             let now = now_ms();
             sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
                 .bind(if is_trashed { sql(now) } else { 0 })
@@ -226,6 +235,9 @@ impl Store {
                 keep.bind(id.as_str()).execute(&mut *tx).await?;
             }
             bump_revision(&mut tx, id, now).await?;
+            if !is_trashed {
+                update_validators(&mut tx, &file).await?;
+            }
             names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes())
                 .await?;
             let action =
@@ -247,6 +259,12 @@ impl Store {
         .await?;
         Ok(number(count))
     }
+}
+
+/// Makes the validators of a moved or restored file differ from those of the name's previous file.
+async fn update_validators(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
+    last_modified::claim_name(tx, file).await?;
+    etag::mark_changed_headers(tx, &[file.id.as_str()]).await
 }
 
 /// Reads a file after locking its vault, and the vault that it moves to. Every change of a file takes that lock first.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_proto::{BlobId, NameKey};
 
 use super::{
+    last_modified,
     log_change::FileDeletion,
     selected::sharing::{self, UnreferencedVaultContent},
 };
@@ -188,6 +189,8 @@ async fn delete_matching_files(
     for (key, bytes) in bytes_by_key {
         keys::usage::subtract_usage(tx, key, bytes).await?;
     }
+    let file_ids = Vec::from_iter(ids.iter().map(String::as_str));
+    last_modified::release_files(tx, &file_ids).await?;
     let mut delete = Statement::new(tx, "DELETE FROM tagged WHERE subject IN ");
     delete.list(&ids);
     delete.build().execute(&mut **tx).await?;

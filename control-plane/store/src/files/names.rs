@@ -62,6 +62,20 @@ fn to_target(rows: &[ServedRow]) -> Option<NameTarget> {
         .then(|| NameTarget::Detailed(file, details.into()))
 }
 
+/// Like [`to_target`], for a name without a version number.
+///
+/// An older version is served while the current one is unavailable. It gets no date, because the file's date stays the same when
+/// the name switches between the two.
+fn to_current_target(rows: &[ServedRow]) -> Option<NameTarget> {
+    let mut target = to_target(rows)?;
+    if let NameTarget::Detailed(_, details) = &mut target
+        && !rows.iter().any(ServedRow::is_current)
+    {
+        details.last_modified_s = 0;
+    }
+    Some(target)
+}
+
 /// The prefix of a row ID: the cause of the change, then the database's time, so that the newest rows of a kind are
 /// found first.
 macro_rules! now {
@@ -173,18 +187,19 @@ pub(crate) async fn dequeue_names_up_to(
     let vaults: Vec<String> = vaults.into_iter().map(|(text, _)| text).collect();
     let mut names = routes::events_for_vaults(tx, vaults).await?;
     // This statement runs after the dequeue, so it sees everything that was committed with those rows.
-    names.extend(resolve_name_targets(tx, files).await?);
+    names.extend(resolve_name_targets(tx, files, cause == NameChangeCause::Caller).await?);
     Ok(names)
 }
 
-/// Returns the current target of each file name.
+/// Returns the current target of each file name. `is_modified` is false if the files were only stored, repacked or purged.
 pub(crate) async fn resolve_name_targets(
     tx: &mut Tx,
     files: Vec<VaultAndName>,
+    is_modified: bool,
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
     let mut found = find_name_targets(tx, &files).await?;
-    let mut names = invalidate::for_changed_files(tx, &files).await?;
+    let mut names = invalidate::for_changed_files(tx, &files, is_modified).await?;
     for key in files {
         let mut target = found.remove(&key);
         if let Some(NameTarget::Detailed(_, details)) = &mut target {
@@ -209,7 +224,7 @@ async fn find_name_targets(
             found.entry(row.key()).or_default().push(row);
         }
     }
-    Ok(found.into_iter().filter_map(|(key, rows)| Some((key, to_target(&rows)?))).collect())
+    Ok(found.into_iter().filter_map(|(key, rows)| Some((key, to_current_target(&rows)?))).collect())
 }
 
 /// Selects two rows for each file, up to its current version: the latest that is served by ID, and the latest that edges can serve.

@@ -5,7 +5,7 @@ use wcdn_proto::{
     pb::event::v1::{Encryption, FileDetails, UploadedBytes},
 };
 
-use super::{media_type, model::FileId};
+use super::{etag, media_type, model::FileId};
 use crate::{
     Store, StoreError,
     db::{row::from_row, states::with_states},
@@ -33,7 +33,10 @@ macro_rules! served_columns {
             " THEN 0 ELSE 1 END AS BIGINT) AS pending, CASE WHEN ",
             $crate::files::served::is_served_by_id!(),
             " THEN b.id ELSE COALESCE((SELECT x.content FROM blocks x \
-             WHERE x.matching_cid <> '' AND x.matching_cid = b.cid LIMIT 1), b.id) END AS blocked_as"
+             WHERE x.matching_cid <> '' AND x.matching_cid = b.cid LIMIT 1), b.id) END AS blocked_as, \
+             r.etag_from_upload, r.etag_id, r.etag_has_headers, f.current AS current_number, ",
+            $crate::files::last_modified::file_date!("f"),
+            " AS modified_s"
         )
     };
 }
@@ -81,6 +84,11 @@ from_row! {
         blocked_as: Vec<u8>,
         key_id: Option<String>,
         plain_size: Option<i64>,
+        etag_from_upload: i64,
+        etag_id: Option<Vec<u8>>,
+        etag_has_headers: i64,
+        current_number: i64,
+        modified_s: i64,
     }
 }
 
@@ -130,14 +138,30 @@ impl ServedRow {
             );
             return None;
         };
-        let media_type =
-            media_type::served_type(&self.media_type, &self.name, self.encrypted != 0).into();
+        let media_type = self.served_type().into();
         Some(NamedFile {
             content: content.id(),
             file: self.file.as_str().into(),
             version,
             media_type,
         })
+    }
+
+    /// Returns whether this is the file's current version.
+    pub(super) fn is_current(&self) -> bool {
+        self.number == self.current_number
+    }
+
+    fn served_type(&self) -> String {
+        media_type::served_type(&self.media_type, &self.name, self.encrypted != 0)
+    }
+
+    /// Returns the ID in the `ETag`, unless it is the one under which edges serve the version.
+    fn distinct_etag_id(&self, upload: Option<&RemovalTarget>) -> Option<Vec<u8>> {
+        let upload = upload.filter(|_| self.etag_from_upload != 0).map(|it| it.id().to_vec());
+        let id = self.etag_id.clone().or(upload)?;
+        let served = self.content()?.id().to_vec();
+        (id != served).then_some(id)
     }
 
     pub(crate) fn details(&self) -> FileDetails {
@@ -158,7 +182,12 @@ impl ServedRow {
         };
         let digest = (!headers.is_empty())
             .then(|| blake3::hash(headers.as_bytes()).as_bytes()[..16].to_vec());
+        let suffix =
+            (self.etag_has_headers != 0).then(|| etag::suffix(&self.served_type(), &headers));
         FileDetails {
+            etag_id: self.distinct_etag_id(id.as_ref()).unwrap_or_default().into(),
+            etag_suffix: suffix.unwrap_or(0),
+            last_modified_s: number(self.modified_s),
             pending: is_pending.then(|| self.file()).flatten().map(|file| file.to_wire()),
             revision: number(self.revision),
             upload: id.map(|id| UploadedBytes {

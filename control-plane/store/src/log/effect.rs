@@ -237,7 +237,7 @@ impl Batch {
                 effect.names = deleted.names.iter().map(unresolved).collect();
                 let paths = deleted.names.into_iter().map(|(vault, name)| (vault, name.into()));
                 let paths: Vec<_> = paths.collect();
-                effect.names.extend(invalidate::for_changed_files(tx, &paths).await?);
+                effect.names.extend(invalidate::for_changed_files(tx, &paths, true).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
                 effect.unpinned = pins::delete_unused(tx, &effect.removed).await?;
@@ -249,7 +249,8 @@ impl Batch {
                     return Ok(Err(LogRequestRefused::Superseded));
                 }
                 let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
-                effect.names = names::resolve_name_targets(tx, paths.collect()).await?;
+                effect.names =
+                    names::resolve_name_targets(tx, paths.collect(), batch.is_deletion).await?;
                 effect.removed.clone_from(&batch.blobs);
                 effect.spared = batch.summary.as_ref().map_or(0, |summary| summary.spared);
                 if batch.is_deletion {

@@ -6,7 +6,7 @@ use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, content_id_upper_bound, pendi
 use crate::{
     Commit, ROWS, Rollback, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement, states::with_states},
-    files::{log_change::PatchMove, names},
+    files::{etag, log_change::PatchMove, names},
     jobs::FencingToken,
     now_ms, sql,
 };
@@ -47,6 +47,7 @@ impl Store {
                 "INSERT INTO former_patches (patch, blob) VALUES ($1, $2) ON CONFLICT DO NOTHING",
             );
             record.bind(patch).bind(upload.id.to_vec()).execute(&mut *tx).await?;
+            etag::keep_patch_ids(&mut tx, &[upload.id.to_vec()]).await?;
             let clear = sqlx::query("UPDATE blobs SET content = $1 WHERE id = $2");
             clear.bind(Vec::<u8>::new()).bind(upload.id.to_vec()).execute(&mut *tx).await?;
             names::enqueue_for_blobs(&mut tx, &[upload.id.to_vec()]).await?;
@@ -62,7 +63,10 @@ pub(super) async fn record_former_patch(tx: &mut Tx, key: BlobKey) -> Result<(),
         "INSERT INTO former_patches (patch, blob) SELECT content, id FROM blobs WHERE id = $1 \
          AND state = {blob.expired} AND recoverable = 1 AND LENGTH(content) > 32 ON CONFLICT DO NOTHING"
     ));
-    insert.bind(key.to_vec()).execute(&mut **tx).await?;
+    let inserted = insert.bind(key.to_vec()).execute(&mut **tx).await?;
+    if inserted.rows_affected() > 0 {
+        etag::keep_patch_ids(tx, &[key.to_vec()]).await?;
+    }
     Ok(())
 }
 

@@ -20,7 +20,7 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::{statement::Statement, states::with_states},
-    files::{FileRefused, deployed, model::FileId, names},
+    files::{FileRefused, deployed, last_modified, model::FileId, names},
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultId},
     webhooks::model::AffectedFile,
@@ -69,6 +69,8 @@ impl Removal {
         tx: &mut Tx,
         vault: &VaultId,
     ) -> Result<Vec<String>, StoreError> {
+        let removed = Vec::from_iter(self.trashed.iter().chain(&self.deleted).map(FileId::as_str));
+        last_modified::release_files(tx, &removed).await?;
         let released_spool = self.versions.delete(tx).await?;
         for (file, number) in &self.deferred {
             let defer = sqlx::query(with_states!(

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use wcdn_proto::Name;
 
-use super::routes;
+use super::{last_modified, routes};
 use crate::{ROWS, StoreError, Tx, base32, db::statement::Statement};
 
 pub(crate) fn new_tag() -> String {
@@ -22,9 +22,12 @@ pub(super) async fn replace_fallback_tag(tx: &mut Tx, vault: &str) -> Result<(),
 }
 
 /// Invalidates the manifests that contain any of these changed files, given by vault ID and name. Returns the events to publish.
+///
+/// With `is_modified`, the sites also get a later `Last-Modified` date.
 pub(crate) async fn for_changed_files(
     tx: &mut Tx,
     files: &[(String, Vec<u8>)],
+    is_modified: bool,
 ) -> Result<Vec<Name>, StoreError> {
     let mut changed = BTreeSet::new();
     for files in files.chunks(ROWS) {
@@ -45,6 +48,9 @@ pub(crate) async fn for_changed_files(
         }
     }
     for vault in &changed {
+        if is_modified {
+            last_modified::advance(tx, vault).await?;
+        }
         let update =
             sqlx::query("UPDATE sites SET content_tag = $1, fallback_tag = $1 WHERE vault = $2");
         update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;

@@ -57,12 +57,14 @@ impl Manifest {
     fn from_rows(rows: &[ServedRow], is_instant: bool) -> Self {
         let to_file = |row: &ServedRow| {
             // Several paths can share a file, so only `_headers` sets their headers.
-            let FileDetails { pending, upload, alias, encryption, .. } = row.details();
-            let details = if is_instant || row.is_pending() {
-                Some(FileDetails { pending, upload, alias, encryption, ..FileDetails::default() })
-            } else {
-                encryption.map(|it| FileDetails { encryption: Some(it), ..FileDetails::default() })
-            };
+            let FileDetails { pending, upload, alias, encryption, etag_id, etag_suffix, .. } =
+                row.details();
+            let mut details =
+                FileDetails { encryption, etag_id, etag_suffix, ..FileDetails::default() };
+            if is_instant || row.is_pending() {
+                details = FileDetails { pending, upload, alias, ..details };
+            }
+            let details = (details != FileDetails::default()).then_some(details);
             Some(ManifestFile {
                 path: String::from_utf8(row.key().1).ok()?,
                 file: Some(row.file()?.to_wire()),
@@ -91,13 +93,17 @@ impl Site {
 
     /// Returns the route that the site's own host names have while an announced deploy is live.
     pub fn route_when_live(&self, deploy: &str) -> SiteRoute {
-        route(deploy, &self.content_tag, Some(&self.fallback_tag))
+        SiteRoute {
+            last_modified_s: self.last_modified_s,
+            ..route(deploy, &self.content_tag, Some(&self.fallback_tag))
+        }
     }
 
     /// Returns the route of one deploy's host name.
     pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
         SiteRoute {
             noindex: true,
+            last_modified_s: self.last_modified_s,
             force_https: self.force_https,
             password_hash: self.password_hash.clone(),
             ..route(deploy, &self.content_tag, None)

@@ -33,6 +33,8 @@ pub struct Site {
     pub fallback_tag: String,
     pub created_at_ms: u64,
     pub deployed_at_ms: u64,
+    /// The `Last-Modified` date of the site's files, in Unix seconds.
+    pub last_modified_s: u64,
     /// Applies only while it is a verified domain of the site.
     pub primary_domain: String,
     pub force_https: bool,

@@ -9,7 +9,7 @@ use wcdn_proto::site::lookup_name;
 use super::{
     SiteResult,
     deploys::lock_with_deploy,
-    invalidate,
+    invalidate, last_modified,
     manifests::MAX_FALLBACK_DEPLOYS,
     model::{Deploy, Site, SiteRefused, Switch},
     record, retention,
@@ -125,6 +125,8 @@ impl Store {
             .execute(&mut *tx)
             .await?;
             if replaces.is_some() {
+                site.last_modified_s =
+                    last_modified::advance(&mut tx, site.vault.id.as_str()).await?;
                 sqlx::query("UPDATE sites SET live = $1, deployed_at_ms = $2 WHERE name = $3")
                     .bind(&deploy.id)
                     .bind(sql(now))

@@ -10,9 +10,11 @@ use wcdn_proto::{
     site::{is_replicated, lookup_name},
 };
 
+use super::last_modified::site_date;
 use crate::{
     ROWS, Store, StoreError,
     db::{row::from_row, statement::Statement},
+    number,
     tenants::restriction::{decode_restriction, restriction_of_vault},
 };
 
@@ -34,6 +36,7 @@ from_row! {
         force_https: i64,
         password_hash: String,
         server_side_encryption: i64,
+        modified_s: i64,
     }
 }
 
@@ -49,6 +52,8 @@ macro_rules! select {
                  AS fallback_deploys, s.force_https, COALESCE((SELECT m.host FROM verified_hosts m \
                  WHERE m.host = s.primary_domain AND m.vault = s.vault), '') AS primary_domain, ",
                 "CASE WHEN s.previews_only = 0 THEN s.password_hash ELSE '' END AS password_hash, v.server_side_encryption, ",
+                site_date!(),
+                " AS modified_s, ",
                 restriction_of_vault!(),
                 " AS restriction FROM ",
                 $from,
@@ -134,6 +139,7 @@ async fn select_routes(
                 },
                 force_https: row.force_https != 0,
                 password_hash: row.password_hash,
+                last_modified_s: number(row.modified_s),
                 ..route(&row.live, &row.content_tag, fallback_tag)
             };
             let max_age_s = u32::try_from(row.max_age_s).unwrap_or_default();

@@ -28,6 +28,7 @@ on_both!(
     edges_get_the_assets_of_the_next_and_previous_deploy,
     retention_trashes_only_content_that_no_deploy_uses,
     deleting_a_file_invalidates_the_manifest,
+    deploys_rollbacks_and_new_domains_get_later_dates,
     a_protected_preview_lends_no_assets_while_it_is_announced,
     a_protected_deploy_is_public_only_on_request_and_while_it_is_live,
     search_matches_the_name_and_verified_domains_within_the_scope,
@@ -202,6 +203,28 @@ async fn retention_trashes_only_content_that_no_deploy_uses(on: Backend) {
     assert!(paths().await.is_empty());
 }
 
+async fn deploys_rollbacks_and_new_domains_get_later_dates(on: Backend) {
+    const FUTURE: u64 = 9_000_000_000;
+    let scene = Scene::new(on).await;
+    let date = async || scene.site().await.live_route().unwrap().last_modified_s;
+    let first = scene.publish(&scene.upload(&[("index.html", 1)]).await.0).await;
+    scene.store.run("UPDATE sites SET min_modified_s = 9000000000").await;
+    let second = scene.publish(&scene.upload(&[("index.html", 2)]).await.0).await;
+    assert_eq!(date().await, FUTURE + 1);
+
+    let site = scene.site().await;
+    let rollback = Some(Switch { replaces: &second.id, make_public: false });
+    scene.store.publish_deploy(&site, &first, rollback, 2, &author()).await.unwrap().unwrap();
+    assert_eq!(date().await, FUTURE + 2);
+
+    let vault = site.vault.id.as_str();
+    let mut tx = scene.store.write().await.unwrap();
+    super::last_modified::release_host(&mut tx, vault, "example.com").await.unwrap();
+    super::last_modified::claim_host(&mut tx, vault, "example.com").await.unwrap();
+    tx.commit().await.unwrap();
+    assert_eq!(date().await, FUTURE + 3);
+}
+
 async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
     let scene = Scene::new(on).await;
     scene.publish(&scene.upload(&[("index.html", 1), ("a.js", 2)]).await.0).await;
@@ -214,6 +237,7 @@ async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
         (Arc::new(SigningKey::from_seed(&[7; 32])), Most { blocks: 1, pins: 1, keys: 1 });
     scene.store.append(&key, most, &[request]).await.unwrap();
     assert_ne!(scene.site().await.live_route().unwrap().manifest, before.manifest);
+    assert!(scene.site().await.last_modified_s > before.last_modified_s);
     assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
 }
 

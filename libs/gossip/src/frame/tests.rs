@@ -159,6 +159,7 @@ fn the_longest_routes_are_split_into_frames_that_fit_and_keep_their_order() {
         fallback_manifest: id(),
         redirect_host: "h".repeat(253),
         force_https: true,
+        last_modified_s: u64::MAX,
         password_hash: "h".repeat(88),
         ..SiteRoute::default()
     });

@@ -70,10 +70,14 @@ async fn an_instant_deploy_is_live_before_it_is_stored(database: Database) {
     assert_eq!((page.header("x-source"), &page.body[..]), ("control-plane", &b"new"[..]));
 
     network.set_publisher_down(false).await;
-    eventually("the page is certified", async || {
-        network.assert_status(home, 200).await.header("etag") != page.header("etag")
+    eventually("the deploy's files are certified", async || {
+        let files = network.operator.get("/files?vault=site-shop").await;
+        let files = files["items"].as_array().unwrap();
+        !files.is_empty() && files.iter().all(|file| file["status"] == "certified")
     })
     .await;
+    network.fleet.operator().barrier().await;
+    assert_eq!(network.assert_status(home, 200).await.header("etag"), page.header("etag"));
     let revalidation = sites::request(&network.fleet, 0, "shop.localhost", "/")
         .header("if-none-match", page.header("etag"));
     assert_eq!(revalidation.send().await.status, 304);

@@ -1,5 +1,7 @@
 //! Each way to move a name is told, and none is lost.
 
+mod validators;
+
 use std::{
     sync::{
         Arc,

@@ -9,7 +9,10 @@ use crate::{
     ROWS, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft, detail::NAMED},
     db::{statement::Statement, states::with_states},
-    files::log_change::{Certification, PatchMove},
+    files::{
+        etag,
+        log_change::{Certification, PatchMove},
+    },
     purge::{block_matching::is_blocked, blocks},
     webhooks::model::AffectedFile,
 };
@@ -25,6 +28,8 @@ pub(crate) async fn move_rows(
     tx: &mut Tx,
     certification: &Certification,
 ) -> Result<Vec<PatchMove>, StoreError> {
+    let keys = Vec::from_iter(certification.moves.iter().map(|it| it.key.to_vec()));
+    etag::keep_patch_ids(tx, &keys).await?;
     let mut moved = Vec::new();
     for planned in &certification.moves {
         let updated = sqlx::query(with_states!(

@@ -1,6 +1,7 @@
 //! Which files a repack keeps, and the switch to the new quilt.
 
 mod reupload;
+mod validators;
 
 use std::{collections::BTreeSet, sync::Arc};
 

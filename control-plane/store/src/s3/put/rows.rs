@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
+use wcdn_proto::{BlobId, NameKey, pb::admin::v1::VersionState};
 
 use super::{AcceptedPut, Source};
 use crate::{
@@ -10,7 +10,8 @@ use crate::{
     db::{statement::Statement, states::with_states},
     files::{
         add::rules::blob_media_type,
-        bump_revision,
+        bump_revision, etag,
+        last_modified::{self, file_date},
         model::{FileId, NewVersion},
         names, tags,
     },
@@ -137,10 +138,14 @@ pub(super) async fn inherit_batch_deadlines(
 
 /// Creates the new files, and updates the existing ones.
 pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result<(), StoreError> {
+    let created = Vec::from_iter(
+        puts.iter().filter(|it| it.existing.is_none()).map(|it| name_key(&it.put.new)),
+    );
+    let next_dates = last_modified::next_dates(tx, &created).await?;
     let mut upsert = Statement::new(
         tx,
         "INSERT INTO files (id, vault, name, folded, tags, metadata, current, latest, created_at_ms, changed_at_ms, \
-         trashed_at_ms, revision, s3_version, s3_etag, s3_size, spelling, spelling_of) VALUES ",
+         trashed_at_ms, revision, s3_version, s3_etag, s3_size, spelling, spelling_of, min_modified_s) VALUES ",
     );
     let now = sql(now_ms());
     upsert.rows(puts, |row, AcceptedPut { put, file, number, existing, fields, .. }| {
@@ -156,6 +161,7 @@ pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result
             .bind(write.map_or("", |write| &write.details.etag))
             .bind(sql(put.new.size()));
         row.bind((key != name).then(|| key.to_vec())).bind((key != name).then(|| name.to_vec()));
+        row.bind(next_dates.get(&name_key(&put.new)).copied().unwrap_or(0));
     });
     upsert.push(
         " ON CONFLICT (id) DO UPDATE SET current = excluded.current, latest = excluded.latest, \
@@ -167,6 +173,7 @@ pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result
          spelling = CASE WHEN excluded.s3_version = 0 THEN files.spelling ELSE excluded.spelling END, \
          spelling_of = CASE WHEN excluded.s3_version = 0 THEN files.spelling_of ELSE excluded.spelling_of END",
     );
+    upsert.push(concat!(", min_modified_s = ", file_date!("files"), " + 1"));
     upsert.build().execute(&mut **tx).await?;
     for AcceptedPut { file, existing, fields, .. } in puts {
         if tags::encode(&fields.tags) != existing.map_or("", |file| &file.tags) {
@@ -174,6 +181,20 @@ pub(super) async fn write_files(tx: &mut Tx, puts: &[AcceptedPut<'_>]) -> Result
         }
     }
     Ok(())
+}
+
+fn name_key(new: &NewVersion) -> NameKey {
+    NameKey::of_file(new.vault.as_str(), new.name.as_str())
+}
+
+/// Returns whether the write itself shows that the version's `ETag` must include its headers.
+fn etag_has_headers(accepted: &AcceptedPut<'_>, blob: &WrittenBlob) -> bool {
+    let AcceptedPut { put, reused, fields, .. } = accepted;
+    match reused {
+        Some(current) => current.media_type != fields.media_type || fields.has_new_headers,
+        // Such a version has no blob ID that clients could expect.
+        None => is_placeholder(&blob.key.blob(), &put.new.blob.digest),
+    }
 }
 
 /// Creates the new versions, and replaces the details of the reused ones.
@@ -185,41 +206,44 @@ pub(super) async fn write_versions(
     let mut upsert = Statement::new(
         tx,
         "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by, served_at_ms, from_s3, \
-         etag, s3_details, key_id, master_key_id, wrapped_key, plain_size, plain_digest, plain_cid) VALUES ",
+         etag, s3_details, key_id, master_key_id, wrapped_key, plain_size, plain_digest, plain_cid, \
+         etag_from_upload, etag_has_headers) VALUES ",
     );
     let now = sql(now_ms());
-    upsert.rows(
-        puts.iter().zip(blobs),
-        |row, (AcceptedPut { put, file, number, fields, .. }, blob)| {
-            let (new, write) = (&put.new, put.write.as_ref());
-            row.bind(file.as_str()).bind(*number).bind(blob.key.to_vec()).bind(&fields.media_type);
-            // Linked content, which has no digest, is not preloaded, so nothing waits for it to be served.
-            let is_linked = matches!(put.source, Source::Linked(_))
-                || !put.is_upload() && new.blob.digest == [0; 32];
-            let served_at_ms: i64 = if is_linked { -1 } else { 0 };
-            row.bind(now)
-                .bind(&new.author.name)
-                .bind(served_at_ms)
-                .bind(i64::from(write.is_some()));
-            row.bind(write.map_or("", |write| &write.details.etag)).bind(&fields.details);
-            let encryption = new.encryption.as_deref();
-            row.bind(encryption.map(|it| it.key.id.clone()))
-                .bind(encryption.map(|it| it.key.master_key_id.clone()));
-            row.bind(encryption.map(|it| it.key.bytes.clone()))
-                .bind(encryption.map(|it| sql(it.size)));
-            row.bind(encryption.map(|it| it.digest.to_vec()))
-                .bind(encryption.and_then(|it| it.cid.as_ref()).map(ToString::to_string));
-        },
-    );
+    upsert.rows(puts.iter().zip(blobs), |row, (accepted, blob)| {
+        let AcceptedPut { put, file, number, fields, .. } = accepted;
+        let (new, write) = (&put.new, put.write.as_ref());
+        row.bind(file.as_str()).bind(*number).bind(blob.key.to_vec()).bind(&fields.media_type);
+        // Linked content, which has no digest, is not preloaded, so nothing waits for it to be served.
+        let is_linked = matches!(put.source, Source::Linked(_))
+            || !put.is_upload() && new.blob.digest == [0; 32];
+        let served_at_ms: i64 = if is_linked { -1 } else { 0 };
+        row.bind(now).bind(&new.author.name).bind(served_at_ms).bind(i64::from(write.is_some()));
+        row.bind(write.map_or("", |write| &write.details.etag)).bind(&fields.details);
+        let encryption = new.encryption.as_deref();
+        row.bind(encryption.map(|it| it.key.id.clone()))
+            .bind(encryption.map(|it| it.key.master_key_id.clone()));
+        row.bind(encryption.map(|it| it.key.bytes.clone())).bind(encryption.map(|it| sql(it.size)));
+        row.bind(encryption.map(|it| it.digest.to_vec()))
+            .bind(encryption.and_then(|it| it.cid.as_ref()).map(ToString::to_string));
+        row.bind(i64::from(!is_linked)).bind(i64::from(etag_has_headers(accepted, blob)));
+    });
     // S3 must not prune a version that another API has uploaded again.
     upsert.push(
         " ON CONFLICT (file, number) DO UPDATE SET media_type = excluded.media_type, \
          etag = CASE WHEN excluded.from_s3 = 0 THEN versions.etag ELSE excluded.etag END, \
          from_s3 = CASE WHEN excluded.from_s3 = 0 THEN 0 ELSE versions.from_s3 END, \
+         etag_has_headers = versions.etag_has_headers | excluded.etag_has_headers, \
          s3_details = excluded.s3_details",
     );
     upsert.build().execute(&mut **tx).await?;
-    Ok(())
+    let mut undecided = Vec::new();
+    for (accepted, blob) in puts.iter().zip(blobs) {
+        if accepted.reused.is_none() && !etag_has_headers(accepted, blob) {
+            undecided.push(accepted.file.as_str());
+        }
+    }
+    etag::mark_changed_headers(tx, &undecided).await
 }
 
 /// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
@@ -228,6 +252,7 @@ pub(super) async fn trash_file_pending_deletion(
     file: &FileId,
     new: &NewVersion,
 ) -> Result<(), StoreError> {
+    last_modified::release_files(tx, &[file.as_str()]).await?;
     let (now, trash) = (now_ms(), sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2"));
     trash.bind(sql(now)).bind(file.as_str()).execute(&mut **tx).await?;
     bump_revision(tx, file, now).await?;

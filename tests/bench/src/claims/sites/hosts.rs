@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::ensure;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, sqlite::SqliteConnectOptions};
+use wcdn_proto::ContentId;
 
 use super::{Hosting, Workload};
 use crate::figures::{Figures, Unit};
@@ -14,14 +15,15 @@ pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figur
     hosting.deploy("first", &[("index.html", &page)]);
     let (site_url, host) = (format!("{}/", hosting.edge_url), [("Host", "first.localhost")]);
     let id_url = hosting.runtime.block_on(async {
-        copy_site(&hosting.data.path().join("control-plane/control-plane.db"), sites - 1).await?;
+        let database = hosting.data.path().join("control-plane/control-plane.db");
+        copy_site(&database, sites - 1).await?;
         let load = async |n: u32| {
             let host = format!("site-{n:012}.localhost");
             hosting.get(&site_url, &[("host", &host)]).await.map(drop)
         };
         stream::iter(1..sites).map(load).buffer_unordered(16).try_collect::<()>().await?;
         let reply = hosting.get(&site_url, &host).await?;
-        let id_url = format!("{site_url}cdn/{}", reply.header("etag").trim_matches('"'));
+        let id_url = format!("{site_url}cdn/{}", only_content_id(&database).await?);
         for reply in [reply, hosting.get(&id_url, &[]).await?] {
             ensure!(reply.header("x-cache") == "HIT" && reply.body == page, "not a hit: {reply:?}");
         }
@@ -37,6 +39,15 @@ pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figur
     figures.context("ID URL", by_id, Unit::Millis);
     figures.at_most("site host, relative to ID URL", by_host / by_id, 1.15, Unit::Times);
     Ok(figures)
+}
+
+/// Returns the ID of the only stored file.
+async fn only_content_id(database: &Path) -> anyhow::Result<ContentId> {
+    let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
+    let select = sqlx::query_scalar("SELECT content FROM blobs");
+    let content: Vec<u8> = select.fetch_one(&mut connection).await?;
+    connection.close().await?;
+    Ok(ContentId::try_from(&content[..])?)
 }
 
 /// Copies the only site in the control plane's database. Each copy has its own name, vault, deploy and manifest.

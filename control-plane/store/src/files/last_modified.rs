@@ -1,0 +1,113 @@
+//! The `Last-Modified` dates of file names, in Unix seconds.
+//!
+//! Two changes in one second must get different dates, or a client would revalidate the first as current. Each change therefore
+//! raises the file's lower bound above its previous date. A name that loses its file passes its date to the next one through
+//! `released_names`. The vault's lock orders these steps.
+
+use std::collections::BTreeMap;
+
+use wcdn_proto::NameKey;
+
+use super::model::File;
+use crate::{ROWS, StoreError, Tx, db::statement::Statement, now_ms, sql};
+
+/// Time for which a past date is remembered, because the clock of another control plane may be behind.
+const MAX_CLOCK_SKEW_S: i64 = 60;
+
+/// SQL for the date of a row of `files` with this alias. It also follows the writes of older control planes, which set no bound.
+macro_rules! file_date {
+    ($files:literal) => {
+        concat!(
+            "(CASE WHEN ",
+            $files,
+            ".min_modified_s > ",
+            $files,
+            ".changed_at_ms / 1000 THEN ",
+            $files,
+            ".min_modified_s ELSE ",
+            $files,
+            ".changed_at_ms / 1000 END)"
+        )
+    };
+}
+pub(crate) use file_date;
+
+/// Records the dates of files that are about to be moved, trashed or deleted.
+pub(crate) async fn release_files(tx: &mut Tx, ids: &[&str]) -> Result<(), StoreError> {
+    for ids in ids.chunks(ROWS) {
+        let mut select = Statement::new(
+            tx,
+            concat!(
+                "SELECT f.vault, f.name, f.trashed_at_ms, ",
+                file_date!("f"),
+                " FROM files f WHERE f.id IN "
+            ),
+        );
+        select.list(ids.iter().copied());
+        let rows: Vec<(String, Vec<u8>, i64, i64)> = select.build_as().fetch_all(&mut **tx).await?;
+        let mut dates = Vec::new();
+        for (vault, name, trashed_at_ms, date) in rows {
+            if trashed_at_ms == 0 {
+                dates.push((NameKey::of_file(&vault, &String::from_utf8_lossy(&name)), date));
+            }
+        }
+        release_names(tx, dates).await?;
+    }
+    Ok(())
+}
+
+/// Records the last dates of up to [`ROWS`] distinct names, unless the clock has passed them.
+pub(crate) async fn release_names(
+    tx: &mut Tx,
+    mut dates: Vec<(NameKey, i64)>,
+) -> Result<(), StoreError> {
+    let oldest = sql(now_ms() / 1000) - MAX_CLOCK_SKEW_S;
+    dates.retain(|(_, date)| *date >= oldest);
+    if dates.is_empty() {
+        return Ok(());
+    }
+    let expire = sqlx::query("DELETE FROM released_names WHERE modified_s < $1");
+    expire.bind(oldest).execute(&mut **tx).await?;
+    let mut upsert =
+        Statement::new(tx, "INSERT INTO released_names (name_key, modified_s) VALUES ");
+    upsert.rows(dates, |row, (key, date)| {
+        row.bind(key.as_bytes().to_vec()).bind(date);
+    });
+    upsert.push(" ON CONFLICT (name_key) DO UPDATE SET modified_s = excluded.modified_s");
+    upsert.build().execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Returns the earliest next date for each of these names that was released recently.
+pub(crate) async fn next_dates(
+    tx: &mut Tx,
+    keys: &[NameKey],
+) -> Result<BTreeMap<NameKey, i64>, StoreError> {
+    let mut dates = BTreeMap::new();
+    for keys in keys.chunks(ROWS) {
+        let mut select = Statement::new(
+            tx,
+            "SELECT name_key, modified_s FROM released_names WHERE name_key IN ",
+        );
+        select.list(keys.iter().map(|key| key.as_bytes().to_vec()));
+        let rows: Vec<(Vec<u8>, i64)> = select.build_as().fetch_all(&mut **tx).await?;
+        for (key, date) in rows {
+            if let Ok(key) = NameKey::try_from(&key[..]) {
+                dates.insert(key, date.saturating_add(1));
+            }
+        }
+    }
+    Ok(dates)
+}
+
+/// Dates a moved or restored file after the previous file of its name.
+pub(super) async fn claim_name(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
+    let key = NameKey::of_file(file.vault.as_str(), file.name.as_str());
+    let Some(date) = next_dates(tx, &[key]).await?.remove(&key) else { return Ok(()) };
+    sqlx::query("UPDATE files SET min_modified_s = $1 WHERE id = $2 AND min_modified_s < $1")
+        .bind(date)
+        .bind(file.id.as_str())
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}

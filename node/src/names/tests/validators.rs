@@ -1,0 +1,57 @@
+//! The validators of cached versions, and their certification.
+
+use super::*;
+
+fn content(byte: u8) -> ContentId {
+    ContentId::Blob(BlobId::from_bytes([byte; 32]))
+}
+
+fn named_file(byte: u8) -> NamedFile {
+    NamedFile { content: content(byte), file: "fil_1".into(), version: 1, media_type: "".into() }
+}
+
+fn details(byte: u8) -> event::FileDetails {
+    let upload = event::UploadedBytes {
+        id: vec![byte; 32].into(),
+        digest: vec![byte; 32].into(),
+        ..Default::default()
+    };
+    event::FileDetails { upload: Some(upload), revision: 1, ..Default::default() }
+}
+
+fn certified(path: &str, details: event::FileDetails) -> Name {
+    moved(path, Some(NameTarget::Detailed(Some(named_file(9)), details.into())))
+}
+
+#[test]
+fn validators_survive_the_encoding_for_peers_and_checkpoints() {
+    let etag_id = content(1).to_vec().into();
+    let sent = event::FileDetails { etag_id, etag_suffix: 0xab, last_modified_s: 7, ..details(1) };
+    let version = FileVersion::with_details(Some(&named_file(9)), &sent).unwrap();
+    assert_eq!(version.etag().to_str().unwrap(), format!("\"{}.000000ab\"", content(1)));
+    assert_eq!(version.last_modified().unwrap().seconds(), 7);
+    let decoded = Name::from_wire(&version.to_wire(key("a"))).unwrap();
+    assert_eq!(FileVersion::from_target(&decoded.leads_to.unwrap()), Some(version));
+}
+
+#[tokio::test]
+async fn a_download_learns_only_the_certification_of_its_own_bytes() {
+    let names = names(at(1));
+    let pending = event::FileDetails { pending: Some(named_file(1).to_wire()), ..details(1) };
+    let version = Arc::new(FileVersion::with_details(None, &pending).unwrap());
+    names.watch_certification(&version);
+    names.apply_event(&[certified("a", details(2))], at(2));
+    assert_eq!(version.certified_as(), None);
+    names.apply_event(&[certified("a", details(1))], at(3));
+    assert_eq!(version.certified_as(), Some(content(9)));
+}
+
+#[tokio::test]
+async fn the_first_session_evicts_names_without_a_date() {
+    let names = names(at(1));
+    let dated = event::FileDetails { last_modified_s: 7, ..details(1) };
+    names.apply_event(&[certified("old", details(1)), certified("new", dated)], at(2));
+    names.on_session_start(0);
+    assert!(names.files.find(&key("old")).is_none());
+    assert!(names.files.find(&key("new")).is_some());
+}
