@@ -7,8 +7,10 @@ use futures_util::TryStreamExt as _;
 use tokio::time::timeout;
 use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_proto::{
-    chunks::chunk_range,
-    pb::edge::v1::{ReadPendingRequest, ReadPendingResponse},
+    chunks::{MAX_LEASES_PER_REQUEST, chunk_range},
+    pb::edge::v1::{
+        LeasePendingRequest, LeasePendingResponse, ReadPendingRequest, ReadPendingResponse,
+    },
 };
 use wcdn_store::files::model::{FileId, NameChange};
 
@@ -65,15 +67,12 @@ impl PendingReads {
             }
             return Ok(ReadPendingResponse { data: hashes.ok_or(Refusal::NoUpload)?.into() });
         };
-        // The name becomes part of a path.
-        let is_entry_name = upload.entry.len() == 32
-            && upload.entry.bytes().all(|byte| byte.is_ascii_alphanumeric());
-        if is_entry_name
+        if is_entry_name(&upload.entry)
             && let Ok(data) = s3.intake.spool().read_range(&upload.entry, range.clone()).await
         {
             return Ok(ReadPendingResponse { data });
         }
-        // A response that began before certification continues from Walrus.
+        // A response that began before certification, and has no lease, continues from Walrus.
         let object = store
             .in_time(store.find_version_as_object(&file, version))
             .await?
@@ -98,4 +97,27 @@ impl PendingReads {
             .map_err(|_| stored.map_or(Refusal::NoUpload, |id| Refusal::NoSource { id }))?;
         Ok(ReadPendingResponse { data: pieces.concat().into() })
     }
+}
+
+/// Creates or renews an edge's leases on spool entries.
+///
+/// # Errors
+/// [`Refusal::StoreFailed`] if the database does not record them.
+pub async fn lease(
+    s3: &S3Api,
+    request: LeasePendingRequest,
+) -> Result<LeasePendingResponse, Refusal> {
+    let mut leases = request.leases;
+    leases.truncate(MAX_LEASES_PER_REQUEST);
+    leases.retain(|lease| is_entry_name(&lease.entry));
+    let spool = s3.intake.spool().clone();
+    // The write must finish even if it takes longer than the edge waits.
+    let write = async move { spool.lease(&leases).await.map_err(Refusal::from) };
+    s3.intake.run_detached(write).await?;
+    Ok(LeasePendingResponse {})
+}
+
+/// Returns whether a name from an edge is safe to use in a path.
+fn is_entry_name(name: &str) -> bool {
+    name.len() == 32 && name.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }

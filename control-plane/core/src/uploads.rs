@@ -195,6 +195,7 @@ impl UploadPipeline {
             writers: Arc::default(),
         }));
         jobs.spawn(intake.clone().run_sweep_loop());
+        jobs.spawn(intake.0.spool.clone().run_lease_expiry());
         intake
     }
 
@@ -267,7 +268,8 @@ impl UploadPipeline {
         let size = spec.size.unwrap_or(0);
         self.check_size_limits(&spec.vault, spec.max_file, size)?;
 
-        if self.0.spool.free_bytes().await? < size {
+        // The first check saves a query.
+        if self.0.spool.free_bytes().await? < size && self.0.spool.available_bytes().await? < size {
             return Err(Refusal::SpoolFull);
         }
         self.reserve_spool(&spec.vault.settings.owner, size, None).await

@@ -3,6 +3,7 @@
 mod directory;
 mod space;
 mod spool;
+mod spool_leases;
 
 use std::fmt;
 

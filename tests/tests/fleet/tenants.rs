@@ -23,6 +23,8 @@ macro_rules! on_both_databases {
 pub(crate) mod account;
 #[path = "tenants/batches.rs"]
 mod batches;
+#[path = "tenants/downloads.rs"]
+mod downloads;
 #[path = "tenants/encryption.rs"]
 mod encryption;
 #[path = "tenants/explain.rs"]

@@ -3,7 +3,10 @@
 use std::{future::pending, time::Duration};
 
 use tokio::time::sleep;
-use wcdn_proto::{Backoff, BlobId, CertifiedBlob, ContentId, Jitter};
+use wcdn_proto::{
+    Backoff, BlobId, CertifiedBlob, ContentId, Jitter, chunks::CHUNK_BYTES,
+    pb::edge::v1::PendingLease,
+};
 use wcdn_store::{
     audit::author::Author,
     base32,
@@ -25,7 +28,7 @@ use super::{
     publish::{PublishFailure, RetrySchedule},
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
-use crate::log::LogError;
+use crate::{log::LogError, uploads::spool::RELEASE_GRACE_MS};
 
 /// A guard that gives exclusive access to a set of blobs until it is dropped.
 pub(super) struct BlobClaim<'a> {
@@ -315,24 +318,42 @@ impl PublishingLeader {
     pub(super) async fn prune_s3_versions(&self, ids: &[BlobKey]) {
         let author = Author::internal(AUDIT_AUTHOR);
         let prune = || self.store().prune_s3_versions(ids, &author);
-        for name in self.store().retry_forever("prune versions", prune).await {
-            self.remove_from_spool(&name).await;
-        }
+        let names = self.store().retry_forever("prune versions", prune).await;
+        self.release_entries(&names).await;
     }
 
-    /// Deletes the uploads from the spool, unless they are still pending or are retained for a retry.
+    /// Releases the uploads from the spool, unless they are still pending or are retained for a retry.
     pub(super) async fn release_spooled_uploads(&self, blobs: &[&PendingBlob]) {
+        self.lease_for_new_downloads(blobs).await;
         self.prune_s3_versions(&Vec::from_iter(blobs.iter().map(|blob| blob.id))).await;
-        let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
+        let mut names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
         let needed = self
             .store()
             .retry_forever("needed in spool", || self.store().filter_needed_spool_names(&names))
             .await;
-        for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {
-            if let Err(error) = self.shared.spool.remove(&blob.spool).await {
-                // The cleanup of orphaned spool files will remove it.
-                tracing::warn!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot delete a stored upload from the spool");
-            }
+        names.retain(|name| !needed.contains(name));
+        self.release_entries(&names).await;
+    }
+
+    /// Leases uploads briefly, for downloads that began too recently to have their own lease. Such a download cannot continue from
+    /// Walrus if its version is overwritten.
+    async fn lease_for_new_downloads(&self, blobs: &[&PendingBlob]) {
+        let leases: Vec<PendingLease> = blobs
+            .iter()
+            .filter(|blob| blob.length > CHUNK_BYTES)
+            .map(|blob| PendingLease { entry: blob.spool.clone(), size: blob.length, owner_key: 0 })
+            .collect();
+        let lease = || self.store().lease_spool_entries(&leases, now_ms() + RELEASE_GRACE_MS);
+        self.store().retry_forever("lease uploads", lease).await;
+    }
+
+    async fn release_entries(&self, names: &[String]) {
+        if let Err(error) = Box::pin(self.shared.spool.release(names)).await {
+            // The cleanup of orphaned spool files will remove it.
+            tracing::warn!(
+                error = &error as &dyn std::error::Error,
+                "cannot delete a stored upload from the spool"
+            );
         }
     }
 }

@@ -5,6 +5,8 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::BoxStream;
 use tokio::time::sleep;
+use tokio_util::sync::DropGuard;
+use wcdn_proto::pb::edge::v1::PendingLease;
 use wcdn_site::media_type::{EncodingScan, TextEncoding};
 use wcdn_store::{
     StoreError,
@@ -22,7 +24,7 @@ use super::{
     early_hashing::EarlyHashState,
     identity::{ContentHashes, HashTask},
     media,
-    spool::Spool,
+    spool::{RELEASE_GRACE_MS, Spool},
 };
 use crate::refusal::Refusal;
 
@@ -31,9 +33,6 @@ pub(crate) const MAX_SMALL_BYTES: u64 = 16 << 20;
 
 /// Bytes read at once to check the encoding of a text file.
 const ENCODING_SCAN_CHUNK_SIZE: usize = 1 << 20;
-
-/// How long the bytes of an overwritten pending version stay readable.
-const OVERWRITE_GRACE: Duration = Duration::from_secs(3);
 
 impl UploadPipeline {
     /// Checks the spooled file `name` and adds it to its vault. The spooled data is kept only if it is still needed. A
@@ -107,7 +106,16 @@ impl UploadPipeline {
         is_page
     }
 
-    /// Removes the spool entries of overwritten versions, once edges have had time to read them.
+    /// Keeps a spool entry readable for a download from this control plane, until the guard is dropped.
+    pub(crate) fn lease_entry(&self, name: &str, size: u64) -> DropGuard {
+        let lease = PendingLease { entry: name.to_owned(), size, owner_key: 0 };
+        let renew = self.0.spool.clone().hold_lease(lease);
+        let stop = self.0.lifecycle.shutdown.child_token();
+        self.0.lifecycle.tasks.spawn(stop.clone().run_until_cancelled_owned(renew));
+        stop.drop_guard()
+    }
+
+    /// Releases the spool entries of overwritten versions, once edges have had time to read or lease them.
     pub(crate) fn remove_overwritten(&self, names: Vec<String>) {
         if names.is_empty() {
             return;
@@ -115,10 +123,14 @@ impl UploadPipeline {
         let pipeline = self.clone();
         self.0.lifecycle.tasks.spawn(async move {
             if pipeline.0.config.serve_pending {
-                pipeline.0.lifecycle.shutdown.run_until_cancelled(sleep(OVERWRITE_GRACE)).await;
+                let grace = sleep(Duration::from_millis(RELEASE_GRACE_MS));
+                pipeline.0.lifecycle.shutdown.run_until_cancelled(grace).await;
             }
-            for name in names {
-                pipeline.remove_spooled(&name).await;
+            if let Err(error) = pipeline.0.spool.release(&names).await {
+                tracing::warn!(
+                    error = &error as &dyn std::error::Error,
+                    "cannot delete overwritten uploads from the spool; will retry"
+                );
             }
         });
     }

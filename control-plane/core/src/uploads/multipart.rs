@@ -15,7 +15,7 @@ impl UploadPipeline {
         max_upload_bytes: u64,
     ) -> Result<PartLimits, SpoolError> {
         Ok(PartLimits {
-            free_bytes: self.0.spool.free_bytes().await?,
+            free_bytes: self.0.spool.available_bytes().await?,
             max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
             max_upload_bytes,
             idle_cutoff_ms: self.idle_cutoff_ms(),

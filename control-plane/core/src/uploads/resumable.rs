@@ -103,7 +103,7 @@ impl UploadPipeline {
             version: None,
         };
         let space = SpoolCapacity {
-            free_bytes: self.0.spool.free_bytes().await?,
+            free_bytes: self.0.spool.available_bytes().await?,
             max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
             max_upload_bytes: self.size_limit(max_file),
             idle_cutoff_ms: self.idle_cutoff_ms(),

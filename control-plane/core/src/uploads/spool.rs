@@ -6,6 +6,7 @@
 
 mod folder;
 mod identity;
+mod leases;
 mod lost;
 mod open;
 mod range;
@@ -17,10 +18,11 @@ mod shared;
 use std::{fs::File, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
-use tokio::task::spawn_blocking;
+use tokio::{sync::Notify, task::spawn_blocking};
 pub use wcdn_store::db::spool_files::spool_directory;
 use wcdn_store::{Store, StoreError, base32, now_ms, uploads::UploadLease};
 
+pub(crate) use self::leases::RELEASE_GRACE_MS;
 pub use self::restored::reject_new_database;
 use self::{folder::DirectorySpool, rows::TableSpool, shared::SharedDirectory};
 
@@ -37,6 +39,8 @@ pub struct Spool {
     store: Store,
     /// Whether appends may exceed `uploads.max_spool`.
     ignores_limit: bool,
+    /// Signals that leases are keeping released entries.
+    released: Arc<Notify>,
 }
 
 #[derive(Debug, Clone)]
@@ -87,6 +91,10 @@ impl Spool {
 
     /// Creates an entry with these bytes, and waits until it is durable.
     pub async fn write_entry(&self, name: &str, bytes: Bytes) -> Result<(), SpoolError> {
+        self.write_evicting(|| self.write_to_backend(name, bytes.clone())).await
+    }
+
+    async fn write_to_backend(&self, name: &str, bytes: Bytes) -> Result<(), SpoolError> {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
@@ -138,7 +146,7 @@ impl Spool {
 
     /// Appends bytes to an entry whose current length is `offset`.
     pub async fn append(&self, name: &str, offset: u64, bytes: Bytes) -> Result<(), SpoolError> {
-        self.append_to_backend(name, offset, bytes, None).await
+        self.write_evicting(|| self.append_to_backend(name, offset, bytes.clone(), None)).await
     }
 
     /// Appends bytes to a resumable upload, provided that the writer still holds its lease.
@@ -152,7 +160,8 @@ impl Spool {
         offset: u64,
         bytes: Bytes,
     ) -> Result<(), SpoolError> {
-        self.append_to_backend(name, offset, bytes, Some(lease)).await
+        self.write_evicting(|| self.append_to_backend(name, offset, bytes.clone(), Some(lease)))
+            .await
     }
 
     async fn append_to_backend(

@@ -42,9 +42,11 @@ impl UploadPipeline {
             }
         }
         self.expire_multipart_uploads().await?;
-        for name in store.release_retained_uploads().await? {
-            spool.remove(&name).await?;
-        }
+        let replaced = store.release_retained_uploads().await?;
+        spool.release(&replaced).await?;
+        // The control plane that released an entry may have stopped.
+        spool.remove_expired(now_ms).await?;
+        store.delete_expired_spool_leases(now_ms).await?;
         spool.remove_orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await
     }
 }

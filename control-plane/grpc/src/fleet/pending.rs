@@ -1,8 +1,10 @@
 //! The service through which edges read pending files.
 
 use tonic::Request;
+use wcdn_core::pending;
 use wcdn_proto::pb::edge::v1::{
-    ReadPendingRequest, ReadPendingResponse, pending_service_server::PendingService,
+    LeasePendingRequest, LeasePendingResponse, ReadPendingRequest, ReadPendingResponse,
+    pending_service_server::PendingService,
 };
 
 use super::access::admit_edge;
@@ -23,6 +25,15 @@ impl PendingService for GrpcHandlers {
             .metrics
             .pending_read_bytes
             .inc_by(result.as_ref().map_or(0, |it| it.data.len() as u64));
+        to_grpc_response(&self.0.metrics, result)
+    }
+
+    async fn lease_pending(
+        &self,
+        request: Request<LeasePendingRequest>,
+    ) -> GrpcResult<LeasePendingResponse> {
+        admit_edge(&self.0, &request)?;
+        let result = pending::lease(&self.0.s3, request.into_inner()).await;
         to_grpc_response(&self.0.metrics, result)
     }
 }

@@ -67,6 +67,7 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0051_master_key_problems"
     "0052_revoked_hooks"
     "0053_validators"
+    "0054_spool_leases"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

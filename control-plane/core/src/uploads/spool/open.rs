@@ -33,6 +33,20 @@ impl Spool {
         }
     }
 
+    fn new(
+        backend: SpoolBackend,
+        shared: Option<(Arc<SharedDirectory>, SpoolBackend)>,
+        store: &Store,
+    ) -> Self {
+        Self {
+            backend,
+            shared,
+            store: store.clone(),
+            ignores_limit: false,
+            released: Arc::default(),
+        }
+    }
+
     /// Opens the spool of a SQLite store, which only this process uses.
     async fn open_exclusive(
         default: &Path,
@@ -61,7 +75,7 @@ impl Spool {
         }
         let folder = Arc::new(folder);
         let backend = SpoolBackend::Folder(Arc::clone(&folder));
-        let spool = Self { backend, shared: None, store: store.clone(), ignores_limit: false };
+        let spool = Self::new(backend, None, store);
         spool.reconcile(&folder).await.map_err(io::Error::other)?;
         Ok(spool)
     }
@@ -77,12 +91,7 @@ impl Spool {
         let Some(path) = directory else {
             return match identity::recorded(store).await? {
                 Some(recorded) => Err(identity::not_configured(&recorded)),
-                None => Ok(Self {
-                    backend: table,
-                    shared: None,
-                    store: store.clone(),
-                    ignores_limit: false,
-                }),
+                None => Ok(Self::new(table, None, store)),
             };
         };
         let identity = identity::claim(store, path, false).await?;
@@ -91,7 +100,7 @@ impl Spool {
         let shared = SharedDirectory::new(store.clone(), Arc::clone(&folder), identity);
         shared.recount_usage(&files).await.map_err(io::Error::other)?;
         let (backend, shared) = (SpoolBackend::Folder(folder), Some((Arc::new(shared), table)));
-        let spool = Self { backend, shared, store: store.clone(), ignores_limit: false };
+        let spool = Self::new(backend, shared, store);
         spool.bring_back_needed_entries().await.map_err(io::Error::other)?;
         Box::pin(spool.check_for_restore()).await.map_err(io::Error::other)?;
         Ok(spool)

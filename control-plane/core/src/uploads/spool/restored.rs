@@ -72,10 +72,7 @@ impl Spool {
         // In this order, the check notices a restore that happens during the listing.
         let orphans = self.list_orphans(before_ms).await?;
         Box::pin(self.check_for_restore()).await?;
-        for name in orphans {
-            self.remove(&name).await?;
-        }
-        Ok(())
+        self.release(&orphans).await
     }
 
     /// Moves the entries that were set aside, and that the database refers to, back into the spool.

@@ -114,6 +114,11 @@ impl TableSpool {
         Ok(())
     }
 
+    /// Makes the next write read the usage from the database.
+    pub(super) fn invalidate_usage(&self) {
+        self.usage.lock().refreshed_at = None;
+    }
+
     pub(super) async fn free_bytes(&self) -> Result<u64, SpoolError> {
         let is_fresh =
             self.usage.lock().refreshed_at.is_some_and(|at| at.elapsed() < USAGE_REFRESH_INTERVAL);

@@ -22,7 +22,7 @@ on_both!(
     opened_entry_contains_all_appended_bytes,
 );
 
-async fn spool(on: Backend, most: u64) -> (TestStore, Spool) {
+pub(super) async fn spool(on: Backend, most: u64) -> (TestStore, Spool) {
     let (fresh, store) = on.store().await;
     let config = Uploads { max_spool: ByteSize::new(most), ..Uploads::default() };
     let spool = Spool::open(&config, &fresh.location, &store).await.unwrap();
