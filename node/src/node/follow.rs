@@ -152,6 +152,7 @@ pub(super) fn start(
     let sessions = open_sessions.clone();
     edge.pending
         .connect(Box::new(move |request| Box::pin(pending::read(sessions.clone(), request))));
+    renew_spool_leases(edge, open_sessions.clone());
     tell_copies(edge.ipfs.clone(), open_sessions.clone(), tasks, shutdown);
     let catchup = ControlCatchup::new(open_sessions.clone(), Arc::clone(&sink), Arc::clone(&log));
     let catchup = Arc::new(catchup);

@@ -3,7 +3,7 @@
 //! They are inner nodes of the file's BLAKE3 tree, so the list is verified against the file's digest, and computing it needs
 //! no second pass over the bytes.
 
-use std::ops::Range;
+use std::{ops::Range, time::Duration};
 
 use blake3::{
     Hasher,
@@ -12,6 +12,15 @@ use blake3::{
 
 /// Size of every chunk but the last.
 pub const CHUNK_BYTES: u64 = 1 << 20;
+
+/// Time before a download leases its spool entry. A download that ends sooner costs no database write.
+pub const LEASE_DELAY: Duration = Duration::from_millis(250);
+
+/// Interval at which a download renews that lease.
+pub const LEASE_RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Maximum number of entries in one `LeasePending` request.
+pub const MAX_LEASES_PER_REQUEST: usize = 256;
 
 /// Computes the digest and the chunk hashes of a file.
 #[derive(Debug, Default)]
