@@ -149,19 +149,23 @@ impl Hosting {
 
     /// Asks a control plane whether a Walrus Site has a newer version. Concurrent callers share one call.
     pub(crate) async fn check_walrus_site(&self, manifest: &WalrusManifest) -> WalrusSiteFreshness {
-        let call = || async {
-            let response = async { self.api()?.check_walrus_site(manifest.check_request()).await };
-            match response.await {
-                Ok(response) => response.freshness(),
-                // Older control planes find updates only by polling, so the version in use counts as current.
-                Err(CallError::Unimplemented) => WalrusSiteFreshness::Current,
-                Err(error) => {
-                    tracing::debug!(%error, "cannot check the version of a Walrus Site");
-                    WalrusSiteFreshness::Unspecified
-                }
+        let check = manifest.version_check();
+        let leader = check.lead().await;
+        if let Some(freshness) = check.result() {
+            return freshness;
+        }
+        let response = async { self.api()?.check_walrus_site(manifest.check_request()).await };
+        let freshness = match response.await {
+            Ok(response) => response.freshness(),
+            // Older control planes find updates only by polling, so the version in use counts as current.
+            Err(CallError::Unimplemented) => WalrusSiteFreshness::Current,
+            Err(error) => {
+                tracing::debug!(%error, "cannot check the version of a Walrus Site");
+                WalrusSiteFreshness::Unspecified
             }
         };
-        *manifest.running_check().get_or_init(call).await
+        leader.finish(freshness);
+        freshness
     }
 
     fn api(&self) -> Result<&dyn HostingApi, CallError> {

@@ -196,9 +196,9 @@ impl IpfsClient {
         if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }
-        let permit =
-            self.shared.single_flight.lock_for(cid.clone()).ok_or(IpfsError::TooManyLookups)?;
-        let _guard = permit.lock().await;
+        let flight =
+            self.shared.single_flight.enter(cid.clone()).ok_or(IpfsError::TooManyLookups)?;
+        let _leader = flight.lead().await;
         if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }

@@ -155,15 +155,15 @@ impl Objects {
         if let Answer::Fresh(held) = known {
             return held.ok_or_else(|| Arc::new(FillError::NotFound));
         }
-        let permit = self.single_flight.lock_for(object);
-        let permit = permit.ok_or_else(|| Arc::new(FillError::Shed(ShedReason::Fills)))?;
-        let waiting = match (permit.try_lock(), known) {
-            (Err(_), Answer::Stale(held)) => return Ok(held),
-            (Ok(first), _) => Ok(first),
-            (Err(_), _) => timeout(patience, permit.lock()).await,
+        let flight = self.single_flight.enter(object);
+        let flight = flight.ok_or_else(|| Arc::new(FillError::Shed(ShedReason::Fills)))?;
+        let waiting = match (flight.try_lead(), known) {
+            (None, Answer::Stale(held)) => return Ok(held),
+            (Some(leader), _) => Ok(leader),
+            (None, _) => timeout(patience, flight.lead()).await,
         };
         let answered = async {
-            let _permit = waiting.map_err(|_| slow(patience))?;
+            let _leader = waiting.map_err(|_| slow(patience))?;
             match self.known(&object) {
                 Answer::Fresh(held) => held.ok_or(FillError::NotFound),
                 Answer::Stale(_) | Answer::None => {

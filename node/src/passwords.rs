@@ -1,32 +1,31 @@
 //! Password checks for protected sites: hashing on blocking threads, a cache of results, and a limit on failures.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, time::Duration};
 
 use moka::{policy::EvictionPolicy, sync::Cache};
-use tokio::{
-    sync::{Semaphore, watch},
-    task::spawn_blocking,
-    time::timeout,
-};
+use tokio::{task::spawn_blocking, time::timeout};
 use tokio_util::task::TaskTracker;
 use wcdn_crypto::password::verify;
 use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 
-use crate::clients::Account;
+use crate::{
+    clients::Account,
+    single_flight::{Flight, SingleFlight},
+};
 
 /// Verifies passwords. Concurrent requests with the same password share one check.
 pub(crate) struct PasswordChecker {
-    /// Running and finished checks, by a keyed hash of the password and the accepted hashes.
-    checks: Cache<blake3::Hash, PasswordCheck>,
+    /// Whether a password is correct, by a keyed hash of the password and the accepted hashes.
+    results: Cache<blake3::Hash, bool>,
+    running: SingleFlight<blake3::Hash, Result<(), PasswordError>>,
     cache_secret: [u8; 32],
-    queue: Arc<Semaphore>,
     threads: FairSemaphore,
     tasks: TaskTracker,
 }
 
-/// A running or finished check. Its value is whether the password is correct.
+/// A running or finished check.
 #[derive(Debug, Clone)]
-pub(crate) struct PasswordCheck(watch::Receiver<Option<bool>>);
+pub(crate) struct PasswordCheck(Flight<Result<(), PasswordError>>);
 
 /// The reason that a request is not authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,12 +51,12 @@ impl PasswordChecker {
     pub(crate) fn new(tasks: TaskTracker) -> Self {
         Self {
             // A request reads its check's result from the cache, so new entries must always be admitted.
-            checks: Cache::builder()
+            results: Cache::builder()
                 .max_capacity(MAX_CACHED_CHECKS)
                 .eviction_policy(EvictionPolicy::lru())
                 .build(),
+            running: SingleFlight::new(MAX_QUEUED_CHECKS),
             cache_secret: rand::random(),
-            queue: Arc::new(Semaphore::new(MAX_QUEUED_CHECKS)),
             threads: FairSemaphore::new(THREADS),
             tasks,
         }
@@ -78,55 +77,54 @@ impl PasswordChecker {
             hasher.update(&part.len().to_le_bytes()).update(part);
         }
         let key = hasher.finalize();
-        let check = self
-            .checks
-            .try_get_with(key, || self.start(key, client, owner, hashes, password))
-            .map_err(|error| *error)?;
-        let is_correct = *check.0.borrow();
-        match (is_correct, client.password_delay()) {
-            (None, _) => Ok(Some(check)),
-            // A limited client could otherwise test guesses against the cache at full speed.
-            (Some(_), Some(wait)) => Err(PasswordError::RateLimited(wait)),
-            (Some(true), None) => Ok(None),
-            (Some(false), None) => Err(PasswordError::Wrong),
+        if let Some(result) = self.cached(&key, client) {
+            return result.map(|()| None);
         }
-    }
-
-    /// Starts a check. It counts as a failure until it succeeds, and continues if the client disconnects.
-    fn start(
-        &self,
-        key: blake3::Hash,
-        client: &Account,
-        owner: OwnerKey,
-        hashes: &[&str],
-        password: &[u8],
-    ) -> Result<PasswordCheck, PasswordError> {
+        let mut running = self.running.lock();
+        if let Some(flight) = running.join(&key) {
+            return Ok(Some(PasswordCheck(flight)));
+        }
+        if let Some(result) = self.cached(&key, client) {
+            return result.map(|()| None);
+        }
+        // A check counts as a failure until it succeeds, and continues if the client disconnects.
         client.charge_password_attempt().map_err(PasswordError::RateLimited)?;
-        let slot =
-            Arc::clone(&self.queue).try_acquire_owned().map_err(|_| PasswordError::Overloaded)?;
+        let (flight, leader) = running.start(key, ()).ok_or(PasswordError::Overloaded)?;
+        drop(running);
         let hashes = hashes.iter().map(|hash| (*hash).to_owned()).collect();
         let verifying = verify_any(self.threads.clone(), owner, hashes, password.to_vec());
-        let (client, checks, (sender, receiver)) =
-            (client.clone(), self.checks.clone(), watch::channel(None));
+        let client = client.clone();
+        let results = self.results.clone();
         self.tasks.spawn(async move {
-            let result = timeout(CHECK_TIMEOUT, verifying).await.ok();
-            match result {
-                Some(true) => client.refund_password_attempt(),
-                Some(false) => {}
-                None => checks.invalidate(&key),
+            let Ok(is_correct) = timeout(CHECK_TIMEOUT, verifying).await else {
+                leader.finish(Err(PasswordError::Overloaded));
+                return;
+            };
+            if is_correct {
+                client.refund_password_attempt();
             }
-            sender.send_replace(result);
-            drop(slot);
+            results.insert(key, is_correct);
+            leader.finish(is_correct.then_some(()).ok_or(PasswordError::Wrong));
         });
-        Ok(PasswordCheck(receiver))
+        Ok(Some(PasswordCheck(flight)))
+    }
+
+    /// Returns the result of a finished check.
+    fn cached(&self, key: &blake3::Hash, client: &Account) -> Option<Result<(), PasswordError>> {
+        let is_correct = self.results.get(key)?;
+        Some(match client.password_delay() {
+            // A limited client could otherwise test guesses against the cache at full speed.
+            Some(wait) => Err(PasswordError::RateLimited(wait)),
+            None if is_correct => Ok(()),
+            None => Err(PasswordError::Wrong),
+        })
     }
 }
 
 impl PasswordCheck {
     /// Waits for the result.
-    pub(crate) async fn wait(mut self) -> Result<(), PasswordError> {
-        let result = self.0.wait_for(Option::is_some).await.ok().and_then(|it| *it);
-        result.ok_or(PasswordError::Overloaded)?.then_some(()).ok_or(PasswordError::Wrong)
+    pub(crate) async fn wait(self) -> Result<(), PasswordError> {
+        self.0.wait().await.unwrap_or(Err(PasswordError::Overloaded))
     }
 }
 

@@ -49,7 +49,16 @@ use crate::{
 pub struct Quilts {
     context: QuiltReadContext,
     /// One fetches an index or a file, and the others wait.
-    single_flight: Arc<SingleFlight<Key>>,
+    single_flight: Arc<SingleFlight<Load>>,
+}
+
+/// Work that concurrent requests share.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Load {
+    /// Choosing between the whole quilt and its columns.
+    Strategy(BlobId),
+    Index(BlobId),
+    File(QuiltPatchId),
 }
 
 /// A file that can be sent.
@@ -217,7 +226,7 @@ impl Quilts {
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
         }
-        let permit = self.single_flight.acquire(Key { id, part: Part::Probe }, patience).await;
+        let permit = self.single_flight.acquire(Load::Strategy(id), patience).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Some(strategy) = self.known_strategy(&id) {
             return Ok(strategy);
@@ -240,7 +249,7 @@ impl Quilts {
         if let Some(indexed) = kept() {
             return Ok(Some(indexed));
         }
-        let permit = self.single_flight.acquire(whole(layout.id), patience).await;
+        let permit = self.single_flight.acquire(Load::Index(layout.id), patience).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Some(indexed) = kept() {
             return Ok(Some(indexed));

@@ -12,12 +12,11 @@ mod nodes;
 mod recovery;
 mod slivers;
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use parking_lot::Mutex;
 use tokio::{
-    sync::{Notify, watch},
+    sync::Notify,
     time::{Instant, sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -29,7 +28,10 @@ pub use self::{
     membership::Membership,
     nodes::{Node, Nodes},
 };
-use crate::storage_nodes::metrics::ProofMetrics;
+use crate::{
+    single_flight::{Flight, SingleFlight},
+    storage_nodes::metrics::ProofMetrics,
+};
 
 /// Client for the set of storage nodes. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -37,7 +39,7 @@ pub struct StorageNodes {
     nodes: Arc<Nodes>,
     hash_cache: Arc<HashCache>,
     /// Hash requests in flight, which concurrent callers share.
-    requests: Arc<Mutex<HashMap<BlobId, HashRequest>>>,
+    requests: Arc<SingleFlight<BlobId, HashesResult, HashRequest>>,
     encoding: Encoding,
     metrics: Arc<ProofMetrics>,
     tasks: TaskTracker,
@@ -47,22 +49,19 @@ pub struct StorageNodes {
 /// Handle to a request for a blob's hashes.
 #[derive(Debug, Clone)]
 pub struct PendingHashes {
-    receiver: watch::Receiver<HashesResult>,
+    flight: Flight<HashesResult, HashRequest>,
+}
+
+/// The timing of a request for a blob's hashes.
+#[derive(Debug)]
+struct HashRequest {
     /// When a healthy node should have responded, by the measured latency.
     overdue_at: Instant,
     urgency: Arc<Notify>,
 }
 
-/// A request for a blob's hashes that is in flight.
-#[derive(Debug, Clone)]
-struct HashRequest {
-    sender: watch::Sender<HashesResult>,
-    overdue_at: Instant,
-    urgency: Arc<Notify>,
-}
-
-/// Result of a hash request: `None` while pending, `Some(None)` if no node has the hashes.
-type HashesResult = Option<Option<Arc<SliverHashes>>>;
+/// Result of a hash request: `None` if no node has the hashes.
+type HashesResult = Option<Arc<SliverHashes>>;
 
 /// Number of storage nodes to try per blob. If three lack it, it is too new or no longer stored.
 const MAX_NODES_TRIED_PER_BLOB: usize = 3;
@@ -84,7 +83,7 @@ impl StorageNodes {
         Self {
             nodes: Arc::new(Nodes::new(nodes)),
             hash_cache: Arc::default(),
-            requests: Arc::default(),
+            requests: Arc::new(SingleFlight::new(MAX_CONCURRENT_HASH_REQUESTS)),
             encoding,
             metrics: Arc::clone(metrics),
             tasks,
@@ -106,54 +105,34 @@ impl StorageNodes {
     /// requests are in flight. The request is cancelled when all its handles are dropped.
     pub fn request_hashes(&self, id: BlobId) -> Option<PendingHashes> {
         if let Some(hashes) = self.hash_cache.get(&id) {
-            return Some(PendingHashes {
-                receiver: watch::channel(Some(Some(hashes))).1,
-                overdue_at: Instant::now(),
-                urgency: Arc::default(),
-            });
+            let request = HashRequest { overdue_at: Instant::now(), urgency: Arc::default() };
+            return Some(PendingHashes { flight: Flight::finished(Some(hashes), request) });
         }
         if self.nodes.is_empty() {
             return None;
         }
         let mut requests = self.requests.lock();
-        if let Some(request) = requests.get(&id) {
-            return Some(request.subscribe());
+        if let Some(flight) = requests.join(&id) {
+            return Some(PendingHashes { flight });
         }
-        if requests.len() >= MAX_CONCURRENT_HASH_REQUESTS {
-            return None;
-        }
+        let urgency = Arc::new(Notify::new());
         let request = HashRequest {
-            sender: watch::Sender::new(None),
             overdue_at: Instant::now() + self.nodes.average_latency().overdue_after(0),
-            urgency: Arc::default(),
+            urgency: Arc::clone(&urgency),
         };
-        let pending = request.subscribe();
-        requests.insert(id, request.clone());
+        let (flight, mut leader) = requests.start(id, request)?;
         drop(requests);
         let (this, shutdown) = (self.clone(), self.shutdown.clone());
         self.tasks.spawn(shutdown.run_until_cancelled_owned(async move {
             let found = tokio::select! {
-                found = this.fetch_hashes(&id, &request.urgency) => found.map(Arc::new),
-                () = this.cancel_when_unused(&id, &request) => return,
+                found = this.fetch_hashes(&id, &urgency) => found.map(Arc::new),
+                () = leader.abandoned() => return,
             };
             found.iter().for_each(|hashes| this.hash_cache.add(id, hashes));
             this.metrics.record_hash_request(if found.is_some() { "given" } else { "missing" });
-            this.requests.lock().remove(&id);
-            request.sender.send_replace(Some(found));
+            leader.finish(found);
         }));
-        Some(pending)
-    }
-
-    /// Removes a request once it has no handles.
-    async fn cancel_when_unused(&self, id: &BlobId, request: &HashRequest) {
-        loop {
-            request.sender.closed().await;
-            let mut requests = self.requests.lock();
-            if request.sender.is_closed() {
-                requests.remove(id);
-                return;
-            }
-        }
+        Some(PendingHashes { flight })
     }
 
     #[doc(hidden)]
@@ -233,22 +212,15 @@ impl StorageNodes {
     }
 }
 
-impl HashRequest {
-    fn subscribe(&self) -> PendingHashes {
-        let (receiver, urgency) = (self.sender.subscribe(), Arc::clone(&self.urgency));
-        PendingHashes { receiver, overdue_at: self.overdue_at, urgency }
-    }
-}
-
 impl PendingHashes {
     /// Queries a second storage node at once, because a viewer's origin request cannot start without the hashes.
     pub(crate) fn hedge_now(&self) {
-        self.urgency.notify_one();
+        self.flight.details().urgency.notify_one();
     }
 
     /// Returns the hashes if they have arrived.
     pub fn now(&self) -> Option<Arc<SliverHashes>> {
-        self.receiver.borrow().clone().flatten()
+        self.flight.result().flatten()
     }
 
     /// Waits up to `max_wait` for the hashes. Returns `None` early if no node has them.
@@ -256,9 +228,7 @@ impl PendingHashes {
     /// # Cancel safety
     /// Cancel safe.
     pub async fn within(&self, max_wait: Duration) -> Option<Arc<SliverHashes>> {
-        let mut receiver = self.receiver.clone();
-        let receiver = timeout(max_wait, receiver.wait_for(Option::is_some)).await.ok()?.ok()?;
-        receiver.clone().flatten()
+        timeout(max_wait, self.flight.wait()).await.ok()?.flatten()
     }
 
     /// Like [`Self::within`], but waits longer than `at_least` while a healthy node can still be expected to respond.
@@ -266,7 +236,8 @@ impl PendingHashes {
     /// # Cancel safety
     /// Cancel safe.
     pub async fn wait_until_overdue(&self, at_least: Duration) -> Option<Arc<SliverHashes>> {
-        self.within(at_least.max(self.overdue_at.duration_since(Instant::now()))).await
+        let overdue_at = self.flight.details().overdue_at;
+        self.within(at_least.max(overdue_at.duration_since(Instant::now()))).await
     }
 
     #[doc(hidden)]

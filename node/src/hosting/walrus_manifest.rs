@@ -1,17 +1,13 @@
 //! The parsed files and rules of a Walrus Site at one version.
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, Weak},
-};
+use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
-use tokio::sync::OnceCell;
 use wcdn_site::walrus::{RequestPath, Resolution, Router};
 use wcdn_types::pb::edge::v1::{CheckWalrusSiteRequest, WalrusSiteFreshness, WalrusSiteManifest};
 
 use super::WalrusFile;
+use crate::single_flight::{Flight, SingleFlight};
 
 /// Estimated bytes per map entry in addition to its path, including unused capacity.
 const ENTRY_OVERHEAD_BYTES: usize = 64;
@@ -24,8 +20,8 @@ pub(crate) struct WalrusManifest {
     router: Router,
     object_id: Bytes,
     version: u64,
-    /// The result of the version check that requests are waiting for, if there is one.
-    check: Mutex<Weak<OnceCell<WalrusSiteFreshness>>>,
+    /// The version check that requests are waiting for, if there is one.
+    check: SingleFlight<(), WalrusSiteFreshness>,
 }
 
 impl WalrusManifest {
@@ -42,7 +38,7 @@ impl WalrusManifest {
             router: Router::new(wire),
             object_id,
             version: wire.version,
-            check: Mutex::default(),
+            check: SingleFlight::new(1),
         })
     }
 
@@ -50,12 +46,9 @@ impl WalrusManifest {
         CheckWalrusSiteRequest { object_id: self.object_id.clone(), version: self.version }
     }
 
-    /// Returns the cell of the running version check, or an empty one if none is running.
-    pub(super) fn running_check(&self) -> Arc<OnceCell<WalrusSiteFreshness>> {
-        let mut check = self.check.lock();
-        let running = check.upgrade().filter(|cell| !cell.initialized()).unwrap_or_default();
-        *check = Arc::downgrade(&running);
-        running
+    /// Returns the running version check, or a new one without a leader.
+    pub(super) fn version_check(&self) -> Flight<WalrusSiteFreshness> {
+        self.check.enter(()).expect("the table has space for its only key")
     }
 
     /// Selects the file or redirect for a request.

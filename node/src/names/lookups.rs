@@ -1,7 +1,6 @@
 //! Name lookups at a control plane, or at peers if none responds. Identical concurrent lookups are coalesced.
 
 use std::{
-    collections::HashMap,
     future::ready,
     sync::{
         Arc,
@@ -16,7 +15,7 @@ use futures_util::{
 };
 use parking_lot::Mutex;
 use tokio::{
-    sync::{mpsc, watch},
+    sync::mpsc,
     time::{Instant, sleep, sleep_until, timeout},
 };
 use wcdn_types::{
@@ -25,7 +24,10 @@ use wcdn_types::{
 };
 
 use super::{NameCache, metrics::LookupOutcome, response::LookupResponse};
-use crate::clients::Charge;
+use crate::{
+    clients::Charge,
+    single_flight::{Flight, Leader, SingleFlight},
+};
 
 /// Error for a name lookup that got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -35,7 +37,7 @@ pub(crate) struct LookupUnavailable;
 /// Pending lookups.
 #[derive(Debug)]
 pub(super) struct PendingLookups {
-    in_flight: Mutex<HashMap<FindNamesRequest, LookupReceiver>>,
+    in_flight: SingleFlight<FindNamesRequest, LookupResult>,
     sender: mpsc::Sender<PendingLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
     receiver: Mutex<Option<mpsc::Receiver<PendingLookup>>>,
@@ -43,7 +45,8 @@ pub(super) struct PendingLookups {
     is_unreachable: AtomicBool,
 }
 
-type LookupReceiver = watch::Receiver<Option<Arc<LookupResponse>>>;
+/// `None` if neither a control plane nor a peer responded.
+type LookupResult = Option<Arc<LookupResponse>>;
 
 /// The responses of peers to one lookup, as they arrive.
 type PeerResponses = BoxStream<'static, FindNamesResponse>;
@@ -51,7 +54,7 @@ type PeerResponses = BoxStream<'static, FindNamesResponse>;
 #[derive(Debug)]
 struct PendingLookup {
     request: FindNamesRequest,
-    answer: watch::Sender<Option<Arc<LookupResponse>>>,
+    leader: Leader<LookupResult>,
     /// Rate limit charge of the first requester.
     charge: Option<Charge>,
 }
@@ -105,7 +108,7 @@ fn is_patch_lookup(request: &FindNamesRequest) -> bool {
 impl PendingLookups {
     pub(super) fn new() -> Self {
         let (sender, receiver) = mpsc::channel(MAX_PENDING_LOOKUPS);
-        let in_flight = Mutex::default();
+        let in_flight = SingleFlight::new(MAX_PENDING_LOOKUPS);
         Self {
             in_flight,
             sender,
@@ -129,25 +132,24 @@ impl PendingLookups {
         &self,
         request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Option<Charge>, E>,
-    ) -> Result<LookupReceiver, E> {
+    ) -> Result<Flight<LookupResult>, E> {
         let mut in_flight = self.in_flight.lock();
-        if let Some(answer) = in_flight.get(&request) {
-            return Ok(answer.clone());
+        if let Some(flight) = in_flight.join(&request) {
+            return Ok(flight);
         }
-        let walrus_count = || in_flight.keys().filter(|pending| is_walrus_lookup(pending)).count();
-        let patch_count = || in_flight.keys().filter(|pending| is_patch_lookup(pending)).count();
-        if in_flight.len() >= MAX_PENDING_LOOKUPS
-            || (is_walrus_lookup(&request) && walrus_count() >= MAX_PENDING_WALRUS_LOOKUPS)
+        let walrus_count = || in_flight.count(|pending, ()| is_walrus_lookup(pending));
+        let patch_count = || in_flight.count(|pending, ()| is_patch_lookup(pending));
+        if (is_walrus_lookup(&request) && walrus_count() >= MAX_PENDING_WALRUS_LOOKUPS)
             || (is_patch_lookup(&request) && patch_count() >= MAX_PENDING_PATCH_LOOKUPS)
         {
             return Err(LookupUnavailable.into());
         }
         let slot = self.sender.try_reserve().map_err(|_| LookupUnavailable)?;
+        let (flight, leader) = in_flight.start(request.clone(), ()).ok_or(LookupUnavailable)?;
+        // If this fails, the flight ends before the table is unlocked, so no other client shares the error.
         let charge = pay()?;
-        let (answer, receiver) = watch::channel(None);
-        in_flight.insert(request.clone(), receiver.clone());
-        slot.send(PendingLookup { request, answer, charge });
-        Ok(receiver)
+        slot.send(PendingLookup { request, leader, charge });
+        Ok(flight)
     }
 }
 
@@ -172,9 +174,9 @@ impl NameCache {
     ) -> Result<Option<Arc<LookupResponse>>, E> {
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
         let max_wait = self.liveness.scale(lookup_timeout(&request) + PEER_TIMEOUT) + RETRY_DELAY;
-        let mut response = self.lookups.join_or_enqueue(request, || pay().map(Some))?;
-        let result = timeout(max_wait, response.wait_for(Option::is_some)).await;
-        Ok(result.ok().and_then(Result::ok).and_then(|response| response.clone()))
+        let flight = self.lookups.join_or_enqueue(request, || pay().map(Some))?;
+        let Ok(Some(response)) = timeout(max_wait, flight.wait()).await else { return Ok(None) };
+        Ok(response)
     }
 
     /// Like [`Self::lookup`], but repeats the lookup for a limited time while a Walrus Site is loading.
@@ -223,7 +225,7 @@ impl NameCache {
     ) where
         F: Future<Output = Option<FindNamesResponse>>,
     {
-        let PendingLookup { request, answer: reply, charge } = lookup;
+        let PendingLookup { request, leader, charge } = lookup;
         let max_wait = self.liveness.scale(lookup_timeout(&request));
         let mut found =
             timeout(max_wait, self.lookup_until_current(&request, find)).await.ok().flatten();
@@ -263,8 +265,7 @@ impl NameCache {
             self.cache_response(answer);
         }
         // Later requests hit the cache or start a new lookup.
-        self.lookups.in_flight.lock().remove(&request);
-        reply.send_replace(found);
+        leader.finish(found);
     }
 
     /// Repeats a lookup until no known event supersedes its result. Returns `None` if there is no valid response.

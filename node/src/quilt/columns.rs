@@ -13,7 +13,7 @@ use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltError, QuiltIndex, QuiltPatch, Shape};
 
 use super::{
-    File, LargeFile, QuiltServeError, Quilts, file_entry, from_disk, key,
+    File, LargeFile, Load, QuiltServeError, Quilts, file_entry, from_disk, key,
     part_source::OriginFailover,
 };
 use crate::{
@@ -195,7 +195,7 @@ impl Quilts {
                 return Ok(File::Large(Box::new(file)));
             }
         }
-        let permit = self.single_flight.acquire(key(id), timeout).await;
+        let permit = self.single_flight.acquire(Load::File(id), timeout).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Lookup::Hit(entry) = cache.lookup(&key(id)) {
             return Ok(File::Entry(entry));

@@ -11,11 +11,10 @@ use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::QuiltIndex;
 
 use super::{
-    CachedQuiltIndex, File, QuiltServeError, Quilts,
+    CachedQuiltIndex, File, Load, QuiltServeError, Quilts,
     file_entry::{self, Provenance},
     key,
     stored_quilt::StoredQuilt,
-    whole,
 };
 use crate::{
     cache::{
@@ -96,7 +95,7 @@ impl Quilts {
         timeout: Duration,
         read: impl Future<Output = Option<Entry>>,
     ) -> Option<Arc<Entry>> {
-        let _permit = self.single_flight.acquire(key(id), timeout).await?;
+        let _permit = self.single_flight.acquire(Load::File(id), timeout).await?;
         if let Lookup::Hit(entry) = self.cache().lookup(&key(id)) {
             return Some(entry);
         }
@@ -132,7 +131,7 @@ impl Quilts {
         if !disk.contains_any(object) && !self.may_have_stored_quilt(id) {
             return None;
         }
-        let _permit = self.single_flight.acquire(whole(id), timeout).await?;
+        let _permit = self.single_flight.acquire(Load::Index(id), timeout).await?;
         if let Some(index) = self.kept(&id).filter(|index| index.is_verified()) {
             return Some(index);
         }
