@@ -4,10 +4,12 @@
 //! from that edge. Each verifies it against the digest in the file's name. Chunks stay in memory only, under keys that no blob URL
 //! can name.
 
+mod leases;
+
 use std::{
     collections::HashMap,
     fmt,
-    sync::{Arc, OnceLock},
+    sync::{Arc, OnceLock, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
 
@@ -25,6 +27,7 @@ use wcdn_types::{
     pb::edge::v1::ReadPendingRequest,
 };
 
+use self::leases::{Lease, Leases};
 use crate::{
     cache::{Cache, Lookup, fill::Fills},
     clients::Charge,
@@ -68,9 +71,10 @@ pub(crate) struct PendingFiles {
     running: Mutex<RunningReads>,
     control_plane_slots: FairSemaphore,
     peer_slots: FairSemaphore,
+    pub(crate) leases: Leases,
 }
 
-/// A reader of one upload.
+/// A reader of one upload. While it or a clone exists, the bytes stay readable after an overwrite or certification.
 #[derive(Debug, Clone)]
 pub(crate) struct PendingReader {
     files: Arc<PendingFiles>,
@@ -79,6 +83,7 @@ pub(crate) struct PendingReader {
     /// Counts the response as one of its client's fills until it ends.
     pub(crate) charge: Option<Arc<Charge>>,
     is_for_peer: bool,
+    lease: Option<Arc<Lease>>,
 }
 
 /// Returns the cache key of a chunk, or of the chunk hashes. No quilt patch starts at column 0.
@@ -97,6 +102,7 @@ impl PendingFiles {
             running: Mutex::default(),
             control_plane_slots: FairSemaphore::new(READ_SLOTS),
             peer_slots: FairSemaphore::new(READ_SLOTS),
+            leases: Leases::default(),
         }
     }
 
@@ -118,12 +124,21 @@ impl PendingFiles {
             chunk: None,
             owner_key: owner.0,
         };
+        let upload = *file.upload.as_deref()?;
+        let lease = self.leases.acquire(&request);
+        if let Some(lease) = &lease
+            && lease.hashes.get().is_none()
+            && let Some(hashes) = self.cached(upload.id, None)
+        {
+            lease.hashes.get_or_init(|| hashes);
+        }
         Some(PendingReader {
             files: Arc::clone(self),
             request,
-            upload: *file.upload.as_deref()?,
+            upload,
             charge: None,
             is_for_peer: false,
+            lease,
         })
     }
 
@@ -139,6 +154,7 @@ impl PendingFiles {
             upload,
             charge: None,
             is_for_peer: true,
+            lease: None,
         };
         let result = match chunk {
             Some(index) => reader.chunk(index).await,
@@ -168,13 +184,38 @@ impl PendingReader {
     /// Returns a verified chunk, and its source.
     pub(crate) async fn chunk(&self, index: u32) -> ChunkResult {
         if let Some(entry) = self.files.cached(self.upload.id, Some(index)) {
+            self.prefetch_hashes();
             return Ok((entry, ServedFrom::Memory));
         }
         let hashes = match self.upload.size > CHUNK_BYTES {
-            true => Some(self.read(None, None).await?.0),
+            true => Some(self.hashes().await?),
             false => None,
         };
         self.read(Some(index), hashes).await
+    }
+
+    /// Returns the chunk hashes, and keeps them with the lease.
+    async fn hashes(&self) -> Result<Arc<Entry>, PendingError> {
+        let kept = self.lease.as_ref().map(|lease| &lease.hashes);
+        if let Some(hashes) = kept.and_then(OnceLock::get) {
+            return Ok(Arc::clone(hashes));
+        }
+        let (hashes, _) = self.read(None, None).await?;
+        if let Some(kept) = kept {
+            kept.get_or_init(|| Arc::clone(&hashes));
+        }
+        Ok(hashes)
+    }
+
+    /// Reads evicted chunk hashes in the background. By the time that a chunk is missing, an overwrite may have deleted them.
+    fn prefetch_hashes(&self) {
+        if let Some(lease) = &self.lease
+            && lease.hashes.get().is_none()
+            && !lease.has_prefetched_hashes.swap(true, Relaxed)
+        {
+            let reader = Self { charge: None, ..self.clone() };
+            self.files.fills.spawn(Box::pin(async move { drop(reader.hashes().await) }));
+        }
     }
 
     /// Starts or joins the read of a chunk, or of the chunk hashes.

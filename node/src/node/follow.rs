@@ -302,6 +302,17 @@ fn keep_pins(
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(keeping));
 }
 
+/// Starts renewing the leases on the pending files that responses are reading.
+fn renew_spool_leases(edge: &Edge, sessions: OpenSessions) {
+    let files = Arc::clone(&edge.pending);
+    edge.fills.spawn(async move {
+        files
+            .leases
+            .renew(move |request| Box::pin(pending::lease(sessions.clone(), request)))
+            .await;
+    });
+}
+
 fn register(config: &Config, address: SocketAddr, incarnation: u64) -> Register {
     Register {
         node: config.node.id.to_string(),
