@@ -25,9 +25,18 @@ struct Client {
     streams: AtomicU32,
     requests: Spent,
     misses: Spent,
+    lookups: Spent,
     password_failures: Spent,
     fills: AtomicU32,
     read_ahead_bytes: AtomicU64,
+}
+
+/// The rate limits that a [`Charge`] counts against.
+#[derive(Debug, Clone, Copy)]
+enum Budget {
+    Misses,
+    /// Lookups of file names. They read nothing from Walrus, and a sparse array needs thousands.
+    Lookups,
 }
 
 /// Who pays for what a request makes the edge do. Clones share the account.
@@ -56,6 +65,7 @@ pub(crate) enum Refusal {
 pub(crate) struct Charge {
     _filling: Filling,
     account: Account,
+    budget: Budget,
     client: Option<Rate>,
     node: Option<Rate>,
     is_spent: AtomicBool,
@@ -172,23 +182,45 @@ impl Account {
     /// # Errors
     /// [`Refusal`]; then nothing was spent.
     pub(crate) fn charge(&self) -> Result<Charge, Refusal> {
+        self.charge_to(Budget::Misses)
+    }
+
+    /// Like [`Self::charge`], for a lookup of file names.
+    pub(crate) fn charge_lookup(&self) -> Result<Charge, Refusal> {
+        self.charge_to(Budget::Lookups)
+    }
+
+    /// Returns the client's and the edge's usage of a budget.
+    fn usage(&self, budget: Budget) -> (&Spent, &Spent) {
+        match budget {
+            Budget::Misses => (&self.client.misses, self.clients.node_misses()),
+            Budget::Lookups => (&self.client.lookups, self.clients.node_lookups()),
+        }
+    }
+
+    fn charge_to(&self, budget: Budget) -> Result<Charge, Refusal> {
         let now = self.clients.nanos(Instant::now());
         let rates = self.clients.rates();
         if !take(&self.client.fills, rates.fills) {
             return Err(Refusal::Busy);
         }
         let _filling = Filling(Arc::clone(&self.client));
-        if let Some(rate) = rates.misses {
-            self.client.misses.take(rate, now).map_err(Refusal::Client)?;
+        let (client, node) = match budget {
+            Budget::Misses => (rates.misses, rates.node_misses),
+            Budget::Lookups => (rates.lookups, rates.node_lookups),
+        };
+        let (client_usage, node_usage) = self.usage(budget);
+        if let Some(rate) = client {
+            client_usage.take(rate, now).map_err(Refusal::Client)?;
         }
-        if let Some(rate) = rates.node_misses
-            && let Err(wait) = self.clients.node_misses().take(rate, now)
+        if let Some(rate) = node
+            && let Err(wait) = node_usage.take(rate, now)
         {
-            rates.misses.inspect(|rate| self.client.misses.refund(*rate));
+            client.inspect(|rate| client_usage.refund(*rate));
             return Err(Refusal::Node(wait));
         }
         let (account, is_spent) = (self.clone(), AtomicBool::new(false));
-        Ok(Charge { _filling, account, client: rates.misses, node: rates.node_misses, is_spent })
+        Ok(Charge { _filling, account, budget, client, node, is_spent })
     }
 }
 
@@ -204,9 +236,9 @@ impl Drop for Charge {
         if self.is_spent.load(Relaxed) {
             return;
         }
-        let Self { account: Account { client, clients, .. }, .. } = self;
-        self.client.inspect(|rate| client.misses.refund(*rate));
-        self.node.inspect(|rate| clients.node_misses().refund(*rate));
+        let (client_usage, node_usage) = self.account.usage(self.budget);
+        self.client.inspect(|rate| client_usage.refund(*rate));
+        self.node.inspect(|rate| node_usage.refund(*rate));
     }
 }
 

@@ -40,6 +40,7 @@ struct Shared {
     hasher: foldhash::quality::RandomState,
     connections: AtomicUsize,
     node_misses: Spent,
+    node_lookups: Spent,
     rates: ArcSwap<Rates>,
     /// Whether `rates` has one for requests: a plain flag, for it is read by every request.
     limits_requests: AtomicBool,
@@ -72,19 +73,33 @@ pub(super) struct Rates {
     keyed: Option<Rate>,
     pub(super) misses: Option<Rate>,
     pub(super) node_misses: Option<Rate>,
+    pub(super) lookups: Option<Rate>,
+    pub(super) node_lookups: Option<Rate>,
     /// Fills of one client at once.
     pub(super) fills: u32,
 }
+
+/// A client's limits for name lookups, as a multiple of its miss limits. An operator who raises those raises both.
+const CLIENT_LOOKUP_FACTOR: u32 = 10;
+
+/// The same for the whole edge. By default, its burst must exceed that of one client.
+const NODE_LOOKUP_FACTOR: u32 = 2;
 
 impl Rates {
     fn new(limits: &Limits) -> Self {
         let requests = limits.requests_per_second_per_client;
         let node = limits.misses_per_second;
+        let node_lookups = node.saturating_mul(NODE_LOOKUP_FACTOR);
         Self {
             requests: Rate::new(requests, requests.saturating_mul(2)),
             keyed: Rate::per_minute(limits.requests_per_minute_per_key),
             misses: Rate::new(limits.misses_per_client, limits.miss_burst_per_client),
             node_misses: Rate::new(node, node.saturating_mul(4)),
+            lookups: Rate::new(
+                limits.misses_per_client.saturating_mul(CLIENT_LOOKUP_FACTOR),
+                limits.miss_burst_per_client.saturating_mul(CLIENT_LOOKUP_FACTOR),
+            ),
+            node_lookups: Rate::new(node_lookups, node_lookups.saturating_mul(4)),
             fills: limits.fills_per_client,
         }
     }
@@ -113,6 +128,7 @@ impl Clients {
             hasher: foldhash::quality::RandomState::default(),
             connections: AtomicUsize::new(0),
             node_misses: Spent::default(),
+            node_lookups: Spent::default(),
             limits_requests: AtomicBool::new(rates.requests.is_some()),
             limits_keys: AtomicBool::new(rates.keyed.is_some()),
             rates: ArcSwap::from_pointee(rates),
@@ -181,6 +197,7 @@ impl Clients {
         part.clients.retain(|_, client| {
             Arc::strong_count(client) > 1
                 || !client.misses.is_whole(now)
+                || !client.lookups.is_whole(now)
                 || !client.requests.is_whole(now)
                 || !client.password_failures.is_whole(now)
         });
@@ -201,6 +218,10 @@ impl Clients {
 
     pub(super) fn node_misses(&self) -> &Spent {
         &self.shared.node_misses
+    }
+
+    pub(super) fn node_lookups(&self) -> &Spent {
+        &self.shared.node_lookups
     }
 
     pub(super) fn nanos(&self, now: Instant) -> u64 {

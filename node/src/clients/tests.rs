@@ -178,3 +178,17 @@ async fn read_ahead_is_limited_per_client_and_not_per_response() {
     drop(held);
     assert!(account.read_ahead(60, 100).is_some());
 }
+
+#[tokio::test(start_paused = true)]
+async fn name_lookups_have_their_own_budget_per_client_and_edge() {
+    let clients = clients(|_| ());
+    let admitted = |client| {
+        let account = clients.account(v4(client));
+        (0..11_000).filter(|_| account.charge_lookup().inspect(Charge::spend).is_ok()).count()
+    };
+    assert_eq!(admitted(1), 10_000);
+    assert_eq!(admitted(2), 6_000, "the edge's burst is used up");
+    assert!(miss(&clients.account(v4(1))).is_ok());
+    advance(Duration::from_secs(1)).await;
+    assert_eq!(admitted(1), 500);
+}

@@ -117,7 +117,7 @@ async fn the_later_of_two_racing_rollbacks_returns_a_change() {
 
 #[tokio::test]
 async fn name_guessing_is_rate_limited_and_spares_the_control_plane() {
-    const GUESSES: usize = 300;
+    const GUESSES: usize = 1_600;
     let (fleet, owner) = uploads::fleet(|topology| {
         topology.edge.limits.misses_per_client = 1;
         topology.edge.limits.miss_burst_per_client = 20;
@@ -135,7 +135,8 @@ async fn name_guessing_is_rate_limited_and_spares_the_control_plane() {
             _ => panic!("{reply:?}"),
         }
     }
-    // One more for each second that it took.
+    // Lookups get ten times the miss limits: a burst of 200, and 10 more for each second that it took.
+    assert!(GUESSES - refused > 100, "{refused} were refused");
     assert!(refused > GUESSES / 2, "{refused} were refused");
     let asked = fleet.metric("wcdn_names_asked_total", "result=\"nothing\"").await;
     assert!((1.0..GUESSES as f64 / 2.0).contains(&asked), "{asked} questions");

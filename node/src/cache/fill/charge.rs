@@ -2,7 +2,7 @@
 
 use std::{sync::OnceLock, time::Duration};
 
-use super::{error::FillError, metrics::FillMetrics};
+use super::{Fills, error::FillError, metrics::FillMetrics};
 use crate::{
     clients::{Account, Charge, Refusal},
     overload::ShedReason,
@@ -46,12 +46,27 @@ impl FillCharge {
     }
 }
 
+impl Fills {
+    /// Charges a client for a lookup of file names.
+    ///
+    /// # Errors
+    /// As [`Self::charge`].
+    pub(crate) fn charge_lookup(&self, account: &Account) -> Result<Charge, FillError> {
+        account.charge_lookup().map_err(|refusal| reject(refusal, &self.shared.metrics))
+    }
+}
+
 /// Charges a client for a miss.
 ///
 /// # Errors
 /// [`FillError::Throttled`] if the client is over its limits, or [`FillError::Shed`] if the edge is.
 pub(super) fn take(account: &Account, metrics: &FillMetrics) -> Result<Charge, FillError> {
-    account.charge().map_err(|refusal| match refusal {
+    account.charge().map_err(|refusal| reject(refusal, metrics))
+}
+
+/// Counts a rejected charge, and returns its error.
+fn reject(refusal: Refusal, metrics: &FillMetrics) -> FillError {
+    match refusal {
         Refusal::Client(retry_after) => {
             metrics.shed(ShedReason::ClientMisses);
             FillError::Throttled { retry_after }
@@ -64,5 +79,5 @@ pub(super) fn take(account: &Account, metrics: &FillMetrics) -> Result<Charge, F
             metrics.shed(ShedReason::Misses);
             FillError::Shed(ShedReason::Misses)
         }
-    })
+    }
 }
