@@ -6,6 +6,7 @@
 //! - `vault`: settings shared by all names in a vault
 //! - `recent`: a small cache for recently used vaults
 //! - `lookups`, `response`: control plane lookups for missing entries
+//! - `recheck`: lookups that confirm a cached 404
 //! - `content_keys`: the keys of encrypted versions
 //! - `problems`: the reasons that host names serve no Walrus Site
 //! - `repacked`: the current patch IDs of repacked files
@@ -35,6 +36,7 @@ pub mod metrics;
 mod peers;
 mod problems;
 mod recent;
+mod recheck;
 mod repacked;
 mod response;
 mod routes;
@@ -68,6 +70,7 @@ use self::{
     metrics::NameMetrics,
     problems::{CachedProblem, MAX_PROBLEMS},
     recent::RecentlyUsedCache,
+    recheck::RecheckBudget,
     repacked::{CachedPatch, MAX_CACHED_PATCHES},
     routes::RouteTable,
 };
@@ -109,6 +112,7 @@ pub struct NameCache {
     /// Entries that are valid only up to an earlier position are stale.
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,
+    rechecks: RecheckBudget,
     /// Scales the timeout of a lookup.
     pub(crate) liveness: Liveness,
     routes: RouteTable,
@@ -191,6 +195,7 @@ impl NameCache {
             patches: RecentlyUsedCache::new(MAX_CACHED_PATCHES),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
+            rechecks: RecheckBudget::new(),
             liveness: Liveness::default(),
             routes: RouteTable::default(),
             clock: SyncedClock::default(),

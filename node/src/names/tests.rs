@@ -27,6 +27,7 @@ use crate::{
 };
 
 mod encryption;
+mod rechecks;
 mod validators;
 mod walrus_sites;
 

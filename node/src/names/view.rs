@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use wcdn_types::{KeyId, NameKey};
+use wcdn_types::{KeyId, NameKey, pb::edge::v1::FindNamesRequest};
 
 use super::{
     ContentKeyError, DecryptionKey, FileVersion, LookupResponse, NameCache, NameEntry,
     VaultSettings, read_permission_key, version::Encryption,
 };
+use crate::clients::Account;
 
 /// Result of a name cache lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,17 +27,31 @@ pub(crate) struct NameCacheView<'n> {
     names: &'n NameCache,
     /// This request's lookup results, kept here in case the cache evicts them.
     responses: Vec<Arc<LookupResponse>>,
+    has_rechecked: bool,
 }
 
 impl<'n> NameCacheView<'n> {
     /// Creates a view with no lookup results.
     pub(crate) fn new(names: &'n NameCache) -> Self {
-        Self { names, responses: Vec::new() }
+        Self { names, responses: Vec::new(), has_rechecked: false }
     }
 
     /// Adds a lookup result.
     pub(crate) fn add_response(&mut self, response: Arc<LookupResponse>) {
         self.responses.push(response);
+    }
+
+    /// Returns whether to [recheck](Self::recheck) an absent path before responding with 404.
+    pub(crate) fn should_recheck(&self, path: &str) -> bool {
+        let mut looked_up = self.responses.iter().flat_map(|response| &response.request.paths);
+        !self.has_rechecked && !looked_up.any(|it| it == path) && self.names.can_recheck()
+    }
+
+    /// Looks up names that are cached as absent. If that fails, they stay absent.
+    pub(crate) async fn recheck(&mut self, request: FindNamesRequest, account: &Account) {
+        self.has_rechecked = true;
+        let response = self.names.recheck(request, account).await;
+        self.responses.extend(response);
     }
 
     /// Looks up a vault by ID or name.

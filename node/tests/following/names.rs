@@ -50,6 +50,10 @@ impl Scene {
     /// Has a node hear of an event, after which the control plane knows of it, too.
     async fn tell(&self, node: &Running, seq: u64, moved: Name) {
         self.control_plane.said(|said| said.head = (1, seq));
+        if moved.leads_to.is_none() {
+            // The edge rechecks an absent name, so the control plane must agree with its own event.
+            self.control_plane.said(|said| said.names.retain(|name| name.key != moved.key));
+        }
         node.apply(seq, Change::Names(vec![moved])).await;
     }
 
