@@ -7,6 +7,7 @@
 pub mod checks;
 pub mod deploy;
 mod destination;
+mod folder_object;
 mod header_names;
 mod headers;
 mod ignored;
@@ -32,17 +33,18 @@ use wcdn_types::written;
 
 #[allow(deprecated)]
 pub use self::search::Search;
-use self::{
-    header_names::HostKind, headers::HeaderRules, media_type::MediaType, redirects::Redirects,
-};
 pub use self::{
+    folder_object::file_name_of_key,
     headers::REMOVABLE_HEADERS,
     ignored::{Ignored, Reason, Severity},
     lines::{is_blank, normalize_blanks},
     matched::MatchedRule,
     passwords::Credential,
-    request::{RequestUrl, merge_slashes},
+    request::{RequestUrl, merge_slashes, remove_dot_segments},
     search::{PathResolution, Step, candidate_names},
+};
+use self::{
+    header_names::HostKind, headers::HeaderRules, media_type::MediaType, redirects::Redirects,
 };
 
 /// Name of the redirect rules file in a vault.

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use percent_encoding::percent_decode_str;
+
 /// A requested URL without its query. A decoded path converts to one that matches no rule with a host.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RequestUrl<'a> {
@@ -22,7 +24,7 @@ impl<'a, T: AsRef<str> + ?Sized> From<&'a T> for RequestUrl<'a> {
 }
 
 impl RequestUrl<'_> {
-    /// Returns the offset in `raw_path` of each byte of `path`, and of its end. Returns `None` if Unicode normalization changed the path.
+    /// Returns the offset in `raw_path` of each byte of `path`, and of its end. Returns `None` if Unicode normalization or a `.` segment changed the path.
     pub(crate) fn raw_offsets(&self) -> Option<Vec<usize>> {
         let raw = self.raw_path.as_bytes();
         let (mut decoded, mut offsets, mut at) = (Vec::new(), Vec::new(), 0);
@@ -55,6 +57,10 @@ impl RequestUrl<'_> {
     /// Returns the URL with its path undecoded, if that has other segments than the decoded one.
     pub(crate) fn with_raw_segments(self) -> Option<Self> {
         let path = self.raw_path.strip_prefix('/').filter(|raw| raw.len() != self.path.len())?;
+        // A placeholder must not match a `.` segment, which the decoded path no longer has.
+        if path.split('/').any(|segment| percent_decode_str(segment).eq(*b".")) {
+            return None;
+        }
         (path.matches('/').count() != self.path.matches('/').count())
             .then_some(Self { path, ..self })
     }
@@ -66,4 +72,14 @@ pub fn merge_slashes(path: Cow<'_, str>) -> Cow<'_, str> {
         return path;
     }
     path.split_inclusive('/').filter(|segment| *segment != "/").collect::<String>().into()
+}
+
+/// Removes the `.` segments of a decoded path: `./a/./b` becomes `a/b`, and `a/.` becomes `a/`. It keeps `..` segments,
+/// which the caller must reject.
+pub fn remove_dot_segments(path: Cow<'_, str>) -> Cow<'_, str> {
+    let is_dot = |segment: &str| matches!(segment, "." | "./");
+    if !path.split_inclusive('/').any(is_dot) {
+        return path;
+    }
+    path.split_inclusive('/').filter(|segment| !is_dot(segment)).collect::<String>().into()
 }

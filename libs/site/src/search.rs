@@ -7,6 +7,7 @@ use http::StatusCode;
 use super::{
     RequestUrl, Rules,
     destination::{encode_path, with_query},
+    file_name_of_key,
     redirects::RuleAction,
 };
 
@@ -30,6 +31,8 @@ pub struct PathResolution<'r> {
     on_match: Option<FileFoundAction>,
     /// Whether the candidates are fallbacks or rewrite targets, rather than the path's own files.
     is_fallback: bool,
+    /// Whether a path that ends in a slash can select the S3 object with that key.
+    has_folder_objects: bool,
 }
 
 #[doc(hidden)]
@@ -90,7 +93,14 @@ impl<'r> PathResolution<'r> {
             candidates: Vec::new().into_iter(),
             on_match: None,
             is_fallback: false,
+            has_folder_objects: false,
         }
+    }
+
+    /// Lets a folder without an `index.html` serve the S3 object whose key is the folder's path. Deploys have no such objects.
+    #[must_use]
+    pub fn with_folder_objects(self) -> Self {
+        Self { has_folder_objects: true, ..self }
     }
 
     /// Returns the next step. `exists` is the result of the previous [`Step::Look`], and is ignored on the first
@@ -167,7 +177,11 @@ impl<'r> PathResolution<'r> {
 
     /// Returns the candidate files for the path itself.
     fn candidate_files(&self) -> Vec<(String, FileFoundAction)> {
-        let mut files = serve_candidates(candidate_names(&self.path), StatusCode::OK);
+        let mut names = candidate_names(&self.path);
+        if self.has_folder_objects && self.path.ends_with('/') {
+            names.insert(1, file_name_of_key(&self.path).into_owned());
+        }
+        let mut files = serve_candidates(names, StatusCode::OK);
         if let [_, .., (_, on_match)] = files.as_mut_slice() {
             *on_match = FileFoundAction::ToggleSlash;
         }

@@ -70,6 +70,21 @@ def test_unsigned_reads_of_a_public_bucket_redirect_to_an_edge(network, alice, s
     eventually(lambda: network.fetch(headers["location"])[0] in (401, 403, 404))
 
 
+def test_edges_serve_a_key_that_ends_in_a_slash(network, alice, s3):
+    bucket = alice.new_bucket(access="public")
+    key = "simple/demo/"
+    page = b"<!DOCTYPE html>" + b'<a href="demo-1.0.tar.gz">demo-1.0.tar.gz</a>' * 100
+    s3.put_object(Bucket=bucket, Key=key, Body=page, ContentType="text/html")
+    assert network.edge(bucket, key) == (200, page)
+    assert network.edge(bucket, "./simple/demo/.") == (200, page)
+    assert list(listing(s3, bucket)) == [key]
+    assert unsigned(alice, f"/{bucket}/{key}")[1]["location"].endswith(key)
+
+    s3.put_object(Bucket=bucket, Key=key)
+    eventually(lambda: network.edge(bucket, key)[0] == 404)
+    assert list(listing(s3, bucket)) == [key]
+
+
 def test_a_bucket_is_public_while_its_acl_or_its_policy_is(network, alice, s3):
     bucket = alice.new_bucket(access="key")
     s3.put_bucket_acl(Bucket=bucket, ACL="private")

@@ -122,7 +122,7 @@ def test_keys_and_bucket_names_that_cannot_be_stored_are_rejected(alice, s3, buc
         assert Request(alice, "PUT", f"/{bucket}/{key}", b"new").send() == (400, code), key
         assert Request(alice, "GET", f"/{bucket}/{key}").send() == (404, "NoSuchKey"), key
     assert Request(alice, "PUT", f"/{bucket}/%FF", b"new").send()[0] == 400
-    assert Request(alice, "PUT", f"/{bucket}/folder/", b"x" * 1025).send()[0] == 400
+    assert Request(alice, "PUT", f"/{bucket}/" + "a/" * 510, b"x" * 1025).send()[0] == 400
     for name in ["ab", "Upper", "under_score", "a..b", "192.0.2.1", "a" * 64]:
         assert Request(alice, "PUT", f"/{name}").send() == (400, "InvalidBucketName"), name
     with fails(409, "BucketNotEmpty"):

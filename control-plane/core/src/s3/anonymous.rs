@@ -54,7 +54,8 @@ pub async fn edge_url(
     let no_edge = || S3Code::ServiceUnavailable.error("no edge is available; retry later");
     let edge = view.region_urls().into_values().next().ok_or_else(no_edge)?;
     let name = if vault.name == bucket { bucket } else { vault.id.as_str() };
-    Ok(Some(format!("{edge}/cdn/n{}", encode_path(name, key))))
+    let slash = if key.ends_with('/') { "/" } else { "" };
+    Ok(Some(format!("{edge}/cdn/n{}{slash}", encode_path(name, key))))
 }
 
 #[cfg(test)]

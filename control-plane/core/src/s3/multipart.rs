@@ -45,7 +45,7 @@ pub async fn create(
     settings: UploadSettings,
 ) -> S3Result<String> {
     if ObjectKey::parse(key)?.is_folder() {
-        let message = "a key that ends in \"/\" is a folder marker; create it with PutObject";
+        let message = "a key that ends in \"/\" cannot have a multipart upload; use PutObject";
         return Err(S3Code::InvalidArgument.error(message));
     }
     objects::check_upload(s3, caller, vault, key, None)?;

@@ -149,7 +149,7 @@ pub async fn set_tags(
     tags: Vec<String>,
 ) -> S3Result<()> {
     let (store, author, key) = (&s3.records.store, caller.author(), ObjectKey::parse(&object.key)?);
-    if !key.is_folder() {
+    if object.content.is_some() {
         let exists = store.set_object_tags(&vault.id, &key, &tags, &author).await?;
         return if exists { Ok(()) } else { Err(not_found()) };
     }

@@ -120,7 +120,7 @@ impl Store {
                 let results = vec![Err(ObjectRefused::File(FileRefused::NoVault)); keys.len()];
                 return Ok(Rollback(DeletedObjects { results, released_spool: Vec::new() }));
             };
-            let names: BTreeSet<_> = keys.iter().map(|(key, _)| key.name()).collect();
+            let names: BTreeSet<_> = keys.iter().filter_map(|(key, _)| key.file_name()).collect();
             let mut files = load_live_files(&mut tx, &vault.id, &Vec::from_iter(names)).await?;
             let names = Vec::from_iter(files.keys().map(String::as_str));
             let on_site = deployed::find(&mut tx, vault.id.as_str(), names).await?;
@@ -128,14 +128,7 @@ impl Store {
                 (Removal::default(), Vec::new(), Vec::new());
             for (key, conditions) in keys {
                 let (name, mut result) = (key.name().as_str(), Ok(()));
-                if key.is_folder() {
-                    if let Some(marker) = markers::find(&mut tx, &vault.id, key).await? {
-                        result = conditions.check(Some(&marker));
-                        if result.is_ok() {
-                            drafts.push(markers::delete(&mut tx, &vault, key, author).await?);
-                        }
-                    }
-                } else if let Some(file) = files.get(name) {
+                if let Some(file) = key.file_name().and_then(|name| files.get(name.as_str())) {
                     let site_file = on_site.get(name);
                     let is_absent = file.is_absent();
                     let checked = conditions.evaluate(Some(file.validators())).and_then(|()| {
@@ -149,12 +142,18 @@ impl Store {
                         }
                         drafts.push(draft);
                         files.remove(name);
+                        markers::remove_row(&mut tx, &vault.id, key).await?;
                     }
                     result = match checked {
                         // Deleting a missing key succeeds, whatever its conditions.
                         Err(ObjectRefused::PreconditionFailed) if is_absent => Ok(()),
                         checked => checked.map(drop),
                     };
+                } else if let Some(marker) = markers::find(&mut tx, &vault.id, key).await? {
+                    result = conditions.check(Some(&marker));
+                    if result.is_ok() {
+                        drafts.push(markers::delete(&mut tx, &vault, key, author).await?);
+                    }
                 }
                 results.push(result);
             }

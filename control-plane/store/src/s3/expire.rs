@@ -172,18 +172,16 @@ async fn delete_unchanged(
     vault: &Vault,
     objects: &[ExpiredObject],
 ) -> Result<Vec<String>, StoreError> {
-    let names: BTreeSet<_> = objects.iter().map(|object| object.key.name()).collect();
+    let names: BTreeSet<_> = objects.iter().filter_map(|object| object.key.file_name()).collect();
     let files = load_live_files(tx, &vault.id, &Vec::from_iter(names)).await?;
     let author = Author::internal("control-plane");
     let (mut removal, mut drafts) = (Removal::default(), Vec::new());
     for ExpiredObject { key, unchanged, rule_id } in objects {
-        let mut draft = if key.is_folder() {
-            let marker = markers::find(tx, &vault.id, key).await?;
-            if unchanged.check(marker.as_ref()).is_err() {
-                continue;
-            }
+        let mut draft = if let Some(marker) = markers::find(tx, &vault.id, key).await?
+            && unchanged.check(Some(&marker)).is_ok()
+        {
             markers::delete(tx, vault, key, &author).await?
-        } else if let Some(file) = files.get(key.name().as_str())
+        } else if let Some(file) = key.file_name().and_then(|name| files.get(name.as_str()))
             && unchanged.evaluate(Some(file.validators())).is_ok()
         {
             removal.add(vault, file, &author)

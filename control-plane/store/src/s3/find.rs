@@ -90,15 +90,15 @@ impl Store {
         key: &ObjectKey,
     ) -> Result<Option<Object>, StoreError> {
         let connection = &mut *self.readers.acquire().await?;
-        if key.is_folder() {
-            return markers::find(connection, vault, key).await;
-        }
+        // The marker is read first, so that a concurrent upload of a body cannot make the object seem missing.
+        let marker = markers::find(connection, vault, key).await?;
+        let Some(name) = key.file_name() else { return Ok(marker) };
         let mut select = Statement::new(connection, SELECT_OBJECTS_SQL);
         select
             .push("r.number = f.current AND f.trashed_at_ms = 0 AND f.vault = ")
             .bind(vault.as_str());
-        select.push(" AND f.name = ").bind(key.name().as_str().as_bytes());
-        find_one(connection, select).await
+        select.push(" AND f.name = ").bind(name.as_str().as_bytes());
+        Ok(find_one(connection, select).await?.or(marker))
     }
 
     /// Looks up the location of one version's bytes.

@@ -1,11 +1,16 @@
 //! Folder markers: objects, usually empty, whose key ends in "/". They are not files, and exist only in the database.
+//!
+//! The same key with a body is a file, and a write of either form removes the other. If both exist, for example after a
+//! restore from the trash, the file is the object.
 
 use serde_json::json;
 use sqlx::AnyConnection;
 
 use super::{
+    delete::Removal,
     details::{StoredDetails, last_modified_ms, parse_key},
     model::{Object, ObjectKey, ObjectRefused, ObjectWrite},
+    versions::{LiveFile, load_live_files},
 };
 use crate::{
     Commit, Rollback, Store, StoreError, Tx, audit,
@@ -13,7 +18,7 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    files::{FileRefused, quota},
+    files::{FileRefused, deployed, quota},
     now_ms, sql, vaults,
     vaults::model::{Vault, VaultId},
 };
@@ -23,17 +28,21 @@ const MARKER_OVERHEAD_BYTES: usize = 64;
 
 type Row = (Vec<u8>, Vec<u8>, String, String, i64);
 
+/// Returns the marker with this key. A key that does not end in "/" costs no query.
 pub(super) async fn find(
     connection: &mut AnyConnection,
     vault: &VaultId,
     key: &ObjectKey,
 ) -> Result<Option<Object>, StoreError> {
+    if !key.is_folder() {
+        return Ok(None);
+    }
     let row: Option<Row> = sqlx::query_as(
         "SELECT spelling, body, etag, s3_details, changed_at_ms FROM folder_markers \
          WHERE vault = $1 AND name = $2",
     )
     .bind(vault.as_str())
-    .bind(key.name().as_str().as_bytes())
+    .bind(key.marker_name().as_str().as_bytes())
     .fetch_optional(connection)
     .await?;
     let Some((spelling, body, etag, details, changed_at_ms)) = row else { return Ok(None) };
@@ -58,14 +67,21 @@ pub(super) async fn delete(
     Ok(audit_draft(AuditAction::FILE_DELETE, vault, key, author))
 }
 
-/// Deletes a marker's row, and returns the bytes that this frees in the quotas.
-async fn remove_row(tx: &mut Tx, vault: &VaultId, key: &ObjectKey) -> Result<u64, StoreError> {
+/// Deletes the row of the marker with this key, if any, and returns the bytes that this frees in the quotas.
+pub(super) async fn remove_row(
+    tx: &mut Tx,
+    vault: &VaultId,
+    key: &ObjectKey,
+) -> Result<u64, StoreError> {
+    if !key.is_folder() {
+        return Ok(0);
+    }
     let charges = sqlx::query_as(
         "DELETE FROM folder_markers WHERE vault = $1 AND name = $2 \
          RETURNING created_by, charged_bytes",
     )
     .bind(vault.as_str())
-    .bind(key.name().as_str().as_bytes())
+    .bind(key.marker_name().as_str().as_bytes())
     .fetch_all(&mut **tx)
     .await?;
     quota::refund(tx, vault.as_str(), charges).await
@@ -85,8 +101,38 @@ pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<u64
 /// Builds an entry whose target is the vault. It causes no webhook event, because it names no file.
 fn audit_draft(action: AuditAction, vault: &Vault, key: &ObjectKey, author: &Author) -> AuditDraft {
     let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
-    let detail = json!({"vault": vault.name, "name": format!("{}/", key.name())});
+    let detail = json!({"vault": vault.name, "name": format!("{}/", key.marker_name())});
     AuditDraft { target: vault.id.to_string(), detail, ..draft }
+}
+
+/// Checks a write's conditions against the object that has its key: `file`, or else a marker.
+pub(super) async fn check_conditions(
+    tx: &mut Tx,
+    vault: &VaultId,
+    write: &ObjectWrite,
+    file: Option<&LiveFile>,
+) -> Result<Result<(), ObjectRefused>, StoreError> {
+    Ok(match file.filter(|file| !file.is_absent()) {
+        Some(file) => write.conditions.evaluate(Some(file.validators())),
+        None => write.conditions.check(find(tx, vault, &write.key).await?.as_ref()),
+    })
+}
+
+/// Deletes the file that a marker replaces, and returns the audit entry for that. The spool's sweep removes its pending bytes.
+async fn delete_file(
+    tx: &mut Tx,
+    vault: &Vault,
+    file: &LiveFile,
+    author: &Author,
+) -> Result<Result<AuditDraft, FileRefused>, StoreError> {
+    let on_site = deployed::find(tx, vault.id.as_str(), vec![file.name.as_str()]).await?;
+    if let Err(refused) = deployed::check(on_site.get(&file.name), author) {
+        return Ok(Err(refused));
+    }
+    let mut removal = Removal::default();
+    let draft = removal.add(vault, file, author);
+    removal.apply(tx, &vault.id).await?;
+    Ok(Ok(draft))
 }
 
 impl Store {
@@ -98,13 +144,22 @@ impl Store {
         body: &[u8],
         author: &Author,
     ) -> Result<Result<Object, ObjectRefused>, StoreError> {
-        let ObjectWrite { key, details, conditions } = write;
+        let ObjectWrite { key, details, .. } = write;
         self.transaction(None, |mut tx| async {
             let Some(mut vault) = vaults::load_and_lock(&mut tx, vault).await? else {
                 return Ok(Rollback(Err(ObjectRefused::File(FileRefused::NoVault))));
             };
-            if let Err(refused) = conditions.check(find(&mut tx, &vault.id, key).await?.as_ref()) {
+            let files = load_live_files(&mut tx, &vault.id, key.file_name().as_slice()).await?;
+            let file = files.values().next();
+            if let Err(refused) = check_conditions(&mut tx, &vault.id, write, file).await? {
                 return Ok(Rollback(Err(refused)));
+            }
+            let mut drafts = Vec::new();
+            if let Some(file) = file {
+                match delete_file(&mut tx, &vault, file, author).await? {
+                    Ok(draft) => drafts.push(draft),
+                    Err(refused) => return Ok(Rollback(Err(ObjectRefused::File(refused)))),
+                }
             }
             let (now, encoded) = (sql(now_ms()), StoredDetails::encode(details, ""));
             let charged =
@@ -119,7 +174,7 @@ impl Store {
                  VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
             )
             .bind(vault.id.as_str())
-            .bind(key.name().as_str().as_bytes())
+            .bind(key.marker_name().as_str().as_bytes())
             .bind(key.as_str().as_bytes())
             .bind(&details.etag)
             .bind(encoded)
@@ -129,8 +184,8 @@ impl Store {
             .bind(sql(charged))
             .execute(&mut *tx)
             .await?;
-            audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author)])
-                .await?;
+            drafts.push(audit_draft(AuditAction::FILE_UPLOAD, &vault, key, author));
+            audit::append(&mut tx, &drafts).await?;
             let object = Object {
                 key: key.as_str().to_owned(),
                 size: body.len() as u64,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wcdn_site::file_name_of_key;
 
 use crate::{
     audit::author::Author,
@@ -10,11 +11,14 @@ use crate::{
     vaults::model::VaultId,
 };
 
-/// A key that a vault can hold: a file name, or a folder marker, which is a file name followed by "/".
+/// A key that a vault can hold: a file name, optionally followed by "/".
+///
+/// A key that ends in "/" is stored as a folder marker if it is empty, and otherwise as a file inside the folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObjectKey {
     name: FileName,
-    is_folder: bool,
+    /// The normalized key without its final "/", if it has one.
+    folder: Option<FileName>,
     spelling: String,
 }
 
@@ -25,18 +29,34 @@ impl ObjectKey {
     /// The key is not a valid file name.
     pub fn parse(key: &str) -> Result<Self, InvalidFileName> {
         let folder = key.strip_suffix('/').filter(|folder| !folder.is_empty());
-        let name = FileName::parse(folder.unwrap_or(key))?;
-        Ok(Self { name, is_folder: folder.is_some(), spelling: key.to_owned() })
+        let folder = folder.map(FileName::parse).transpose()?;
+        let name = match &folder {
+            Some(folder) => {
+                FileName::parse(&file_name_of_key(key)).unwrap_or_else(|_| folder.clone())
+            }
+            None => FileName::parse(key)?,
+        };
+        Ok(Self { name, folder, spelling: key.to_owned() })
     }
 
-    /// Returns the normalized name, without the "/" of a folder marker.
+    /// Returns the normalized name of the object's file, or `None` if the key is so long that it can only be a folder marker.
+    pub fn file_name(&self) -> Option<&FileName> {
+        (self.folder.as_ref() != Some(&self.name)).then_some(&self.name)
+    }
+
+    /// Returns the name of the row of a folder marker with this key.
+    pub(super) fn marker_name(&self) -> &FileName {
+        self.folder.as_ref().unwrap_or(&self.name)
+    }
+
+    /// Like [`Self::file_name`], for an object that is known to be a file.
     pub fn name(&self) -> &FileName {
         &self.name
     }
 
     /// Returns whether the key ends in "/".
     pub fn is_folder(&self) -> bool {
-        self.is_folder
+        self.folder.is_some()
     }
 
     /// Returns the key as the client sent it.

@@ -15,7 +15,7 @@ use self::fields::Fields;
 pub(crate) use self::queue::PutQueue;
 use super::{
     details::CORRUPT_OBJECT_ERROR,
-    find,
+    find, markers,
     model::{ObjectRefused, ObjectWrite, WrittenObject},
     versions::{DroppedVersions, LiveFile, StoredVersion, load_current_versions, load_live_files},
 };
@@ -212,9 +212,8 @@ async fn accept<'a>(
     put: &'a Put,
     mut existing: Option<&'a LiveFile>,
 ) -> Result<Result<AcceptedPut<'a>, ObjectRefused>, StoreError> {
-    let present = existing.filter(|file| !file.is_absent());
     if let Some(write) = &put.write
-        && let Err(refused) = write.conditions.evaluate(present.map(LiveFile::validators))
+        && let Err(refused) = markers::check_conditions(tx, &vault.id, write, existing).await?
     {
         return Ok(Err(refused));
     }
@@ -248,6 +247,11 @@ async fn apply(
     puts: &[AcceptedPut<'_>],
     on_site: &BTreeMap<String, SiteFile>,
 ) -> Result<Result<BTreeMap<FileId, (File, WrittenObject)>, FileRefused>, StoreError> {
+    for accepted in puts {
+        if let Some(write) = &accepted.put.write {
+            markers::remove_row(tx, &vault.id, &write.key).await?;
+        }
+    }
     let blobs = rows::write_blobs(tx, vault, puts).await?;
     rows::inherit_batch_deadlines(tx, puts, &blobs).await?;
     rows::write_files(tx, puts).await?;

@@ -8,7 +8,8 @@ fn with_url<T>(url: &str, f: impl FnOnce(RequestUrl<'_>) -> T) -> T {
     let (scheme, rest) =
         url.split_once("://").filter(|_| !url.starts_with('/')).unwrap_or(("https", url));
     let (host, raw_path) = rest.split_at(rest.find('/').unwrap());
-    let path = &merge_slashes(percent_decode_str(raw_path).decode_utf8().unwrap());
+    let path =
+        &merge_slashes(remove_dot_segments(percent_decode_str(raw_path).decode_utf8().unwrap()));
     f(RequestUrl { path, raw_path, host, is_https: scheme == "https" })
 }
 
@@ -30,6 +31,8 @@ fn redirects_match_hosts_and_keep_the_encoding_of_captures() {
         ("/* /:splat", "/a//b%2Fc", "none"),
         ("/:x /y\n/staff/* /denied 403!", "/staff%2Fa", "403 denied"),
         ("/staff/* /denied 403!", "//staff//a", "403 denied"),
+        ("/staff/* /denied 403!", "/./staff/%2e/a", "403 denied"),
+        ("/:a/:b /two\n/:a /one/:a", "/./x", "301 /one/x"),
         ("/staff/* 200!", "/staff/a", "200 staff/a"),
         ("/old /new\u{a0}302", "/old", "302 /new"),
         ("\u{a0}# note\n\u{200b}/o\u{ad}ld\u{2003}/new\u{feff}", "/old", "301 /new"),

@@ -7,7 +7,7 @@ use wcdn_proto::{VaultUrl, site::is_asset_path};
 use wcdn_site::{
     MatchedRule, REDIRECTS, RequestUrl, Rules, candidate_names,
     deploy::{Selection, select},
-    merge_slashes,
+    merge_slashes, remove_dot_segments,
 };
 use wcdn_store::sites::model::{Deploy, Site};
 
@@ -28,7 +28,7 @@ impl Explainer<'_> {
         let store = self.store;
         let requested = report.url.clone();
         let Ok(path) = address::decoded_path(&requested) else { return Ok(()) };
-        let path = merge_slashes(path.into()).into_owned();
+        let path = merge_slashes(remove_dot_segments(path.into())).into_owned();
         let url = RequestUrl {
             path: &path,
             raw_path: requested.path(),

@@ -1,7 +1,7 @@
 //! Named, signed and S3 URLs.
 
 use wcdn_proto::link::Link;
-use wcdn_site::{PathResolution, RequestUrl, candidate_names};
+use wcdn_site::{PathResolution, RequestUrl, candidate_names, file_name_of_key};
 use wcdn_store::{
     files::model::{File, FileName},
     vaults::{
@@ -61,7 +61,7 @@ impl Explainer<'_> {
         let is_denied = explain_access(report, parts);
         let found = match vault.settings.is_site {
             true => Box::pin(self.find_website_file(report, &vault, parts)).await?,
-            false => self.find_file(&vault, &parts.name).await?,
+            false => self.find_file(&vault, &file_name_of_key(&parts.name)).await?,
         };
         if report.redirect_target().is_some() {
             return Ok(());
@@ -96,7 +96,7 @@ impl Explainer<'_> {
             return Ok(());
         };
         report.response.vault.clone_from(&vault.name);
-        match self.find_file(&vault, key).await? {
+        match self.find_file(&vault, &file_name_of_key(key)).await? {
             Some(found) => self.explain_version(report, &vault, &found, None).await?,
             None => report.note(format!("The vault has no file named {key:?}.")),
         }
@@ -154,9 +154,10 @@ impl Explainer<'_> {
             }
             return Ok(None);
         }
-        let own_names = candidate_names(&parts.name);
+        let mut own_names = candidate_names(&parts.name);
+        own_names.push(file_name_of_key(&parts.name).into_owned());
         let targets = rule.as_ref().map(|rule| candidate_names(&rule.target)).unwrap_or_default();
-        let mut names = PathResolution::new(&rules, url, query).names();
+        let mut names = PathResolution::new(&rules, url, query).with_folder_objects().names();
         names.retain(|name| own_names.contains(name) || targets.contains(name));
         let mut found = None;
         for name in names {

@@ -29,7 +29,7 @@ use crate::{
 /// Size above which a write's conditions are also checked before its body is received.
 const EARLY_CONDITION_BYTES: u64 = 1 << 20;
 
-/// Maximum size of a folder marker, whose bytes are kept in the database.
+/// Maximum size of a folder marker, whose bytes are kept in the database. Only a key that is too long for a file has any.
 const MAX_MARKER_BYTES: u64 = 1 << 10;
 
 /// Returns the size in bytes of the largest object that the caller may write.
@@ -48,7 +48,9 @@ pub fn check_upload(
     key: &str,
     size: Option<u64>,
 ) -> S3Result<()> {
-    if ObjectKey::parse(key)?.is_folder() && size.is_some_and(|size| size > MAX_MARKER_BYTES) {
+    if ObjectKey::parse(key)?.file_name().is_none()
+        && size.is_some_and(|size| size > MAX_MARKER_BYTES)
+    {
         return Err(marker_too_large());
     }
     let checked = s3.intake.check_size_limits(vault, max_size(s3, caller), size.unwrap_or(0));
@@ -130,7 +132,8 @@ impl Upload {
     }
 
     async fn receive(mut self, mut payload: Payload) -> S3Result<Object> {
-        if self.write.key.is_folder() {
+        let key = &self.write.key;
+        if key.is_folder() && (payload.size == Some(0) || key.file_name().is_none()) {
             return self.put_folder_marker(payload).await;
         }
         let intake = self.s3.intake.clone();
@@ -215,12 +218,16 @@ impl Upload {
         }
         if self.spec.needs_encryption() && !body.is_empty() {
             return Err(S3Code::InvalidArgument.error(
-                "a key that ends in \"/\" is a folder marker, which must be empty with encryption",
+                "with encryption, a key above 1,013 bytes that ends in \"/\" can have no body",
             ));
         }
         self.record_digests(&payload);
         let (store, spec) = (&self.s3.records.store, &self.spec);
-        Ok(store.put_folder_marker(&spec.vault.id, &self.write, &body, &spec.author).await??)
+        let marker =
+            store.put_folder_marker(&spec.vault.id, &self.write, &body, &spec.author).await??;
+        // The marker may have replaced a file that edges serve.
+        self.s3.records.log.names.wake();
+        Ok(marker)
     }
 
     async fn commit(self, version: NewVersion) -> S3Result<Object> {
@@ -278,7 +285,7 @@ pub(super) fn declared_type(attributes: &ObjectAttributes) -> &str {
 
 fn marker_too_large() -> S3Error {
     S3Code::InvalidArgument
-        .error("a key that ends in \"/\" is a folder marker, and can hold at most 1 KiB")
+        .error("a key above 1,013 bytes that ends in \"/\" can hold at most 1 KiB")
 }
 
 fn stalled() -> S3Error {

@@ -18,6 +18,7 @@ on_both!(
     overwrites_and_deletions_drop_only_what_s3_wrote,
     concurrent_writes_commit_together_and_fail_separately,
     markers_and_cors_rules_belong_to_their_bucket,
+    a_key_that_ends_in_a_slash_is_one_object_with_or_without_a_body,
 );
 
 async fn details_follow_the_current_version_through_other_apis(on: Backend) {
@@ -195,4 +196,31 @@ async fn markers_and_cors_rules_belong_to_their_bucket(on: Backend) {
     assert_eq!(bucket.count("SELECT COUNT(*) FROM folder_markers").await, 0);
     let refused = bucket.put_if("a", 1, WriteConditions::default()).await;
     assert_eq!(refused.unwrap_err(), File(FileRefused::NoVault));
+}
+
+async fn a_key_that_ends_in_a_slash_is_one_object_with_or_without_a_body(on: Backend) {
+    let (_fresh, bucket) = Bucket::open(on).await;
+    bucket.put_marker("dir/").await;
+    let refused = bucket.put_if("dir/", 1, if_none_match("*")).await;
+    assert_eq!(refused.unwrap_err(), PreconditionFailed);
+    let page = bucket.put_if("dir/", 1, if_match("e0")).await.unwrap().object;
+    assert_eq!(page.key, "dir/");
+    assert_eq!(bucket.find("dir/").await, Some(page));
+    assert_eq!(bucket.find("dir").await, None);
+    assert_eq!(bucket.count("SELECT COUNT(*) FROM folder_markers").await, 0);
+
+    let marker = bucket.put_marker("dir/").await;
+    assert_eq!(bucket.find("dir/").await, Some(marker));
+    bucket.put("dir/", 2).await;
+    assert_eq!(bucket.delete(&[("dir/", if_match("e2"))]).await.results, [Ok(())]);
+    assert_eq!(bucket.usage().await, (0, 0));
+
+    // A key that is too long for a file must not select the file with the folder's name.
+    let folder = "a/".repeat(510);
+    let file = folder.trim_end_matches('/');
+    bucket.put(file, 3).await;
+    let marker = bucket.put_marker(&folder).await;
+    assert_eq!(bucket.find(&folder).await, Some(marker));
+    bucket.delete(&[(folder.as_str(), if_match("*"))]).await;
+    assert!(bucket.find(file).await.is_some());
 }

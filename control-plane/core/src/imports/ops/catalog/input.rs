@@ -142,7 +142,7 @@ impl CatalogFile {
         let entry = &record.entry;
         let name = parse::file_name(&entry.name.0)?;
         let key = ObjectKey::parse(&entry.spelling.as_ref().unwrap_or(&entry.name).0).ok();
-        let key = key.filter(|key| *key.name() == name && !key.is_folder());
+        let key = key.filter(|key| key.file_name() == Some(&name));
         let metadata: BTreeMap<String, String> =
             parse_nested_json(&entry.metadata).ok_or_else(|| damaged("metadata field"))?;
         let mut ordered = Vec::from_iter(&record.versions);

@@ -7,7 +7,7 @@ use wcdn_proto::{ContentId, RemovalTarget, pb::edge::v1::SiteRoute};
 use wcdn_site::{
     RequestUrl, Rules,
     deploy::{self, Selection},
-    merge_slashes,
+    merge_slashes, remove_dot_segments,
 };
 use wcdn_store::{Store, StoreError, sites::manifests::Manifest, vaults::model::Vault};
 
@@ -50,8 +50,11 @@ impl DeployFiles {
                 .map_err(|_| address::REDIRECTS_ELSEWHERE)?;
         }
         for _ in 0..=MAX_REDIRECTS {
-            let (path, query) =
-                (merge_slashes(address::decoded_path(&url)?.into()).into_owned(), url.query());
+            let (path, query) = (
+                merge_slashes(remove_dot_segments(address::decoded_path(&url)?.into()))
+                    .into_owned(),
+                url.query(),
+            );
             let is_https = self.route.force_https || url.scheme() == "https";
             let requested = RequestUrl {
                 path: &path,

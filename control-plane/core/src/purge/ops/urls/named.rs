@@ -11,6 +11,7 @@ use wcdn_proto::{
     link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope},
     pb::admin::v1::VersionState,
 };
+use wcdn_site::{file_name_of_key, remove_dot_segments};
 use wcdn_store::{
     s3::model::ObjectKey,
     vaults::model::{Vault, VaultAccessPolicy, VaultId},
@@ -54,14 +55,17 @@ impl UrlResolver<'_> {
         if covers.is_none() {
             self.check_may_see_ids(&vault)?;
         }
+        let file_name = file_name_of_key(&parts.name);
+        let is_folder = parts.name.is_empty() || parts.name.ends_with('/');
         let found = match vault.settings.is_site {
             true => self.resolve_site_content(&vault.id, &parts, covers).await?,
+            // A signed folder URL selects all files of the folder, even if the folder's own key has a body.
+            false if is_folder && matches!(covers, Some(SignedUrlScope::Folder(_))) => None,
             false => {
-                self.find_file_content(&vault.id, &parts.name, parts.requested_file_version())
+                self.find_file_content(&vault.id, &file_name, parts.requested_file_version())
                     .await?
             }
         };
-        let is_folder = parts.name.is_empty() || parts.name.ends_with('/');
         let mut contents: Vec<_> = match (found, covers) {
             (None, Some(SignedUrlScope::Folder(_))) if is_folder => {
                 self.list_folder_content(&vault.id, &parts.name).await
@@ -82,7 +86,7 @@ impl UrlResolver<'_> {
             contents.extend(pending.and_then(|it| it.version.removal_target()));
             contents.extend(
                 store
-                    .in_time(store.content_for_name(&vault.id, &parts.name, None))
+                    .in_time(store.content_for_name(&vault.id, &file_name, None))
                     .await?
                     .map(|it| it.0),
             );
@@ -192,7 +196,7 @@ impl UrlParts {
         Some(Self {
             link,
             vault: percent_decode_utf8(vault)?,
-            name: percent_decode_utf8(name)?,
+            name: remove_dot_segments(percent_decode_utf8(name)?.into()).into_owned(),
             query,
         })
     }

@@ -54,7 +54,7 @@ impl UrlResolver<'_> {
             url.name.split('/').take(depth.into()).flat_map(|part| [part, "/"]).collect();
         for _ in 0..=MAX_REDIRECTS {
             let (mut search, mut found) =
-                (PathResolution::new(rules, &path, query.as_deref()), None);
+                (PathResolution::new(rules, &path, query.as_deref()).with_folder_objects(), None);
             let to = loop {
                 match search.next(found.is_some()) {
                     Step::Look(name) => {
