@@ -18,7 +18,11 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("daemon", &["types"]),
     ("acme", &["daemon"]),
     ("disk", &["types"]),
-    ("node", &["walrus", "site", "gossip", "acme", "disk", "crypto", "failure-report"]),
+    ("transport", &["daemon"]),
+    (
+        "node",
+        &["walrus", "site", "gossip", "acme", "disk", "transport", "crypto", "failure-report"],
+    ),
     ("proto", &["types"]),
     ("json", &["proto"]),
     ("wcdn", &["json", "site", "walrus", "crypto"]),

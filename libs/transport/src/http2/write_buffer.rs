@@ -1,0 +1,280 @@
+//! Batches the writes of an HTTP/2 connection.
+//!
+//! `h2` flushes after each DATA frame, which would cost a system call and a packet per response. This buffer is
+//! sent when it is full, or after the connection has been polled. A TLS stream has its own buffer, so its writes
+//! pass through and only the flush is deferred.
+
+use std::{
+    future::Future,
+    io::{self, IoSlice},
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, ready},
+};
+
+use hyper::rt::{Read, ReadBufCursor, Write};
+use parking_lot::Mutex;
+
+use crate::streams::Streams;
+
+/// Buffer size. It is small because no memory budget accounts for it.
+const CAPACITY: usize = 64 << 10;
+
+/// A stream with batched writes. Clones share the stream.
+#[derive(Debug)]
+pub(crate) struct WriteBuffer<S, T>(Arc<Mutex<Buffered<S, T>>>);
+
+#[derive(Debug)]
+struct Buffered<S, T> {
+    stream: S,
+    /// Whether `stream` buffers writes itself. If so, `bytes` stays empty.
+    passes_through: bool,
+    /// Buffered data, of which the first `sent` bytes have been written.
+    bytes: Vec<u8>,
+    sent: usize,
+    /// Whether any data may not have reached the socket yet.
+    has_unsent: bool,
+    /// Whether the last send found the socket full.
+    is_full: bool,
+    /// A write error that the next flush reports.
+    failure: Option<io::Error>,
+    /// Notified after each complete flush, because unflushed responses can still be revoked.
+    streams: Arc<Streams<T>>,
+}
+
+/// A connection future that flushes its [`WriteBuffer`] after each poll.
+#[derive(Debug)]
+pub(crate) struct Flushing<C, S, T> {
+    pub(crate) connection: C,
+    stream: WriteBuffer<S, T>,
+}
+
+impl<S, T> Clone for WriteBuffer<S, T> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<S, T> WriteBuffer<S, T> {
+    pub(crate) fn new(stream: S, streams: Arc<Streams<T>>) -> Self {
+        Self(Arc::new(Mutex::new(Buffered {
+            stream,
+            passes_through: false,
+            bytes: Vec::new(),
+            sent: 0,
+            has_unsent: false,
+            is_full: false,
+            failure: None,
+            streams,
+        })))
+    }
+
+    /// Wraps a stream that buffers writes until it is flushed.
+    pub(crate) fn over_buffered(stream: S, streams: Arc<Streams<T>>) -> Self {
+        let buffer = Self::new(stream, streams);
+        buffer.0.lock().passes_through = true;
+        buffer
+    }
+
+    /// Wraps the connection that writes to this buffer.
+    pub(crate) fn flush_after<C>(self, connection: C) -> Flushing<C, S, T> {
+        Flushing { connection, stream: self }
+    }
+}
+
+impl<S: Write + Unpin, T> Buffered<S, T> {
+    /// Writes and flushes all buffered data.
+    fn send(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.is_full = true;
+        while self.sent < self.bytes.len() {
+            let rest = &self.bytes[self.sent..];
+            match ready!(Pin::new(&mut self.stream).poll_write(cx, rest))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                sent => self.sent += sent,
+            }
+        }
+        self.bytes = Vec::new();
+        self.sent = 0;
+        ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+        self.has_unsent = false;
+        self.is_full = false;
+        self.streams.record_flush();
+        Poll::Ready(Ok(()))
+    }
+
+    fn push(&mut self, bytes: &[u8]) -> usize {
+        if self.bytes.is_empty() {
+            self.bytes.reserve_exact(CAPACITY);
+        }
+        let taken = bytes.len().min(CAPACITY - self.bytes.len());
+        self.bytes.extend_from_slice(&bytes[..taken]);
+        taken
+    }
+}
+
+impl<C, S, T> Future for Flushing<C, S, T>
+where
+    C: Future + Unpin,
+    S: Write + Unpin,
+{
+    type Output = C::Output;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let ended = Pin::new(&mut self.connection).poll(cx);
+        if ended.is_pending() {
+            let mut buffered = self.stream.0.lock();
+            if buffered.has_unsent
+                && let Poll::Ready(Err(error)) = buffered.send(cx)
+            {
+                buffered.failure = Some(error);
+                cx.waker().wake_by_ref();
+            }
+        }
+        ended
+    }
+}
+
+impl<S: Read + Unpin, T> Read for WriteBuffer<S, T> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: ReadBufCursor<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0.lock().stream).poll_read(cx, buffer)
+    }
+}
+
+impl<S: Write + Unpin, T> Write for WriteBuffer<S, T> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let mut buffered = self.0.lock();
+        if buffered.is_full || buffered.bytes.len() == CAPACITY {
+            ready!(buffered.send(cx))?;
+        }
+        buffered.has_unsent = true;
+        if buffered.passes_through {
+            return Pin::new(&mut buffered.stream).poll_write_vectored(cx, slices);
+        }
+        Poll::Ready(Ok(slices.iter().map(|slice| buffered.push(slice)).sum()))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    /// Only reports an earlier write error. [`Flushing`] does the real flush.
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(self.0.lock().failure.take().map_or(Ok(()), Err))
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let mut buffered = self.0.lock();
+        ready!(buffered.send(cx))?;
+        Pin::new(&mut buffered.stream).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        future::{pending, poll_fn},
+        task::Waker,
+    };
+
+    use hyper_util::rt::TokioIo;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
+
+    use super::*;
+
+    /// A mock socket that records each write, or fails if it is closed.
+    #[derive(Debug, Default)]
+    struct Socket {
+        writes: Vec<Vec<u8>>,
+        is_closed: bool,
+    }
+
+    impl Write for Socket {
+        fn poll_write(
+            mut self: Pin<&mut Self>,
+            _: &mut Context<'_>,
+            bytes: &[u8],
+        ) -> Poll<io::Result<usize>> {
+            if self.is_closed {
+                return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+            }
+            self.writes.push(bytes.to_vec());
+            Poll::Ready(Ok(bytes.len()))
+        }
+
+        fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+            Poll::Ready(Ok(()))
+        }
+
+        fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+            Poll::Ready(Ok(()))
+        }
+    }
+
+    /// Writes three frames, flushes after each, and then waits forever.
+    async fn three_frames(mut stream: WriteBuffer<Socket, ()>) -> io::Result<()> {
+        for frame in [b"one", b"two", b"six"] {
+            let taken = poll_fn(|cx| Pin::new(&mut stream).poll_write(cx, frame)).await?;
+            assert_eq!(taken, frame.len());
+            poll_fn(|cx| Pin::new(&mut stream).poll_flush(cx)).await?;
+        }
+        pending::<()>().await;
+        Ok(())
+    }
+
+    #[test]
+    fn separately_flushed_frames_share_one_write() {
+        let stream = WriteBuffer::new(Socket::default(), Arc::default());
+        let mut sending = stream.clone().flush_after(Box::pin(three_frames(stream.clone())));
+        let polled = Pin::new(&mut sending).poll(&mut Context::from_waker(Waker::noop()));
+        assert!(polled.is_pending());
+        assert_eq!(stream.0.lock().stream.writes, [b"onetwosix"]);
+    }
+
+    #[test]
+    fn connection_is_notified_when_its_client_disconnects() {
+        let mut stream =
+            WriteBuffer::new(Socket { is_closed: true, ..Socket::default() }, Arc::default());
+        let mut sending = stream.clone().flush_after(Box::pin(three_frames(stream.clone())));
+        let mut cx = Context::from_waker(Waker::noop());
+        assert!(Pin::new(&mut sending).poll(&mut cx).is_pending());
+        let Poll::Ready(result) = Pin::new(&mut stream).poll_flush(&mut cx) else { panic!() };
+        assert_eq!(result.unwrap_err().kind(), io::ErrorKind::BrokenPipe);
+    }
+
+    #[tokio::test]
+    async fn slow_reader_gets_all_bytes_in_order() {
+        let (mut client, server) = duplex(1_000);
+        let numbers = 0..u64::try_from(CAPACITY).unwrap() / 2;
+        let sent: Vec<u8> = numbers.flat_map(u64::to_le_bytes).collect();
+        let stream = WriteBuffer::<_, ()>::new(TokioIo::new(server), Arc::default());
+        let mut writer = TokioIo::new(stream.clone());
+        let writing = async {
+            for frame in sent.chunks(16_393) {
+                writer.write_all(frame).await?;
+                writer.flush().await?;
+            }
+            writer.shutdown().await
+        };
+        let mut read = Vec::new();
+        let (written, ended) =
+            tokio::join!(stream.flush_after(Box::pin(writing)), client.read_to_end(&mut read));
+        written.and(ended).unwrap();
+        assert_eq!(read, sent);
+    }
+}
