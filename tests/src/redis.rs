@@ -1,9 +1,6 @@
 //! Real Redis servers and clusters, and what may befall them.
 
-use std::{
-    path::{Path, PathBuf},
-    process::{Command, Stdio},
-};
+use std::path::PathBuf;
 
 use bytes::Bytes;
 use redis::{Cmd, FromRedisValue, aio::MultiplexedConnection};
@@ -14,10 +11,12 @@ use wcdn_dev::{
 };
 use wcdn_proto::{BlobId, Span};
 
+pub use cluster::RedisCluster;
 pub use pair::RedisPair;
 
 use crate::signal::Signal;
 
+mod cluster;
 mod pair;
 
 /// One server, and a cluster key to go with it.
@@ -173,116 +172,4 @@ pub fn record_key(id: &BlobId) -> String {
 /// Where a slice of its body stands.
 pub fn slice_key(id: &BlobId, slice: usize) -> String {
     format!("wcdn:{{0:{id}}}:w:{slice}")
-}
-
-/// Six servers: three masters, each with a replica.
-#[derive(Debug)]
-pub struct RedisCluster {
-    servers: Vec<Option<RedisServer>>,
-    ports: Vec<u16>,
-    home: TempDir,
-}
-
-impl RedisCluster {
-    /// Starts it, and waits until every node serves and every replica has its master's data.
-    ///
-    /// # Panics
-    /// When it does not come up.
-    pub async fn start() -> Self {
-        let home = tempfile::tempdir().expect("a temporary folder");
-        write_cluster_key(&home.path().join("cluster.key")).expect("a key");
-        let (mut servers, mut ports) = (Vec::new(), Vec::new());
-        for _ in 0..6 {
-            let (server, port) = cluster_node(home.path()).await;
-            servers.push(Some(server));
-            ports.push(port);
-        }
-        let nodes: Vec<String> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        let created = Command::new("redis-cli")
-            .args(["--cluster", "create"])
-            .args(&nodes)
-            .args(["--cluster-replicas", "1", "--cluster-yes"])
-            .stdout(Stdio::null())
-            .status();
-        assert!(created.expect("redis-cli runs").success(), "the cluster is created");
-        let cluster = Self { servers, ports, home };
-        for n in 0..6 {
-            crate::eventually("the cluster serves", || async {
-                let info = cluster.cli(n, &["cluster", "info"]);
-                let replication = cluster.cli(n, &["info", "replication"]);
-                info.contains("cluster_state:ok")
-                    && info.contains("cluster_known_nodes:6")
-                    && (replication.contains("role:master")
-                        || replication.contains("master_link_status:up"))
-            })
-            .await;
-        }
-        cluster
-    }
-
-    /// Makes every edge of a system use it.
-    pub fn serve(&self, topology: &mut Topology) {
-        let url = |port: &u16| format!("redis://127.0.0.1:{port}");
-        topology.edge.redis.urls = self.ports.iter().map(url).collect();
-        topology.edge.redis.cluster = true;
-        topology.edge.cluster.key_file = Some(self.home.path().join("cluster.key"));
-    }
-
-    /// What `redis-cli` says, asked of node `n`.
-    ///
-    /// # Panics
-    /// When there is no `redis-cli`.
-    pub fn cli(&self, n: usize, arguments: &[&str]) -> String {
-        let port = self.ports[n].to_string();
-        let output = Command::new("redis-cli").args(["-p", &port]).args(arguments).output();
-        String::from_utf8_lossy(&output.expect("redis-cli runs").stdout).into_owned()
-    }
-
-    /// Nodes that are masters now.
-    pub fn masters(&self) -> Vec<usize> {
-        let alive = (0..6).filter(|n| self.servers[*n].is_some());
-        alive.filter(|n| self.cli(*n, &["info", "replication"]).contains("role:master")).collect()
-    }
-
-    /// Kills node `n`.
-    pub fn kill(&mut self, n: usize) {
-        self.servers[n] = None;
-    }
-
-    /// The name by which nodes of the cluster know node `n`.
-    pub fn node_id(&self, n: usize) -> String {
-        self.cli(n, &["cluster", "myid"]).trim().to_owned()
-    }
-
-    /// The port of node `n`.
-    pub fn port(&self, n: usize) -> u16 {
-        self.ports[n]
-    }
-}
-
-/// A node on a port that was free a moment ago; should somebody else have taken it, on another.
-async fn cluster_node(home: &Path) -> (RedisServer, u16) {
-    for _ in 0..20 {
-        let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let port = free.local_addr().expect("an address").port();
-        // The bus of a cluster listens on a port of its own, by default 10,000 above.
-        let bus = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let bus_port = bus.local_addr().expect("an address").port().to_string();
-        drop((free, bus));
-        let dir = home.join(port.to_string());
-        let options = [
-            "--cluster-enabled",
-            "yes",
-            "--cluster-node-timeout",
-            "1500",
-            "--cluster-port",
-            &bus_port,
-            "--repl-diskless-sync-delay",
-            "0",
-        ];
-        if let Ok(server) = RedisServer::start(RedisAddress::Port(port), &dir, &options).await {
-            return (server, port);
-        }
-    }
-    panic!("no port for a node of a Redis Cluster")
 }

@@ -1,11 +1,8 @@
 //! A Redis Cluster in bad weather, under load: viewers see none of it.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
 };
 
 use bytes::Bytes;
@@ -117,18 +114,7 @@ async fn slots_that_move_between_masters_under_load_are_followed() {
     let (fleet, load) = before_cluster(&cluster).await;
     load.serves(30).await;
     let masters = cluster.masters();
-    let (from, to) = (masters[0], masters[1]);
-    let address = format!("127.0.0.1:{}", cluster.port(from));
-    let (from, to) = (cluster.node_id(from), cluster.node_id(to));
-    let moving = tokio::task::spawn_blocking(move || {
-        std::process::Command::new("redis-cli")
-            .args(["--cluster", "reshard", &address, "--cluster-from", &from, "--cluster-to", &to])
-            .args(["--cluster-slots", "2000", "--cluster-yes"])
-            .stdout(std::process::Stdio::null())
-            .status()
-    });
-    let moved = tokio::time::timeout(Duration::from_secs(120), moving).await;
-    assert!(moved.expect("in time").unwrap().unwrap().success(), "2,000 slots have moved");
+    cluster.reshard(masters[0], masters[1], 2_000).await;
     load.serves(50).await;
     load.end().await;
     eventually("all of it is used", || async { fleet.metric(AVAILABLE, "").await == 1.0 }).await;
