@@ -15,7 +15,7 @@ use std::{
 
 use http::{HeaderMap, Response, StatusCode, header};
 use tokio::time::{Instant, sleep};
-use wcdn_types::BlobId;
+use wcdn_types::{BlobId, QuiltPatchId};
 
 use super::{
     Aggregator, AggregatorError, BlobResponse, InvalidAnswer, error::reason, etag,
@@ -185,6 +185,26 @@ impl Aggregator {
         match response.status() {
             StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, &range),
             StatusCode::OK => Err(InvalidAnswer::IgnoredRange.into()),
+            _ => Err(AggregatorError::read(response).await),
+        }
+    }
+
+    /// Reads `range` of a file in a quilt. The range must end within the file.
+    ///
+    /// WCDN edges support ranges on this route. Other servers may return the whole file, and
+    /// [`BlobResponse::offset`] is then 0.
+    ///
+    /// # Errors
+    /// [`AggregatorError`].
+    pub async fn file_part(
+        &self,
+        id: &QuiltPatchId,
+        range: RangeInclusive<u64>,
+    ) -> Result<BlobResponse, AggregatorError> {
+        let response = self.get(&format!("/v1/blobs/by-quilt-patch-id/{id}"), Some(&range)).await?;
+        match response.status() {
+            StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, &range),
+            StatusCode::OK => BlobResponse::whole(response),
             _ => Err(AggregatorError::read(response).await),
         }
     }

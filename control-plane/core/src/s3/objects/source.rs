@@ -6,7 +6,8 @@ use std::{
 };
 
 use bytes::{Buf as _, Bytes};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::DropGuard;
 use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 use wcdn_store::{files::model::Version, s3::model::ObjectContent};
 use wcdn_walrus::{Aggregator, BlobResponse};
@@ -29,6 +30,9 @@ const AGGREGATOR_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// How often a read reconnects to a source that had been sending data. Edges close the connections of slow readers.
 const MAX_RECONNECTS: u32 = 3;
+
+/// Age from which a transfer that made progress resets that count, so that a slow download can last as long as it needs.
+const LONG_TRANSFER: Duration = Duration::from_secs(30);
 
 /// Maximum number of edges that one read searches for an expired object.
 const MAX_EDGES_FOR_EXPIRED: usize = 16;
@@ -67,8 +71,12 @@ pub(super) struct SourceReader {
     remotes: Option<VecDeque<Remote>>,
     /// The open spool entry, which stays readable if the object is overwritten or published meanwhile.
     spool_file: Option<Arc<File>>,
+    /// The lease that does the same for an entry in the database.
+    spool_lease: Option<DropGuard>,
     transfer: Option<Transfer>,
     reconnects: u32,
+    /// The highest offset at which a source has failed.
+    furthest_failure: u64,
 }
 
 #[derive(Clone)]
@@ -86,6 +94,7 @@ struct Transfer {
     /// Bytes to discard, from a source that ignored the range.
     skip: u64,
     has_delivered: bool,
+    started: Instant,
 }
 
 impl SourceReader {
@@ -97,8 +106,10 @@ impl SourceReader {
             needs_trusted_source: false,
             remotes: None,
             spool_file: None,
+            spool_lease: None,
             transfer: None,
             reconnects: 0,
+            furthest_failure: 0,
         }
     }
 
@@ -140,6 +151,12 @@ impl SourceReader {
                     tracing::debug!(%file, error, "cannot read an S3 object from this source");
                 }
             }
+            let was_long =
+                self.transfer.as_ref().is_some_and(|it| it.started.elapsed() >= LONG_TRANSFER);
+            if was_long && self.remaining.start > self.furthest_failure {
+                self.reconnects = 0;
+            }
+            self.furthest_failure = self.furthest_failure.max(self.remaining.start);
             let has_delivered = self.transfer.take().is_some_and(|it| it.has_delivered);
             if has_delivered && self.reconnects < MAX_RECONNECTS {
                 self.reconnects += 1;
@@ -165,7 +182,11 @@ impl SourceReader {
     fn drop_source(&mut self) {
         match &mut self.remotes {
             Some(remotes) => drop(remotes.pop_front()),
-            None => (self.content.spool, self.spool_file) = (None, None),
+            None => {
+                self.content.spool = None;
+                self.spool_file = None;
+                self.spool_lease = None;
+            }
         }
     }
 
@@ -174,6 +195,10 @@ impl SourceReader {
         let length = usize::try_from(max_len.min(SPOOL_CHUNK_BYTES))?;
         if self.spool_file.is_none() && offset + (length as u64) < self.remaining.end {
             self.spool_file = spool.open_entry_in_place(name).await?.map(Arc::new);
+            if self.spool_file.is_none() && self.spool_lease.is_none() {
+                self.spool_lease =
+                    Some(self.s3.intake.lease_entry(name, self.content.version.size));
+            }
         }
         let chunk = match self.spool_file.clone() {
             None => spool.read(name, offset, length).await?,
@@ -263,6 +288,9 @@ impl Remote {
         }
         let part = range.start..=range.end - 1;
         let response = match &self.content {
+            ContentId::Patch(id) if self.is_edge && range != (0..size) => {
+                self.client.file_part(id, part).await?
+            }
             ContentId::Patch(id) => self.client.file(id).await?,
             ContentId::Blob(id) if range == (0..size) => self.client.blob(id).await?,
             ContentId::Blob(id) if self.is_edge => self.client.blob_range(id, part).await?,
@@ -273,7 +301,13 @@ impl Remote {
         }
         let skip = range.start.checked_sub(response.offset()).filter(|_| response.total() == size);
         let skip = skip.ok_or("the response has the wrong size or offset")?;
-        Ok(Transfer { response, buffer: Bytes::new(), skip, has_delivered: false })
+        Ok(Transfer {
+            response,
+            buffer: Bytes::new(),
+            skip,
+            has_delivered: false,
+            started: Instant::now(),
+        })
     }
 }
 
