@@ -218,6 +218,8 @@ type Failure = Box<dyn std::error::Error + Send + Sync>;
 impl Connection {
     async fn run(self, mut stream: TcpStream) -> Result<(), Failure> {
         stream.set_nodelay(true)?;
+        #[cfg(target_os = "linux")]
+        super::timeouts::limit_unsent_bytes(&stream);
         let (peer, _permit, excess) = self.clients.admit_with_excess(&mut stream).await?;
         match self.acceptor.clone() {
             Some(acceptor) => {
