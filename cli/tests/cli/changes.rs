@@ -1,7 +1,6 @@
 //! Purge, block, unblock, barrier, and receipts that are there already.
 
 use serde_json::json;
-use tokio::net::TcpListener;
 use wcdn_proto::{
     BlobId,
     pb::{
@@ -74,9 +73,10 @@ async fn a_change_whose_answer_was_lost_is_sent_again_under_the_same_token() {
 #[tokio::test]
 async fn where_one_control_plane_is_gone_another_is_asked_for_the_same_change() {
     let (one, other) = (ControlPlane::start().await, ControlPlane::start().await);
-    let free = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-    let gone = free.local_addr().expect("a bound socket has an address");
-    drop(free);
+    // Bound but not listening: connections are refused, and no other test gets the port.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let gone = closed.local_addr().expect("a bound socket has an address");
     let all = format!("{gone}, {},{}", one.url(), other.url());
     let shell = Shell::of(&one).set("WCDN_ENDPOINT", all);
     shell.run(&format!("purge {}", id(1))).await.done();

@@ -70,9 +70,10 @@ async fn an_unknown_key_and_one_without_the_scope_are_refused_with_3() {
 
 #[tokio::test]
 async fn a_control_plane_that_is_not_there_exits_with_4() {
-    let free = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-    let address = free.local_addr().expect("a bound socket has an address");
-    drop(free);
+    // Bound but not listening: connections are refused, and no other test gets the port.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let address = closed.local_addr().expect("a bound socket has an address");
     let shell = Shell::bare().set("WCDN_API_KEY", KEY);
     let told = shell.run(&format!("status --endpoint http://{address}")).await.failed(4);
     assert!(told.starts_with(&format!("cannot reach http://{address}: ")), "{told}");

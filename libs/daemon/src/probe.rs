@@ -141,8 +141,10 @@ mod tests {
 
     #[tokio::test]
     async fn no_listener_is_not_ready() {
-        let (listener, admin) = bind("127.0.0.1:0").await;
-        drop(listener);
+        // Bound but not listening: connections are refused, and no other test gets the port.
+        let closed = tokio::net::TcpSocket::new_v4().unwrap();
+        closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let admin = closed.local_addr().unwrap();
         let error = ready(admin).await.unwrap_err();
         assert!(matches!(error, ProbeError::Unreachable { .. }), "{error:?}");
     }

@@ -105,9 +105,10 @@ async fn a_silent_collector_delays_the_end_by_no_more_than_the_deadline() {
 
 #[tokio::test]
 async fn collector_outage_is_logged_once_and_is_not_fatal() {
-    let gone = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let endpoint = format!("http://{}", gone.local_addr().unwrap());
-    drop(gone);
+    // Bound but not listening: connections are refused, and no other test gets the port.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let endpoint = format!("http://{}", closed.local_addr().unwrap());
     let traces = ["--otlp-endpoint", &endpoint, "--otlp-sample", "1"];
     let output = end_of(&[&["--then", "trace"][..], &traces].concat()).await;
     assert_eq!(output.status.code(), Some(0));

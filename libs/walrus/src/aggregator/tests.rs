@@ -107,9 +107,10 @@ async fn object_resolves_to_the_blob_id_in_its_unquoted_etag() {
 
 #[tokio::test]
 async fn unreachable_server_is_distinguished_from_a_rejection() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let base = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
-    drop(listener);
+    // Bound but not listening: connections are refused, and no other test gets the port.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let base = format!("http://{}", closed.local_addr().unwrap()).parse().unwrap();
     let aggregator = Aggregator::new(HttpClient::new(HttpOptions::default()), base);
     assert!(matches!(aggregator.status().await, Err(AggregatorError::Connect { .. })));
 }

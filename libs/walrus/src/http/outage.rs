@@ -83,9 +83,10 @@ mod tests {
     async fn outage_kinds_are_distinguished() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let closed = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        // Bound but not listening: connections are refused, and no other test gets the port.
+        let closed = tokio::net::TcpSocket::new_v4().unwrap();
+        closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let gone = closed.local_addr().unwrap().port();
-        drop(closed);
         let speaking_something_else = async {
             loop {
                 let (mut stream, _) = listener.accept().await.unwrap();

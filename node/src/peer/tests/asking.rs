@@ -78,9 +78,10 @@ async fn where_the_owner_breaks_off_an_origin_goes_on_at_that_byte() {
 #[tokio::test]
 async fn an_owner_that_is_gone_costs_nothing_but_a_fetch_and_is_left_alone() {
     let (id, body) = blob(4, 1_000);
-    let nobody = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = nobody.local_addr().unwrap();
-    drop(nobody);
+    // Bound but not listening: connections are refused, and no other test gets the port.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let address = closed.local_addr().unwrap();
     let (scene, origin) = Scene::new(&id, body.clone(), address).await;
     assert!(scene.asks_peers(id));
     let got = scene.get(id).await.unwrap();
