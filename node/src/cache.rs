@@ -5,6 +5,7 @@
 
 pub(crate) mod disk;
 pub mod fill;
+mod headroom;
 pub mod indexes;
 pub mod length;
 pub mod memory;

@@ -45,7 +45,7 @@ use std::{
     ops::Range,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
     },
 };
 
@@ -58,7 +58,6 @@ use wcdn_walrus::Encoding;
 
 #[doc(hidden)]
 pub use self::old_names::*;
-pub(crate) use self::request::FillSource;
 #[doc(hidden)]
 pub use self::{Context as Means, Obtained as Had};
 use self::{
@@ -66,10 +65,12 @@ use self::{
     metrics::FillMetrics, reads::Reads, request::FillRequest, state::State, task::Task,
 };
 pub use self::{
-    coalesce::{Obtained, Want},
+    coalesce::Obtained,
     reader::{Reader, Ready},
+    request::Want,
     state::Head,
 };
+pub(crate) use self::{limits::MAX_SMALL_QUILT, request::FillSource};
 use super::{Cache, redis::Redis};
 use crate::{
     clients::{Account, Charge, ReadAheadShare},
@@ -151,6 +152,8 @@ struct Fill {
     started_at: Instant,
     reads: Reads,
     demand: Demand,
+    /// Whether any request waits for the whole body, as one for a file in a quilt does.
+    needs_whole_body: AtomicBool,
     /// Cancelled once a peer asked for it: who is asked asks no other peer in turn, or two nodes that
     /// take each other for the owner would wait for each other.
     by_itself: CancellationToken,
@@ -237,6 +240,7 @@ impl Fills {
         let key = request.key;
         let mut table = self.shared.table.lock();
         if let Some(fill) = table.get(&key) {
+            fill.needs_whole_body.fetch_or(request.want == Want::Whole, Relaxed);
             if request.is_from_peer {
                 fill.by_itself.cancel();
             }
@@ -263,6 +267,7 @@ impl Fills {
             started_at: Instant::now(),
             reads: Reads::default(),
             demand: Demand::default(),
+            needs_whole_body: AtomicBool::new(request.want == Want::Whole),
             by_itself: CancellationToken::new(),
         });
         if request.is_from_peer {
@@ -353,6 +358,11 @@ impl Fills {
     /// Returns whether a client may start a fill that none of its requests needs yet.
     pub(crate) fn may_fetch_ahead(&self, account: &Account) -> bool {
         account.may_charge_ahead() && self.has_room_behind()
+    }
+
+    /// Returns whether there is memory for `bytes` that no request needs yet.
+    pub(crate) fn has_spare_memory(&self, bytes: u64) -> bool {
+        self.shared.cache.has_spare_memory(bytes)
     }
 
     /// Reserves `bytes` of the share for unread content. A client gets no more than it leaves free, so that the share

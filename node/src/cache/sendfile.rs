@@ -20,6 +20,6 @@ impl Cache {
     /// Reserves file and cache capacity for a slice of `length` bytes.
     fn reserve_file_capacity(&self, length: u64) -> Option<Charges> {
         let file_reservation = self.file_budget.reserve(length.max(LEAST_CHARGED))?;
-        Some([file_reservation, self.reserve(length)?])
+        Some([file_reservation, self.reserve_bulk(length)?])
     }
 }

@@ -104,3 +104,34 @@ fn entries_being_sent_still_count_toward_the_limit() {
     drop(sending);
     assert!(cache.reserve(8 << 20).is_some());
 }
+
+#[test]
+fn optional_work_stops_first_then_bulk_work_and_small_responses_last() {
+    const MIB: u64 = 1 << 20;
+    let cache = cache();
+    let mut held = Vec::new();
+    while cache.has_spare_memory(MIB) {
+        held.push(cache.reserve_bulk(MIB).unwrap());
+    }
+    assert_eq!(held.len(), 10);
+    held.extend(std::iter::from_fn(|| cache.reserve_bulk(MIB)));
+    assert_eq!(held.len(), 12);
+    assert!(cache.reserve_by_size(2 * MIB).is_none());
+    held.extend(std::iter::from_fn(|| cache.reserve_by_size(MIB)));
+    assert_eq!(held.len(), 16);
+}
+
+#[test]
+fn idle_entries_count_as_headroom_and_stay_cached() {
+    let cache = cache();
+    (0..=255).for_each(|n| drop(admit(&cache, n)));
+    assert!(cache.has_spare_memory(1 << 20));
+    let held: Vec<_> = std::iter::from_fn(|| cache.reserve_bulk(1 << 20)).collect();
+    assert_eq!(held.len(), 12);
+    assert_eq!(cache.memory().entries(), (4 << 20) / cost(ENTRY));
+}
+
+#[test]
+fn slice_too_large_to_leave_headroom_still_gets_memory() {
+    assert!(cache().reserve_bulk(15 << 20).is_some());
+}

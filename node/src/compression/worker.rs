@@ -125,10 +125,12 @@ impl Worker {
             };
             pinned_share = Some(share);
         }
-        let Some(_working_memory) = cache.reserve(working_memory) else {
+        let Some(_working_memory) = cache.reserve_bulk(working_memory) else {
             return Ok(JobResult::NoMemory);
         };
-        let Some(memory) = cache.reserve(cost(limit)) else { return Ok(JobResult::NoMemory) };
+        let Some(memory) = cache.reserve_by_size(cost(limit)) else {
+            return Ok(JobResult::NoMemory);
+        };
         let limit = usize::try_from(limit).map_err(io::Error::other)?;
         let Some(body) = encoder.compress(entry.slices(), limit)? else {
             return Ok(JobResult::Incompressible);

@@ -20,7 +20,7 @@ const MAX_TOTAL_BYTES: u64 = 64 << 20;
 
 impl Quilts {
     /// Fetches the quilts that are not cached, in the background. Each counts as a miss of `account`, and is skipped
-    /// unless the client has at least half of its miss budget left.
+    /// unless the client has at least half of its miss budget left and the edge has spare memory.
     pub(crate) fn prefetch(&self, ids: Vec<BlobId>, account: &Account, timeout: Duration) {
         let (quilts, account) = (self.clone(), account.clone());
         self.fills().spawn(async move {
@@ -52,6 +52,10 @@ impl Quilts {
             return None;
         }
         let share = budget.reserve(length)?;
+        // The other quilts of this prefetch count too, because their fills may not have reserved memory yet.
+        if !fills.has_spare_memory(budget.used()) {
+            return None;
+        }
         let _fetched = fills.obtain(whole(id), None, account, Want::Whole, timeout).await;
         Some(share)
     }

@@ -56,7 +56,10 @@ impl DiskStream {
             true => None,
             false => Some(disk.read_ahead.reserve(end - self.requested)?),
         };
-        let memory = self.cache.reserve(end - self.requested)?;
+        let memory = match share {
+            Some(_) => self.cache.reserve_bulk(end - self.requested)?,
+            None => self.cache.reserve(end - self.requested)?,
+        };
         let read = disk.store.read(self.object.key(), self.requested..end);
         self.reads.push_back((Box::pin(read), memory, share));
         self.requested = end;

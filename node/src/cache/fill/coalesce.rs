@@ -8,22 +8,13 @@ use super::{
     Fills, Joined, Reader, Ready, Shared,
     error::FillError,
     reads::WHOLE_BODY,
-    request::{FillRequest, FillSource},
+    request::{FillRequest, FillSource, Want},
 };
 use crate::{
     clients::Account,
     entry::{Entry, Key},
     peer::wire::Ask,
 };
-
-/// How much of a fill is waited for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Want {
-    /// Enough to begin a response.
-    Beginning,
-    /// All of it.
-    Whole,
-}
 
 /// A key that was missed, and can be answered now.
 #[derive(Debug)]
@@ -98,6 +89,7 @@ impl Fills {
             source: FillSource::Walrus,
             read: Some(start..WHOLE_BODY.end),
             is_range_request: false,
+            want: Want::Beginning,
         };
         self.obtain_as(&request, account, Want::Beginning, patience).await
     }
@@ -111,7 +103,7 @@ impl Fills {
     ) -> Result<Obtained, Arc<FillError>> {
         let end = Instant::now() + patience;
         for attempt in 0..MAX_OVERTAKEN {
-            let request = &FillRequest { is_retry: attempt > 0, ..request.clone() };
+            let request = &FillRequest { is_retry: attempt > 0, want, ..request.clone() };
             let (mut reader, collapsed) =
                 match self.join_for(request, account, None).map_err(Arc::new)? {
                     Joined::Reader { reader, collapsed } => (reader, collapsed),

@@ -55,6 +55,9 @@ const SHORT: u64 = 64 << 10;
 /// With fewer, as in networks for tests, a row is a large part of a blob, and there is nothing to gain by it.
 const MANY_ROWS: u16 = 64;
 
+/// Length of the largest quilt that is fetched whole for one of its files.
+pub(crate) const MAX_SMALL_QUILT: u64 = 4 << 20;
+
 /// About the time that computing a blob ID takes.
 const HASH_WAIT: Duration = Duration::from_millis(200);
 

@@ -134,7 +134,10 @@ impl Prefetcher {
     async fn fetch_part(&self, key: Key, total: Option<u64>) -> Result<Fetched, Arc<FillError>> {
         let _place = self.places.acquire().await;
         loop {
-            while !self.account.may_charge_behind() || !self.fills.has_room_behind() {
+            while !self.account.may_charge_behind()
+                || !self.fills.has_room_behind()
+                || !self.fills.has_spare_memory(self.fills.slice())
+            {
                 sleep(PAUSE).await;
             }
             let had = self.fills.obtain(key, total, &self.account, Want::Whole, PATIENCE).await;

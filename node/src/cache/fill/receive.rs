@@ -10,6 +10,7 @@ use bytes::{Buf as _, Bytes, BytesMut};
 use wcdn_walrus::SliverHashes;
 
 use super::{
+    MAX_SMALL_QUILT,
     assemble::{Source, Stop, Trouble},
     error::FillError,
     row_proofs::RowVerifier,
@@ -260,7 +261,15 @@ impl Task {
             *share = None;
             *share = Some(self.shared.arriving.reserve_fairly(bytes)?);
         }
-        self.shared.cache.reserve(bytes)
+        let cache = &self.shared.cache;
+        if matches!(self.fill.key.part, Part::Slice(_)) {
+            return cache.reserve_bulk(bytes);
+        }
+        // A stylesheet of a few kilobytes needs memory for its whole quilt.
+        if self.fill.needs_whole_body.load(Relaxed) && bytes <= entry::cost(MAX_SMALL_QUILT) {
+            return cache.reserve(bytes);
+        }
+        cache.reserve_by_size(bytes)
     }
 
     /// Adds bytes, and shows them to readers who may have them already.

@@ -77,9 +77,11 @@ impl<'a> RowRecovery<'a> {
             }
             // Reserve memory for the symbols, the decoder and the decoded rows.
             let proofs = PROOF_BYTES * u64::from(layout.hashes.encoding().columns());
-            let Some(memory) =
-                task.shared.cache.reserve(rows.len() as u64 * (4 * row_len + proofs))
-            else {
+            let bytes = rows.len() as u64 * (4 * row_len + proofs);
+            let cache = &task.shared.cache;
+            // The fill needs one batch to finish and release its memory. Further batches only make it faster.
+            let may_start = self.in_flight.is_empty() || cache.has_spare_memory(bytes);
+            let Some(memory) = may_start.then(|| cache.reserve(bytes)).flatten() else {
                 offsets.into_iter().for_each(|offset| plan.defer_recovery(offset));
                 let since = *self.without_memory_since.get_or_insert_with(Instant::now);
                 if self.in_flight.is_empty() && since.elapsed() >= MEMORY_TIMEOUT {

@@ -23,6 +23,17 @@ pub(super) struct FillRequest {
     pub(super) read: Option<Range<u64>>,
     /// Whether the viewer is likely to request another range after this one, even if it disconnects first.
     pub(super) is_range_request: bool,
+    /// How much of the body the requester waits for.
+    pub(super) want: Want,
+}
+
+/// How much of a fill is waited for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Want {
+    /// Enough to begin a response.
+    Beginning,
+    /// All of it.
+    Whole,
 }
 
 /// Network from which a fill fetches its bytes.
@@ -48,6 +59,7 @@ impl FillRequest {
             source: source.clone(),
             read: None,
             is_range_request: false,
+            want: Want::Beginning,
         }
     }
 }
