@@ -32,6 +32,7 @@ fn script(umask: &str) -> Command {
         .arg(file("../scripts/release"));
     // What is installed is smaller; here time counts.
     script.envs([("DPKG_DEB_COMPRESSOR_TYPE", "gzip"), ("DPKG_DEB_COMPRESSOR_LEVEL", "1")]);
+    script.env("RELEASE_GZIP_LEVEL", "1");
     script.envs([("DEBFULLNAME", "Ada Packer"), ("DEBEMAIL", "ada@example.com")]);
     script
 }
