@@ -1,5 +1,8 @@
 //! Blobs larger than what may be held.
 
+#[path = "large/memory.rs"]
+mod memory;
+
 use futures_util::future::join_all;
 use http::StatusCode;
 use wcdn_dev::Topology;
