@@ -41,8 +41,8 @@ mod columns;
 mod committee;
 #[path = "fleet/compression.rs"]
 mod compression;
-#[path = "fleet/conditions.rs"]
-mod conditions;
+#[path = "fleet/conformance.rs"]
+mod conformance;
 #[path = "fleet/control_planes.rs"]
 mod control_planes;
 #[path = "fleet/cors.rs"]
@@ -115,8 +115,6 @@ mod purge;
 mod purge_tenants;
 #[path = "fleet/quilts.rs"]
 mod quilts;
-#[path = "fleet/ranges.rs"]
-mod ranges;
 #[path = "fleet/read_through.rs"]
 mod read_through;
 #[path = "fleet/recovery.rs"]

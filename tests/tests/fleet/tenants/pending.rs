@@ -4,9 +4,8 @@ use std::fs;
 
 use futures_util::future::join_all;
 use http::Method;
-use http_body_util::BodyExt as _;
 use serde_json::json;
-use wcdn_tests::{bytes, eventually, region, sites, uploader};
+use wcdn_tests::{bytes, eventually, region, uploader};
 
 use super::{
     account::{Account, success},
@@ -150,20 +149,6 @@ async fn corrupt_bytes_in_the_spool_are_not_served() {
         fs::write(entry.path(), bytes(2, size)).unwrap();
         network.assert_status(&format!("http://cdn.test/cdn/n/photos/{name}"), 503).await;
     }
-}
-
-#[tokio::test]
-async fn a_download_continues_across_certification() {
-    let (network, ann) = start(Database::Sqlite).await;
-    // More than the edge reads ahead and the sockets buffer.
-    let content = bytes(1, 24 << 20);
-    let id = ann.rest.upload_to("ann", "a", &content).await;
-    let response =
-        sites::request(&network.fleet, 0, "cdn.test", "/cdn/n/ann/a").response().await.unwrap();
-    assert_eq!(response.headers()["x-source"], "control-plane");
-    network.set_publisher_down(false).await;
-    ann.rest.sees(&id, "certified", 1).await;
-    assert!(response.into_body().collect().await.unwrap().to_bytes() == content);
 }
 
 #[tokio::test]

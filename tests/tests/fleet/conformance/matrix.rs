@@ -1,0 +1,204 @@
+//! Takes every row from upload to the disk cache, and sends every case in each state.
+
+use std::{collections::BTreeMap, path::Path};
+
+use anyhow::Result;
+use futures_util::future::join_all;
+use http::Method;
+use wcdn_proto::{ByteSize, ContentId};
+use wcdn_tests::{client::Reply, eventually, walrus_sites};
+
+use super::{
+    cases::{CASES, Case, Expected, HEADER_CASES},
+    expect,
+    network::Network,
+    resources::{Kind, Property, ROWS, Resource},
+};
+
+/// Where a file's bytes are when a request arrives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    PendingCold,
+    PendingInMemory,
+    Cold,
+    InMemory,
+    OnDisk,
+}
+
+#[tokio::test]
+async fn every_url_follows_the_same_http_rules_in_every_state() {
+    let disk = tempfile::tempdir().unwrap();
+    let network = Network::start(|topology| {
+        walrus_sites::configure(topology);
+        walrus_sites::disable_polling(topology);
+        topology.ipfs = true;
+    })
+    .await;
+    let mut matrix = Matrix { network, resources: Vec::new(), failures: Failures::default() };
+
+    matrix.network.set_publisher_down(true).await;
+    matrix.add_rows(true).await;
+    matrix.run_cold(State::PendingCold).await;
+    matrix.run_in_memory(State::PendingInMemory).await;
+
+    matrix.network.set_publisher_down(false).await;
+    matrix.add_rows(false).await;
+    matrix.wait_for_certification().await;
+    matrix.run_cold(State::Cold).await;
+    matrix.run_header_cases_on_a_cold_blob().await;
+
+    matrix.restart_with_disk(disk.path()).await;
+    matrix.run_in_memory(State::InMemory).await;
+    matrix.run_on_disk(disk.path()).await;
+    assert!(matrix.failures.0.is_empty(), "some cells failed");
+}
+
+struct Matrix {
+    network: Network,
+    resources: Vec<Resource>,
+    failures: Failures,
+}
+
+impl Matrix {
+    async fn add_rows(&mut self, is_uploaded: bool) {
+        let rows = ROWS.iter().filter(|row| row.is_uploaded() == is_uploaded);
+        let created = rows.map(|row| Box::pin(Resource::create(&self.network, *row)));
+        self.resources.extend(join_all(created).await);
+    }
+
+    /// Waits until every upload is on Walrus, and checks that it is stored as its row says.
+    async fn wait_for_certification(&self) {
+        for Resource { row, file, content, .. } in &self.resources {
+            let Some(file) = file else { continue };
+            let id: ContentId = self.network.certified(file).await.parse().unwrap();
+            assert_eq!(matches!(id, ContentId::Patch(_)), row.has(Property::Batched), "{row:?}");
+            let url = self.network.fleet.edge(0, &format!("/cdn/{id}"));
+            let stored = self.network.fleet.client.range(&url, "bytes=0-31").await;
+            let is_ciphertext = stored.body.starts_with(b"age-encryption.org/");
+            assert_eq!(is_ciphertext, row.has(Property::Encrypted), "{row:?}");
+            // The edge slices files above an eighth of its memory.
+            let memory = self.network.fleet.cluster.edges()[0].node().config().cache.memory;
+            let is_sliced = ByteSize::new(8 * content.len() as u64) > memory;
+            assert_eq!(is_sliced, row.has(Property::Sliced), "{row:?}");
+        }
+    }
+
+    async fn run_cold(&mut self, state: State) {
+        for case in CASES {
+            self.network.purge_all().await;
+            for resource in &self.resources {
+                self.failures.check(&self.network, state, resource, case).await;
+            }
+        }
+    }
+
+    /// Covers the ranges that the edge must interpret before it knows the length.
+    async fn run_header_cases_on_a_cold_blob(&mut self) {
+        let blob = self.resources.iter().find(|it| it.row.0 == Kind::Blob).unwrap();
+        for case in HEADER_CASES {
+            self.network.purge_all().await;
+            self.failures.check(&self.network, State::Cold, blob, case).await;
+            // A range miss caches the whole blob.
+            if matches!(case.expected, Expected::Part(_)) {
+                self.failures.check(&self.network, State::InMemory, blob, case).await;
+            }
+        }
+    }
+
+    async fn run_in_memory(&mut self, state: State) {
+        let network = &self.network;
+        for resource in &self.resources {
+            let row = resource.row;
+            eventually(&format!("{row:?} is {state:?}"), async || {
+                let reply = resource.url.get(network, &[("accept-encoding", "gzip")]).await;
+                let is_compressed = reply.header("content-encoding") == "gzip";
+                check_source(state, resource, &reply).is_ok()
+                    && (is_compressed || !row.has(Property::Compressed))
+            })
+            .await;
+            // Most header cases transfer the whole file.
+            let header_cases = if row.has(Property::Sliced) { &[] } else { HEADER_CASES };
+            for case in CASES.iter().chain(header_cases) {
+                self.failures.check(network, state, resource, case).await;
+            }
+        }
+    }
+
+    async fn run_on_disk(&mut self, directory: &Path) {
+        for case in CASES {
+            // A disk hit can move the file to memory.
+            self.restart_with_disk(directory).await;
+            for resource in &self.resources {
+                self.failures.check(&self.network, State::OnDisk, resource, case).await;
+            }
+            let fetched = self.network.fleet.metric("wcdn_origin_bytes_total", "").await;
+            if fetched > 0.0 {
+                self.failures.add(format!("OnDisk: origins sent {fetched} bytes"), case);
+            }
+        }
+    }
+
+    /// Restarts the edge, which flushes its disk writes and empties its memory.
+    async fn restart_with_disk(&mut self, directory: &Path) {
+        let fleet = &mut self.network.fleet;
+        Box::pin(fleet.restart_edge(0, |config| {
+            config.cache.disk.path = directory.to_owned();
+            config.cache.disk.size = ByteSize::mib(64);
+        }))
+        .await;
+        let is_ready = async || fleet.metric("wcdn_disk_state", "ready").await == 1.0;
+        eventually("the disk is ready", is_ready).await;
+        self.network.barrier().await;
+    }
+}
+
+/// Checks that a response with a body came from the tier that the state names.
+fn check_source(state: State, resource: &Resource, reply: &Reply) -> Result<()> {
+    let row = resource.row;
+    let (source, result) = match state {
+        State::PendingCold => ("control-plane", "MISS"),
+        State::Cold if row.0 == Kind::Ipfs => ("ipfs", "MISS"),
+        State::Cold => ("walrus", "MISS"),
+        // An edge with a disk streams a large file of a quilt from there.
+        State::InMemory if row.has(Property::Batched) && row.has(Property::Sliced) => {
+            ("disk", "HIT")
+        }
+        State::PendingInMemory | State::InMemory => ("memory", "HIT"),
+        State::OnDisk => ("disk", "HIT"),
+    };
+    expect::header(reply, "x-source", source)?;
+    expect::header(reply, "x-cache", result)
+}
+
+/// The failed cases, by row, state and error. They are printed on drop, so that a later panic does not hide them.
+#[derive(Default)]
+struct Failures(BTreeMap<String, Vec<String>>);
+
+impl Failures {
+    async fn check(&mut self, network: &Network, state: State, resource: &Resource, case: &Case) {
+        let reply = case.send(network, resource).await;
+        let mut results = vec![expect::representation(case, resource, &reply)];
+        if reply.status.is_success() || reply.status == 304 {
+            results.push(expect::etag(case, resource, &reply));
+            results.push(expect::date(resource, &reply));
+        }
+        if reply.status.is_success() && case.method == Method::GET {
+            results.push(check_source(state, resource, &reply));
+        }
+        for error in results.into_iter().filter_map(Result::err) {
+            self.add(format!("{:?} {state:?}: {error}", resource.row), case);
+        }
+    }
+
+    fn add(&mut self, failure: String, case: &Case) {
+        self.0.entry(failure).or_default().push(format!("{} {:?}", case.method, case.headers));
+    }
+}
+
+impl Drop for Failures {
+    fn drop(&mut self) {
+        for (failure, cases) in &self.0 {
+            eprintln!("{failure}\n    {}", cases.join("\n    "));
+        }
+    }
+}
