@@ -11,8 +11,8 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_daemon::listen;
 
 use super::{
-    Edge,
     connection::{self, Transport},
+    context::Edge,
     protocol::PREFACE,
     protocol_detection::Peeked,
 };
@@ -21,9 +21,6 @@ use crate::overload::ShedReason;
 /// Pause after a failed accept: most likely there are no file descriptors left, and asking again
 /// at once would only burn a core.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-
-/// Connections that are being told that there are too many.
-pub(super) const MAX_TURNED_AWAY: usize = 64;
 
 /// Accepts connections until `shutdown`, each a task on `tasks`.
 pub(crate) async fn accept(

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::{HeaderValue, Method, Response, header, request::Parts};
 
-use super::{Edge, body::Body, error::ServeError, serve::Asked};
+use super::{body::Body, context::Edge, error::ServeError, request::Request};
 
 /// The path in front of a challenge token.
 pub(super) const PATH_PREFIX: &str = "/.well-known/acme-challenge/";
@@ -24,7 +24,7 @@ pub(super) fn answer(edge: &Edge, head: &Parts) -> Option<Response<Body>> {
 }
 
 /// Returns the host and the token, if the request is for a challenge path on a custom domain.
-pub(super) fn custom_domain_challenge(request: &Asked) -> Option<(&str, &str)> {
+pub(super) fn custom_domain_challenge(request: &Request) -> Option<(&str, &str)> {
     let site = request.site.as_ref().filter(|site| site.is_custom_domain())?;
     let token = request.path.as_ref()?.path().strip_prefix(PATH_PREFIX)?;
     let is_base64url =
@@ -38,7 +38,7 @@ pub(super) fn custom_domain_challenge(request: &Asked) -> Option<(&str, &str)> {
 /// If the client's miss budget is used up.
 pub(super) async fn respond_for_custom_domain(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
 ) -> Result<Option<Response<Body>>, ServeError> {
     let Some((host, token)) = custom_domain_challenge(request) else { return Ok(None) };
     let charge = edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error))?;

@@ -1,54 +1,42 @@
 //! What a request must pass before any cache is looked at: who asks, how often, and whether it makes sense.
 
-use std::{net::IpAddr, time::Duration};
+use std::time::Duration;
 
 use http::{HeaderMap, Method, Response, StatusCode, Version, header, request::Parts};
 
 use super::{
-    Edge,
     body::Body,
     connection::Connection,
+    context::Edge,
     cors,
     error::{Code, ServeError},
     path::{self, PathError, Target},
+    request::Request,
     respond::Reply,
-    serve::Asked,
 };
-use crate::{clients::Account, hosting::SiteHost, overload::ShedReason};
-
-/// Whose request it is, by the word of a trusted proxy if one brings it; and who pays, if that is not
-/// whoever opened the connection.
-pub(super) fn client(
-    edge: &Edge,
-    connection: &Connection,
-    headers: &HeaderMap,
-    keyed: Option<Account>,
-) -> (IpAddr, Option<Account>) {
-    if !connection.is_proxy {
-        return (connection.peer, keyed);
-    }
-    let client = edge.viewers.proxies.client(connection.peer, headers);
-    (client, Some(keyed.unwrap_or_else(|| edge.viewers.clients.account(client))))
-}
+use crate::{hosting::SiteHost, overload::ShedReason};
 
 /// What the client must pass.
-pub(super) fn admit(edge: &Edge, asked: &mut Asked) -> Result<(), Box<Result<Reply, ServeError>>> {
+pub(super) fn admit(
+    edge: &Edge,
+    request: &mut Request,
+) -> Result<(), Box<Result<Reply, ServeError>>> {
     let refusal = |reason, message, wait| {
         edge.metrics.shed(reason);
         Box::new(Err(ServeError::limited(message, wait)))
     };
-    if let Some(streams) = &asked.connection.streams {
+    if let Some(streams) = &request.connection.streams {
         let most = edge.viewers.limits.load().max_streams_per_client;
-        let in_flight = asked.account().begin(most);
+        let in_flight = request.account().begin(most);
         let has_room = in_flight.is_some();
-        asked.stream = Some(streams.begin(in_flight));
+        request.stream = Some(streams.begin(in_flight));
         if !has_room {
             let message = "rate limit exceeded: too many concurrent requests from this client";
             return Err(refusal(ShedReason::ClientStreams, message, Duration::ZERO));
         }
     }
-    let account = asked.account();
-    account.request(asked.began).map_err(|wait| match account.has_key() {
+    let account = request.account();
+    account.request(request.began).map_err(|wait| match account.has_key() {
         true => refusal(
             ShedReason::KeyRequests,
             "rate limit exceeded: too many requests with this API key",
@@ -65,48 +53,48 @@ pub(super) fn admit(edge: &Edge, asked: &mut Asked) -> Result<(), Box<Result<Rep
 /// What the request must pass by itself; what it asks for, or the answer it gets at once.
 pub(super) fn pass(
     edge: &Edge,
-    asked: &mut Asked,
+    request: &mut Request,
     head: &Parts,
 ) -> Result<Target, Box<Result<Reply, ServeError>>> {
     let refusal = |error: ServeError| Box::new(Err(error));
-    if !names_one_host(head, &asked.headers) {
+    if !names_one_host(head, &request.headers) {
         let error =
             ServeError::new(Code::InvalidHost, "the request must have exactly one Host header");
         return Err(refusal(error));
     }
     match head.method {
         Method::GET | Method::HEAD => {}
-        _ if asked.is_walrus_site() && !is_preflight(&head.method, &asked.headers) => {
+        _ if request.is_walrus_site() && !is_preflight(&head.method, &request.headers) => {
             return Err(refusal(ServeError::walrus_site_method(&head.method)));
         }
         // A deployed site's rules can set CORS headers.
-        _ if asked.site.is_some()
-            && !asked.is_walrus_site()
-            && is_preflight(&head.method, &asked.headers) =>
+        _ if request.site.is_some()
+            && !request.is_walrus_site()
+            && is_preflight(&head.method, &request.headers) =>
         {
-            asked.is_preflight = true;
+            request.is_preflight = true;
         }
-        Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &asked.headers).into()))),
+        Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &request.headers).into()))),
         _ => return Err(refusal(method_not_allowed(&head.method))),
     }
-    if asked.site.is_some() {
-        return route_to_site(edge, asked, head).map_err(refusal);
+    if request.site.is_some() {
+        return route_to_site(edge, request, head).map_err(refusal);
     }
     let target = path::parse(head.uri.path()).map_err(|error| match error {
-        PathError::Unknown if may_be_unknown_site(edge, head, &asked.headers) => {
+        PathError::Unknown if may_be_unknown_site(edge, head, &request.headers) => {
             refusal(ServeError::sites_not_loaded())
         }
         error => refusal(error.into()),
     })?;
     if let Target::Named | Target::Ipfs = target {
-        asked.path = head.uri.path_and_query().cloned();
+        request.path = head.uri.path_and_query().cloned();
     }
     if let Target::ByteRange(_) = target {
         let range = path::byte_range_query(head.uri.query().unwrap_or_default());
         let invalid = |error: path::QueryError| {
             refusal(ServeError::new(Code::InvalidByteRange, error.to_string()))
         };
-        asked.byte_range = Some(range.map_err(invalid)?);
+        request.byte_range = Some(range.map_err(invalid)?);
     }
     Ok(target)
 }
@@ -125,19 +113,19 @@ fn may_be_unknown_site(edge: &Edge, head: &Parts, headers: &HeaderMap) -> bool {
 }
 
 /// Routes any path on a site's host name to the site.
-fn route_to_site(edge: &Edge, asked: &mut Asked, head: &Parts) -> Result<Target, ServeError> {
-    let Connection { is_encrypted, is_proxy, server_name, .. } = &*asked.connection;
+fn route_to_site(edge: &Edge, request: &mut Request, head: &Parts) -> Result<Target, ServeError> {
+    let Connection { is_encrypted, is_proxy, server_name, .. } = &*request.connection;
     let is_covered = |host| edge.hosting.connection_covers(server_name.as_deref(), host);
-    if *is_encrypted && !*is_proxy && !host(head, &asked.headers).is_some_and(is_covered) {
+    if *is_encrypted && !*is_proxy && !host(head, &request.headers).is_some_and(is_covered) {
         let message = "the certificate of this TLS connection does not cover the requested host; open a new \
             connection with that host name in SNI";
         return Err(ServeError::new(Code::Misdirected, message));
     }
-    if asked.site.as_ref().is_some_and(SiteHost::is_unused) {
+    if request.site.as_ref().is_some_and(SiteHost::is_unused) {
         return Err(ServeError::site_not_found());
     }
-    asked.authority = head.uri.authority().cloned();
-    asked.path = Some(head.uri.path_and_query().ok_or(PathError::Unknown)?.clone());
+    request.authority = head.uri.authority().cloned();
+    request.path = Some(head.uri.path_and_query().ok_or(PathError::Unknown)?.clone());
     Ok(Target::Named)
 }
 

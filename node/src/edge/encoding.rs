@@ -9,14 +9,15 @@ use http::{
 use wcdn_daemon::fair::OwnerKey;
 
 use super::{
-    Edge,
     conditions::{self, Match},
+    context::Edge,
+    header_lines::ACCEPT_ENCODING,
     lookup,
     path::Family,
+    request::Request,
     respond::{Found, Held},
     response::About,
     response_headers::Hit,
-    serve::Asked,
 };
 use crate::content::{
     coding::{self, AcceptedCodings, COMPRESSED_LENGTHS},
@@ -24,17 +25,14 @@ use crate::content::{
     owner_headers::OwnerHeaders,
 };
 
-/// The `Vary` value of a response that depends on nothing else.
-pub(super) const ACCEPT_ENCODING: &str = "accept-encoding";
-
 /// Returns whether compression is on for a request that names content by its Walrus ID.
-pub(super) fn is_enabled_by_id(edge: &Edge, request: &Asked) -> bool {
+pub(super) fn is_enabled_by_id(edge: &Edge, request: &Request) -> bool {
     // Only named and IPFS requests keep their path.
     edge.compressor.compresses_by_id() && request.family == Family::Cdn && request.path.is_none()
 }
 
 /// Returns whether a response with this body is compressed for some clients, now or once the body is cached.
-pub(super) fn is_eligible(edge: &Edge, request: &Asked, found: &Found) -> bool {
+pub(super) fn is_eligible(edge: &Edge, request: &Request, found: &Found) -> bool {
     let facts = &found.facts;
     let is_enabled = match &facts.terms {
         Some(terms) => terms.allows_compression(),
@@ -50,7 +48,7 @@ pub(super) fn is_eligible(edge: &Edge, request: &Asked, found: &Found) -> bool {
 ///
 /// Ranges and `If-Match` need a strong `ETag`, which variants lack. Clients use HEAD to learn the length for later
 /// ranges, so it describes the uncompressed body too.
-pub(super) fn accepted(request: &Asked) -> AcceptedCodings {
+pub(super) fn accepted(request: &Request) -> AcceptedCodings {
     let has = |name| request.has_conditions && request.headers.contains_key(name);
     if request.is_head || has(RANGE) || has(IF_MATCH) {
         return AcceptedCodings::NONE;
@@ -60,7 +58,7 @@ pub(super) fn accepted(request: &Asked) -> AcceptedCodings {
 
 /// Returns the `ETag` of an accepted variant that `If-None-Match` lists. `etag` is that of the uncompressed body.
 pub(super) fn revalidated_variant(
-    request: &Asked,
+    request: &Request,
     accepted: AcceptedCodings,
     etag: &HeaderValue,
 ) -> Option<HeaderValue> {

@@ -10,7 +10,6 @@ use http::{HeaderValue, StatusCode};
 
 use super::{
     http1::request::Refusal,
-    named::AccessDenied,
     path::{Family, PathError},
 };
 use crate::{
@@ -330,20 +329,6 @@ impl From<ContentBlocked> for ServeError {
 impl From<LookupUnavailable> for ServeError {
     fn from(_: LookupUnavailable) -> Self {
         Self::unresolved()
-    }
-}
-
-impl From<AccessDenied> for ServeError {
-    fn from(refused: AccessDenied) -> Self {
-        let code = match refused {
-            AccessDenied::NoKey => Code::Unauthenticated,
-            AccessDenied::NoLink
-            | AccessDenied::Key
-            | AccessDenied::Link(_)
-            | AccessDenied::Expired(_)
-            | AccessDenied::Nobody => Code::AccessDenied,
-        };
-        Self::new(code, refused.to_string())
     }
 }
 

@@ -10,12 +10,12 @@ use http::header::RANGE;
 use wcdn_types::{BlobId, ContentId};
 
 use super::{
-    Edge,
+    context::Edge,
     range::{self, Resolved},
     read_ahead::ReadAhead,
+    request::Request,
     respond::{Found, Held},
     response::{About, CacheResult, Facts},
-    serve::Asked,
 };
 use crate::{
     cache::{
@@ -34,7 +34,7 @@ const SMALL_BLOB: u64 = 256 << 10;
 const LARGE_BLOB: u64 = 32 << 20;
 
 /// Returns whether [`find`] can succeed. Does no I/O.
-pub(super) fn may_stream(edge: &Edge, fills: &Fills, request: &Asked, id: BlobId) -> bool {
+pub(super) fn may_stream(edge: &Edge, fills: &Fills, request: &Request, id: BlobId) -> bool {
     let is_partial =
         request.is_head || request.byte_range.is_some() || request.headers.contains_key(RANGE);
     let exceeds = |disk: &DiskTier, size: u64| disk.contains(Object::blob(id), size..size + 1);
@@ -52,7 +52,12 @@ pub(super) fn has_small_blob(edge: &Edge, id: BlobId) -> bool {
 }
 
 /// Finds a blob whose requested bytes are on disk. If a read fails later, the response continues from cache fills.
-pub(super) async fn find(edge: &Edge, fills: &Fills, request: &Asked, id: BlobId) -> Option<Found> {
+pub(super) async fn find(
+    edge: &Edge,
+    fills: &Fills,
+    request: &Request,
+    id: BlobId,
+) -> Option<Found> {
     let (disk, object) = (edge.cache.disk()?, Object::blob(id));
     let Record { total, media, level, .. } =
         match edge.cache.lookup(&Key { id, part: Part::Slice(0) }) {
@@ -94,7 +99,11 @@ pub(super) async fn find(edge: &Edge, fills: &Fills, request: &Asked, id: BlobId
 
 /// Returns the bytes that the response will have. `None` leaves the request to a cache fill: several ranges are only
 /// served from memory, and an invalid range is rejected there.
-pub(super) fn requested_range(request: &Asked, total: u64, is_sliced: bool) -> Option<Range<u64>> {
+pub(super) fn requested_range(
+    request: &Request,
+    total: u64,
+    is_sliced: bool,
+) -> Option<Range<u64>> {
     match (&request.byte_range, range::of(&request.headers).resolve(total)) {
         (Some(range), _) => (!range.is_empty() && range.end <= total).then(|| range.clone()),
         (None, Resolved::Single(range)) => Some(range),

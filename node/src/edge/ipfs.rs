@@ -20,20 +20,20 @@ use tokio::time::timeout;
 use wcdn_ipfs::{Cid, Node};
 use wcdn_types::ContentId;
 
-pub(super) use self::listing::escape_html;
 use self::{
     request::{IpfsRequest, RAW_BLOCK_MEDIA_TYPE, ResponseFormat},
     walk::{CidKind, PathResolver, check_hash_supported, not_cached_error},
 };
 use super::{
-    Edge, blocked,
+    blocked,
     body::Body,
+    context::Edge,
     download,
     error::{Code, ServeError},
     lookup::{self, blob_key},
+    request::Request,
     respond::{Found, Held, Reply, respond},
     response::{self, About, CacheResult, Facts},
-    serve::Asked,
 };
 use crate::{
     cache::{Lookup, fill::FillSource},
@@ -50,7 +50,7 @@ use crate::{
 /// State for handling one IPFS request.
 struct IpfsHandler<'a> {
     edge: &'a Edge,
-    request: &'a Asked,
+    request: &'a Request,
     ipfs_request: &'a IpfsRequest<'a>,
     resolver: PathResolver<'a>,
 }
@@ -75,7 +75,7 @@ const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 ///
 /// # Errors
 /// Invalid requests, and fill errors with [`Code::IpfsNotFound`] in place of [`Code::BlobNotFound`].
-pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
+pub(super) async fn handle(edge: &Edge, request: &Request) -> Result<Reply, ServeError> {
     let ipfs_request = &admit(edge, request)?;
     let handler =
         IpfsHandler { edge, request, ipfs_request, resolver: PathResolver::new(edge, request) };
@@ -88,11 +88,11 @@ pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeE
 }
 
 /// Returns the error that a request gets before anything is fetched.
-pub(super) fn check(edge: &Edge, request: &Asked) -> Result<(), ServeError> {
+pub(super) fn check(edge: &Edge, request: &Request) -> Result<(), ServeError> {
     admit(edge, request).map(drop)
 }
 
-fn admit<'a>(edge: &Edge, request: &'a Asked) -> Result<IpfsRequest<'a>, ServeError> {
+fn admit<'a>(edge: &Edge, request: &'a Request) -> Result<IpfsRequest<'a>, ServeError> {
     let path_and_query = request.path.as_ref().expect("whoever asks for it has a path");
     let ipfs_request = IpfsRequest::parse(path_and_query)?.negotiate_format(&request.headers);
     ipfs_request.validate(&request.headers)?;

@@ -7,17 +7,17 @@ use tokio::time::sleep;
 use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
-    Edge,
     body::Body,
     conditions::{self, Match},
+    context::Edge,
     encoding,
     error::ServeError,
     from_disk,
     ipfs::copies,
     range::{self, Resolved},
+    request::Request,
     respond::{Found, Held, Reply, respond},
     response::{self, About, CacheResult, Facts},
-    serve::Asked,
     slices::Reading,
 };
 use crate::{
@@ -44,37 +44,37 @@ const LARGE_READ_DELAY: Duration = Duration::from_secs(3);
 /// is.
 pub(super) fn known(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     content: ContentId,
 ) -> Option<Result<Reply, ServeError>> {
     let found = edge.cache.lookup(&key(&content));
-    let varies_by_encoding = encoding::is_enabled_by_id(edge, asked);
-    match revalidated_etag(asked, &found, varies_by_encoding, || etag::etag(&content)) {
+    let varies_by_encoding = encoding::is_enabled_by_id(edge, request);
+    match revalidated_etag(request, &found, varies_by_encoding, || etag::etag(&content)) {
         Some(etag) => {
             let reply = Reply::about(edge, content, unchanged(is_checked(&found), etag));
             Some(reply.map(|reply| Reply { varies_by_encoding, ..reply }))
         }
-        None => answered(edge, asked, found, content),
+        None => answered(edge, request, found, content),
     }
 }
 
 /// The same for a part of one.
 pub(super) fn held(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     content: ContentId,
 ) -> Option<Result<Reply, ServeError>> {
-    answered(edge, asked, edge.cache.lookup(&key(&content)), content)
+    answered(edge, request, edge.cache.lookup(&key(&content)), content)
 }
 
 fn answered(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     found: Lookup,
     content: ContentId,
 ) -> Option<Result<Reply, ServeError>> {
     match found {
-        Lookup::Hit(entry) => Some(respond(edge, asked, Found::hit(content, entry))),
+        Lookup::Hit(entry) => Some(respond(edge, request, Found::hit(content, entry))),
         Lookup::Refused(absence) => Some(Err(absence.into())),
         Lookup::Miss => None,
     }
@@ -83,22 +83,22 @@ fn answered(
 /// The validator, if the viewer says that it has what that is of. But what is withheld or gone is so for every viewer
 /// (RFC 9110 §13.2.1), and `If-Match` comes first (§13.2.2).
 pub(super) fn has_already(
-    asked: &Asked,
+    request: &Request,
     found: &Lookup,
     validator: impl FnOnce() -> HeaderValue,
 ) -> Option<HeaderValue> {
-    revalidated_etag(asked, found, false, validator)
+    revalidated_etag(request, found, false, validator)
 }
 
 /// Like [`has_already`], but also matches the `ETag` of a compressed variant if `allows_compression`.
 pub(super) fn revalidated_etag(
-    asked: &Asked,
+    request: &Request,
     found: &Lookup,
     allows_compression: bool,
     validator: impl FnOnce() -> HeaderValue,
 ) -> Option<HeaderValue> {
-    let headers = &asked.headers;
-    if !asked.has_conditions
+    let headers = &request.headers;
+    if !request.has_conditions
         || !headers.contains_key(header::IF_NONE_MATCH)
         || headers.contains_key(header::IF_MATCH)
         || matches!(found, Lookup::Refused(_))
@@ -107,7 +107,8 @@ pub(super) fn revalidated_etag(
     }
     let etag = Some(validator()).filter(|etag| !etag.is_empty())?;
     if allows_compression
-        && let Some(etag) = encoding::revalidated_variant(asked, encoding::accepted(asked), &etag)
+        && let Some(etag) =
+            encoding::revalidated_variant(request, encoding::accepted(request), &etag)
     {
         return Some(etag);
     }
@@ -133,19 +134,19 @@ pub(super) fn unchanged(is_checked: bool, etag: HeaderValue) -> Response<Body> {
 /// Finds whatever an id names.
 pub(super) async fn content(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     content: ContentId,
 ) -> Result<Found, ServeError> {
     match content {
-        ContentId::Blob(id) => blob(edge, asked, id).await,
-        ContentId::Patch(id) => patch(edge, asked, id).await,
+        ContentId::Blob(id) => blob(edge, request, id).await,
+        ContentId::Patch(id) => patch(edge, request, id).await,
     }
 }
 
 /// Finds a blob: in memory, by a fill, or slice by slice; and where Walrus fails, in IPFS.
-pub(super) async fn blob(edge: &Edge, asked: &Asked, id: BlobId) -> Result<Found, ServeError> {
-    match body(edge, &edge.fills, asked, id).await {
-        Err(error) => Box::pin(copies::blob_from_ipfs(edge, asked, id, error)).await,
+pub(super) async fn blob(edge: &Edge, request: &Request, id: BlobId) -> Result<Found, ServeError> {
+    match body(edge, &edge.fills, request, id).await {
+        Err(error) => Box::pin(copies::blob_from_ipfs(edge, request, id, error)).await,
         found => found,
     }
 }
@@ -156,15 +157,15 @@ pub(super) async fn blob(edge: &Edge, asked: &Asked, id: BlobId) -> Result<Found
 pub(super) async fn body(
     edge: &Edge,
     fills: &Fills,
-    asked: &Asked,
+    request: &Request,
     id: BlobId,
 ) -> Result<Found, ServeError> {
     let content = ContentId::Blob(id);
     if let Lookup::Hit(entry) = edge.cache.lookup(&blob_key(id)) {
         return Ok(Found::hit(content, entry));
     }
-    if from_disk::may_stream(edge, fills, asked, id)
-        && let Some(found) = Box::pin(from_disk::find(edge, fills, asked, id)).await
+    if from_disk::may_stream(edge, fills, request, id)
+        && let Some(found) = Box::pin(from_disk::find(edge, fills, request, id)).await
     {
         return Ok(found);
     }
@@ -172,36 +173,38 @@ pub(super) async fn body(
         && total > fills.whole()
     {
         let result = CacheResult::Miss(level);
-        return Box::pin(sliced(edge, fills, asked, (id, total), result)).await;
+        return Box::pin(sliced(edge, fills, request, (id, total), result)).await;
     }
-    let in_part = asked.byte_range.is_some() || asked.headers.contains_key(header::RANGE);
-    let mut range = single_range(asked, UNKNOWN_LENGTH);
+    let in_part = request.byte_range.is_some() || request.headers.contains_key(header::RANGE);
+    let mut range = single_range(request, UNKNOWN_LENGTH);
     let may_probe =
-        (asked.is_head || in_part) && fills.probes() && !from_disk::has_small_blob(edge, id);
+        (request.is_head || in_part) && fills.probes() && !from_disk::has_small_blob(edge, id);
     // A fill of the whole blob learns the length from storage nodes while its first request runs.
     let starts_at_once = may_probe
-        && !asked.is_head
+        && !request.is_head
         && range.as_ref().is_none_or(|range| range.start < FAR)
         && fills.expects_hashes();
     // Whoever may begin no fill anyhow does not make Redis work either.
     if may_probe
         && !starts_at_once
-        && !(asked.account().may_charge() && Box::pin(fills.region_holds(&id)).await)
+        && !(request.account().may_charge() && Box::pin(fills.region_holds(&id)).await)
     {
-        match Box::pin(probe(edge, fills, asked, id)).await? {
+        match Box::pin(probe(edge, fills, request, id)).await? {
             Probed::Found(found) => return Ok(*found),
-            Probed::Length(total) => range = single_range(asked, total),
+            Probed::Length(total) => range = single_range(request, total),
             Probed::Unknown => {}
         }
     }
     let had = match range {
         None => {
-            fills.obtain(blob_key(id), None, asked.account(), Want::Beginning, edge.patience).await
+            fills
+                .obtain(blob_key(id), None, request.account(), Want::Beginning, edge.patience)
+                .await
         }
         Some(range) => tokio::select! {
             biased;
-            had = Box::pin(fills.obtain_range(blob_key(id), None, asked.account(), range, edge.patience)) => had,
-            found = Box::pin(slices_without_hashes(edge, fills, asked, id)), if starts_at_once => return found,
+            had = Box::pin(fills.obtain_range(blob_key(id), None, request.account(), range, edge.patience)) => had,
+            found = Box::pin(slices_without_hashes(edge, fills, request, id)), if starts_at_once => return found,
         },
     };
     let (ready, reader, collapsed) = match had.map_err(|error| ServeError::from(&*error))? {
@@ -227,15 +230,15 @@ pub(super) async fn body(
         Ready::Large { total, .. } => {
             let level = length::cached(&edge.cache, id).map_or(Level::Origin, |(_, level)| level);
             let result = result(level, fills.source());
-            Box::pin(sliced(edge, fills, asked, (id, total), result)).await
+            Box::pin(sliced(edge, fills, request, (id, total), result)).await
         }
     }
 }
 
 /// Returns the range of a GET request for one range of a blob of `total` bytes.
-fn single_range(asked: &Asked, total: u64) -> Option<Range<u64>> {
-    match (&asked.byte_range, range::of(&asked.headers).resolve(total)) {
-        _ if asked.is_head => None,
+fn single_range(request: &Request, total: u64) -> Option<Range<u64>> {
+    match (&request.byte_range, range::of(&request.headers).resolve(total)) {
+        _ if request.is_head => None,
         (Some(range), _) => Some(range.clone()),
         (None, Resolved::Single(range)) => Some(range),
         (None, Resolved::Whole | Resolved::Multi(_) | Resolved::Unsatisfiable) => None,
@@ -247,16 +250,16 @@ fn single_range(asked: &Asked, total: u64) -> Option<Range<u64>> {
 async fn slices_without_hashes(
     edge: &Edge,
     fills: &Fills,
-    asked: &Asked,
+    request: &Request,
     id: BlobId,
 ) -> Result<Found, ServeError> {
     sleep(LARGE_READ_DELAY).await;
-    if let Ok(None) = verified_length(fills, asked, id).await
+    if let Ok(None) = verified_length(fills, request, id).await
         && let Ok((total, level)) =
-            length::fetch(fills, &edge.cache, id, asked.account(), edge.patience).await
+            length::fetch(fills, &edge.cache, id, request.account(), edge.patience).await
         && total > fills.whole()
     {
-        return sliced(edge, fills, asked, (id, total), CacheResult::Miss(level)).await;
+        return sliced(edge, fills, request, (id, total), CacheResult::Miss(level)).await;
     }
     pending().await
 }
@@ -264,14 +267,14 @@ async fn slices_without_hashes(
 /// Returns a blob's length from storage nodes, which respond much sooner than an aggregator.
 async fn verified_length(
     fills: &Fills,
-    asked: &Asked,
+    request: &Request,
     id: BlobId,
 ) -> Result<Option<u64>, ServeError> {
-    if asked.is_head || !fills.expects_hashes() {
+    if request.is_head || !fills.expects_hashes() {
         return Ok(None);
     }
     // Refunded, because no origin is contacted.
-    let _charge = fills.charge(asked.account()).map_err(|error| ServeError::from(&error))?;
+    let _charge = fills.charge(request.account()).map_err(|error| ServeError::from(&error))?;
     let Some(pending_hashes) = fills.request_hashes(id) else { return Ok(None) };
     pending_hashes.hedge_now();
     Ok(pending_hashes.wait_until_overdue(Duration::ZERO).await.map(|hashes| hashes.length()))
@@ -290,15 +293,17 @@ enum Probed {
 async fn probe(
     edge: &Edge,
     fills: &Fills,
-    asked: &Asked,
+    request: &Request,
     id: BlobId,
 ) -> Result<Probed, ServeError> {
     let known = length::cached(&edge.cache, id);
     let (total, level) = match known {
         Some(known) => known,
-        None if let Some(total) = verified_length(fills, asked, id).await? => (total, Level::Full),
+        None if let Some(total) = verified_length(fills, request, id).await? => {
+            (total, Level::Full)
+        }
         None => {
-            match length::fetch(fills, &edge.cache, id, asked.account(), edge.patience).await {
+            match length::fetch(fills, &edge.cache, id, request.account(), edge.patience).await {
                 Ok(known) => known,
                 Err(error) => match &*error {
                     FillError::NotFound
@@ -314,11 +319,13 @@ async fn probe(
             }
         }
     };
-    if total > fills.whole() || level.is_verified() && is_far(fills, asked, &id, total) {
+    if total > fills.whole() || level.is_verified() && is_far(fills, request, &id, total) {
         let result = CacheResult::Miss(level);
-        return Ok(Probed::Found(Box::new(sliced(edge, fills, asked, (id, total), result).await?)));
+        return Ok(Probed::Found(Box::new(
+            sliced(edge, fills, request, (id, total), result).await?,
+        )));
     }
-    if !asked.is_head {
+    if !request.is_head {
         return Ok(Probed::Length(total));
     }
     let (result, source) = match known {
@@ -332,18 +339,18 @@ async fn probe(
 
 /// Whether a range is had sooner by itself than with all that is before it: readers of archives and tables begin at the end, and films
 /// are seeked in. Where the whole is on its way, whoever may begin no fill waits for that.
-fn is_far(fills: &Fills, asked: &Asked, id: &BlobId, total: u64) -> bool {
-    let start = single_range(asked, total).map_or(0, |range| range.start);
+fn is_far(fills: &Fills, request: &Request, id: &BlobId, total: u64) -> bool {
+    let start = single_range(request, total).map_or(0, |range| range.start);
     let reached = fills.reached(id);
     let far = reached.unwrap_or(0).saturating_add(FAR);
     (far..total).contains(&start)
         && fills.proves_slices()
-        && (reached.is_none() || asked.account().may_charge())
+        && (reached.is_none() || request.account().may_charge())
 }
 
 pub(super) async fn patch(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     id: QuiltPatchId,
 ) -> Result<Found, ServeError> {
     let content = ContentId::Patch(id);
@@ -351,11 +358,11 @@ pub(super) async fn patch(
         return Ok(Found::hit(content, entry));
     }
     if edge.cache.disk().is_some()
-        && let Some(found) = Box::pin(from_disk::quilt_file::find(edge, asked, id)).await
+        && let Some(found) = Box::pin(from_disk::quilt_file::find(edge, request, id)).await
     {
         return Ok(found);
     }
-    match edge.quilts.patch(id, asked.account(), edge.patience).await? {
+    match edge.quilts.patch(id, request.account(), edge.patience).await? {
         File::Entry(entry) if entry.is_from_disk() => {
             let result = CacheResult::Hit(entry.record().level);
             Ok(Found::entry(content, entry, result, ServedFrom::Disk))
@@ -377,14 +384,14 @@ pub(super) async fn patch(
 async fn sliced(
     edge: &Edge,
     fills: &Fills,
-    asked: &Asked,
+    request: &Request,
     (id, total): (BlobId, u64),
     result: CacheResult,
 ) -> Result<Found, ServeError> {
     let is_proved = fills.checks() && result.level().is_verified();
     let (account, range) =
-        (asked.account().clone(), from_disk::requested_range(asked, total, true));
-    let range = range.filter(|_| !asked.is_head).unwrap_or_default();
+        (request.account().clone(), from_disk::requested_range(request, total, true));
+    let range = range.filter(|_| !request.is_head).unwrap_or_default();
     let reading =
         Reading::new(edge, fills.clone(), (id, account.clone()), (total, is_proved), true, range);
     let mut read_ahead = reading.start();
@@ -399,13 +406,13 @@ async fn sliced(
         Some(media) => Some(media),
         // Without them it is of no known kind, and whoever asks gets it all the same: as such, or browsers would
         // look for themselves.
-        None => beginning(edge, fills, asked, key, total).await.ok(),
+        None => beginning(edge, fills, request, key, total).await.ok(),
     };
     // Storage nodes know the length of a blob that origins do not serve. An error is better than a truncated body.
     if media.is_none()
         && is_proved
         && let Some(error) =
-            read_ahead.first_error(edge.patience.saturating_sub(asked.began.elapsed())).await
+            read_ahead.first_error(edge.patience.saturating_sub(request.began.elapsed())).await
     {
         return Err(ServeError::from(&*error));
     }
@@ -425,11 +432,11 @@ async fn sliced(
 async fn beginning(
     edge: &Edge,
     fills: &Fills,
-    asked: &Asked,
+    request: &Request,
     key: Key,
     total: u64,
 ) -> Result<MediaType, Arc<FillError>> {
-    match fills.obtain_range(key, Some(total), asked.account(), 0..1, edge.patience).await? {
+    match fills.obtain_range(key, Some(total), request.account(), 0..1, edge.patience).await? {
         Obtained::Hit(entry) => Ok(entry.record().media.clone()),
         Obtained::Filled { ready, .. } => match ready {
             Ready::Entry(entry, _) => Ok(entry.record().media.clone()),

@@ -23,7 +23,7 @@
 //! decision is made again. A response therefore reflects the names and permissions at the time it starts, however long
 //! its bytes took to fetch.
 
-mod access;
+pub(super) mod access;
 mod attribution;
 mod basic_auth;
 mod dry_run;
@@ -34,7 +34,6 @@ mod headers;
 mod hit;
 mod hosted;
 mod overrides;
-mod path;
 mod pending;
 mod precompressed;
 mod prefetch;
@@ -45,31 +44,34 @@ mod walrus;
 
 use std::{ops::ControlFlow, sync::Arc};
 
-use http::{HeaderValue, StatusCode, uri::PathAndQuery};
+use http::{HeaderValue, StatusCode};
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::{ContentId, pb::edge::v1::FindNamesRequest};
 
-pub(super) use self::{
-    access::AccessDenied,
-    attribution::{response_details, vault_of},
-    dry_run::dry_run,
-    execute::{fetch_and_respond, try_respond_from_cache},
-    headers::{NamedHeaders, ResolvedFile},
-    pending::stream_chunks,
-};
+pub(crate) use self::site::fetch_rule_file;
 use self::{
     access::ResponseAudience,
     generated::GeneratedResponse,
-    headers::HeaderOverrides,
-    path::NamedUrlPath,
-    site::{RuleFileIds, RuleFileKeys, RuleFiles},
+    site::{RuleFileKeys, RuleFiles},
     walrus::ResolvedWalrusFile,
 };
-pub(crate) use self::{
-    site::{SiteRulesCache, fetch_rule_file},
-    walrus::HashChecker,
+pub(super) use self::{
+    attribution::{response_details, vault_of},
+    dry_run::dry_run,
+    execute::{fetch_and_respond, try_respond_from_cache},
+    headers::ResolvedFile,
+    pending::stream_chunks,
 };
-use super::{Edge, api_key, blocked::may_ask, error::ServeError, serve::Asked};
+use super::{
+    api_key,
+    blocked::may_ask,
+    context::Edge,
+    error::ServeError,
+    named_headers::HeaderOverrides,
+    named_path::{self, NamedUrlPath, is_file_name},
+    request::Request,
+    site_rules::RuleFileIds,
+};
 use crate::{
     names::{DecryptionKey, FileVersion, NameCacheView, NameResolution, VaultSettings},
     passwords::PasswordCheck,
@@ -97,7 +99,7 @@ enum ResolutionStep {
 /// A request for a named URL, and the state gathered for it.
 struct NamedUrlRequest<'a> {
     edge: &'a Edge,
-    request: &'a Asked,
+    request: &'a Request,
     path: NamedUrlPath<'a>,
     view: NameCacheView<'a>,
     /// Website rules that this request loaded, kept here in case the cache evicts them.
@@ -115,8 +117,8 @@ struct AuthorizedRequest<'a> {
 
 impl<'a> NamedUrlRequest<'a> {
     /// Parses the request's path, without any lookups.
-    fn new(edge: &'a Edge, request: &'a Asked) -> Result<Self, ServeError> {
-        let path = path_and_query(request).path();
+    fn new(edge: &'a Edge, request: &'a Request) -> Result<Self, ServeError> {
+        let path = request.path_and_query().path();
         let path = match &request.site {
             // Walrus Sites parse the path by their own rules.
             Some(site) if site.is_walrus_site() => {
@@ -182,7 +184,7 @@ impl<'a> NamedUrlRequest<'a> {
     }
 
     fn query_string(&self) -> Option<&'a str> {
-        path_and_query(self.request).query()
+        self.request.path_and_query().query()
     }
 
     fn base_lookup(&self) -> FindNamesRequest {
@@ -232,22 +234,12 @@ impl<'a> NamedUrlRequest<'a> {
     }
 }
 
-/// Returns the request's raw path and query.
-fn path_and_query(request: &Asked) -> &PathAndQuery {
-    request.path.as_ref().expect("whoever asks for a name has a path")
-}
-
-/// Returns whether `name` can name a file rather than a folder.
-fn is_file_name(name: &str) -> bool {
-    !name.is_empty() && !name.ends_with('/') && !path::has_empty_segment(name)
-}
-
 impl AuthorizedRequest<'_> {
     /// Routes a request to a vault that is not a website.
     fn route_file_request(self) -> Result<ResolutionStep, ServeError> {
         let name = self.named_request.path.name();
-        if path::has_empty_segment(name) {
-            return Err(path::INVALID_SEGMENT_ERROR.into());
+        if named_path::has_empty_segment(name) {
+            return Err(named_path::INVALID_SEGMENT_ERROR.into());
         }
         if !is_file_name(name) || !self.may_serve(name, false) {
             return Err(ServeError::nameless());
@@ -282,7 +274,8 @@ impl AuthorizedRequest<'_> {
         // On a site's host name, the query belongs to the site's own pages.
         let query = named_request.query_string().filter(|_| named_request.request.site.is_none());
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
-        let version = path::version_from_query(query).filter(|_| named_request.path.link.is_none());
+        let version =
+            named_path::version_from_query(query).filter(|_| named_request.path.link.is_none());
         let file = match version.filter(|number| *number != file.version) {
             None => file,
             Some(version) => match named_request.view.find_version(&file, version) {

@@ -2,10 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use http::{HeaderName, HeaderValue, Response, StatusCode, header::CONTENT_LENGTH};
+use http::{HeaderValue, Response, StatusCode, header::CONTENT_LENGTH};
 
 use super::{
     body::Body,
+    header_lines::{SERVER_TIMING, X_REQUEST_ID, line, number_line},
     request_id::RequestId,
     response_headers::{Hit, ResponseHeaders},
 };
@@ -24,9 +25,6 @@ pub(super) struct Outgoing {
     pub(super) source: ServedFrom,
     pub(super) id: RequestId,
 }
-
-pub(super) const SERVER_TIMING: HeaderName = HeaderName::from_static("server-timing");
-pub(super) const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 impl Outgoing {
     /// Field by field.
@@ -88,29 +86,6 @@ fn status_line(to: &mut Vec<u8>, status: StatusCode) {
     to.push(b' ');
     to.extend_from_slice(status.canonical_reason().unwrap_or_default().as_bytes());
     to.extend_from_slice(b"\r\n");
-}
-
-/// Writes a line of a head of HTTP/1.1. Inlining copies a literal name without a call to `memcpy`.
-#[inline(always)]
-pub(super) fn line(to: &mut Vec<u8>, name: &(impl AsRef<[u8]> + ?Sized), value: &[u8]) {
-    to.extend_from_slice(name.as_ref());
-    to.extend_from_slice(b": ");
-    to.extend_from_slice(value);
-    to.extend_from_slice(b"\r\n");
-}
-
-/// The same with a number.
-#[inline(always)]
-pub(super) fn number_line(to: &mut Vec<u8>, name: &str, mut value: u64) {
-    let (mut digits, mut at) = ([0; 20], 20);
-    loop {
-        at -= 1;
-        digits[at] = b'0' + u8::try_from(value % 10).expect("one digit");
-        value /= 10;
-        if value == 0 {
-            return line(to, name, &digits[at..]);
-        }
-    }
 }
 
 /// How long the edge took to have the head ready, and where the bytes came from: `edge;dur=`,

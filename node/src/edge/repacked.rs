@@ -7,14 +7,15 @@ use std::{sync::Arc, time::Duration};
 use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
-    Edge, api_key,
+    api_key,
     blocked::may_ask,
+    context::Edge,
     error::{Code, ServeError},
     lookup,
     path::Target,
+    request::Request,
     respond::Found,
     response::About,
-    serve::Asked,
 };
 use crate::{
     content::{OwnerMetadata, etag},
@@ -24,7 +25,7 @@ use crate::{
 /// Returns whether the file of a target that failed with `error` may be available under another ID.
 pub(super) fn may_have_moved(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     target: &Target,
     error: &ServeError,
 ) -> bool {
@@ -46,7 +47,7 @@ pub(super) fn may_have_moved(
 /// Finds a file in its own quilt with `find_in_place`, or in the one that it has moved to. `error` is its failure so far, if there was one.
 pub(super) async fn find(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     target: &Target,
     error: Option<ServeError>,
     find_in_place: impl Future<Output = Result<Found, ServeError>>,
@@ -73,7 +74,7 @@ pub(super) async fn find(
 /// Finds a file by its identifier, only in `quilt`.
 pub(super) async fn find_by_identifier(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     quilt: BlobId,
     identifier: &str,
 ) -> Result<Found, ServeError> {
@@ -96,7 +97,7 @@ fn former_file(target: &Target) -> Option<FormerFile> {
 /// Finds a file under its current ID. The response must not show that ID, which opens a quilt with other files.
 async fn find_moved(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     former: FormerFile,
     current: QuiltPatchId,
 ) -> Result<Found, ServeError> {

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use http::{HeaderMap, HeaderValue};
 
-use super::outgoing::X_REQUEST_ID;
+use super::header_lines::X_REQUEST_ID;
 
 /// The requests of one connection: a random word and a count, so that naming one costs no more
 /// than writing it down.

@@ -14,18 +14,19 @@ use wcdn_crypto::{
 use wcdn_types::{BlobId, ContentId};
 
 use super::{
-    Edge,
     body::Body,
     conditions::{self, Match},
+    context::Edge,
     encoding,
     error::{Code, ServeError},
     multipart,
-    named::{NamedHeaders, ResolvedFile, stream_chunks},
+    named::{ResolvedFile, stream_chunks},
+    named_headers::NamedHeaders,
     range::{self, Resolved},
     read_ahead::ReadAhead,
+    request::Request,
     response::{About, CacheResult, Facts},
     response_headers::Hit,
-    serve::Asked,
     slices::Reading,
 };
 use crate::{
@@ -189,12 +190,16 @@ enum Window {
 ///
 /// # Errors
 /// Ids that are withheld by now, conditions that fail, and ranges that cannot be satisfied.
-pub(super) fn respond(edge: &Edge, asked: &Asked, mut found: Found) -> Result<Reply, ServeError> {
+pub(super) fn respond(
+    edge: &Edge,
+    request: &Request,
+    mut found: Found,
+) -> Result<Reply, ServeError> {
     let guard = BlocklistGuard::new(&edge.log, found.content)?;
     let (source, result) = (found.facts.served_from(), Some(found.facts.result));
-    let varies_by_encoding = encoding::is_eligible(edge, asked, &found);
+    let varies_by_encoding = encoding::is_eligible(edge, request, &found);
     let accepted =
-        if varies_by_encoding { encoding::accepted(asked) } else { AcceptedCodings::NONE };
+        if varies_by_encoding { encoding::accepted(request) } else { AcceptedCodings::NONE };
     let reply = |(hit, response)| {
         let (guard, file) = (Some(guard), None);
         Reply { response, hit, source, result, guard, file, varies_by_encoding }
@@ -207,16 +212,17 @@ pub(super) fn respond(edge: &Edge, asked: &Asked, mut found: Found) -> Result<Re
         return Ok(reply(send(edge, found, status, Window::All)));
     }
     let etag = found.facts.validator();
-    if asked.has_conditions {
-        if !conditions::if_match_holds(&asked.headers, etag) {
+    if request.has_conditions {
+        if !conditions::if_match_holds(&request.headers, etag) {
             return Err(ServeError::new(
                 Code::PreconditionFailed,
                 "the If-Match header does not match the current ETag",
             ));
         }
         let variant_etag =
-            etag.and_then(|etag| encoding::revalidated_variant(asked, accepted, etag));
-        if variant_etag.is_some() || conditions::if_none_match(&asked.headers, etag) != Match::No {
+            etag.and_then(|etag| encoding::revalidated_variant(request, accepted, etag));
+        if variant_etag.is_some() || conditions::if_none_match(&request.headers, etag) != Match::No
+        {
             let mut response = not_modified(edge, &found.facts);
             if let Some(etag) = variant_etag {
                 response.headers_mut().insert(ETAG, etag);
@@ -230,9 +236,9 @@ pub(super) fn respond(edge: &Edge, asked: &Asked, mut found: Found) -> Result<Re
     if varies_by_encoding {
         encoding::select_variant(edge, accepted, &mut found);
     }
-    let (status, window) = match &asked.byte_range {
+    let (status, window) = match &request.byte_range {
         Some(range) => (StatusCode::OK, Window::One(explicit(range, found.length)?)),
-        None => windows(asked, &found)?,
+        None => windows(request, &found)?,
     };
     Ok(reply(send(edge, found, status, window)))
 }
@@ -249,18 +255,18 @@ fn not_modified(edge: &Edge, facts: &Facts) -> Response<Body> {
     response
 }
 
-fn windows(asked: &Asked, found: &Found) -> Result<(StatusCode, Window), ServeError> {
+fn windows(request: &Request, found: &Found) -> Result<(StatusCode, Window), ServeError> {
     let whole = Ok((StatusCode::OK, Window::All));
     // A Range means something for GET alone (RFC 9110 §14.2).
-    if !asked.has_conditions
-        || asked.is_head
-        || !conditions::if_range_holds(&asked.headers, found.facts.validator())
+    if !request.has_conditions
+        || request.is_head
+        || !conditions::if_range_holds(&request.headers, found.facts.validator())
     {
         return whole;
     }
     let is_packed = found.facts.about.owner_headers().is_some_and(OwnerHeaders::is_compressed)
         || found.facts.terms.as_ref().is_some_and(NamedHeaders::is_compressed);
-    match range::of(&asked.headers).resolve(found.length) {
+    match range::of(&request.headers).resolve(found.length) {
         Resolved::Whole => whole,
         Resolved::Single(range) => Ok((StatusCode::PARTIAL_CONTENT, Window::One(range))),
         // Several ranges are served from memory only; elsewhere the whole is right, too. So it is where bytes are

@@ -7,7 +7,7 @@ use http::{
     header::{CACHE_CONTROL, ETAG},
 };
 
-use super::named::NamedHeaders;
+use super::named_headers::NamedHeaders;
 #[allow(deprecated)]
 pub use crate::content::Described;
 #[doc(hidden)]

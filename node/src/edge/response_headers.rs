@@ -14,9 +14,8 @@ use wcdn_types::NodeId;
 
 use super::{
     cors::Cors,
-    encoding::ACCEPT_ENCODING,
-    named::NamedHeaders,
-    outgoing::{SERVER_TIMING, X_REQUEST_ID, line, number_line},
+    header_lines::{ACCEPT_ENCODING, SERVER_TIMING, X_REQUEST_ID, line, number_line},
+    named_headers::NamedHeaders,
     response::{About, CacheResult, Facts, validators},
 };
 use crate::{

@@ -5,96 +5,37 @@
 
 pub(super) mod dry_run;
 
-use std::{future::Future, net::IpAddr, ops::Range, pin::Pin, sync::Arc};
+use std::{future::Future, pin::Pin, sync::Arc};
 
-use http::{
-    HeaderMap, HeaderName, HeaderValue, Method, Request, Response, StatusCode, header,
-    request::Parts,
-    uri::{Authority, PathAndQuery},
-};
-use tokio::time::Instant;
+use http::{HeaderMap, HeaderValue, Response, StatusCode, header, request::Parts};
 use tracing::Instrument as _;
-use wcdn_types::{BlobId, ContentId, KeyId};
+use wcdn_types::{BlobId, ContentId};
 
 use super::{
-    Edge, acme_challenge, admission, api_key,
+    acme_challenge, admission, api_key,
     blocked::{is_confirmed, may_ask},
     body::{Body, End, Sent},
     connection::Connection,
+    context::Edge,
     encoding,
     error::{Code, ServeError},
-    http2::streams::Stream,
     ipfs, lookup, named,
     outgoing::Outgoing,
     own_content::OwnContent,
     path::{Family, Target},
     range, repacked,
-    request_id::RequestId,
+    request::Request,
     respond::{Found, Reply, respond},
     response::{self, CacheResult},
+    trace,
 };
 use crate::{
     access_log::Pending,
     cache::payload::PayloadSource,
-    clients::Account,
-    edge::trace,
     entry::quilt_index::CachedQuiltIndex,
     event_log::{Log, guard::BlocklistGuard},
-    hosting::SiteHost,
     traffic::{ResponseSummary, ViewerInfo},
 };
-
-/// A request, as far as the answer depends on it.
-pub(super) struct Asked {
-    pub(super) headers: HeaderMap,
-    /// Whether any of them is a condition or asks for a part: most requests have none to look for.
-    pub(super) has_conditions: bool,
-    pub(super) is_head: bool,
-    /// The range of the aggregator's byte-range route.
-    pub(super) byte_range: Option<Range<u64>>,
-    /// The path and the query, if a name or something of IPFS is asked for.
-    pub(super) path: Option<PathAndQuery>,
-    /// The site, if the request is for a site's host name.
-    pub(super) site: Option<SiteHost>,
-    /// The URI's authority, if a request for a site has one.
-    pub(super) authority: Option<Authority>,
-    pub(super) is_preflight: bool,
-    /// Who asks, as a trusted proxy says or by the connection.
-    pub(super) client: IpAddr,
-    pub(super) family: Family,
-    id: RequestId,
-    pub(super) began: Instant,
-    pub(super) connection: Arc<Connection>,
-    /// Who pays in the place of whoever opened the connection: by an API key, or as a proxy says.
-    instead: Option<Account>,
-    /// The API key that it shows, if that counts for something.
-    key: Option<KeyId>,
-    /// The request, over HTTP/2.
-    pub(super) stream: Option<Arc<Stream>>,
-    log: Option<Box<Pending>>,
-}
-
-/// What makes a response depend on more than what is asked for.
-const CONDITIONS: [HeaderName; 4] =
-    [header::IF_MATCH, header::IF_NONE_MATCH, header::IF_RANGE, header::RANGE];
-
-impl Asked {
-    /// Who pays for what it makes the edge fetch.
-    pub(super) fn account(&self) -> &Account {
-        self.instead.as_ref().unwrap_or(&self.connection.account)
-    }
-
-    /// Returns whether the request is for a Walrus Site's host name.
-    pub(super) fn is_walrus_site(&self) -> bool {
-        self.site.as_ref().is_some_and(SiteHost::is_walrus_site)
-    }
-
-    /// Returns a plain GET request from the same client, with which a lookup finds the whole body.
-    pub(super) fn for_whole_body(&self) -> Self {
-        let plain = Self::new(&self.connection, &Request::new(()).into_parts().0);
-        Self { client: self.client, instead: self.instead.clone(), ..plain }
-    }
-}
 
 /// A response, now or later.
 #[allow(clippy::large_enum_variant, reason = "a box would cost every hit an allocation")]
@@ -118,95 +59,71 @@ pub(super) fn serve(edge: &Arc<Edge>, connection: &Arc<Connection>, head: Parts)
 
 /// Answers what is no request.
 pub(super) fn refuse(edge: &Edge, connection: &Arc<Connection>, error: ServeError) -> Outgoing {
-    let nothing = Request::new(()).into_parts().0;
-    finish(edge, Asked::new(connection, &nothing), Err(error))
-}
-
-impl Asked {
-    /// A request by all that its head says but for the fields.
-    fn new(connection: &Arc<Connection>, head: &Parts) -> Self {
-        Self {
-            headers: HeaderMap::new(),
-            has_conditions: head.headers.keys().any(|name| CONDITIONS.contains(name)),
-            is_head: head.method == Method::HEAD,
-            byte_range: None,
-            path: None,
-            site: None,
-            authority: None,
-            is_preflight: false,
-            client: connection.peer,
-            family: Family::of(head.uri.path()),
-            id: connection.ids.of(&head.headers),
-            began: Instant::now(),
-            connection: Arc::clone(connection),
-            instead: None,
-            key: None,
-            stream: None,
-            log: None,
-        }
-    }
+    let nothing = http::Request::new(()).into_parts().0;
+    finish(edge, Request::new(edge, connection, &nothing), Err(error))
 }
 
 fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Answer {
-    let mut asked = Asked::new(connection, &head);
-    let (key, keyed) = api_key::of_request(edge, &head.headers);
-    let (client, instead) = admission::client(edge, connection, &head.headers, keyed);
-    (asked.client, asked.instead, asked.key) = (client, instead, key);
+    let mut request = Request::new(edge, connection, &head);
+    let client = request.client;
     if !edge.access_log.is_off() {
-        asked.log = Pending::begin(&edge.access_log, client, &head, asked.id.as_str(), asked.began);
+        request.log =
+            Pending::begin(&edge.access_log, client, &head, request.id.as_str(), request.began);
     }
-    asked.headers = std::mem::take(&mut head.headers);
-    if let Some(site) = edge.hosting.find_site(|| admission::host(&head, &asked.headers)) {
-        asked.log.iter_mut().for_each(|log| log.set_site(site.name()));
-        (asked.site, asked.family) = (Some(site), Family::Cdn);
+    request.headers = std::mem::take(&mut head.headers);
+    if let Some(site) = edge.hosting.find_site(|| admission::host(&head, &request.headers)) {
+        request.log.iter_mut().for_each(|log| log.set_site(site.name()));
+        (request.site, request.family) = (Some(site), Family::Cdn);
     }
     if let Some(response) = acme_challenge::answer(edge, &head) {
-        return Answer::Ready(finish(edge, asked, Ok(response.into())));
+        return Answer::Ready(finish(edge, request, Ok(response.into())));
     }
-    let passed =
-        admission::admit(edge, &mut asked).and_then(|()| admission::pass(edge, &mut asked, &head));
+    let passed = admission::admit(edge, &mut request)
+        .and_then(|()| admission::pass(edge, &mut request, &head));
     let target = match passed {
         Ok(target) => target,
-        Err(refusal) => return Answer::Ready(finish(edge, asked, *refusal)),
+        Err(refusal) => return Answer::Ready(finish(edge, request, *refusal)),
     };
-    let patch_error = match quickly(edge, &asked, &target) {
-        Some(Err(error)) if repacked::may_have_moved(edge, &asked, &target, &error) => Some(error),
-        Some(result) => return Answer::Ready(finish(edge, asked, result)),
+    let patch_error = match quickly(edge, &request, &target) {
+        Some(Err(error)) if repacked::may_have_moved(edge, &request, &target, &error) => {
+            Some(error)
+        }
+        Some(result) => return Answer::Ready(finish(edge, request, result)),
         None => None,
     };
     let edge = Arc::clone(edge);
     Answer::Waiting(Box::pin(async move {
-        let result = slowly(&edge, &asked, target, patch_error).await;
-        finish(&edge, asked, result)
+        let result = slowly(&edge, &request, target, patch_error).await;
+        finish(&edge, request, result)
     }))
 }
 
-fn own_content(edge: &Edge, asked: &Asked, blob: Option<BlobId>) -> OwnContent {
+fn own_content(edge: &Edge, request: &Request, blob: Option<BlobId>) -> OwnContent {
     let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&lookup::blob_key(id)));
-    edge.own_content.for_request(|| api_key::is_internal_read(edge, &asked.headers), is_cached)
+    edge.own_content.for_request(|| api_key::is_internal_read(edge, &request.headers), is_cached)
 }
 
 /// What can be answered without waiting.
-fn quickly(edge: &Edge, asked: &Asked, target: &Target) -> Option<Result<Reply, ServeError>> {
+fn quickly(edge: &Edge, request: &Request, target: &Target) -> Option<Result<Reply, ServeError>> {
     if let Target::Status = target {
         return Some(Ok(status().into()));
     }
     let admitted = is_confirmed(&edge.log)
-        .and_then(|()| own_content(edge, asked, target.blob()).may_ask_for(&edge.log, target))
+        .and_then(|()| own_content(edge, request, target.blob()).may_ask_for(&edge.log, target))
         .and_then(|()| may_be_asked_for(&edge.log, target));
     if let Err(error) = admitted {
         return Some(Err(error));
     }
     match target {
         Target::Status => None,
-        Target::Named if acme_challenge::custom_domain_challenge(asked).is_some() => None,
-        Target::Named => named::try_respond_from_cache(edge, asked),
-        Target::Blob(id) => lookup::known(edge, asked, ContentId::Blob(*id)),
-        Target::ByteRange(id) => lookup::held(edge, asked, ContentId::Blob(*id)),
-        Target::Patch(id) => lookup::known(edge, asked, ContentId::Patch(*id)),
+        Target::Named if acme_challenge::custom_domain_challenge(request).is_some() => None,
+        Target::Named => named::try_respond_from_cache(edge, request),
+        Target::Blob(id) => lookup::known(edge, request, ContentId::Blob(*id)),
+        Target::ByteRange(id) => lookup::held(edge, request, ContentId::Blob(*id)),
+        Target::Patch(id) => lookup::known(edge, request, ContentId::Patch(*id)),
         Target::QuiltFile { quilt, identifier } => match edge.quilts.known(*quilt, identifier)? {
             Ok(id) => match may_ask(&edge.log, &ContentId::Patch(id)) {
-                Ok(()) => lookup::known(edge, asked, ContentId::Patch(id)),
+                Ok(()) => lookup::known(edge, request, ContentId::Patch(id)),
                 Err(error) => Some(Err(error)),
             },
             Err(error) => Some(Err(error.into())),
@@ -232,58 +149,66 @@ fn may_be_asked_for(log: &Log, target: &Target) -> Result<(), ServeError> {
 /// pin. `patch_error` is the response to a request for a file in a quilt, unless the file has been repacked.
 async fn slowly(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     target: Target,
     patch_error: Option<ServeError>,
 ) -> Result<Reply, ServeError> {
     let is_named = matches!(target, Target::Named);
-    let reply = fetched(edge, asked, target, patch_error).await?;
+    let reply = fetched(edge, request, target, patch_error).await?;
     is_confirmed(&edge.log)?;
     // What a name leads to was looked at when the response was made.
     if let Some(guard) = reply.guard.as_ref().filter(|_| !is_named) {
         let blob = guard.content_id().blob();
-        own_content(edge, asked, Some(blob)).may_ask(&edge.log, &blob)?;
+        own_content(edge, request, Some(blob)).may_ask(&edge.log, &blob)?;
     }
     Ok(reply)
 }
 
 async fn fetched(
     edge: &Edge,
-    asked: &Asked,
+    request: &Request,
     target: Target,
     patch_error: Option<ServeError>,
 ) -> Result<Reply, ServeError> {
     match target {
         Target::Blob(id) | Target::ByteRange(id) => {
-            respond(edge, asked, lookup::blob(edge, asked, id).await?)
+            respond(edge, request, lookup::blob(edge, request, id).await?)
         }
         Target::Patch(id) => {
-            let in_place = Box::pin(lookup::patch(edge, asked, id));
-            respond(edge, asked, repacked::find(edge, asked, &target, patch_error, in_place).await?)
+            let in_place = Box::pin(lookup::patch(edge, request, id));
+            respond(
+                edge,
+                request,
+                repacked::find(edge, request, &target, patch_error, in_place).await?,
+            )
         }
         Target::QuiltFile { quilt, ref identifier } => {
-            let in_place = Box::pin(repacked::find_by_identifier(edge, asked, quilt, identifier));
-            respond(edge, asked, repacked::find(edge, asked, &target, patch_error, in_place).await?)
+            let in_place = Box::pin(repacked::find_by_identifier(edge, request, quilt, identifier));
+            respond(
+                edge,
+                request,
+                repacked::find(edge, request, &target, patch_error, in_place).await?,
+            )
         }
         Target::Object(object) => {
-            let held = edge.objects.resolve(object, asked.account(), edge.patience).await;
+            let held = edge.objects.resolve(object, request.account(), edge.patience).await;
             let held = held.map_err(|error| ServeError::from(&*error))?;
             edge.own_content.may_ask(&edge.log, &held.blob)?;
             may_ask(&edge.log, &ContentId::Blob(held.blob))?;
-            let found = lookup::blob(edge, asked, held.blob).await?;
+            let found = lookup::blob(edge, request, held.blob).await?;
             let facts = found.facts.of_object(&held);
-            respond(edge, asked, Found { facts, ..found })
+            respond(edge, request, Found { facts, ..found })
         }
         Target::QuiltPatches(quilt) => {
-            let list = edge.quilts.list(quilt, asked.account(), edge.patience).await?;
+            let list = edge.quilts.list(quilt, request.account(), edge.patience).await?;
             let guard = BlocklistGuard::new(&edge.log, ContentId::Blob(quilt))?;
             Ok(Reply { guard: Some(guard), ..listing(&list).into() })
         }
-        Target::Named => match acme_challenge::respond_for_custom_domain(edge, asked).await? {
+        Target::Named => match acme_challenge::respond_for_custom_domain(edge, request).await? {
             Some(response) => Ok(response.into()),
-            None => Box::pin(named::fetch_and_respond(edge, asked)).await,
+            None => Box::pin(named::fetch_and_respond(edge, request)).await,
         },
-        Target::Ipfs => Box::pin(ipfs::handle(edge, asked)).await,
+        Target::Ipfs => Box::pin(ipfs::handle(edge, request)).await,
         Target::Status => Ok(status().into()),
     }
 }
@@ -311,27 +236,27 @@ fn listing(indexed: &Arc<CachedQuiltIndex>) -> Response<Body> {
 }
 
 /// Makes an error a response, adds what every response has, and notes that it began.
-fn finish(edge: &Edge, mut asked: Asked, result: Result<Reply, ServeError>) -> Outgoing {
+fn finish(edge: &Edge, mut request: Request, result: Result<Reply, ServeError>) -> Outgoing {
     let Reply { mut response, mut hit, source, result, guard, file, varies_by_encoding } =
-        result.unwrap_or_else(|error| failure(&asked, &error).into());
-    let (elapsed, status) = (asked.began.elapsed(), response.status());
-    let (client, headers) = (asked.client, &asked.headers);
-    let asker = ViewerInfo { client, headers, is_proxied: asked.connection.is_proxy };
+        result.unwrap_or_else(|error| failure(&request, &error).into());
+    let (elapsed, status) = (request.began.elapsed(), response.status());
+    let (client, headers) = (request.client, &request.headers);
+    let asker = ViewerInfo { client, headers, is_proxied: request.connection.is_proxy };
     let is_sampled = edge.metrics.record_response(source, status, elapsed, &asker);
     trace::answered(status, source.as_str());
     // What is the same for everybody is among what every hit says.
     if hit.is_none() || edge.cors.depends_on_origin() {
-        match asked.site.is_some() {
-            true => edge.cors.allow_by_default(response.headers_mut(), &asked.headers),
-            false => edge.cors.allow(response.headers_mut(), &asked.headers),
+        match request.site.is_some() {
+            true => edge.cors.allow_by_default(response.headers_mut(), &request.headers),
+            false => edge.cors.allow(response.headers_mut(), &request.headers),
         }
     }
     if varies_by_encoding {
         encoding::add_vary(response.headers_mut(), hit.as_mut());
     }
-    let is_custom_domain = asked.site.as_ref().is_some_and(SiteHost::is_custom_domain);
+    let is_custom_domain = request.is_custom_domain();
     let hsts = if is_custom_domain { &edge.custom_domain_hsts } else { &edge.hsts };
-    if let Some(hsts) = hsts.as_ref().filter(|_| asked.connection.is_encrypted) {
+    if let Some(hsts) = hsts.as_ref().filter(|_| request.connection.is_encrypted) {
         // The site's owner may have set one.
         response
             .headers_mut()
@@ -340,25 +265,25 @@ fn finish(edge: &Edge, mut asked: Asked, result: Result<Reply, ServeError>) -> O
     }
     let has_none = [StatusCode::NOT_MODIFIED, StatusCode::NO_CONTENT].contains(&status);
     let length = (!has_none).then(|| response.body().length());
-    if asked.is_head {
+    if request.is_head {
         *response.body_mut() = Body::empty();
     }
     let served = file.as_ref().map(|(vault, _)| vault);
     let summary = ResponseSummary { status, length: response.body().length(), is_sampled };
     let details = match summary.may_be_counted() {
-        true => named::response_details(edge, &asked, served, summary, &asker),
+        true => named::response_details(edge, &request, served, summary, &asker),
         false => None,
     };
-    if asked.log.is_some()
-        && let Some(vault) = named::vault_of(edge, &asked, served)
+    if request.log.is_some()
+        && let Some(vault) = named::vault_of(edge, &request, served)
     {
-        asked.log.iter_mut().for_each(|log| log.set_vault(vault.id()));
+        request.log.iter_mut().for_each(|log| log.set_vault(vault.id()));
     }
-    let is_unbilled =
-        file.is_none() && (asked.site.is_some() || api_key::is_internal_read(edge, &asked.headers));
+    let is_unbilled = file.is_none()
+        && (request.site.is_some() || api_key::is_internal_read(edge, &request.headers));
     let cache = result.map(CacheResult::as_str);
-    let log = asked.log.map(|log| log.answered(status, cache, source.as_str()));
-    let (connection, stream) = (asked.connection, asked.stream);
+    let log = request.log.map(|log| log.answered(status, cache, source.as_str()));
+    let (connection, stream) = (request.connection, request.stream);
     let subject = guard.as_ref().map(BlocklistGuard::ids);
     match (&stream, subject) {
         (None, subject) => *connection.sending.lock() = subject,
@@ -373,19 +298,19 @@ fn finish(edge: &Edge, mut asked: Asked, result: Result<Reply, ServeError>) -> O
         file,
         details,
         is_unbilled,
-        key: asked.key,
+        key: request.key,
         sent: Sent::default(),
     };
     let response = response.map(|body| body.when_ended(end));
-    Outgoing { response, hit, length, elapsed, source, id: asked.id }
+    Outgoing { response, hit, length, elapsed, source, id: request.id }
 }
 
-fn failure(asked: &Asked, error: &ServeError) -> Response<Body> {
-    let (id, is_walrus_site) = (asked.id.as_str(), asked.is_walrus_site());
+fn failure(request: &Request, error: &ServeError) -> Response<Body> {
+    let (id, is_walrus_site) = (request.id.as_str(), request.is_walrus_site());
     let (text, media) =
-        match asked.site.is_some().then(|| error.html_page(&asked.headers, id)).flatten() {
+        match request.site.is_some().then(|| error.html_page(&request.headers, id)).flatten() {
             Some(page) => (page, "text/html; charset=utf-8"),
-            None => (error.body(asked.family, id), "application/json"),
+            None => (error.body(request.family, id), "application/json"),
         };
     let mut headers = HeaderMap::with_capacity(12);
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));

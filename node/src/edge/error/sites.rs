@@ -5,7 +5,7 @@ use http::{HeaderMap, Method, StatusCode, header::ACCEPT};
 use wcdn_types::pb::edge::v1::{Restriction, WalrusSiteProblem};
 
 use super::{Code, ServeError};
-use crate::edge::ipfs::escape_html;
+use crate::edge::html::escape_html;
 
 impl ServeError {
     /// Returns the text for the viewer.

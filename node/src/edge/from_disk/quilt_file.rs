@@ -7,16 +7,20 @@ use super::{LARGE_BLOB, SMALL_BLOB, requested_range};
 use crate::{
     content::ServedFrom,
     edge::{
-        Edge,
+        context::Edge,
+        request::Request,
         respond::{Found, Held},
         response::{About, CacheResult, Facts},
-        serve::Asked,
     },
     quilt,
 };
 
 /// Finds a file whose requested bytes are on disk. Files that are extracted from a quilt in memory are not found here.
-pub(in crate::edge) async fn find(edge: &Edge, request: &Asked, id: QuiltPatchId) -> Option<Found> {
+pub(in crate::edge) async fn find(
+    edge: &Edge,
+    request: &Request,
+    id: QuiltPatchId,
+) -> Option<Found> {
     let (disk, content) = (edge.cache.disk()?, ContentId::Patch(id));
     let file = edge.quilts.open_stored(id, edge.patience).await?;
     let (length, result) = (file.length, CacheResult::Hit(file.level));

@@ -12,12 +12,12 @@ use wcdn_types::{BlobId, ContentId};
 use crate::{
     cache::fill::FillSource,
     edge::{
-        Edge,
         blocked::may_ask,
+        context::Edge,
         error::{Code, ServeError},
         lookup,
+        request::Request,
         respond::Found,
-        serve::Asked,
     },
 };
 
@@ -41,7 +41,7 @@ pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
 /// `error`, if no copy is available.
 pub(in crate::edge) async fn blob_from_ipfs(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     id: BlobId,
     error: ServeError,
 ) -> Result<Found, ServeError> {
@@ -60,7 +60,7 @@ pub(in crate::edge) async fn blob_from_ipfs(
 /// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
 pub(super) async fn fetch_walrus_copy_of_cid(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     cid: &Cid,
 ) -> Option<Found> {
     let blob = edge.ipfs.copy_resolver().find_walrus_copy(cid).await?.blob;

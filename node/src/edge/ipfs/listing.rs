@@ -16,12 +16,13 @@ use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::etag,
     edge::{
-        Edge,
         body::Body,
         conditions::{self, Match},
+        context::Edge,
         error::ServeError,
+        html::escape_html,
+        request::Request,
         response,
-        serve::Asked,
     },
     overload::ShedReason,
 };
@@ -43,7 +44,7 @@ const HTML_BYTES_PER_ENTRY: usize = 100;
 /// If the cache has no memory for the page.
 pub(super) fn listing_response(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     folder: &Cid,
     entries: &[Entry],
 ) -> Result<Response<Body>, ServeError> {
@@ -98,20 +99,6 @@ fn render_page(folder: &Cid, entries: &[Entry]) -> String {
         writeln!(page, "<li>and {remaining} more").expect("a string grows");
     }
     page + "</ul>\n"
-}
-
-/// Escapes text for HTML.
-pub(in crate::edge) fn escape_html(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' | '<' | '>' | '"' | '\'' => {
-                write!(escaped, "&#{};", u32::from(c)).expect("a string grows");
-            }
-            c => escaped.push(c),
-        }
-    }
-    escaped
 }
 
 #[cfg(test)]

@@ -15,12 +15,13 @@ use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::{Source, media_type::MediaType},
     edge::{
-        Edge, conditions,
+        conditions,
+        context::Edge,
         error::{Code, ServeError},
         range::{self, Resolved},
+        request::Request,
         respond::{Found, Held},
         response::{About, CacheResult, Facts},
-        serve::Asked,
     },
     entry::Level,
     overload::ShedReason,
@@ -32,7 +33,7 @@ use crate::{
 /// `error`, unless the request is for one range and the first block of that range is available.
 pub(super) async fn fall_back_to_range(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     cid: &Cid,
     etag: HeaderValue,
     error: ServeError,
@@ -53,7 +54,7 @@ pub(super) async fn fall_back_to_range(
 
 async fn read_requested_range(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     cid: &Cid,
     etag: HeaderValue,
 ) -> Option<Found> {

@@ -15,10 +15,10 @@ use crate::{
     },
     clients::Account,
     edge::{
-        Edge,
+        context::Edge,
         error::{Code, ServeError},
         lookup::blob_key,
-        serve::Asked,
+        request::Request,
     },
     ipfs,
 };
@@ -43,7 +43,7 @@ pub(super) enum CidKind {
 const MAX_HAMT_SHARD_DEPTH: usize = 32;
 
 impl<'a> PathResolver<'a> {
-    pub(super) fn new(edge: &'a Edge, request: &'a Asked) -> Self {
+    pub(super) fn new(edge: &'a Edge, request: &'a Request) -> Self {
         let mut values = request.headers.get_all(CACHE_CONTROL).iter();
         let is_only_if_cached = values.any(|value| {
             let mut directives = value.as_bytes().split(|byte| *byte == b',');

@@ -12,9 +12,13 @@ use wcdn_types::{
     pb::edge::v1::Access,
 };
 
-use super::{NamedUrlRequest, path::NamedUrlPath};
+use super::NamedUrlRequest;
 use crate::{
-    edge::{api_key, error::ServeError},
+    edge::{
+        api_key,
+        error::{Code, ServeError},
+        named_path::NamedUrlPath,
+    },
     names::{NameCache, NameResolution, VaultSettings},
 };
 
@@ -79,6 +83,20 @@ impl AccessDenied {
             Self::Link(LinkRefused::Ended) => expiry().map_or(self, Self::Expired),
             _ => self,
         }
+    }
+}
+
+impl From<AccessDenied> for ServeError {
+    fn from(denial: AccessDenied) -> Self {
+        let code = match denial {
+            AccessDenied::NoKey => Code::Unauthenticated,
+            AccessDenied::NoLink
+            | AccessDenied::Key
+            | AccessDenied::Link(_)
+            | AccessDenied::Expired(_)
+            | AccessDenied::Nobody => Code::AccessDenied,
+        };
+        Self::new(code, denial.to_string())
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::NamedUrlRequest;
 use crate::{
-    edge::{Edge, serve::Asked},
+    edge::{context::Edge, request::Request},
     names::{NameResolution, VaultSettings},
     traffic::{ResponseDetails, ResponseSummary, ViewerInfo},
 };
@@ -12,7 +12,7 @@ use crate::{
 /// Returns the vault in a request's URL, if the edge knows it. `served` is the vault of the file in the response.
 pub(in crate::edge) fn vault_of(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     served: Option<&Arc<VaultSettings>>,
 ) -> Option<Arc<VaultSettings>> {
     if served.is_some() {
@@ -29,7 +29,7 @@ pub(in crate::edge) fn vault_of(
 #[cold]
 pub(in crate::edge) fn response_details(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     served: Option<&Arc<VaultSettings>>,
     response: ResponseSummary,
     viewer: &ViewerInfo<'_>,
@@ -43,7 +43,7 @@ pub(in crate::edge) fn response_details(
 }
 
 /// Parses the URL, if it can name a vault. A request that was rejected before routing has no path.
-fn parse<'a>(edge: &'a Edge, request: &'a Asked) -> Option<NamedUrlRequest<'a>> {
+fn parse<'a>(edge: &'a Edge, request: &'a Request) -> Option<NamedUrlRequest<'a>> {
     if request.path.is_none() || request.is_walrus_site() {
         return None;
     }

@@ -4,11 +4,9 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{HeaderMap, StatusCode, header::AUTHORIZATION};
 use wcdn_site::{Credential, RequestUrl, Rules, deploy::Selection};
 
-use super::{
-    AuthorizedRequest, ResolutionStep, access::ResponseAudience, is_file_name, viewer_url,
-};
+use super::{AuthorizedRequest, ResolutionStep, access::ResponseAudience, viewer_url};
 use crate::{
-    edge::{Edge, error::ServeError},
+    edge::{context::Edge, error::ServeError, named_path::is_file_name},
     passwords::PasswordError,
 };
 

@@ -4,17 +4,18 @@ use http::StatusCode;
 use wcdn_types::{ContentId, pb::edge::v1::DryRunResult};
 
 use super::{
-    GeneratedResponse, NamedUrlRequest, ResolutionStep, execute::MAX_RESOLUTION_STEPS, site,
+    NamedUrlRequest, ResolutionStep, execute::MAX_RESOLUTION_STEPS, generated::GeneratedResponse,
+    site,
 };
 use crate::{
     cache::Lookup,
-    edge::{Edge, error::ServeError, lookup, serve::Asked},
+    edge::{context::Edge, error::ServeError, lookup, request::Request},
 };
 
 /// Returns the file or the redirect that a request without credentials resolves to.
 pub(in crate::edge) async fn dry_run(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
 ) -> Result<DryRunResult, ServeError> {
     let mut named = NamedUrlRequest::new(edge, request)?;
     let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));

@@ -31,13 +31,13 @@ use crate::{
     },
     decryption::{cache_copy, copy_key, decrypt, new_copy},
     edge::{
-        Edge,
+        context::Edge,
         error::ServeError,
         from_disk::requested_range,
         lookup,
+        request::Request,
         respond::{Found, Held, payload},
         response::{About, CacheResult, Facts},
-        serve::Asked,
     },
     entry::{Level, cost},
     names::{DecryptionKey, FileVersion},
@@ -55,7 +55,7 @@ const MAX_BUFFERED_BYTES: u64 = 1 << 20;
 /// One request's access to an encrypted version. Its methods return `None` if a pending version no longer exists.
 pub(super) struct EncryptedFile<'a> {
     pub(super) edge: &'a Edge,
-    pub(super) request: &'a Asked,
+    pub(super) request: &'a Request,
     pub(super) file: &'a FileVersion,
     pub(super) key: &'a DecryptionKey,
     pub(super) owner: OwnerKey,
@@ -113,7 +113,7 @@ impl EncryptedFile<'_> {
     /// Finds the ciphertext, and starts to fetch the chunks of `range`. Without a range, only checks that it exists.
     async fn ciphertext(&self, range: Option<Range<u64>>) -> Result<Option<Found>, ServeError> {
         let Self { edge, file, owner, .. } = *self;
-        let mut request = self.request.for_whole_body();
+        let mut request = self.request.for_whole_body(edge);
         request.is_head = range.is_none();
         request.byte_range =
             range.filter(|it| *it != (0..self.size())).map(|it| self.decryptor(it).needed());

@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use super::{
-    NamedUrlRequest, ResolutionStep, ResolvedFile,
+    NamedUrlRequest, ResolutionStep,
     access::ResponseAudience,
     basic_auth,
     encrypted::EncryptedFile,
+    headers::ResolvedFile,
     hit::{respond_from_memory, respond_with},
     pending, prefetch, site, walrus,
 };
 use crate::edge::{
-    Edge,
+    context::Edge,
     error::{Code, ServeError},
     lookup,
+    request::Request,
     respond::{Found, Reply},
-    serve::Asked,
 };
 
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
@@ -28,7 +29,7 @@ const MAX_FETCHES_OF_REPLACED_FILE: usize = 2;
 /// Responds from cached state, or returns `None` if the request needs I/O.
 pub(in crate::edge) fn try_respond_from_cache(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
 ) -> Option<Result<Reply, ServeError>> {
     match NamedUrlRequest::new(edge, request).and_then(|named_request| named_request.next_step()) {
         Ok(ResolutionStep::Serve(resolved)) => respond_from_memory(edge, request, resolved).ok(),
@@ -51,7 +52,7 @@ pub(in crate::edge) fn try_respond_from_cache(
 /// Responds after performing any lookups and fetches that the request needs.
 pub(in crate::edge) async fn fetch_and_respond(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
 ) -> Result<Reply, ServeError> {
     let (mut named_request, mut fetched) =
         (NamedUrlRequest::new(edge, request)?, None::<(Found, ResolvedFile)>);

@@ -7,17 +7,17 @@ use http::{
     header::{CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, VARY},
 };
 
-use super::{ResolvedFile, pending};
+use super::{headers::ResolvedFile, pending};
 use crate::{
     cache::Lookup,
     content::etag,
     decryption::copy_key,
     edge::{
-        Edge,
+        context::Edge,
         error::ServeError,
         lookup,
+        request::Request,
         respond::{Found, Reply, respond},
-        serve::Asked,
     },
     hosting::is_cors_header,
 };
@@ -25,7 +25,7 @@ use crate::{
 /// Responds if the file is in memory or the viewer's copy is current. Otherwise returns `resolved`.
 pub(super) fn respond_from_memory(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     mut resolved: ResolvedFile,
 ) -> Result<Result<Reply, ServeError>, ResolvedFile> {
     let content = resolved.file.content;
@@ -84,7 +84,7 @@ pub(super) fn respond_from_memory(
 /// Responds with a file's body.
 pub(super) fn respond_with(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     found: Found,
     resolved: ResolvedFile,
 ) -> Result<Reply, ServeError> {

@@ -7,11 +7,11 @@ use wcdn_site::{RequestUrl, deploy};
 use wcdn_types::pb::edge::v1::SiteRoute;
 
 use super::{
-    AuthorizedRequest, ResolutionStep, basic_auth, generated::GeneratedResponse, is_file_name,
-    precompressed, site::header_overrides, viewer_url,
+    AuthorizedRequest, ResolutionStep, basic_auth, generated::GeneratedResponse, precompressed,
+    site::header_overrides, viewer_url,
 };
 use crate::{
-    edge::{Edge, admission, error::ServeError},
+    edge::{admission, context::Edge, error::ServeError, named_path::is_file_name},
     hosting::{Manifest, ManifestError, is_cors_header},
     names::FileVersion,
 };

@@ -5,13 +5,13 @@ use http::{
     header::{CONTENT_DISPOSITION, CONTENT_ENCODING},
 };
 
-use super::headers::{HeaderOverrides, ResolvedFile};
+use super::headers::ResolvedFile;
 use crate::{
     content::{
         media_type::{self, MPEG_TS, MediaType},
         owner_headers::OwnerHeaders,
     },
-    edge::{download::DownloadOptions, response::About},
+    edge::{download::DownloadOptions, named_headers::HeaderOverrides, response::About},
     site::{RequestUrl, Rules},
 };
 

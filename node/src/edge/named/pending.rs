@@ -10,12 +10,12 @@ use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::{ServedFrom, media_type::MediaType},
     edge::{
-        Edge,
+        context::Edge,
         error::ServeError,
         from_disk::requested_range,
+        request::Request,
         respond::{Found, Held},
         response::{About, CacheResult, Facts},
-        serve::Asked,
     },
     entry::{Entry, Level},
     names::FileVersion,
@@ -31,7 +31,7 @@ const READ_AHEAD_CHUNKS: usize = 4;
 /// Returns the body if every requested chunk is in memory.
 pub(super) fn find_cached(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     file: &FileVersion,
     owner: OwnerKey,
 ) -> Option<Found> {
@@ -51,7 +51,7 @@ pub(super) fn find_cached(
 /// Reads the first requested chunk of a pending file. Returns `None`, and marks the version, if it no longer exists.
 pub(super) async fn fetch(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     file: &FileVersion,
     owner: OwnerKey,
 ) -> Result<Option<Found>, ServeError> {
@@ -119,7 +119,7 @@ fn found(
     Found::entry(content, chunk, result, source)
 }
 
-fn requested_chunks(request: &Asked, size: u64) -> Range<u32> {
+fn requested_chunks(request: &Request, size: u64) -> Range<u32> {
     chunk_indexes(
         &requested_range(request, size, true).filter(|_| !request.is_head).unwrap_or_default(),
     )

@@ -9,9 +9,12 @@ use http::{
 use wcdn_site::deploy::implied_encoding;
 use wcdn_types::ContentId;
 
-use super::{NamedUrlRequest, headers::HeaderOverrides};
+use super::NamedUrlRequest;
 use crate::{
-    content::media_type::MediaType, edge::encoding, hosting::Manifest, names::FileVersion,
+    content::media_type::MediaType,
+    edge::{encoding, header_lines::ACCEPT_ENCODING, named_headers::HeaderOverrides},
+    hosting::Manifest,
+    names::FileVersion,
 };
 
 /// Returns the file to send for `name`, which may be a compressed copy of it, and adds the headers that describe its encoding.
@@ -35,7 +38,7 @@ pub(super) fn select(
         return file;
     }
     let overrides = overrides.get_or_insert_default();
-    overrides.headers.append(VARY, HeaderValue::from_static(encoding::ACCEPT_ENCODING));
+    overrides.headers.append(VARY, HeaderValue::from_static(ACCEPT_ENCODING));
     let copy = encoding::accepted(named.request)
         .iter()
         .find_map(|it| Some((it, manifest.compressed_copy(name, it)?)));

@@ -2,13 +2,13 @@
 
 use wcdn_types::ContentId;
 
-use super::{NamedUrlRequest, hosted::find_manifest, path_and_query};
+use super::{NamedUrlRequest, hosted::find_manifest};
 use crate::{event_log::Log, names::NameResolution};
 
 /// Starts the prefetch if this is an authorized request for a page on a site's host name.
 pub(super) fn prefetch_assets(named: &NamedUrlRequest<'_>) {
     let NamedUrlRequest { edge, request, .. } = *named;
-    if request.site.is_none() || request.is_head || !is_page(path_and_query(request).path()) {
+    if request.site.is_none() || request.is_head || !is_page(request.path_and_query().path()) {
         return;
     }
     // The prefetch is left to a client that can pay for it.

@@ -3,21 +3,21 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use http::StatusCode;
-use moka::sync::Cache;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::ContentId;
 
 use super::{
-    AuthorizedRequest, ResolutionStep, encrypted::EncryptedFile, headers::HeaderOverrides,
-    overrides::with_content_encoding, path::has_empty_segment,
+    AuthorizedRequest, ResolutionStep, encrypted::EncryptedFile, overrides::with_content_encoding,
 };
 use crate::{
     cache::fill::{Obtained, Ready, Want},
     clients::Account,
-    config,
-    edge::{Edge, error::ServeError, lookup, serve::Asked},
+    edge::{
+        context::Edge, error::ServeError, lookup, named_headers::HeaderOverrides,
+        named_path::has_empty_segment, request::Request, site_rules::RuleFileIds,
+    },
     entry::Entry,
-    names::{DecryptedData, DecryptionKey, FileVersion, NameResolution, VaultSettings},
+    names::{DecryptionKey, FileVersion, NameResolution, VaultSettings},
     pending::PendingError,
     quilt,
     site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, RequestUrl, Rules, Step},
@@ -26,37 +26,14 @@ use crate::{
 /// Names of the rule files, which are parsed but never served.
 pub(super) const RULE_FILE_NAMES: [&str; 2] = [REDIRECTS, HEADERS];
 
-/// Content IDs of a website's rule files, and whether each is decrypted; `None` for a file that is missing or blocked.
-/// Any tenant can link a ciphertext's ID, and must not share the rules in its plain text.
-pub(super) type RuleFileIds = [Option<(ContentId, bool)>; 2];
-
 /// The versions of those files.
 pub(super) type RuleFiles = [Option<Arc<FileVersion>>; 2];
 
 /// The keys of the rule files that are encrypted.
 pub(super) type RuleFileKeys = [Option<Arc<DecryptionKey>>; 2];
 
-/// Cache of parsed rules, keyed by the content IDs of the rule files.
-#[derive(Debug)]
-pub(crate) struct SiteRulesCache(Cache<RuleFileIds, Arc<Rules>, foldhash::fast::RandomState>);
-
 /// Maximum length of a file name in bytes.
 const MAX_FILE_NAME_BYTES: usize = 1_024;
-
-impl SiteRulesCache {
-    /// Creates an empty cache with the configured memory limit.
-    pub(crate) fn new(config: &config::Names) -> Self {
-        let weight =
-            |_: &RuleFileIds, rules: &Arc<Rules>| u32::try_from(rules.size()).unwrap_or(u32::MAX);
-        let cache = Cache::builder().max_capacity(config.site_rules_bytes()).weigher(weight);
-        Self(cache.build_with_hasher(foldhash::fast::RandomState::default()))
-    }
-
-    /// Returns the cached rules for these files.
-    pub(super) fn find(&self, files: &RuleFileIds) -> Option<Arc<Rules>> {
-        self.0.get(files)
-    }
-}
 
 /// Routes a request to a website vault.
 pub(super) fn route_site_request(
@@ -162,7 +139,7 @@ fn is_servable_file_name(name: &str) -> bool {
 /// If a rule file cannot be fetched. A file that is not on Walrus counts as empty.
 pub(super) async fn load_rules(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     files: &RuleFiles,
     keys: &RuleFileKeys,
     owner: OwnerKey,
@@ -180,12 +157,7 @@ pub(super) async fn load_rules(
     let [redirects, headers] = &bytes;
     let rules = Arc::new(Rules::parse(redirects, headers));
     if is_complete {
-        let ids = content_ids(files);
-        edge.sites.0.insert(ids, Arc::clone(&rules));
-        for key in keys.iter().flatten() {
-            let cache = edge.sites.0.clone();
-            key.on_discard(DecryptedData::Rules(ids), move || cache.invalidate(&ids));
-        }
+        edge.sites.insert(content_ids(files), Arc::clone(&rules), keys);
     }
     Ok(rules)
 }
@@ -193,7 +165,7 @@ pub(super) async fn load_rules(
 /// Reads a rule file. It counts as empty if it is too large or compressed.
 async fn read_rule_file(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     file: &FileVersion,
     key: Option<&DecryptionKey>,
     owner: OwnerKey,

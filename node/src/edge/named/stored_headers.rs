@@ -5,8 +5,7 @@ use http::{
     header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LANGUAGE, EXPIRES},
 };
 
-use super::headers::HeaderOverrides;
-use crate::names::FileVersion;
+use crate::{edge::named_headers::HeaderOverrides, names::FileVersion};
 
 /// Adds the stored headers that a site's rules do not set. A fallback page keeps only those that describe its bytes.
 pub(super) fn merge(

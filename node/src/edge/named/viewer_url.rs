@@ -6,11 +6,8 @@ use http::{
 };
 use wcdn_site::RequestUrl;
 
-use super::{NamedUrlRequest, path_and_query};
-use crate::{
-    edge::{acme_challenge, serve::Asked},
-    hosting::SiteHost,
-};
+use super::NamedUrlRequest;
+use crate::edge::{acme_challenge, request::Request};
 
 const X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
@@ -19,7 +16,7 @@ pub(super) fn parse<'a>(named: &'a NamedUrlRequest<'_>) -> RequestUrl<'a> {
     let request = named.request;
     RequestUrl {
         path: named.path.name(),
-        raw_path: path_and_query(request).path(),
+        raw_path: request.path_and_query().path(),
         host: host_and_port(request).0.trim_end_matches('.'),
         is_https: forwarded_https(request).unwrap_or(request.connection.is_encrypted),
     }
@@ -41,7 +38,7 @@ pub(super) fn canonical(
     // A proxy that terminates TLS has its own certificates.
     let supports_https =
         |host| forwarded_https(request).is_some() || named.edge.hosting.has_certificate(host);
-    let is_custom_domain = request.site.as_ref().is_some_and(SiteHost::is_custom_domain);
+    let is_custom_domain = request.is_custom_domain();
     let (is_https, host) = match primary {
         "" if is_custom_domain && !supports_https(url.host) => return None,
         "" => (true, url.host),
@@ -52,10 +49,10 @@ pub(super) fn canonical(
     let port = host_and_port(request).1.parse::<u16>().ok().filter(|_| is_https == url.is_https);
     let port = port.map(|port| format!(":{port}")).unwrap_or_default();
     let scheme = if is_https { "https" } else { "http" };
-    Some(format!("{scheme}://{host}{port}{}", path_and_query(request)))
+    Some(format!("{scheme}://{host}{port}{}", request.path_and_query()))
 }
 
-fn host_and_port(request: &Asked) -> (&str, &str) {
+fn host_and_port(request: &Request) -> (&str, &str) {
     if let Some(authority) = &request.authority {
         return (authority.host(), authority.as_str().rsplit_once(':').unwrap_or_default().1);
     }
@@ -64,7 +61,7 @@ fn host_and_port(request: &Asked) -> (&str, &str) {
 }
 
 /// Returns whether a proxy reports HTTPS. Any client may claim HTTPS, so that a proxy that is not in `proxy.trusted` causes no redirect loop.
-fn forwarded_https(request: &Asked) -> Option<bool> {
+fn forwarded_https(request: &Request) -> Option<bool> {
     let first = |name: HeaderName| request.headers.get(name)?.to_str().ok()?.split(',').next();
     let standard =
         || first(FORWARDED)?.split(';').find_map(|pair| pair.trim().strip_prefix("proto="));

@@ -1,10 +1,8 @@
 //! Walrus Sites: selects the file for a path, and responds with bytes that match its SHA-256 digest.
 //!
 //! - `fetch`: finds content that may be served for a file
-//! - `checker`: computes SHA-256 digests
 //! - `outdated`: distinguishes an expired blob from one that an update deleted
 
-mod checker;
 mod fetch;
 mod outdated;
 
@@ -17,25 +15,22 @@ use http::{
 use wcdn_site::walrus::{RequestPath, Resolution};
 use wcdn_types::walrus_site::{WalrusSiteName, subdomain_of_lookup_name};
 
-use self::checker::CheckedSite;
-pub(crate) use self::checker::HashChecker;
 pub(super) use self::{fetch::fetch_checked, outdated::wait_for_update};
-use super::{
-    GeneratedResponse, NamedHeaders, NamedUrlRequest, ResolutionStep, hosted::find_manifest,
-    path_and_query,
-};
+use super::{NamedUrlRequest, ResolutionStep, generated::GeneratedResponse, hosted::find_manifest};
 use crate::{
     cache::Lookup,
     content::owner_headers::REPRESENTATION_HEADERS,
     edge::{
-        Edge,
         blocked::may_ask,
+        context::Edge,
         error::{Code, ServeError},
+        hash_checker::CheckedSite,
         lookup,
+        named_headers::NamedHeaders,
+        request::Request,
         respond::{Found, Held, Reply, respond},
-        serve::Asked,
     },
-    hosting::{SiteHost, WalrusFile},
+    hosting::WalrusFile,
     names::{NameResolution, VaultSettings},
 };
 
@@ -60,7 +55,7 @@ pub(super) fn route_request(
     request: &NamedUrlRequest<'_>,
     vault: &VaultSettings,
 ) -> Result<ResolutionStep, ServeError> {
-    let (edge, target) = (request.edge, path_and_query(request.request));
+    let (edge, target) = (request.edge, request.request.path_and_query());
     let path = RequestPath::parse(target.path())
         .map_err(|error| ServeError::new(Code::InvalidIdentifier, error.to_string()))?;
     // The host table and the route disagree briefly when a custom domain moves to another kind of site.
@@ -99,16 +94,12 @@ pub(super) fn checked_site(request: &NamedUrlRequest<'_>) -> CheckedSite {
         // An event has just invalidated the route.
         NameResolution::NotFound | NameResolution::Unknown => String::new(),
     };
-    CheckedSite { id, is_custom_domain: is_custom_domain(request.request) }
-}
-
-fn is_custom_domain(request: &Asked) -> bool {
-    request.site.as_ref().is_some_and(SiteHost::is_custom_domain)
+    CheckedSite { id, is_custom_domain: request.request.is_custom_domain() }
 }
 
 /// Returns the owner's `Strict-Transport-Security`, except on a shared domain, where it could apply to other sites.
-fn owner_hsts(file: &WalrusFile, request: &Asked) -> Option<HeaderValue> {
-    file.headers.hsts().filter(|_| is_custom_domain(request)).cloned()
+fn owner_hsts(file: &WalrusFile, request: &Request) -> Option<HeaderValue> {
+    file.headers.hsts().filter(|_| request.is_custom_domain()).cloned()
 }
 
 impl ResolvedWalrusFile {
@@ -116,7 +107,7 @@ impl ResolvedWalrusFile {
     pub(super) fn respond_from_memory(
         self,
         edge: &Edge,
-        request: &Asked,
+        request: &Request,
     ) -> Result<Result<Reply, ServeError>, Self> {
         let (file, content) = (&self.file, self.file.source.content);
         let found = edge.cache.lookup(&lookup::key(&content));
@@ -145,7 +136,7 @@ impl ResolvedWalrusFile {
     pub(super) fn respond(
         self,
         edge: &Edge,
-        request: &Asked,
+        request: &Request,
         mut found: Found,
     ) -> Result<Reply, ServeError> {
         let Self { file, status, cache_control } = self;
@@ -183,7 +174,7 @@ impl ResolvedWalrusFile {
     fn not_modified(
         self,
         edge: &Edge,
-        request: &Asked,
+        request: &Request,
         etag: HeaderValue,
     ) -> Result<Reply, ServeError> {
         let mut response = lookup::unchanged(true, etag);

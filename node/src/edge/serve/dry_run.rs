@@ -5,21 +5,23 @@ use std::{
     sync::Arc,
 };
 
-use http::{Request, Version};
+use http::Version;
 use wcdn_types::{
     ContentId,
     pb::edge::v1::{DryRunRequest, DryRunResult},
 };
 
-use super::{Asked, quickly};
+use super::quickly;
 use crate::edge::{
-    Edge, admission,
+    admission,
     blocked::is_confirmed,
     connection::Connection,
+    context::Edge,
     error::{Code, ServeError},
     ipfs, lookup, named,
     path::Target,
     repacked,
+    request::Request,
     respond::Reply,
 };
 
@@ -34,39 +36,43 @@ pub(crate) async fn dry_run(edge: &Edge, request: DryRunRequest) -> DryRunResult
 }
 
 async fn route(edge: &Edge, request: DryRunRequest) -> Result<DryRunResult, ServeError> {
-    let (asked, passed) = {
+    let (request, passed) = {
         // HTTP/2 takes the host from the URI.
-        let built = Request::get(request.url).version(Version::HTTP_2).body(());
+        let built = http::Request::get(request.url).version(Version::HTTP_2).body(());
         let malformed = |_| ServeError::new(Code::MalformedRequest, "the URL is malformed");
         let head = built.map_err(malformed)?.into_parts().0;
         let client = request.client.parse().unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
         let tls_host = head.uri.host().filter(|_| head.uri.scheme_str() == Some("https"));
         let connection = Arc::new(Connection::for_dry_run(edge, client, tls_host));
-        let mut asked = Asked::new(&connection, &head);
-        asked.site = edge.hosting.find_site(|| admission::host(&head, &head.headers));
-        let passed = admission::pass(edge, &mut asked, &head);
-        (asked, passed.map_err(|reply| (*reply).map(status_of)))
+        let mut request = Request::new(edge, &connection, &head);
+        request.site = edge.hosting.find_site(|| admission::host(&head, &head.headers));
+        let passed = admission::pass(edge, &mut request, &head);
+        (request, passed.map_err(|reply| (*reply).map(status_of)))
     };
     match passed {
         Ok(Target::Named) => {
             is_confirmed(&edge.log)?;
-            Box::pin(named::dry_run(edge, &asked)).await
+            Box::pin(named::dry_run(edge, &request)).await
         }
-        Ok(target) => route_by_id(edge, &asked, &target),
+        Ok(target) => route_by_id(edge, &request, &target),
         Err(result) => result,
     }
 }
 
-fn route_by_id(edge: &Edge, asked: &Asked, target: &Target) -> Result<DryRunResult, ServeError> {
-    match quickly(edge, asked, target) {
-        Some(Err(error)) if repacked::may_have_moved(edge, asked, target, &error) => {}
+fn route_by_id(
+    edge: &Edge,
+    request: &Request,
+    target: &Target,
+) -> Result<DryRunResult, ServeError> {
+    match quickly(edge, request, target) {
+        Some(Err(error)) if repacked::may_have_moved(edge, request, target, &error) => {}
         Some(reply) => return reply.map(status_of),
         None => {}
     }
     let mut result = DryRunResult { status: 200, needs_fetch: true, ..DryRunResult::default() };
     match target {
         Target::Ipfs => {
-            ipfs::check(edge, asked)?;
+            ipfs::check(edge, request)?;
             // Gateways supply the content, so the health of aggregators says nothing about it.
             result.needs_fetch = false;
         }

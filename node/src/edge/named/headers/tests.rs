@@ -1,6 +1,6 @@
 use std::time::SystemTime;
 
-use http::header::{AGE, CONTENT_TYPE, ETAG};
+use http::header::{AGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, REFERRER_POLICY};
 use wcdn_types::{
     BlobId, ContentId, Position,
     pb::edge::v1::{Access, NamedVault, SiteRoute},
@@ -9,13 +9,14 @@ use wcdn_types::{
 use super::*;
 use crate::{
     config,
-    content::Source,
+    content::{Source, media_type::MediaType},
     edge::{
         Cors, ResponseHeaders,
         response::{About, CacheResult, Facts},
     },
     entry::{Entry, Level, Record, budget::Budget, cost},
     event_log::{Log, LogFreshness},
+    site::Rules,
 };
 
 const BLOB: &str = "\"blob\"";

@@ -7,16 +7,16 @@ use std::sync::Arc;
 
 use wcdn_types::ContentId;
 
-use super::checker::{CheckInput, CheckedSite};
 use crate::{
     cache::Lookup,
     edge::{
-        Edge,
+        context::Edge,
         error::ServeError,
+        hash_checker::{CheckInput, CheckedSite},
         lookup,
+        request::Request,
         respond::{Found, Held, payload},
         response::CacheResult,
-        serve::Asked,
     },
     entry::Entry,
     hosting::WalrusFile,
@@ -37,12 +37,12 @@ pub(super) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
 /// If the content cannot be fetched, does not match, or is not checked within the request's timeout.
 pub(in crate::edge::named) async fn fetch_checked(
     edge: &Edge,
-    request: &Asked,
+    request: &Request,
     site: &CheckedSite,
     file: &WalrusFile,
 ) -> Result<Found, ServeError> {
     let (source, deadline) = (file.source, request.began + edge.patience);
-    let request = request.for_whole_body();
+    let request = request.for_whole_body(edge);
     let (mut is_retry, mut missed_at) = (false, None);
     for _ in 0..MAX_FETCHES {
         if file.verified_content_matches() == Some(false) {

@@ -8,7 +8,7 @@ use wcdn_types::{
     normalize_nfc,
 };
 
-use crate::edge::path::PathError;
+use super::path::PathError;
 
 /// The parts of a named or signed URL, percent-decoded once. Usually borrowed from the path.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -116,6 +116,11 @@ pub(super) const INVALID_SEGMENT_ERROR: PathError =
 /// fallback page.
 pub(super) fn has_empty_segment(name: &str) -> bool {
     name.starts_with('/') || name.contains("//")
+}
+
+/// Returns whether `name` can name a file rather than a folder.
+pub(super) fn is_file_name(name: &str) -> bool {
+    !name.is_empty() && !name.ends_with('/') && !has_empty_segment(name)
 }
 
 /// Validates a file or folder name. Empty segments are allowed here.

@@ -17,13 +17,13 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
+use super::error::ServeError;
 use crate::{
     cache::{
         fill::{Reader, error::FillError},
         payload::PayloadSource,
     },
     content::media_type::{self, MARKUP},
-    edge::error::ServeError,
     entry::{Entry, SLICE},
     hosting::{FileSource, HashCheck},
 };
@@ -82,7 +82,7 @@ struct RunningCheck {
 }
 
 /// The site whose limits apply to a check.
-pub(in crate::edge::named) struct CheckedSite {
+pub(super) struct CheckedSite {
     /// The object ID, which all host names of the site share.
     pub(super) id: String,
     pub(super) is_custom_domain: bool,

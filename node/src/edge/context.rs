@@ -1,0 +1,136 @@
+//! The state that all requests of an edge share.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use arc_swap::ArcSwap;
+use http::HeaderValue;
+use tokio::sync::Semaphore;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use wcdn_daemon::proxy::Proxies;
+
+use super::{
+    cordon::Cordon, cors::Cors, hash_checker::HashChecker, metrics::EdgeMetrics,
+    own_content::OwnContent, response_headers::ResponseHeaders, site_rules::SiteRulesCache,
+};
+use crate::{
+    access_log::AccessLog,
+    acme::challenges::Challenges,
+    cache::{Cache, fill::Fills},
+    clients::Clients,
+    compression::Compressor,
+    config::{self, Config},
+    event_log::Log,
+    hosting::Hosting,
+    ipfs::IpfsClient,
+    names::NameCache,
+    object::Objects,
+    passwords::PasswordChecker,
+    peer::view::View,
+    pending::PendingFiles,
+    quilt::Quilts,
+    storage_nodes::Membership,
+};
+
+/// Maximum connections over the limit that receive a 503 at the same time.
+const MAX_TURNED_AWAY: usize = 64;
+
+/// Everything a request can reach.
+#[derive(Debug)]
+pub struct Edge {
+    pub(crate) cache: Arc<Cache>,
+    /// Brotli and gzip variants of cached entries.
+    pub(crate) compressor: Compressor,
+    pub(crate) fills: Fills,
+    /// By whose hashes blobs are proved.
+    pub(crate) membership: Arc<Membership>,
+    pub(crate) quilts: Quilts,
+    pub(crate) objects: Objects,
+    /// Uploads that are not on Walrus yet.
+    pub(crate) pending: Arc<PendingFiles>,
+    /// Content of IPFS.
+    pub(crate) ipfs: IpfsClient,
+    /// What names in vaults lead to.
+    pub(crate) names: Arc<NameCache>,
+    /// The rules of vaults that are websites.
+    pub(crate) sites: SiteRulesCache,
+    /// Sites on their own host names.
+    pub(crate) hosting: Arc<Hosting>,
+    /// Password checks for protected sites.
+    pub(crate) passwords: PasswordChecker,
+    /// SHA-256 checks for the files of Walrus Sites.
+    pub(crate) hash_checker: HashChecker,
+    pub(crate) metrics: Arc<EdgeMetrics>,
+    /// What is removed or withheld.
+    pub(crate) log: Arc<Log>,
+    /// Whose content viewers get.
+    pub(crate) own_content: OwnContent,
+    /// The other nodes.
+    pub(crate) view: View,
+    pub(crate) access_log: AccessLog,
+    pub(crate) response_headers: ResponseHeaders,
+    /// What browsers are told over TLS.
+    pub(crate) hsts: Option<HeaderValue>,
+    /// The same header for custom domains.
+    pub(crate) custom_domain_hsts: Option<HeaderValue>,
+    /// What an authority is answered that looks whose the name is.
+    pub(crate) challenges: Challenges,
+    /// Whose pages may read responses.
+    pub(crate) cors: Cors,
+    /// From a miss to the first byte.
+    pub(crate) patience: Duration,
+    pub(crate) viewers: Viewers,
+    /// Ends every connection at once.
+    pub(crate) cut: CancellationToken,
+}
+
+/// What is known of viewers, and what they may take.
+#[derive(Debug)]
+pub struct Viewers {
+    pub(crate) limits: ArcSwap<config::Limits>,
+    pub(crate) clients: Clients,
+    pub(super) proxies: Proxies,
+    /// Requests over HTTP/2 under way.
+    pub(crate) streams: TaskTracker,
+    /// They are to come to another node from their next request on.
+    are_sent_away: AtomicBool,
+    /// So are they, until a control plane says otherwise.
+    pub(crate) cordon: Cordon,
+    pub(super) turned_away: Arc<Semaphore>,
+}
+
+impl Viewers {
+    /// Nobody yet.
+    pub fn new(config: &Config) -> Self {
+        Self {
+            limits: ArcSwap::from_pointee(config.limits.clone()),
+            clients: Clients::new(&config.limits),
+            proxies: Proxies::new(&config.proxy),
+            streams: TaskTracker::new(),
+            are_sent_away: AtomicBool::new(false),
+            cordon: Cordon::default(),
+            turned_away: Arc::new(Semaphore::new(MAX_TURNED_AWAY)),
+        }
+    }
+
+    /// From now on each HTTP/1.1 connection ends with the answer to its next request, which says so: what is cut later
+    /// without a word may have a request on its way.
+    pub(crate) fn send_away(&self) {
+        self.are_sent_away.store(true, Relaxed);
+    }
+
+    pub(crate) fn are_sent_away(&self) -> bool {
+        self.are_sent_away.load(Relaxed) || self.cordon.is_set()
+    }
+
+    /// Other limits from now on; what is open stays open.
+    pub(crate) fn limit(&self, limits: &config::Limits) {
+        self.clients.limit(limits);
+        self.limits.store(Arc::new(limits.clone()));
+    }
+}

@@ -1,0 +1,237 @@
+//! Headers that a vault or a site adds to those of the content.
+
+use std::sync::Arc;
+
+use http::{
+    HeaderMap, HeaderName, HeaderValue, StatusCode,
+    header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
+};
+use wcdn_daemon::fair::OwnerKey;
+
+use crate::{
+    content::{
+        coding::Coding, etag, media_type::MediaType, owner_headers::X_QUILT_PATCH_IDENTIFIER,
+    },
+    hosting::WalrusFile,
+    names::{FileVersion, VaultSettings},
+    site::{RequestUrl, Rules},
+};
+
+/// Response headers that override the defaults for one path, mainly from a site's `_headers` file.
+#[derive(Debug, Clone, Default)]
+pub(super) struct HeaderOverrides {
+    /// All overrides except those in the fields below.
+    pub(super) headers: HeaderMap,
+    pub(super) cache_control: Option<HeaderValue>,
+    pub(super) media: Option<MediaType>,
+}
+
+/// Status and headers of a response to a named URL.
+#[derive(Debug, Clone)]
+pub(super) struct NamedHeaders {
+    pub(super) file: ServedFile,
+    pub(super) status: StatusCode,
+    pub(super) cache_control: HeaderValue,
+    /// Opaque `ETag` that replaces the content's own, if the vault is not public or a site sets headers.
+    pub(super) opaque_etag: Option<Box<HeaderValue>>,
+    pub(super) sandbox: Option<&'static str>,
+    pub(super) allows_compression: bool,
+    pub(super) is_signed_url: bool,
+    pub(super) overrides: Option<Box<HeaderOverrides>>,
+}
+
+/// The file that a response describes.
+#[derive(Debug, Clone)]
+pub(super) enum ServedFile {
+    /// A file in a vault.
+    Vault(Arc<FileVersion>, OwnerKey),
+    /// A file of a Walrus Site, and the coding in which the edge compressed it.
+    WalrusSite(Arc<WalrusFile>, Option<Coding>),
+}
+
+impl HeaderOverrides {
+    /// Returns the overrides that the rules set for `path`, if any.
+    pub(super) fn for_path<'u>(
+        rules: &Rules,
+        path: impl Into<RequestUrl<'u>>,
+    ) -> Option<Box<Self>> {
+        let path = path.into();
+        let (mut headers, media) = (rules.headers(path), rules.media_type(path).cloned());
+        if media.is_none() && headers.is_empty() {
+            return None;
+        }
+        let values = headers.get_all(CACHE_CONTROL).iter().map(HeaderValue::as_bytes);
+        let value = HeaderValue::from_bytes(&values.collect::<Vec<_>>().join(&b", "[..]));
+        let cache_control = value.ok().filter(|value| !value.is_empty());
+        headers.remove(CACHE_CONTROL);
+        Some(Box::new(Self { headers, cache_control, media }))
+    }
+
+    pub(super) fn allow_compression(&self) -> bool {
+        let directives = self.cache_control.as_ref().map_or(&[][..], HeaderValue::as_bytes);
+        let mut directives = directives.split(|byte| *byte == b',').map(<[u8]>::trim_ascii);
+        !self.headers.contains_key(CONTENT_ENCODING)
+            && !directives.any(|directive| directive.eq_ignore_ascii_case(b"no-transform"))
+    }
+
+    /// Caps the cache lifetime for a fallback page. During a deploy, a page may request a script that is not uploaded
+    /// yet, and browsers would otherwise cache the fallback for the script's lifetime, such as a year.
+    pub(super) fn for_fallback_page(mut self: Box<Self>, vault: &VaultSettings) -> Box<Self> {
+        self.cache_control =
+            self.cache_control.take().and_then(|value| cap_cache_control(value, vault));
+        self
+    }
+}
+
+/// Caps `Cache-Control` at the vault's maximum age. Returns `None` if the vault's default applies.
+fn cap_cache_control(cache_control: HeaderValue, vault: &VaultSettings) -> Option<HeaderValue> {
+    let text = cache_control.to_str().ok()?.to_ascii_lowercase();
+    let directives: Vec<&str> = text.split(',').map(str::trim).collect();
+    let age = directives
+        .iter()
+        .find_map(|directive| directive.strip_prefix("max-age=")?.parse::<u64>().ok());
+    let is_short = age.is_some_and(|age| age <= vault.max_age_s());
+    if is_short || directives.contains(&"no-store") || directives.contains(&"no-cache") {
+        return Some(cache_control);
+    }
+    directives.contains(&"private").then(|| vault.private_cache_control(true, u64::MAX))
+}
+
+impl NamedHeaders {
+    /// Returns the key of the fair share that the file uses.
+    pub(super) fn owner(&self) -> OwnerKey {
+        match self.file {
+            ServedFile::Vault(_, owner) => owner,
+            ServedFile::WalrusSite(..) => OwnerKey::NONE,
+        }
+    }
+
+    /// Builds the status and headers for a file of a Walrus Site. Its host is its own origin, so it needs no sandbox.
+    pub(super) fn for_walrus_file(
+        file: Arc<WalrusFile>,
+        status: StatusCode,
+        cache_control: HeaderValue,
+    ) -> Self {
+        Self {
+            allows_compression: file.allows_compression(),
+            file: ServedFile::WalrusSite(file, None),
+            status,
+            cache_control,
+            opaque_etag: None,
+            sandbox: None,
+            is_signed_url: false,
+            overrides: None,
+        }
+    }
+
+    /// Returns whether the file belongs to a Walrus Site.
+    pub(super) fn is_walrus_file(&self) -> bool {
+        matches!(self.file, ServedFile::WalrusSite(..))
+    }
+
+    /// Returns the status of a full, non-range response.
+    pub(super) fn status(&self) -> StatusCode {
+        self.status
+    }
+
+    /// Returns the `Cache-Control` header.
+    pub(super) fn cache_control(&self) -> &HeaderValue {
+        &self.cache_control
+    }
+
+    /// Returns the quoted `ETag`, or an empty value if there is none.
+    pub(super) fn validator<'t>(&'t self, content_etag: &'t HeaderValue) -> &'t HeaderValue {
+        match &self.file {
+            ServedFile::Vault(..) => self.opaque_etag.as_deref().unwrap_or(content_etag),
+            ServedFile::WalrusSite(file, coding) => file.headers.etag(*coding),
+        }
+    }
+
+    /// Returns the declared media type, if any.
+    pub(super) fn media(&self) -> Option<&MediaType> {
+        let custom = self.overrides.as_ref().and_then(|custom| custom.media.as_ref());
+        match &self.file {
+            ServedFile::Vault(file, _) => custom.or(file.media.as_ref()),
+            ServedFile::WalrusSite(file, _) => file.media(),
+        }
+    }
+
+    /// Whether the site's owner gave the file a `Content-Encoding`.
+    pub(super) fn is_compressed(&self) -> bool {
+        if let ServedFile::WalrusSite(file, _) = &self.file {
+            return file.headers.is_encoded();
+        }
+        self.overrides
+            .as_ref()
+            .is_some_and(|overrides| overrides.headers.contains_key(CONTENT_ENCODING))
+    }
+
+    /// Returns whether the edge may compress the file.
+    pub(super) fn allows_compression(&self) -> bool {
+        self.allows_compression
+    }
+
+    /// Adjusts the `ETag`, unless it is the content's own, for a compressed variant.
+    pub(super) fn set_coding(&mut self, coding: Coding) {
+        if let ServedFile::WalrusSite(_, variant) = &mut self.file {
+            *variant = Some(coding);
+        } else if let Some(etag) = &mut self.opaque_etag {
+            **etag = etag::variant_etag(etag, coding);
+        }
+    }
+
+    /// Returns the CSP sandbox directive for content that browsers can execute, if it needs one.
+    pub(super) fn sandbox(&self) -> Option<&'static str> {
+        self.sandbox
+    }
+
+    /// Returns the `Referrer-Policy`. A signed URL is a credential, and all vaults share one host, so by default
+    /// browsers would send the full URL to other vaults' pages.
+    pub(super) fn referrer_policy(&self) -> Option<HeaderValue> {
+        self.is_signed_url.then(|| HeaderValue::from_static("no-referrer"))
+    }
+
+    /// Returns whether to send a header that is stored with the content, such as one from a quilt tag. For a Walrus Site
+    /// only the on-chain headers apply, apart from the encoding of the edge's own variant.
+    pub(super) fn sends_stored_header(&self, name: &HeaderName) -> bool {
+        match &self.file {
+            ServedFile::Vault(..) => *name != X_QUILT_PATCH_IDENTIFIER,
+            ServedFile::WalrusSite(_, coding) => coding.is_some() && *name == CONTENT_ENCODING,
+        }
+    }
+
+    /// Returns whether no header overrides those of a prebuilt response head.
+    pub(super) fn has_no_overrides(&self) -> bool {
+        match &self.file {
+            ServedFile::Vault(..) => {
+                self.overrides.as_ref().is_none_or(|overrides| overrides.headers.is_empty())
+            }
+            ServedFile::WalrusSite(file, _) => !file.headers.replaces_edge_headers(),
+        }
+    }
+
+    /// Writes the HTTP/1.1 lines that a Walrus Site's owner adds to a prebuilt response head.
+    pub(super) fn write_additional_headers(&self, to: &mut Vec<u8>) {
+        if let ServedFile::WalrusSite(file, _) = &self.file {
+            to.extend_from_slice(file.headers.lines());
+        }
+    }
+
+    /// Applies the header overrides. A site's CSP adds to the edge's, and a site cannot change a signed URL's referrer
+    /// policy.
+    pub(super) fn apply_overrides(&self, headers: &mut HeaderMap) {
+        if let ServedFile::WalrusSite(file, _) = &self.file {
+            return file.headers.apply(headers);
+        }
+        let Some(overrides) = &self.overrides else { return };
+        let is_overridable = |name: &HeaderName| *name != REFERRER_POLICY || !self.is_signed_url;
+        for name in overrides.headers.keys().filter(|name| is_overridable(name)) {
+            if *name != CONTENT_SECURITY_POLICY {
+                headers.remove(name);
+            }
+        }
+        for (name, value) in overrides.headers.iter().filter(|(name, _)| is_overridable(name)) {
+            headers.append(name.clone(), value.clone());
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! A viewer's request, as the stages of the pipeline see it.
+
+use std::{net::IpAddr, ops::Range, sync::Arc};
+
+use http::{
+    HeaderMap, HeaderName, Method,
+    header::{IF_MATCH, IF_NONE_MATCH, IF_RANGE, RANGE},
+    request::Parts,
+    uri::{Authority, PathAndQuery},
+};
+use tokio::time::Instant;
+use wcdn_types::KeyId;
+
+use super::{
+    api_key, connection::Connection, context::Edge, http2::streams::Stream, path::Family,
+    request_id::RequestId,
+};
+use crate::{access_log::Pending, clients::Account, hosting::SiteHost};
+
+/// Headers that make a request conditional or partial.
+const CONDITIONS: [HeaderName; 4] = [IF_MATCH, IF_NONE_MATCH, IF_RANGE, RANGE];
+
+/// A request and its client. Admission sets the fields that depend on the host and the path.
+pub(super) struct Request {
+    pub(super) headers: HeaderMap,
+    /// Whether any header is a condition or a range. Most requests skip those lookups.
+    pub(super) has_conditions: bool,
+    pub(super) is_head: bool,
+    /// The range of the aggregator's byte-range route.
+    pub(super) byte_range: Option<Range<u64>>,
+    /// The path and query of a named, site or IPFS URL.
+    pub(super) path: Option<PathAndQuery>,
+    /// The site, if the request is for a site's host name.
+    pub(super) site: Option<SiteHost>,
+    /// The URI's authority, if a request for a site has one.
+    pub(super) authority: Option<Authority>,
+    pub(super) is_preflight: bool,
+    /// The client's address, from the connection or from a trusted proxy.
+    pub(super) client: IpAddr,
+    pub(super) family: Family,
+    pub(super) id: RequestId,
+    pub(super) began: Instant,
+    pub(super) connection: Arc<Connection>,
+    /// The account of an API key or of a proxied client, which replaces the connection's.
+    pub(super) own_account: Option<Account>,
+    /// The request's API key, if keys are limited or counted.
+    pub(super) key: Option<KeyId>,
+    /// The HTTP/2 stream.
+    pub(super) stream: Option<Arc<Stream>>,
+    pub(super) log: Option<Box<Pending>>,
+}
+
+impl Request {
+    /// Creates a request. The caller moves the headers in, after the access log has read them.
+    pub(super) fn new(edge: &Edge, connection: &Arc<Connection>, head: &Parts) -> Self {
+        let began = Instant::now();
+        let id = connection.ids.of(&head.headers);
+        let (key, mut own_account) = api_key::of_request(edge, &head.headers);
+        let mut client = connection.peer;
+        if connection.is_proxy {
+            client = edge.viewers.proxies.client(connection.peer, &head.headers);
+            own_account.get_or_insert_with(|| edge.viewers.clients.account(client));
+        }
+        Self {
+            has_conditions: head.headers.keys().any(|name| CONDITIONS.contains(name)),
+            headers: HeaderMap::new(),
+            is_head: head.method == Method::HEAD,
+            byte_range: None,
+            path: None,
+            site: None,
+            authority: None,
+            is_preflight: false,
+            client,
+            family: Family::of(head.uri.path()),
+            id,
+            began,
+            connection: Arc::clone(connection),
+            own_account,
+            key,
+            stream: None,
+            log: None,
+        }
+    }
+
+    /// Returns the account whose limits apply to the request and its fetches.
+    pub(super) fn account(&self) -> &Account {
+        self.own_account.as_ref().unwrap_or(&self.connection.account)
+    }
+
+    /// Returns the raw path and query.
+    ///
+    /// # Panics
+    /// If the URL addresses content by a Walrus ID.
+    pub(super) fn path_and_query(&self) -> &PathAndQuery {
+        self.path.as_ref().expect("admission keeps the path of named, site and IPFS URLs")
+    }
+
+    /// Returns whether the request is for a Walrus Site's host name.
+    pub(super) fn is_walrus_site(&self) -> bool {
+        self.site.as_ref().is_some_and(SiteHost::is_walrus_site)
+    }
+
+    /// Returns whether the request is for a site's custom domain.
+    pub(super) fn is_custom_domain(&self) -> bool {
+        self.site.as_ref().is_some_and(SiteHost::is_custom_domain)
+    }
+
+    /// Returns a plain GET request from the same client.
+    pub(super) fn for_whole_body(&self, edge: &Edge) -> Self {
+        let plain = Self::new(edge, &self.connection, &http::Request::new(()).into_parts().0);
+        Self { client: self.client, own_account: self.own_account.clone(), ..plain }
+    }
+}
