@@ -20,6 +20,7 @@ pub use self::QuiltReadContext as Means;
 #[allow(deprecated)]
 pub use self::context::Context;
 pub(crate) use self::from_disk::StoredFile;
+pub(crate) use self::large_file::SharedLargeFile;
 use self::part_source::timeout_error;
 pub use self::{context::QuiltReadContext, large_file::LargeFile};
 pub use crate::entry::quilt_index::CachedQuiltIndex;

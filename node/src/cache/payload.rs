@@ -2,7 +2,6 @@
 
 use std::{
     any::Any,
-    collections::VecDeque,
     fs::File,
     ops::Range,
     pin::Pin,
@@ -27,8 +26,6 @@ pub(crate) enum PayloadSource {
     Reserved(Bytes, Arc<dyn Any + Send + Sync>),
     /// A byte range of an entry.
     Entry(Arc<Entry>, Range<u64>),
-    /// Several ranges of an entry, with multipart framing between them.
-    Parts(Arc<Entry>, VecDeque<MultipartSegment>),
     /// A stream of payloads, and the one currently being sent.
     Stream(PayloadStream, Box<Self>),
     /// No bytes, as in a response to HEAD.
@@ -57,15 +54,6 @@ enum MemoryReservationOwner {
     Other {
         _owner: Arc<dyn Any + Send + Sync>,
     },
-}
-
-/// A piece of a multipart body.
-#[derive(Debug)]
-pub(crate) enum MultipartSegment {
-    /// Framing.
-    Bytes(Bytes),
-    /// A range of the entry.
-    Range(Range<u64>),
 }
 
 impl BodyChunk {
@@ -132,10 +120,6 @@ impl PayloadSource {
                 let owner = MemoryReservationOwner::Entry(Arc::clone(entry), range.start);
                 (next_entry_chunk(entry, range, max_bytes), owner)
             }
-            Self::Parts(entry, parts) => (
-                next_multipart_chunk(entry, parts, max_bytes),
-                MemoryReservationOwner::Other { _owner: Arc::clone(entry) as _ },
-            ),
             Self::Empty => (None, MemoryReservationOwner::Untracked),
             Self::Stream(contents, content) => loop {
                 if let Some(piece) = ready!(content.poll_chunk(max_bytes, cx)) {
@@ -162,24 +146,4 @@ fn next_entry_chunk(entry: &Entry, range: &mut Range<u64>, max_bytes: usize) -> 
     piece.truncate(max_bytes);
     range.start += piece.len() as u64;
     Some(piece)
-}
-
-fn next_multipart_chunk(
-    entry: &Entry,
-    parts: &mut VecDeque<MultipartSegment>,
-    max_bytes: usize,
-) -> Option<Bytes> {
-    loop {
-        match parts.front_mut()? {
-            MultipartSegment::Bytes(bytes) => {
-                let bytes = std::mem::take(bytes);
-                parts.pop_front();
-                return Some(bytes);
-            }
-            MultipartSegment::Range(range) => match next_entry_chunk(entry, range, max_bytes) {
-                Some(piece) => return Some(piece),
-                None => parts.pop_front(),
-            },
-        };
-    }
 }

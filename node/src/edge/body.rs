@@ -135,7 +135,7 @@ impl End {
 /// Where it is counted what is sent of an entry.
 fn tally(bytes: &PayloadSource) -> Option<&EntryTrafficCounters> {
     match bytes {
-        PayloadSource::Entry(entry, _) | PayloadSource::Parts(entry, _) => Some(entry.tally()),
+        PayloadSource::Entry(entry, _) => Some(entry.tally()),
         PayloadSource::Bytes(_)
         | PayloadSource::Reserved(..)
         | PayloadSource::Stream(..)

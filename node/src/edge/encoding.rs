@@ -9,13 +9,13 @@ use http::{
 use wcdn_daemon::fair::OwnerKey;
 
 use super::{
+    cache_key::content_cache_key,
     conditions::{self, Match},
     context::Edge,
     header_lines::ACCEPT_ENCODING,
-    lookup,
     path::Family,
+    read::source::{ByteSource, Content},
     request::Request,
-    respond::{Found, Held},
     response::About,
     response_headers::Hit,
 };
@@ -32,7 +32,7 @@ pub(super) fn is_enabled_by_id(edge: &Edge, request: &Request) -> bool {
 }
 
 /// Returns whether a response with this body is compressed for some clients, now or once the body is cached.
-pub(super) fn is_eligible(edge: &Edge, request: &Request, found: &Found) -> bool {
+pub(super) fn is_eligible(edge: &Edge, request: &Request, found: &Content) -> bool {
     let facts = &found.facts;
     let is_enabled = match &facts.terms {
         Some(terms) => terms.allows_compression(),
@@ -67,12 +67,13 @@ pub(super) fn revalidated_variant(
 }
 
 /// Replaces the body with an accepted variant, if one is ready.
-pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, found: &mut Found) {
-    let (About::Entry(described), Held::Entry(body)) = (&mut found.facts.about, &mut found.held)
+pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, found: &mut Content) {
+    let (About::Entry(described), ByteSource::Memory(body)) =
+        (&mut found.facts.about, &mut found.source)
     else {
         return;
     };
-    let key = lookup::key(&found.content);
+    let key = content_cache_key(&found.id);
     let owner = found.facts.terms.as_ref().map_or(OwnerKey::NONE, |terms| terms.owner());
     let Some((coding, variant)) = edge.compressor.select(owner, &key, body, accepted) else {
         return;

@@ -3,7 +3,7 @@
 mod protection;
 mod sites;
 
-use std::{fmt::Write as _, time::Duration};
+use std::{fmt::Write as _, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use http::{HeaderValue, StatusCode};
@@ -303,6 +303,12 @@ impl From<&FillError> for ServeError {
             }
             FillError::Unverifiable { .. } => Self::new(Code::Unverifiable, message),
         }
+    }
+}
+
+impl From<Arc<FillError>> for ServeError {
+    fn from(error: Arc<FillError>) -> Self {
+        Self::from(&*error)
     }
 }
 

@@ -4,9 +4,7 @@
 //! an ID derived from its CID, fetched by a fill, and served in ranges. A folder is served as its index page or as a
 //! listing (`listing`).
 
-pub(super) mod copies;
 mod listing;
-mod partial;
 pub(super) mod request;
 mod walk;
 
@@ -27,13 +25,20 @@ use self::{
 use super::{
     blocked,
     body::Body,
+    cache_key::blob_key,
+    conditions,
     context::Edge,
     download,
     error::{Code, ServeError},
-    lookup::{self, blob_key},
+    lookup,
+    read::{
+        blob, ipfs_range, replicas,
+        source::{ByteSource, Content, NoBytes, ReadRequest},
+    },
     request::Request,
-    respond::{Found, Held, Reply, respond},
+    respond::{Reply, respond},
     response::{self, About, CacheResult, Facts},
+    selection::ByteSelection,
 };
 use crate::{
     cache::{Lookup, fill::FillSource},
@@ -57,7 +62,7 @@ struct IpfsHandler<'a> {
 
 /// The file or folder that a CID resolves to.
 enum ResolvedCid {
-    File(Box<Found>),
+    File(Box<Content>),
     Folder(Arc<Node>),
 }
 
@@ -195,7 +200,7 @@ impl IpfsHandler<'_> {
             },
         };
         match found {
-            Err(error) if copies::may_be_on_walrus(&error) => {
+            Err(error) if replicas::may_be_on_walrus(&error) => {
                 self.fetch_from_walrus(cid).await.ok_or(error)
             }
             found => found,
@@ -203,8 +208,11 @@ impl IpfsHandler<'_> {
     }
 
     async fn fetch_from_walrus(&self, cid: &Cid) -> Option<ResolvedCid> {
-        let found =
-            Box::pin(copies::fetch_walrus_copy_of_cid(self.edge, self.request, cid)).await?;
+        let found = Box::pin(replicas::fetch_walrus_copy_of_cid(
+            &ReadRequest::new(self.edge, self.request, ByteSelection::of(self.request, || true)),
+            cid,
+        ))
+        .await?;
         Some(ResolvedCid::File(Box::new(found)))
     }
 
@@ -225,8 +233,19 @@ impl IpfsHandler<'_> {
                         if !self.is_raw_block_request() && !self.resolver.is_only_if_cached =>
                     {
                         let (edge, request, etag) = (self.edge, self.request, self.etag(target));
-                        Box::pin(partial::fall_back_to_range(edge, request, cid, etag, error))
-                            .await?
+                        Box::pin(ipfs_range::fall_back_to_range(
+                            &ReadRequest::new(
+                                edge,
+                                request,
+                                ByteSelection::of(request, || {
+                                    conditions::if_range_holds(&request.headers, Some(&etag))
+                                }),
+                            ),
+                            cid,
+                            etag.clone(),
+                            error,
+                        ))
+                        .await?
                     }
                     found => found?,
                 };
@@ -237,7 +256,7 @@ impl IpfsHandler<'_> {
     }
 
     /// Fetches a file or raw block through the cache.
-    async fn fetch_through_cache(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
+    async fn fetch_through_cache(&self, cid: &Cid, target: &Cid) -> Result<Content, ServeError> {
         let Self { edge, request, .. } = self;
         let body = match self.is_raw_block_request() {
             true => edge.ipfs.block_body(cid),
@@ -248,17 +267,27 @@ impl IpfsHandler<'_> {
         if let Some(etag) = lookup::has_already(request, &cached, || self.etag(target)) {
             let about = About::Arriving { etag, media: None };
             let facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Edge);
-            return Ok(Found { content, facts, length: 0, held: Held::Nothing });
+            return Ok(Content {
+                id: content,
+                facts,
+                length: 0,
+                source: ByteSource::stream(NoBytes),
+            });
         }
         match cached {
-            Lookup::Hit(entry) => return Ok(Found::hit(content, entry)),
+            Lookup::Hit(entry) => return Ok(Content::hit(content, entry)),
             Lookup::Refused(absence) => return Err(absence.into()),
             Lookup::Miss if self.resolver.is_only_if_cached => return Err(not_cached_error()),
             Lookup::Miss => {}
         }
         let fills = edge.fills.by(FillSource::Ipfs(Arc::new(body)));
-        let found = Box::pin(lookup::body(edge, &fills, request, id)).await?;
-        Ok(Found { content, ..found })
+        let found = Box::pin(blob::open(
+            &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+            &fills,
+            id,
+        ))
+        .await?;
+        Ok(Content { id: content, ..found })
     }
 
     /// Builds the response for a file called `name`.
@@ -267,11 +296,11 @@ impl IpfsHandler<'_> {
         cid: &Cid,
         target: &Cid,
         name: &str,
-        found: Found,
+        found: Content,
     ) -> Result<Reply, ServeError> {
         let described = self.body_metadata(target, name, &found.facts);
         let facts = Facts { about: About::Described(Box::new(described)), ..found.facts };
-        let mut reply = respond(self.edge, self.request, Found { facts, ..found })?;
+        let mut reply = respond(self.edge, self.request, Content { facts, ..found })?;
         // A Walrus copy is cached under another ID, but blocking the CID must still abort the response.
         let guard = reply.guard.map(|guard| guard.with_alias(&self.edge.log, ipfs::id(cid)));
         reply.guard = guard.transpose()?;

@@ -3,10 +3,15 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use futures_util::stream;
 use http::HeaderValue;
 
-use super::range::content_range;
-use crate::content::media_type::MediaType;
+use super::{
+    body::Body,
+    range::content_range,
+    read::source::{ByteSource, RangeReader},
+};
+use crate::{cache::payload::PayloadSource, content::media_type::MediaType};
 
 /// What stands between the ranges of a multipart body.
 #[derive(Debug)]
@@ -41,6 +46,16 @@ impl Framing {
     pub(super) fn content_type(&self) -> HeaderValue {
         HeaderValue::try_from(format!("multipart/byteranges; boundary={}", self.boundary))
             .expect("a boundary is visible ASCII")
+    }
+
+    /// Builds the body. Each range is read only after the previous one was sent.
+    pub(super) fn into_body(self, mut source: ByteSource, ranges: Vec<Range<u64>>) -> Body {
+        let parts: Vec<_> = self.heads().zip(ranges).collect();
+        let payloads = parts
+            .into_iter()
+            .flat_map(move |(head, range)| [PayloadSource::Bytes(head), source.read(range)])
+            .chain([PayloadSource::Bytes(self.tail())]);
+        Body::new(PayloadSource::from_payload_stream(stream::iter(payloads.map(Ok))), self.length())
     }
 
     /// What stands before each range.

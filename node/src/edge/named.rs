@@ -11,8 +11,6 @@
 //! - `dry_run`: performs only the lookups, for `wcdn cache explain`
 //! - `generated`: redirects and 404s
 //! - `attribution`: the vault of a response, for analytics and the access log
-//! - `pending`: files that are not on Walrus yet
-//! - `encrypted`: files with server-side encryption
 //! - `basic_auth`: passwords of protected sites
 //! - `prefetch`: fetches a site's assets together with its page
 //! - `stored_headers`: headers that were uploaded with a file
@@ -27,14 +25,12 @@ pub(super) mod access;
 mod attribution;
 mod basic_auth;
 mod dry_run;
-mod encrypted;
 mod execute;
 mod generated;
 mod headers;
 mod hit;
 mod hosted;
 mod overrides;
-mod pending;
 mod precompressed;
 mod prefetch;
 mod site;
@@ -60,7 +56,6 @@ pub(super) use self::{
     dry_run::dry_run,
     execute::{fetch_and_respond, try_respond_from_cache},
     headers::ResolvedFile,
-    pending::stream_chunks,
 };
 use super::{
     api_key,

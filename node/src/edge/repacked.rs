@@ -11,11 +11,14 @@ use super::{
     blocked::may_ask,
     context::Edge,
     error::{Code, ServeError},
-    lookup,
     path::Target,
+    read::{
+        quilt_file,
+        source::{Content, ReadRequest},
+    },
     request::Request,
-    respond::Found,
     response::About,
+    selection::ByteSelection,
 };
 use crate::{
     content::{OwnerMetadata, etag},
@@ -50,8 +53,8 @@ pub(super) async fn find(
     request: &Request,
     target: &Target,
     error: Option<ServeError>,
-    find_in_place: impl Future<Output = Result<Found, ServeError>>,
-) -> Result<Found, ServeError> {
+    find_in_place: impl Future<Output = Result<Content, ServeError>>,
+) -> Result<Content, ServeError> {
     let former = former_file(target);
     if let Some(former) = former
         && let NameResolution::Found(current) = edge.names.find_current_patch(&former)
@@ -77,10 +80,11 @@ pub(super) async fn find_by_identifier(
     request: &Request,
     quilt: BlobId,
     identifier: &str,
-) -> Result<Found, ServeError> {
+) -> Result<Content, ServeError> {
     let id = edge.quilts.resolve(quilt, identifier, request.account(), edge.patience).await?;
     may_ask(&edge.log, &ContentId::Patch(id))?;
-    lookup::patch(edge, request, id).await
+    quilt_file::open(&ReadRequest::new(edge, request, ByteSelection::of(request, || true)), id)
+        .await
 }
 
 /// Returns the reference by which a control plane can find the file of a target.
@@ -100,7 +104,7 @@ async fn find_moved(
     request: &Request,
     former: FormerFile,
     current: QuiltPatchId,
-) -> Result<Found, ServeError> {
+) -> Result<Content, ServeError> {
     edge.own_content.may_ask(&edge.log, &current.quilt())?;
     let former_id = match former {
         FormerFile::Patch(patch) => ContentId::Patch(patch),
@@ -108,7 +112,11 @@ async fn find_moved(
     };
     may_ask(&edge.log, &former_id)?;
     may_ask(&edge.log, &ContentId::Patch(current))?;
-    let found = lookup::patch(edge, request, current).await;
+    let found = quilt_file::open(
+        &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+        current,
+    )
+    .await;
     let mut found = found.map_err(ServeError::without_origin_details)?;
     let about = &found.facts.about;
     let is_checked = *about.etag() == etag::etag(&current);

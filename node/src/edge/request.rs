@@ -104,10 +104,4 @@ impl Request {
     pub(super) fn is_custom_domain(&self) -> bool {
         self.site.as_ref().is_some_and(SiteHost::is_custom_domain)
     }
-
-    /// Returns a plain GET request from the same client.
-    pub(super) fn for_whole_body(&self, edge: &Edge) -> Self {
-        let plain = Self::new(edge, &self.connection, &http::Request::new(()).into_parts().0);
-        Self { client: self.client, own_account: self.own_account.clone(), ..plain }
-    }
 }

@@ -1,17 +1,12 @@
 //! From what was found to a response: conditions, ranges, headers.
 
-use std::{collections::VecDeque, ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc};
 
 use http::{
-    HeaderMap, HeaderValue, Response, StatusCode,
+    HeaderValue, Response, StatusCode,
     header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG},
 };
-use parking_lot::Mutex;
-use wcdn_crypto::{
-    age::PayloadKey,
-    content::{Decryptor, ciphertext_len},
-};
-use wcdn_types::{BlobId, ContentId};
+use wcdn_types::ContentId;
 
 use super::{
     body::Body,
@@ -20,32 +15,23 @@ use super::{
     encoding,
     error::{Code, ServeError},
     multipart,
-    named::{ResolvedFile, stream_chunks},
+    named::ResolvedFile,
     named_headers::NamedHeaders,
     range::{self, Resolved},
-    read_ahead::ReadAhead,
+    read::source::{ByteSource, Content},
     request::Request,
-    response::{About, CacheResult, Facts},
+    response::{CacheResult, Facts},
     response_headers::Hit,
-    slices::Reading,
 };
 use crate::{
-    cache::{
-        fill::{Fills, Reader},
-        payload::{MultipartSegment, PayloadSource},
-    },
-    clients::Account,
     content::{
-        ServedFrom, Source,
+        ServedFrom,
         coding::AcceptedCodings,
+        media_type::MediaType,
         owner_headers::{self, OwnerHeaders},
     },
-    decryption::decrypt,
-    entry::Entry,
     event_log::guard::BlocklistGuard,
     names::{FileVersion, VaultSettings},
-    pending::PendingReader,
-    quilt::{LargeFile, StoredFile},
 };
 
 /// A response, and what is counted and logged of it.
@@ -104,70 +90,7 @@ impl From<Response<Body>> for Reply {
     }
 }
 
-/// A body that can be sent, and what is said of it.
-pub(super) struct Found {
-    /// What it is a body of.
-    pub(super) content: ContentId,
-    pub(super) facts: Facts,
-    /// Bytes of the body.
-    pub(super) length: u64,
-    pub(super) held: Held,
-}
-
-/// Where the bytes are.
-pub(super) enum Held {
-    /// In memory.
-    Entry(Arc<Entry>),
-    /// Arriving.
-    Reader(Reader),
-    /// At the origins, to be had in slices by these fills, at somebody's cost.
-    Large {
-        fills: Fills,
-        id: BlobId,
-        account: Account,
-        /// Whether each is proved.
-        is_proved: bool,
-        /// Whether fills fetch slices. Otherwise the blob is on disk, and is fetched whole if a read fails.
-        is_sliced: bool,
-        /// The first slices, if they were requested before the response began.
-        read_ahead: ReadAhead,
-    },
-    /// The same of a file of a quilt, to be had column by column.
-    File(Box<LargeFile>),
-    /// A quilt file on disk, and the account to charge if a read fails.
-    StoredFile(Box<StoredFile>, Account),
-    /// In the chunks of an upload.
-    Pending(Box<PendingReader>),
-    /// In a stream of exactly the requested range. The mutex only makes it `Sync`.
-    Range(Mutex<PayloadSource>),
-    /// A part of other content, which is `total` bytes long. The part starts at `offset`.
-    Part { content: Box<Self>, offset: u64, total: u64 },
-    /// In other content, which is encrypted with this key.
-    Encrypted(Box<Self>, Arc<PayloadKey>),
-    /// Nowhere: only the length was asked for.
-    Nothing,
-}
-
-impl Found {
-    /// An entry that was in memory.
-    pub(super) fn hit(content: ContentId, entry: Arc<Entry>) -> Self {
-        let result = CacheResult::Hit(entry.record().level);
-        Self::entry(content, entry, result, Source::Memory)
-    }
-
-    /// An entry, from wherever it came.
-    pub(super) fn entry(
-        content: ContentId,
-        entry: Arc<Entry>,
-        result: CacheResult,
-        source: impl Into<ServedFrom>,
-    ) -> Self {
-        let about = About::Entry(Arc::clone(&entry));
-        let facts = Facts::of_id(about, result, source);
-        let length = entry.record().length;
-        Self { content, facts, length, held: Held::Entry(entry) }
-    }
-
+impl Content {
     /// The same for whom a name led to it.
     pub(super) fn led_by(mut self, edge: &Edge, lead: ResolvedFile) -> Self {
         let is_checked = self.facts.result.level().is_verified();
@@ -193,9 +116,9 @@ enum Window {
 pub(super) fn respond(
     edge: &Edge,
     request: &Request,
-    mut found: Found,
+    mut found: Content,
 ) -> Result<Reply, ServeError> {
-    let guard = BlocklistGuard::new(&edge.log, found.content)?;
+    let guard = BlocklistGuard::new(&edge.log, found.id)?;
     let (source, result) = (found.facts.served_from(), Some(found.facts.result));
     let varies_by_encoding = encoding::is_eligible(edge, request, &found);
     let accepted =
@@ -227,10 +150,7 @@ pub(super) fn respond(
             if let Some(etag) = variant_etag {
                 response.headers_mut().insert(ETAG, etag);
             }
-            return Ok(Reply {
-                varies_by_encoding,
-                ..Reply::about(edge, found.content, response)?
-            });
+            return Ok(Reply { varies_by_encoding, ..Reply::about(edge, found.id, response)? });
         }
     }
     if varies_by_encoding {
@@ -255,7 +175,7 @@ fn not_modified(edge: &Edge, facts: &Facts) -> Response<Body> {
     response
 }
 
-fn windows(request: &Request, found: &Found) -> Result<(StatusCode, Window), ServeError> {
+fn windows(request: &Request, found: &Content) -> Result<(StatusCode, Window), ServeError> {
     let whole = Ok((StatusCode::OK, Window::All));
     // A Range means something for GET alone (RFC 9110 §14.2).
     if !request.has_conditions
@@ -269,9 +189,8 @@ fn windows(request: &Request, found: &Found) -> Result<(StatusCode, Window), Ser
     match range::of(&request.headers).resolve(found.length) {
         Resolved::Whole => whole,
         Resolved::Single(range) => Ok((StatusCode::PARTIAL_CONTENT, Window::One(range))),
-        // Several ranges are served from memory only; elsewhere the whole is right, too. So it is where bytes are
-        // packed, which would be said of what frames the ranges as well.
-        Resolved::Multi(ranges) if matches!(found.held, Held::Entry(_)) && !is_packed => {
+        // `Content-Encoding` would apply to the multipart framing too.
+        Resolved::Multi(ranges) if !is_packed => {
             Ok((StatusCode::PARTIAL_CONTENT, Window::Several(ranges)))
         }
         Resolved::Multi(_) => whole,
@@ -295,31 +214,36 @@ fn explicit(range: &Range<u64>, length: u64) -> Result<Range<u64>, ServeError> {
 
 fn send(
     edge: &Edge,
-    found: Found,
+    found: Content,
     status: StatusCode,
     window: Window,
 ) -> (Option<Hit>, Response<Body>) {
-    let Found { content: _, facts, length, held } = found;
+    let Content { facts, length, source, .. } = found;
     let log = edge.log.confirmation();
     let (hit, headers, body) = match window {
         Window::All => {
             let (hit, headers) = edge.response_headers.head(facts, log);
-            (hit, headers, one(edge, held, length, 0..length))
+            (hit, headers, one(source, 0..length))
         }
         Window::One(range) if status == StatusCode::PARTIAL_CONTENT => {
             let (hit, mut headers) = edge.response_headers.head(facts, log);
             headers.insert(CONTENT_RANGE, range::content_range(&range, length));
-            (hit, headers, one(edge, held, length, range))
+            (hit, headers, one(source, range))
         }
         // The byte-range route has the range in its URL, and looks at no other.
         Window::One(range) => {
             let mut headers = edge.response_headers.fields(&facts, log);
             headers.insert(ACCEPT_RANGES, HeaderValue::from_static("none"));
-            (None, headers, one(edge, held, length, range))
+            (None, headers, one(source, range))
         }
         Window::Several(ranges) => {
             let mut headers = edge.response_headers.fields(&facts, log);
-            let body = several(&mut headers, held, &facts, length, &ranges);
+            let body = {
+                let media = facts.media().cloned().unwrap_or(MediaType::OCTET_STREAM);
+                let framing = multipart::Framing::new(&media, &ranges, length);
+                headers.insert(CONTENT_TYPE, framing.content_type());
+                framing.into_body(source, ranges)
+            };
             (None, headers, body)
         }
     };
@@ -329,53 +253,7 @@ fn send(
     (hit, response)
 }
 
-fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
+fn one(source: ByteSource, range: Range<u64>) -> Body {
     let length = range.end - range.start;
-    Body::new(payload(edge, held, total, range), length)
-}
-
-/// Returns the bytes in `range` of a body of `total` bytes.
-pub(super) fn payload(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> PayloadSource {
-    match held {
-        Held::Entry(entry) => PayloadSource::Entry(entry, range),
-        Held::Reader(reader) => PayloadSource::from_byte_stream(reader.stream(range)),
-        Held::Large { fills, id, account, is_proved, is_sliced, read_ahead } => {
-            let reading =
-                Reading::new(edge, fills, (id, account), (total, is_proved), is_sliced, range);
-            reading.into_payload(read_ahead)
-        }
-        Held::File(file) => file.stream_range(range),
-        Held::StoredFile(file, account) => file.stream_range(range, account, edge.patience),
-        Held::Pending(reader) => stream_chunks(reader, range),
-        Held::Range(content) => content.into_inner(),
-        Held::Part { content, offset, total } => {
-            payload(edge, *content, total, offset + range.start..offset + range.end)
-        }
-        Held::Encrypted(ciphertext, key) => {
-            let decryptor = Decryptor::new(key, total, range);
-            let source = payload(edge, *ciphertext, ciphertext_len(total), decryptor.needed());
-            PayloadSource::from_byte_stream(decrypt(decryptor, source))
-        }
-        Held::Nothing => PayloadSource::Empty,
-    }
-}
-
-fn several(
-    headers: &mut HeaderMap,
-    held: Held,
-    facts: &Facts,
-    total: u64,
-    ranges: &[Range<u64>],
-) -> Body {
-    let Held::Entry(entry) = held else { unreachable!("several ranges come from an entry") };
-    let media = facts.media().expect("an entry has a media type");
-    let framing = multipart::Framing::new(media, ranges, total);
-    headers.insert(CONTENT_TYPE, framing.content_type());
-    let mut parts = VecDeque::with_capacity(2 * ranges.len() + 1);
-    for (head, range) in framing.heads().zip(ranges) {
-        parts.push_back(MultipartSegment::Bytes(head));
-        parts.push_back(MultipartSegment::Range(range.clone()));
-    }
-    parts.push_back(MultipartSegment::Bytes(framing.tail()));
-    Body::new(PayloadSource::Parts(entry, parts), framing.length())
+    Body::new(source.into_payload(range), length)
 }

@@ -15,6 +15,7 @@ use super::{
     acme_challenge, admission, api_key,
     blocked::{is_confirmed, may_ask},
     body::{Body, End, Sent},
+    cache_key::blob_key,
     connection::Connection,
     context::Edge,
     encoding,
@@ -23,10 +24,17 @@ use super::{
     outgoing::Outgoing,
     own_content::OwnContent,
     path::{Family, Target},
-    range, repacked,
+    range,
+    read::{
+        quilt_file,
+        source::{Content, ReadRequest},
+        walrus,
+    },
+    repacked,
     request::Request,
-    respond::{Found, Reply, respond},
+    respond::{Reply, respond},
     response::{self, CacheResult},
+    selection::ByteSelection,
     trace,
 };
 use crate::{
@@ -99,7 +107,7 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
 }
 
 fn own_content(edge: &Edge, request: &Request, blob: Option<BlobId>) -> OwnContent {
-    let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&lookup::blob_key(id)));
+    let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&blob_key(id)));
     edge.own_content.for_request(|| api_key::is_internal_read(edge, &request.headers), is_cached)
 }
 
@@ -171,11 +179,23 @@ async fn fetched(
     patch_error: Option<ServeError>,
 ) -> Result<Reply, ServeError> {
     match target {
-        Target::Blob(id) | Target::ByteRange(id) => {
-            respond(edge, request, lookup::blob(edge, request, id).await?)
-        }
+        Target::Blob(id) | Target::ByteRange(id) => respond(
+            edge,
+            request,
+            walrus::open(
+                &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                ContentId::Blob(id),
+            )
+            .await?,
+        ),
         Target::Patch(id) => {
-            let in_place = Box::pin(lookup::patch(edge, request, id));
+            let in_place = Box::pin(async {
+                quilt_file::open(
+                    &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                    id,
+                )
+                .await
+            });
             respond(
                 edge,
                 request,
@@ -195,9 +215,13 @@ async fn fetched(
             let held = held.map_err(|error| ServeError::from(&*error))?;
             edge.own_content.may_ask(&edge.log, &held.blob)?;
             may_ask(&edge.log, &ContentId::Blob(held.blob))?;
-            let found = lookup::blob(edge, request, held.blob).await?;
+            let found = walrus::open(
+                &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                ContentId::Blob(held.blob),
+            )
+            .await?;
             let facts = found.facts.of_object(&held);
-            respond(edge, request, Found { facts, ..found })
+            respond(edge, request, Content { facts, ..found })
         }
         Target::QuiltPatches(quilt) => {
             let list = edge.quilts.list(quilt, request.account(), edge.patience).await?;

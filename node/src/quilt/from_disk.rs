@@ -184,7 +184,7 @@ impl StoredFile {
 
     /// Streams `range`. If a read fails, the rest is fetched from origins and charged to `account`.
     pub(crate) fn stream_range(
-        self,
+        self: Arc<Self>,
         range: Range<u64>,
         account: Account,
         timeout: Duration,
@@ -242,7 +242,7 @@ impl StoredFile {
                 Ok(PayloadSource::Entry(entry, range))
             }
             File::Large(file) if is_same(file.level(), file.length()) => {
-                Ok(file.stream_range(range))
+                Ok(file.into_shared().stream_range(range))
             }
             File::Entry(_) | File::Large(_) => {
                 Err(Arc::new(FillError::Unverifiable { total: self.length }))

@@ -134,31 +134,29 @@ impl LargeFile {
         self.file_metadata()
     }
 
-    /// Streams the bytes of `range`. Verified columns are read from disk if it has them, and written to it otherwise.
-    pub(crate) fn stream_range(self, range: Range<u64>) -> PayloadSource {
-        PayloadSource::from_payload_stream(stream::try_unfold(
-            (self, DiskRange::new(range)),
-            |(mut file, mut rest)| async move {
-                if rest.range.is_empty() {
-                    return Ok(None);
-                }
-                let object = from_disk::object(file.reader.patch.id(file.reader.layout.id));
-                if file.level().is_verified()
-                    && let Some(payload) = rest.next(&file.reader.context.cache, object).await
-                {
-                    return Ok(Some((payload, (file, rest))));
-                }
-                let range = &mut rest.range;
-                let column = file.reader.read_column(range.start).await?;
-                file.store(object, &column);
-                let ColumnContent { span, bytes, reservation } = column;
-                let within = range.start - span.start..range.end.min(span.end) - span.start;
-                range.start = span.start + within.end;
-                let at = |at| usize::try_from(at).expect("a column is in memory");
-                let piece = bytes.slice(at(within.start)..at(within.end));
-                Ok(Some((PayloadSource::Reserved(piece, reservation), (file, rest))))
-            },
-        ))
+    /// Returns a handle through which several ranges can be read.
+    pub(crate) fn into_shared(self) -> SharedLargeFile {
+        SharedLargeFile(Arc::new(tokio::sync::Mutex::new(self)))
+    }
+
+    /// Reads the next bytes of `rest`. Verified columns are read from disk if it has them, and written to it otherwise.
+    async fn read_next(&mut self, rest: &mut DiskRange) -> Result<PayloadSource, Arc<FillError>> {
+        let object = from_disk::object(self.reader.patch.id(self.reader.layout.id));
+        if self.level().is_verified()
+            && let Some(payload) = rest.next(&self.reader.context.cache, object).await
+        {
+            return Ok(payload);
+        }
+        let range = &mut rest.range;
+        let column = self.reader.read_column(range.start).await?;
+        self.store(object, &column);
+        // The next range of the response may lie in the same column.
+        self.reader.ready = (range.end < column.span.end).then(|| column.clone());
+        let ColumnContent { span, bytes, reservation } = column;
+        let within = range.start - span.start..range.end.min(span.end) - span.start;
+        range.start = span.start + within.end;
+        let at = |at| usize::try_from(at).expect("a column is in memory");
+        Ok(PayloadSource::Reserved(bytes.slice(at(within.start)..at(within.end)), reservation))
     }
 
     /// Queues a verified column for the disk.
@@ -175,6 +173,24 @@ impl LargeFile {
             let headers = self.described.owner_headers.as_ref().clone();
             disk.store(object, span.start, &Arc::new(entry.with(headers)));
         }
+    }
+}
+
+/// A large file whose ranges are read one after the other.
+#[derive(Debug, Clone)]
+pub(crate) struct SharedLargeFile(Arc<tokio::sync::Mutex<LargeFile>>);
+
+impl SharedLargeFile {
+    /// Streams the bytes of `range`.
+    pub(crate) fn stream_range(self, range: Range<u64>) -> PayloadSource {
+        let state = (self, DiskRange::new(range));
+        PayloadSource::from_payload_stream(stream::try_unfold(state, |(file, mut rest)| async {
+            if rest.range.is_empty() {
+                return Ok(None);
+            }
+            let payload = file.0.lock().await.read_next(&mut rest).await?;
+            Ok(Some((payload, (file, rest))))
+        }))
     }
 }
 

@@ -61,6 +61,12 @@ impl Reader {
         Self { fill, state, read, may_return: request.is_range_request }
     }
 
+    /// Returns another reader of the same fill, without a registered range.
+    pub(crate) fn share(&self) -> Self {
+        self.fill.demand.join();
+        Self { fill: Arc::clone(&self.fill), state: self.state.clone(), read: None, ..*self }
+    }
+
     /// Has the fill fetch `range` first, instead of this reader's previous range.
     pub(crate) fn set_range(&mut self, range: Range<u64>) {
         self.fill.reads.add(&range);

@@ -15,9 +15,9 @@ use crate::{
     },
     clients::Account,
     edge::{
+        cache_key::blob_key,
         context::Edge,
         error::{Code, ServeError},
-        lookup::blob_key,
         request::Request,
     },
     ipfs,

@@ -9,7 +9,12 @@ use super::{
 };
 use crate::{
     cache::Lookup,
-    edge::{context::Edge, error::ServeError, lookup, request::Request},
+    edge::{
+        cache_key::{blob_key, content_cache_key},
+        context::Edge,
+        error::ServeError,
+        request::Request,
+    },
 };
 
 /// Returns the file or the redirect that a request without credentials resolves to.
@@ -74,8 +79,8 @@ fn with_status(status: StatusCode) -> DryRunResult {
 
 /// Returns whether this edge lacks the content, or the error in its negative cache.
 fn needs_fetch(edge: &Edge, content: &ContentId) -> Result<bool, ServeError> {
-    let key = lookup::key(content);
-    let whole_blob = lookup::blob_key(content.blob());
+    let key = content_cache_key(content);
+    let whole_blob = blob_key(content.blob());
     match edge.cache.lookup(&key) {
         Lookup::Hit(_) => Ok(false),
         Lookup::Refused(reason) => Err(reason.into()),

@@ -6,17 +6,21 @@ use super::{
     NamedUrlRequest, ResolutionStep,
     access::ResponseAudience,
     basic_auth,
-    encrypted::EncryptedFile,
     headers::ResolvedFile,
     hit::{respond_from_memory, respond_with},
-    pending, prefetch, site, walrus,
+    prefetch, site, walrus,
 };
 use crate::edge::{
     context::Edge,
     error::{Code, ServeError},
-    lookup,
+    read::{
+        encrypted::EncryptedFile,
+        pending, site_file,
+        source::{Content, ReadRequest},
+    },
     request::Request,
-    respond::{Found, Reply},
+    respond::Reply,
+    selection::ByteSelection,
 };
 
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
@@ -55,7 +59,7 @@ pub(in crate::edge) async fn fetch_and_respond(
     request: &Request,
 ) -> Result<Reply, ServeError> {
     let (mut named_request, mut fetched) =
-        (NamedUrlRequest::new(edge, request)?, None::<(Found, ResolvedFile)>);
+        (NamedUrlRequest::new(edge, request)?, None::<(Content, ResolvedFile)>);
     let (mut checked, mut fetches) = (None, 0);
     let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
     for _ in 0..MAX_RESOLUTION_STEPS {
@@ -115,8 +119,12 @@ pub(in crate::edge) async fn fetch_and_respond(
                         Err(resolved) => resolved,
                     };
                     let site = walrus::checked_site(&named_request);
-                    let found =
-                        Box::pin(walrus::fetch_checked(edge, request, &site, &resolved.file)).await;
+                    let found = Box::pin(site_file::fetch_checked(
+                        &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                        &site,
+                        &resolved.file,
+                    ))
+                    .await;
                     match found {
                         Ok(found) => checked = Some((resolved.file, found)),
                         Err(error) if resolved.may_be_outdated(&error) => {
@@ -129,7 +137,7 @@ pub(in crate::edge) async fn fetch_and_respond(
             },
             ResolutionStep::Serve(resolved) => match fetched.take() {
                 Some((found, earlier))
-                    if found.content == resolved.file.content
+                    if found.id == resolved.file.content
                         && earlier.file.encryption == resolved.file.encryption =>
                 {
                     return respond_with(edge, request, found, resolved);
@@ -165,15 +173,25 @@ pub(in crate::edge) async fn fetch_and_respond(
 
 impl NamedUrlRequest<'_> {
     /// Fetches a file's body. Returns `None` if the version is gone, and the request must be routed again.
-    async fn fetch(&self, resolved: &ResolvedFile) -> Result<Option<Found>, ServeError> {
+    async fn fetch(&self, resolved: &ResolvedFile) -> Result<Option<Content>, ServeError> {
         let Self { edge, request, .. } = *self;
         let (file, owner) = (&*resolved.file, resolved.vault.owner());
         if let Some(key) = resolved.key.as_deref() {
-            let encrypted = EncryptedFile { edge, request, file, key, owner };
-            return Box::pin(encrypted.fetch()).await;
+            let encrypted = EncryptedFile {
+                request: &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                file,
+                key,
+                owner,
+            };
+            return Box::pin(encrypted.open()).await;
         }
         if resolved.file.pending.is_none() {
-            let found = lookup::content(edge, request, resolved.file.content).await.map(Some);
+            let found = crate::edge::read::walrus::open(
+                &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                resolved.file.content,
+            )
+            .await
+            .map(Some);
             return match resolved.audience {
                 ResponseAudience::Public => found,
                 ResponseAudience::PrivateUntil(_) => {
@@ -181,6 +199,11 @@ impl NamedUrlRequest<'_> {
                 }
             };
         }
-        Box::pin(pending::fetch(edge, request, file, owner)).await
+        Box::pin(pending::open(
+            &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+            file,
+            owner,
+        ))
+        .await
     }
 }

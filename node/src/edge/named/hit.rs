@@ -7,17 +7,23 @@ use http::{
     header::{CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, VARY},
 };
 
-use super::{headers::ResolvedFile, pending};
+use super::headers::ResolvedFile;
 use crate::{
     cache::Lookup,
     content::etag,
     decryption::copy_key,
     edge::{
+        cache_key::content_cache_key,
         context::Edge,
         error::ServeError,
         lookup,
+        read::{
+            pending,
+            source::{Content, ReadRequest},
+        },
         request::Request,
-        respond::{Found, Reply, respond},
+        respond::{Reply, respond},
+        selection::ByteSelection,
     },
     hosting::is_cors_header,
 };
@@ -30,12 +36,12 @@ pub(super) fn respond_from_memory(
 ) -> Result<Result<Reply, ServeError>, ResolvedFile> {
     let content = resolved.file.content;
     let is_encrypted = resolved.file.encryption.is_some();
-    let key = if is_encrypted { copy_key(&content) } else { lookup::key(&content) };
+    let key = if is_encrypted { copy_key(&content) } else { content_cache_key(&content) };
     let mut found = edge.cache.lookup(&key);
     // The ciphertext may be cached although the decrypted copy is not.
     if is_encrypted
         && matches!(found, Lookup::Refused(_))
-        && edge.cache.refusal_for(&lookup::key(&content)).is_none()
+        && edge.cache.refusal_for(&content_cache_key(&content)).is_none()
     {
         found = Lookup::Miss;
     }
@@ -44,7 +50,13 @@ pub(super) fn respond_from_memory(
         found = Lookup::Miss;
     }
     let chunks = (matches!(found, Lookup::Miss) && !is_encrypted)
-        .then(|| pending::find_cached(edge, request, &resolved.file, resolved.vault.owner()))
+        .then(|| {
+            pending::find_cached(
+                &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+                &resolved.file,
+                resolved.vault.owner(),
+            )
+        })
         .flatten();
     let validator = || resolved.response_etag(&edge.names, &etag::etag(&content));
     if resolved.status == StatusCode::OK
@@ -70,7 +82,7 @@ pub(super) fn respond_from_memory(
     }
     match (found, chunks) {
         (Lookup::Hit(entry), _) => {
-            Ok(respond_with(edge, request, Found::hit(content, entry), resolved))
+            Ok(respond_with(edge, request, Content::hit(content, entry), resolved))
         }
         (Lookup::Refused(absence), _) => Ok(Err(absence.into())),
         (Lookup::Miss, Some(found)) => {
@@ -85,7 +97,7 @@ pub(super) fn respond_from_memory(
 pub(super) fn respond_with(
     edge: &Edge,
     request: &Request,
-    found: Found,
+    found: Content,
     resolved: ResolvedFile,
 ) -> Result<Reply, ServeError> {
     let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));

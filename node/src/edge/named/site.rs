@@ -6,15 +6,20 @@ use http::StatusCode;
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::ContentId;
 
-use super::{
-    AuthorizedRequest, ResolutionStep, encrypted::EncryptedFile, overrides::with_content_encoding,
-};
+use super::{AuthorizedRequest, ResolutionStep, overrides::with_content_encoding};
 use crate::{
     cache::fill::{Obtained, Ready, Want},
     clients::Account,
     edge::{
-        context::Edge, error::ServeError, lookup, named_headers::HeaderOverrides,
-        named_path::has_empty_segment, request::Request, site_rules::RuleFileIds,
+        cache_key::blob_key,
+        context::Edge,
+        error::ServeError,
+        named_headers::HeaderOverrides,
+        named_path::has_empty_segment,
+        read::{encrypted::EncryptedFile, source::ReadRequest},
+        request::Request,
+        selection::ByteSelection,
+        site_rules::RuleFileIds,
     },
     entry::Entry,
     names::{DecryptionKey, FileVersion, NameResolution, VaultSettings},
@@ -171,7 +176,12 @@ async fn read_rule_file(
     owner: OwnerKey,
 ) -> Result<Vec<u8>, ServeError> {
     if let Some(key) = key {
-        let encrypted = EncryptedFile { edge, request, file, key, owner };
+        let encrypted = EncryptedFile {
+            request: &ReadRequest::new(edge, request, ByteSelection::of(request, || true)),
+            file,
+            key,
+            owner,
+        };
         if encrypted.size() > MAX_FILE as u64 {
             return Ok(Vec::new());
         }
@@ -210,7 +220,7 @@ async fn fetch_rule_entry(
 ) -> Result<Option<Arc<Entry>>, ServeError> {
     let timeout = edge.patience;
     let key = match content {
-        ContentId::Blob(id) => lookup::blob_key(id),
+        ContentId::Blob(id) => blob_key(id),
         ContentId::Patch(id) => {
             return Ok(match edge.quilts.patch(id, account, timeout).await? {
                 quilt::File::Entry(entry) => Some(entry),

@@ -1,9 +1,7 @@
 //! Walrus Sites: selects the file for a path, and responds with bytes that match its SHA-256 digest.
 //!
-//! - `fetch`: finds content that may be served for a file
 //! - `outdated`: distinguishes an expired blob from one that an update deleted
 
-mod fetch;
 mod outdated;
 
 use std::sync::Arc;
@@ -15,20 +13,22 @@ use http::{
 use wcdn_site::walrus::{RequestPath, Resolution};
 use wcdn_types::walrus_site::{WalrusSiteName, subdomain_of_lookup_name};
 
-pub(super) use self::{fetch::fetch_checked, outdated::wait_for_update};
+pub(super) use self::outdated::wait_for_update;
 use super::{NamedUrlRequest, ResolutionStep, generated::GeneratedResponse, hosted::find_manifest};
 use crate::{
     cache::Lookup,
     content::owner_headers::REPRESENTATION_HEADERS,
     edge::{
         blocked::may_ask,
+        cache_key::content_cache_key,
         context::Edge,
         error::{Code, ServeError},
         hash_checker::CheckedSite,
         lookup,
         named_headers::NamedHeaders,
+        read::{site_file, source::Content},
         request::Request,
-        respond::{Found, Held, Reply, respond},
+        respond::{Reply, respond},
     },
     hosting::WalrusFile,
     names::{NameResolution, VaultSettings},
@@ -110,7 +110,7 @@ impl ResolvedWalrusFile {
         request: &Request,
     ) -> Result<Result<Reply, ServeError>, Self> {
         let (file, content) = (&self.file, self.file.source.content);
-        let found = edge.cache.lookup(&lookup::key(&content));
+        let found = edge.cache.lookup(&content_cache_key(&content));
         if self.status == StatusCode::OK
             && request.has_conditions
             && let Some(etag) =
@@ -121,8 +121,8 @@ impl ResolvedWalrusFile {
             return Ok(self.not_modified(edge, request, etag));
         }
         match found {
-            Lookup::Hit(entry) if fetch::is_checked_entry(file, &entry) => {
-                Ok(self.respond(edge, request, Found::hit(content, entry)))
+            Lookup::Hit(entry) if site_file::is_checked_entry(file, &entry) => {
+                Ok(self.respond(edge, request, Content::hit(content, entry)))
             }
             Lookup::Refused(reason) => {
                 let error = ServeError::from(reason);
@@ -137,15 +137,10 @@ impl ResolvedWalrusFile {
         self,
         edge: &Edge,
         request: &Request,
-        mut found: Found,
+        mut found: Content,
     ) -> Result<Reply, ServeError> {
         let Self { file, status, cache_control } = self;
-        if file.source.is_range() {
-            let window = file.source.window(found.length).ok_or_else(ServeError::hash_mismatch)?;
-            let (content, total) = (Box::new(found.held), found.length);
-            found.held = Held::Part { content, offset: window.start, total };
-            found.length = window.end - window.start;
-        }
+        found = site_file::extract(&file, found)?;
         let hsts = owner_hsts(&file, request);
         found.facts.terms = Some(NamedHeaders::for_walrus_file(file, status, cache_control));
         let mut reply = respond(edge, request, found);

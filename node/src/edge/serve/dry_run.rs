@@ -15,10 +15,11 @@ use super::quickly;
 use crate::edge::{
     admission,
     blocked::is_confirmed,
+    cache_key::{blob_key, content_cache_key},
     connection::Connection,
     context::Edge,
     error::{Code, ServeError},
-    ipfs, lookup, named,
+    ipfs, named,
     path::Target,
     repacked,
     request::Request,
@@ -77,10 +78,10 @@ fn route_by_id(
             result.needs_fetch = false;
         }
         Target::Patch(id) => {
-            result.needs_fetch = !edge.cache.may_hold(&lookup::key(&ContentId::Patch(*id)));
+            result.needs_fetch = !edge.cache.may_hold(&content_cache_key(&ContentId::Patch(*id)));
         }
         Target::Blob(id) | Target::ByteRange(id) | Target::QuiltPatches(id) => {
-            result.needs_fetch = !edge.cache.may_hold(&lookup::blob_key(*id));
+            result.needs_fetch = !edge.cache.may_hold(&blob_key(*id));
             result.blob = id.to_string();
         }
         _ => {}

@@ -1,9 +1,9 @@
 //! Read-ahead for a response that is served slice by slice.
 
-use std::{collections::VecDeque, ops::RangeInclusive, sync::Arc, time::Duration};
+use std::{collections::VecDeque, ops::RangeInclusive};
 
 use crate::{
-    cache::fill::{Fills, Joined, error::FillError},
+    cache::fill::{Fills, Joined},
     clients::{Account, ReadAheadShare},
     entry::budget::Reservation,
 };
@@ -37,17 +37,6 @@ impl ReadAhead {
             Some(false) => return None,
         };
         Some(joined)
-    }
-
-    /// Waits for the first slice, and returns the error of its fill if origins do not serve it.
-    pub(super) async fn first_error(&mut self, timeout: Duration) -> Option<Arc<FillError>> {
-        let (_, Joined::Reader { reader, .. }, _) = self.slices.front_mut()? else { return None };
-        reader.ready(timeout).await.err().filter(|error| {
-            matches!(
-                **error,
-                FillError::NotFound | FillError::Blocked | FillError::Exhausted { .. }
-            )
-        })
     }
 
     /// Puts back the slice that the response starts with.

@@ -12,17 +12,22 @@ use tokio::{
     time::timeout,
 };
 use wcdn_crypto::{
-    age::CHUNK_LEN,
+    age::{CHUNK_LEN, PayloadKey},
     content::{Decryptor, ciphertext_len},
 };
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::Position;
 
-use super::pending;
+use super::{
+    pending,
+    source::{ByteSource, Content, RangeReader, ReadRequest},
+    walrus,
+};
 use crate::{
     cache::{
         Lookup,
         fill::error::{FillError, Tried},
+        payload::PayloadSource,
     },
     content::{
         coding::COMPRESSED_LENGTHS,
@@ -31,13 +36,9 @@ use crate::{
     },
     decryption::{cache_copy, copy_key, decrypt, new_copy},
     edge::{
-        context::Edge,
         error::ServeError,
-        from_disk::requested_range,
-        lookup,
-        request::Request,
-        respond::{Found, Held, payload},
         response::{About, CacheResult, Facts},
+        selection::ByteSelection,
     },
     entry::{Level, cost},
     names::{DecryptionKey, FileVersion},
@@ -53,34 +54,35 @@ const COPY_MEMORY_DIVISOR: u64 = 8;
 const MAX_BUFFERED_BYTES: u64 = 1 << 20;
 
 /// One request's access to an encrypted version. Its methods return `None` if a pending version no longer exists.
-pub(super) struct EncryptedFile<'a> {
-    pub(super) edge: &'a Edge,
-    pub(super) request: &'a Request,
-    pub(super) file: &'a FileVersion,
-    pub(super) key: &'a DecryptionKey,
-    pub(super) owner: OwnerKey,
+pub(in crate::edge) struct EncryptedFile<'a> {
+    pub(in crate::edge) request: &'a ReadRequest<'a>,
+    pub(in crate::edge) file: &'a FileVersion,
+    pub(in crate::edge) key: &'a DecryptionKey,
+    pub(in crate::edge) owner: OwnerKey,
 }
 
 impl EncryptedFile<'_> {
     /// Returns the size of the plain text.
-    pub(super) fn size(&self) -> u64 {
+    pub(in crate::edge) fn size(&self) -> u64 {
         self.file.encryption.as_ref().map_or(0, |it| it.size)
     }
 
-    /// Finds the plain text for the response.
-    pub(super) async fn fetch(&self) -> Result<Option<Found>, ServeError> {
-        let (size, token) = (self.size(), self.edge.log.positions.known());
+    /// Opens the plain text for the response.
+    pub(in crate::edge) async fn open(&self) -> Result<Option<Content>, ServeError> {
+        let size = self.size();
+        let token = self.request.edge.log.positions.known();
         let range = match size <= CHUNK_LEN as u64 {
             true => Some(0..size),
-            false if self.request.is_head => None,
-            false => Some(requested_range(self.request, size, true).unwrap_or_default()),
+            false if self.request.bytes.is_metadata() => None,
+            false => Some(self.request.bytes.span(size).unwrap_or_default()),
         };
-        let max_copy = MAX_COPY_BYTES.min(self.edge.cache.budget().limit() / COPY_MEMORY_DIVISOR);
+        let max_copy =
+            MAX_COPY_BYTES.min(self.request.edge.cache.budget().limit() / COPY_MEMORY_DIVISOR);
         let may_copy = range == Some(0..size) && size <= max_copy;
         let (found, media) = tokio::try_join!(self.ciphertext(range), self.media())?;
         let Some(found) = found else { return Ok(None) };
-        match &found.held {
-            Held::Entry(entry) if may_copy => {
+        match &found.source {
+            ByteSource::Memory(entry) if may_copy => {
                 let token = entry.record().token;
                 self.copy(found, media, token).await.map(Some)
             }
@@ -92,7 +94,7 @@ impl EncryptedFile<'_> {
     }
 
     /// Reads the first `length` bytes of the plain text.
-    pub(super) async fn read(&self, length: u64) -> Result<Option<Vec<u8>>, ServeError> {
+    pub(in crate::edge) async fn read(&self, length: u64) -> Result<Option<Vec<u8>>, ServeError> {
         let Some(found) = self.ciphertext(Some(0..length)).await? else { return Ok(None) };
         self.collect(found, length).await.map(Some)
     }
@@ -110,20 +112,19 @@ impl EncryptedFile<'_> {
         Decryptor::new(Arc::clone(&self.key.payload), self.size(), range)
     }
 
-    /// Finds the ciphertext, and starts to fetch the chunks of `range`. Without a range, only checks that it exists.
-    async fn ciphertext(&self, range: Option<Range<u64>>) -> Result<Option<Found>, ServeError> {
-        let Self { edge, file, owner, .. } = *self;
-        let mut request = self.request.for_whole_body(edge);
-        request.is_head = range.is_none();
-        request.byte_range =
-            range.filter(|it| *it != (0..self.size())).map(|it| self.decryptor(it).needed());
-        let found = match pending::find_cached(edge, &request, file, owner) {
+    /// Opens the ciphertext, and starts to fetch the chunks of `range`. Without a range, only checks that it exists.
+    async fn ciphertext(&self, range: Option<Range<u64>>) -> Result<Option<Content>, ServeError> {
+        let Self { file, owner, .. } = *self;
+        let read = self.request.with_bytes(match range {
+            None => ByteSelection::Metadata,
+            Some(range) if range == (0..self.size()) => ByteSelection::All,
+            Some(range) => ByteSelection::Exact(self.decryptor(range).needed()),
+        });
+        let found = match pending::find_cached(&read, file, owner) {
             Some(found) => Some(found),
-            None if file.pending.is_some() => {
-                Box::pin(pending::fetch(edge, &request, file, owner)).await?
-            }
+            None if file.pending.is_some() => Box::pin(pending::open(&read, file, owner)).await?,
             None => {
-                let found = Box::pin(lookup::content(edge, &request, file.content)).await;
+                let found = Box::pin(walrus::open(&read, file.content)).await;
                 Some(found.map_err(ServeError::without_origin_details)?)
             }
         };
@@ -136,32 +137,33 @@ impl EncryptedFile<'_> {
     }
 
     /// Returns a body that is decrypted as it is sent.
-    fn stream(&self, ciphertext: Found, media: MediaType) -> Found {
-        let Found { content, facts, held, .. } = ciphertext;
-        let about = About::Arriving { etag: etag(&content), media: Some(media) };
-        Found {
-            content,
-            facts: Facts::of_id(about, authenticated(facts.result), facts.served_from()),
-            length: self.size(),
-            held: Held::Encrypted(Box::new(held), Arc::clone(&self.key.payload)),
-        }
+    fn stream(&self, ciphertext: Content, media: MediaType) -> Content {
+        let Content { id, facts, source, .. } = ciphertext;
+        let about = About::Arriving { etag: etag(&id), media: Some(media) };
+        let facts = Facts::of_id(about, authenticated(facts.result), facts.served_from());
+        let length = self.size();
+        let reader =
+            DecryptingReader { ciphertext: source, key: Arc::clone(&self.key.payload), length };
+        Content { id, facts, length, source: ByteSource::stream(reader) }
     }
 
     /// Decrypts the whole file into the cache. Returns a stream instead if there is no memory for that.
     async fn copy(
         &self,
-        ciphertext: Found,
+        ciphertext: Content,
         media: MediaType,
         token: Position,
-    ) -> Result<Found, ServeError> {
-        let (cache, content) = (&self.edge.cache, self.file.content);
-        let (result, source) =
-            (authenticated(ciphertext.facts.result), ciphertext.facts.served_from());
-        let Ok(_guard) = timeout(self.edge.patience, self.key.copy_lock.lock()).await else {
+    ) -> Result<Content, ServeError> {
+        let cache = &self.request.edge.cache;
+        let content = self.file.content;
+        let result = authenticated(ciphertext.facts.result);
+        let source = ciphertext.facts.served_from();
+        let Ok(_guard) = timeout(self.request.edge.patience, self.key.copy_lock.lock()).await
+        else {
             return Ok(self.stream(ciphertext, media));
         };
         if let Lookup::Hit(copy) = cache.lookup(&copy_key(&content)) {
-            return Ok(Found::entry(content, copy, result, source));
+            return Ok(Content::entry(content, copy, result, source));
         }
         let Some(memory) = cache.reserve(cost(self.size())) else {
             return Ok(self.stream(ciphertext, media));
@@ -170,13 +172,14 @@ impl EncryptedFile<'_> {
         let copy = spawn_blocking(move || Arc::new(new_copy(content, &body, token, memory))).await;
         let copy = copy.map_err(|_| ServeError::from(&FillError::Abandoned))?;
         cache_copy(cache, self.key, content, Arc::clone(&copy));
-        Ok(Found::entry(content, copy, result, source))
+        Ok(Content::entry(content, copy, result, source))
     }
 
     /// Decrypts the first `length` bytes.
-    async fn collect(&self, ciphertext: Found, length: u64) -> Result<Vec<u8>, ServeError> {
-        let (decryptor, waited) = (self.decryptor(0..length), self.edge.patience);
-        let source = payload(self.edge, ciphertext.held, ciphertext.length, decryptor.needed());
+    async fn collect(&self, ciphertext: Content, length: u64) -> Result<Vec<u8>, ServeError> {
+        let decryptor = self.decryptor(0..length);
+        let waited = self.request.edge.patience;
+        let source = ciphertext.source.into_payload(decryptor.needed());
         let mut chunks = pin!(decrypt(decryptor, source));
         let mut body = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
         loop {
@@ -193,6 +196,22 @@ impl EncryptedFile<'_> {
             }
             yield_now().await;
         }
+    }
+}
+
+/// A reader that decrypts the chunks of another source.
+struct DecryptingReader {
+    ciphertext: ByteSource,
+    key: Arc<PayloadKey>,
+    /// The length of the plain text.
+    length: u64,
+}
+
+impl RangeReader for DecryptingReader {
+    fn read(&mut self, range: Range<u64>) -> PayloadSource {
+        let decryptor = Decryptor::new(Arc::clone(&self.key), self.length, range);
+        let ciphertext = self.ciphertext.read(decryptor.needed());
+        PayloadSource::from_byte_stream(decrypt(decryptor, ciphertext))
     }
 }
 

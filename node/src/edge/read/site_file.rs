@@ -3,20 +3,24 @@
 //! Content in memory is identified by its BLAKE3 digest. Larger content is read twice, to hash it and to send it, so it
 //! must be verified against its ID: only then do both reads return the same bytes.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
+use tokio::time::Instant;
 use wcdn_types::ContentId;
 
+use super::{
+    source::{ByteSource, Content, RangeReader, ReadRequest},
+    walrus,
+};
 use crate::{
-    cache::Lookup,
+    cache::{Lookup, payload::PayloadSource},
     edge::{
+        cache_key::{blob_key, content_cache_key},
         context::Edge,
         error::ServeError,
         hash_checker::{CheckInput, CheckedSite},
-        lookup,
-        request::Request,
-        respond::{Found, Held, payload},
         response::CacheResult,
+        selection::ByteSelection,
     },
     entry::Entry,
     hosting::WalrusFile,
@@ -26,7 +30,7 @@ use crate::{
 const MAX_FETCHES: usize = 5;
 
 /// Returns whether an entry is known to match the file's SHA-256 digest.
-pub(super) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
+pub(in crate::edge) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
     file.matches_digest(&entry.record().digest)
         || (entry.record().level.is_verified() && file.verified_content_matches() == Some(true))
 }
@@ -35,20 +39,22 @@ pub(super) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
 ///
 /// # Errors
 /// If the content cannot be fetched, does not match, or is not checked within the request's timeout.
-pub(in crate::edge::named) async fn fetch_checked(
-    edge: &Edge,
-    request: &Request,
+pub(in crate::edge) async fn fetch_checked(
+    read: &ReadRequest<'_>,
     site: &CheckedSite,
     file: &WalrusFile,
-) -> Result<Found, ServeError> {
-    let (source, deadline) = (file.source, request.began + edge.patience);
-    let request = request.for_whole_body(edge);
-    let (mut is_retry, mut missed_at) = (false, None);
+) -> Result<Content, ServeError> {
+    let edge = read.edge;
+    let source = file.source;
+    let deadline = Instant::now() + edge.patience;
+    let read = read.with_bytes(ByteSelection::All);
+    let mut is_retry = false;
+    let mut missed_at = None;
     for _ in 0..MAX_FETCHES {
         if file.verified_content_matches() == Some(false) {
             return Err(ServeError::hash_mismatch());
         }
-        let mut found = lookup::content(edge, &request, source.content).await?;
+        let mut found = walrus::open(&read, source.content).await?;
         // The owner may have stored an expired blob again.
         file.set_expired(false);
         // The fetch for the check fills the cache, but this request is still a miss.
@@ -60,24 +66,24 @@ pub(in crate::edge::named) async fn fetch_checked(
             (CacheResult::Hit(_), None) => {}
             _ => missed_at = Some(found.facts.source),
         }
-        let (input, in_memory) = match found.held {
-            Held::Entry(ref entry) if is_checked_entry(file, entry) => return Ok(found),
-            Held::Entry(ref entry)
+        let (input, in_memory) = match found.source {
+            ByteSource::Memory(ref entry) if is_checked_entry(file, entry) => return Ok(found),
+            ByteSource::Memory(ref entry)
                 if edge.hash_checker.is_rejected(&source, entry.record().digest) =>
             {
                 return Err(ServeError::hash_mismatch());
             }
-            Held::Entry(ref entry) => {
+            ByteSource::Memory(ref entry) => {
                 (CheckInput::Entry(Arc::clone(entry)), Some((entry.record().digest, found)))
             }
-            Held::Reader(reader) => (CheckInput::Fill(reader), None),
-            _ if !is_verified_stream(&found) => return Err(ServeError::hash_check_impossible()),
+            _ if let Some(reader) = found.source.cache_fill() => (CheckInput::Fill(reader), None),
+            _ if !found.is_verified() => return Err(ServeError::hash_check_impossible()),
             _ if file.verified_content_matches() == Some(true) => return Ok(found),
-            held => {
+            bytes => {
                 let total = found.length;
                 let stream = source
                     .window(total)
-                    .map(|window| (window.end - window.start, payload(edge, held, total, window)));
+                    .map(|window| (window.end - window.start, bytes.into_payload(window)));
                 (CheckInput::VerifiedStream(stream), None)
             }
         };
@@ -103,21 +109,34 @@ pub(in crate::edge::named) async fn fetch_checked(
     Err(ServeError::hash_check_pending())
 }
 
-/// Returns whether content outside memory is verified against its ID before each byte is sent.
-fn is_verified_stream(found: &Found) -> bool {
-    found.facts.result.level().is_verified()
-        && matches!(
-            found.held,
-            Held::Large { is_proved: true, .. } | Held::File(_) | Held::StoredFile(..)
-        )
-}
-
 /// Evicts unverified copies of the content, and of the quilt that it would be extracted from again.
 fn evict_unverified(edge: &Edge, content: ContentId) {
-    for key in [lookup::key(&content), lookup::blob_key(content.blob())] {
+    for key in [content_cache_key(&content), blob_key(content.blob())] {
         if matches!(edge.cache.lookup(&key), Lookup::Hit(entry) if !entry.record().level.is_verified())
         {
             edge.cache.remove(&key);
         }
+    }
+}
+
+/// Narrows checked content to the file, which may be a byte range of it.
+pub(in crate::edge) fn extract(file: &WalrusFile, content: Content) -> Result<Content, ServeError> {
+    if !file.source.is_range() {
+        return Ok(content);
+    }
+    let window = file.source.window(content.length).ok_or_else(ServeError::hash_mismatch)?;
+    let source = ByteSource::stream(OffsetReader { source: content.source, offset: window.start });
+    Ok(Content { length: window.end - window.start, source, ..content })
+}
+
+/// A reader of the part of another source that starts at `offset`.
+struct OffsetReader {
+    source: ByteSource,
+    offset: u64,
+}
+
+impl RangeReader for OffsetReader {
+    fn read(&mut self, range: Range<u64>) -> PayloadSource {
+        self.source.read(self.offset + range.start..self.offset + range.end)
     }
 }

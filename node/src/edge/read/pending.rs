@@ -6,15 +6,12 @@ use futures_util::{StreamExt as _, stream};
 use wcdn_daemon::fair::OwnerKey;
 use wcdn_types::chunks::{CHUNK_BYTES, chunk_range};
 
+use super::source::{ByteSource, Content, RangeReader, ReadRequest};
 use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::{ServedFrom, media_type::MediaType},
     edge::{
-        context::Edge,
         error::ServeError,
-        from_disk::requested_range,
-        request::Request,
-        respond::{Found, Held},
         response::{About, CacheResult, Facts},
     },
     entry::{Entry, Level},
@@ -29,44 +26,46 @@ const MAX_REUSE_AGE: Duration = Duration::from_secs(600);
 const READ_AHEAD_CHUNKS: usize = 4;
 
 /// Returns the body if every requested chunk is in memory.
-pub(super) fn find_cached(
-    edge: &Edge,
-    request: &Request,
+pub(in crate::edge) fn find_cached(
+    read: &ReadRequest<'_>,
     file: &FileVersion,
     owner: OwnerKey,
-) -> Option<Found> {
+) -> Option<Content> {
+    let edge = read.edge;
     let upload = file.upload.as_ref()?;
     let is_usable = |entry: &Arc<Entry>| {
         file.pending.is_some()
             || entry.age() < MAX_REUSE_AGE
                 && !edge.log.removed.covers(&file.content.blob(), entry.record().token)
     };
-    let mut chunks = requested_chunks(request, upload.size)
+    let mut chunks = requested_chunks(read, upload.size)
         .map(|index| edge.pending.cached(upload.id, Some(index)).filter(is_usable));
     let first = chunks.next()??;
     let reader = || edge.pending.reader(file, owner);
-    chunks.all(|chunk| chunk.is_some()).then(|| found(file, first, ServedFrom::Memory, reader))
+    chunks.all(|chunk| chunk.is_some()).then(|| content_of(file, first, ServedFrom::Memory, reader))
 }
 
 /// Reads the first requested chunk of a pending file. Returns `None`, and marks the version, if it no longer exists.
-pub(super) async fn fetch(
-    edge: &Edge,
-    request: &Request,
+pub(in crate::edge) async fn open(
+    read: &ReadRequest<'_>,
     file: &FileVersion,
     owner: OwnerKey,
-) -> Result<Option<Found>, ServeError> {
+) -> Result<Option<Content>, ServeError> {
+    let edge = read.edge;
     let mut reader =
         edge.pending.reader(file, owner).ok_or_else(ServeError::pending_unavailable)?;
-    let chunks = requested_chunks(request, reader.upload.size);
+    let chunks = requested_chunks(read, reader.upload.size);
+    let first =
+        chunk_indexes(&read.bytes.first_range(reader.upload.size).unwrap_or_default()).start;
     let is_free =
         chunks.clone().all(|index| edge.pending.is_cached_or_running(reader.upload.id, index));
-    let charge = (!is_free).then(|| edge.fills.charge(request.account())).transpose();
+    let charge = (!is_free).then(|| edge.fills.charge(read.account)).transpose();
     reader.charge = charge
         .map_err(|error| ServeError::from(&error))?
         .inspect(|charge| charge.spend())
         .map(Arc::new);
-    match reader.chunk(chunks.start).await {
-        Ok((entry, source)) => Ok(Some(found(file, entry, source, || Some(reader)))),
+    match reader.chunk(first).await {
+        Ok((entry, source)) => Ok(Some(content_of(file, entry, source, || Some(reader)))),
         Err(PendingError::Gone) => {
             file.mark_gone();
             Ok(None)
@@ -75,11 +74,14 @@ pub(super) async fn fetch(
     }
 }
 
+impl RangeReader for PendingReader {
+    fn read(&mut self, range: Range<u64>) -> PayloadSource {
+        stream_chunks(self.clone(), range)
+    }
+}
+
 /// Streams a range chunk by chunk.
-pub(in crate::edge) fn stream_chunks(
-    reader: Box<PendingReader>,
-    range: Range<u64>,
-) -> PayloadSource {
+fn stream_chunks(reader: PendingReader, range: Range<u64>) -> PayloadSource {
     let reads = stream::iter(chunk_indexes(&range)).map(move |index| {
         let (reader, Range { start, end }) =
             (reader.clone(), chunk_range(reader.upload.size, index));
@@ -93,13 +95,14 @@ pub(in crate::edge) fn stream_chunks(
     PayloadSource::from_payload_stream(reads.buffered(READ_AHEAD_CHUNKS))
 }
 
-fn found(
+fn content_of(
     file: &FileVersion,
     chunk: Arc<Entry>,
     source: ServedFrom,
     reader: impl FnOnce() -> Option<PendingReader>,
-) -> Found {
-    let (content, length) = (file.content, chunk.record().total);
+) -> Content {
+    let id = file.content;
+    let length = chunk.record().total;
     let result = match source {
         ServedFrom::Memory => CacheResult::Hit(Level::Full),
         _ => CacheResult::Miss(Level::Full),
@@ -109,20 +112,18 @@ fn found(
     {
         let about =
             About::Arriving { etag: chunk.etag().clone(), media: Some(MediaType::OCTET_STREAM) };
-        return Found {
-            content,
+        return Content {
+            id,
             facts: Facts::of_id(about, result, source),
             length,
-            held: Held::Pending(reader.into()),
+            source: ByteSource::stream(reader),
         };
     }
-    Found::entry(content, chunk, result, source)
+    Content::entry(id, chunk, result, source)
 }
 
-fn requested_chunks(request: &Request, size: u64) -> Range<u32> {
-    chunk_indexes(
-        &requested_range(request, size, true).filter(|_| !request.is_head).unwrap_or_default(),
-    )
+fn requested_chunks(read: &ReadRequest<'_>, size: u64) -> Range<u32> {
+    chunk_indexes(&read.bytes.span(size).unwrap_or_default())
 }
 
 /// Returns the chunks that a range touches: at least one.

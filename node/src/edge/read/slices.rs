@@ -1,4 +1,4 @@
-//! Blobs too large to hold: read slice by slice, each slice a fill of its own.
+//! Reads of a blob slice by slice. Viewers share the fill of each slice, and a failed origin delays only one slice.
 
 use std::{mem, ops::Range, sync::Arc, time::Duration};
 
@@ -7,7 +7,10 @@ use rand::RngExt as _;
 use tokio::time::{Instant, sleep};
 use wcdn_types::BlobId;
 
-use super::read_ahead::ReadAhead;
+use super::{
+    read_ahead::ReadAhead,
+    source::{RangeReader, ReadRequest},
+};
 use crate::{
     cache::{
         Cache, Lookup,
@@ -16,80 +19,86 @@ use crate::{
         payload::PayloadSource,
     },
     clients::Account,
-    edge::Edge,
     entry::{Key, Part},
     event_log::metrics::Tier,
     overload::ShedReason,
 };
 
-/// A range of a large blob, read with some slices fetched ahead. Viewers who watch the same scene share the slices, and
-/// an origin that fails costs one slice.
-pub(super) struct Reading {
+/// The random delay before a slice is requested again. Many responses may wait for capacity that frees up within milliseconds.
+const RETRY_JITTER: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(100);
+
+/// A blob, and how it is divided.
+#[derive(Clone, Copy)]
+pub(super) struct SliceLayout {
+    pub(super) id: BlobId,
+    pub(super) total: u64,
+    /// Whether the response promised verified bytes. An unverified slice then ends it.
+    pub(super) is_verified: bool,
+    /// If false, the blob is on disk, and is fetched whole if a read fails.
+    pub(super) is_sliced: bool,
+}
+
+/// A reader that takes each slice from memory, from disk or from a cache fill, and fetches some slices ahead.
+pub(super) struct SliceReader {
     cache: Arc<Cache>,
     fills: Fills,
-    patience: Duration,
-    id: BlobId,
+    timeout: Duration,
     account: Account,
-    total: u64,
-    /// Whether the head of the response promised it: then nothing else is sent.
-    is_proved: bool,
-    /// If not, the whole blob is the only slice.
-    is_sliced: bool,
+    blob: SliceLayout,
+    /// The bytes that remain to be read.
     range: Range<u64>,
     /// The rest of the current slice, if it streams from disk.
     from_disk: Option<DiskStream>,
     ahead: ReadAhead,
 }
 
-/// What a wait for a fill is prolonged by: many may wait for the same room, which comes and goes
-/// within milliseconds.
-const RETRY_AFTER: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(100);
-
-impl Reading {
-    /// Creates a reader for `range` of a blob of `total` bytes.
-    pub(super) fn new(
-        edge: &Edge,
-        fills: Fills,
-        (id, account): (BlobId, Account),
-        (total, is_proved): (u64, bool),
-        is_sliced: bool,
-        range: Range<u64>,
-    ) -> Self {
-        Self {
-            cache: Arc::clone(&edge.cache),
-            fills,
-            patience: edge.patience,
-            id,
-            account,
-            total,
-            is_proved,
-            is_sliced,
+impl RangeReader for SliceReader {
+    fn read(&mut self, range: Range<u64>) -> PayloadSource {
+        let reader = Self {
+            cache: Arc::clone(&self.cache),
+            fills: self.fills.clone(),
+            account: self.account.clone(),
             range,
+            from_disk: None,
+            ahead: mem::take(&mut self.ahead),
+            ..*self
+        };
+        PayloadSource::from_payload_stream(stream::try_unfold(reader, |mut reader| async move {
+            Ok(reader.next().await?.map(|slice| (slice, reader)))
+        }))
+    }
+
+    fn is_verified(&self) -> bool {
+        self.blob.is_verified
+    }
+}
+
+impl SliceReader {
+    pub(super) fn new(read: &ReadRequest<'_>, fills: &Fills, blob: SliceLayout) -> Self {
+        Self {
+            cache: Arc::clone(&read.edge.cache),
+            fills: fills.clone(),
+            timeout: read.edge.patience,
+            account: read.account.clone(),
+            blob,
+            range: 0..0,
             from_disk: None,
             ahead: ReadAhead::default(),
         }
     }
 
-    /// Starts the fills of the first slices, so that they run while the response's headers are determined.
-    pub(super) fn start(mut self) -> ReadAhead {
+    /// Starts the fills of the first slices of `range`, so that they run while the response's headers are determined.
+    pub(super) fn start(&mut self, range: Range<u64>) {
+        self.range = range;
         if let Some((n, range)) = self.slice_at(self.range.start)
             && let Some(joined) = self.join_unless_on_disk(range.start, true)
         {
             self.prefetch(range.end, &joined);
             self.ahead.push_front(n, joined);
         }
-        self.ahead
     }
 
-    /// Returns the bytes, starting with the slices in `ahead`.
-    pub(super) fn into_payload(self, ahead: ReadAhead) -> PayloadSource {
-        let reading = Self { ahead, ..self };
-        PayloadSource::from_payload_stream(stream::try_unfold(reading, |mut reading| async move {
-            Ok(reading.next().await?.map(|slice| (slice, reading)))
-        }))
-    }
-
-    /// The part of the next slice that is in the range.
+    /// Returns the part of the next slice that is in the range.
     async fn next(&mut self) -> Result<Option<PayloadSource>, Arc<FillError>> {
         if let Some(bytes) = self.next_from_disk().await {
             return Ok(Some(bytes));
@@ -105,20 +114,22 @@ impl Reading {
         let n = u32::try_from(number).map_err(|_| Arc::new(FillError::Abandoned))?;
         let is_current = |joined: &Joined| match joined {
             Joined::Hit(entry) => {
-                self.cache.log().admits(&self.id, entry.record().token, Tier::Memory)
+                self.cache.log().admits(&self.blob.id, entry.record().token, Tier::Memory)
             }
             Joined::Reader { .. } => true,
         };
         let mut joined = match self.ahead.take(n).filter(is_current) {
             Some(joined) => joined,
-            None => self.join_in_time(n, &within).await?,
+            None => self.join_with_retry(n, &within).await?,
         };
         self.prefetch(self.range.start, &joined);
-        let deadline = Instant::now() + self.patience;
+        let deadline = Instant::now() + self.timeout;
         loop {
             let mut reader = match joined {
-                Joined::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
-                    return Err(Arc::new(FillError::Unverifiable { total: self.total }));
+                Joined::Hit(entry)
+                    if self.blob.is_verified && !entry.record().level.is_verified() =>
+                {
+                    return Err(Arc::new(FillError::Unverifiable { total: self.blob.total }));
                 }
                 Joined::Hit(entry) => return Ok(Some(PayloadSource::Entry(entry, within))),
                 Joined::Reader { reader, .. } => reader,
@@ -129,16 +140,16 @@ impl Reading {
                 Err(error) => error,
             };
             match *error {
-                FillError::Overtaken => return self.anew(n, within).await,
+                FillError::Overtaken => return self.refetch(n, within).await,
                 // Read-ahead, of this response or of others, releases memory as it is consumed.
                 FillError::Shed(ShedReason::Memory) if Instant::now() < deadline => {
                     self.ahead = ReadAhead::default();
-                    let delay = rand::rng().random_range(RETRY_AFTER);
+                    let delay = rand::rng().random_range(RETRY_JITTER);
                     sleep(delay).await;
                 }
                 _ => return Err(error),
             }
-            joined = self.join_in_time(n, &within).await?;
+            joined = self.join_with_retry(n, &within).await?;
         }
     }
 
@@ -159,10 +170,11 @@ impl Reading {
     /// Starts to stream the current slice, unless it is in memory or should move there.
     fn open_disk_stream(&mut self) -> Option<DiskStream> {
         let (n, range) = self.slice_at(self.range.start)?;
-        let (key, object) = (self.key(n), Object::blob(self.id));
+        let key = self.key(n);
+        let object = Object::blob(self.blob.id);
         let disk = self.cache.disk().filter(|disk| disk.contains(object, range.clone()))?;
         if matches!(self.cache.lookup(&key), Lookup::Hit(_))
-            || self.is_sliced
+            || self.blob.is_sliced
                 && disk.should_promote(key, range.end - range.start, self.slice_size())
         {
             return None;
@@ -177,7 +189,8 @@ impl Reading {
     }
 
     fn extend_read_ahead(&mut self, offset: u64, is_cold: bool) {
-        let (mut ahead, size) = (mem::take(&mut self.ahead), self.slice_size());
+        let mut ahead = mem::take(&mut self.ahead);
+        let size = self.slice_size();
         if let Some((first, _)) = self.slice_at(offset)
             && let Some((last, _)) = self.slice_at(self.range.end - 1)
         {
@@ -190,7 +203,10 @@ impl Reading {
     /// Joins the fill of the slice at `offset`. `is_needed` is whether the response is waiting for that offset.
     fn join_unless_on_disk(&self, offset: u64, is_needed: bool) -> Option<Joined> {
         let (n, range) = self.slice_at(offset)?;
-        if self.cache.disk().is_some_and(|disk| disk.contains(Object::blob(self.id), range.clone()))
+        if self
+            .cache
+            .disk()
+            .is_some_and(|disk| disk.contains(Object::blob(self.blob.id), range.clone()))
         {
             return None;
         }
@@ -206,33 +222,42 @@ impl Reading {
     }
 
     fn slice_size(&self) -> u64 {
-        if self.is_sliced { self.fills.slice_of(self.total) } else { self.total }
+        if self.blob.is_sliced { self.fills.slice_of(self.blob.total) } else { self.blob.total }
     }
 
     /// Waits for a fill. A whole blob can be unverified until its end, but the response promised verified bytes.
     async fn ready(&self, reader: &mut Reader) -> Result<Ready, Arc<FillError>> {
-        match reader.ready(self.patience).await? {
-            Ready::Streaming(head) if !self.is_sliced && !head.level.is_verified() => {
+        match reader.ready(self.timeout).await? {
+            Ready::Streaming(head) if !self.blob.is_sliced && !head.level.is_verified() => {
                 Ok(Ready::Entry(reader.done().await?, head.source))
             }
             ready => Ok(ready),
         }
     }
 
-    /// The slice from another fill: the blob was purged while this response runs, which goes on.
-    async fn anew(
+    /// Reads a slice from a new fill, after a purge has detached the previous one.
+    async fn refetch(
         &self,
         n: u32,
         within: Range<u64>,
     ) -> Result<Option<PayloadSource>, Arc<FillError>> {
-        let (key, want) = (self.key(n), if self.is_sliced { Want::Beginning } else { Want::Whole });
+        let key = self.key(n);
+        let want = if self.blob.is_sliced { Want::Beginning } else { Want::Whole };
         match self
             .fills
-            .obtain(key, self.is_sliced.then_some(self.total), &self.account, want, self.patience)
+            .obtain(
+                key,
+                self.blob.is_sliced.then_some(self.blob.total),
+                &self.account,
+                want,
+                self.timeout,
+            )
             .await?
         {
-            Obtained::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
-                Err(Arc::new(FillError::Unverifiable { total: self.total }))
+            Obtained::Hit(entry)
+                if self.blob.is_verified && !entry.record().level.is_verified() =>
+            {
+                Err(Arc::new(FillError::Unverifiable { total: self.blob.total }))
             }
             Obtained::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
             Obtained::Filled { ready, reader, .. } => self.slice(ready, reader, within),
@@ -240,14 +265,16 @@ impl Reading {
     }
 
     fn key(&self, n: u32) -> Key {
-        Key { id: self.id, part: if self.is_sliced { Part::Slice(n) } else { Part::Whole } }
+        Key {
+            id: self.blob.id,
+            part: if self.blob.is_sliced { Part::Slice(n) } else { Part::Whole },
+        }
     }
 
-    /// Joins the fill of a slice. Where the budget is spent, the viewer's or the node's, or too many
-    /// fills are under way, it waits for more: the response has begun, and would else be cut for
-    /// being fast.
-    async fn join_in_time(&self, n: u32, within: &Range<u64>) -> Result<Joined, Arc<FillError>> {
-        let end = Instant::now() + self.patience;
+    /// Joins the fill of a slice. Waits while a miss budget or the fill limit is exhausted, so that a fast download is slowed
+    /// down rather than cut.
+    async fn join_with_retry(&self, n: u32, within: &Range<u64>) -> Result<Joined, Arc<FillError>> {
+        let end = Instant::now() + self.timeout;
         loop {
             let error = match self.join(n, Some(within.clone())) {
                 Ok(joined) => return Ok(joined),
@@ -258,7 +285,7 @@ impl Reading {
                 FillError::Shed(ShedReason::Misses | ShedReason::Fills) => Duration::ZERO,
                 _ => return Err(error),
             };
-            let wait = wait + rand::rng().random_range(RETRY_AFTER);
+            let wait = wait + rand::rng().random_range(RETRY_JITTER);
             if Instant::now() + wait >= end {
                 return Err(error);
             }
@@ -269,19 +296,19 @@ impl Reading {
     fn join(&self, n: u32, read: Option<Range<u64>>) -> Result<Joined, Arc<FillError>> {
         let key = self.key(n);
         match self.cache.lookup(&key) {
-            // It came when nothing could prove it.
-            Lookup::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
+            // The slice was cached while no hashes were available.
+            Lookup::Hit(entry) if self.blob.is_verified && !entry.record().level.is_verified() => {
                 self.cache.remove(&key);
             }
             Lookup::Hit(entry) => return Ok(Joined::Hit(entry)),
             Lookup::Refused(_) | Lookup::Miss => {}
         }
         self.fills
-            .join_to_read(key, self.is_sliced.then_some(self.total), &self.account, read)
+            .join_to_read(key, self.blob.is_sliced.then_some(self.blob.total), &self.account, read)
             .map_err(Arc::new)
     }
 
-    /// The part of a slice that is wanted.
+    /// Returns the bytes of a fill that are in `within`.
     fn slice(
         &self,
         ready: Ready,
@@ -295,8 +322,8 @@ impl Reading {
             }
             Ready::Large { .. } => return Err(Arc::new(FillError::Abandoned)),
         };
-        if self.is_proved && !level.is_verified() {
-            return Err(Arc::new(FillError::Unverifiable { total: self.total }));
+        if self.blob.is_verified && !level.is_verified() {
+            return Err(Arc::new(FillError::Unverifiable { total: self.blob.total }));
         }
         Ok(Some(content))
     }

@@ -5,23 +5,20 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
-use http::{HeaderValue, header::RANGE};
-use parking_lot::Mutex;
+use http::HeaderValue;
 use tokio::time::timeout;
 use wcdn_ipfs::Cid;
+use wcdn_types::ContentId;
 
-use super::content_id_of;
+use super::source::{ByteSource, Content, NoBytes, ReadRequest, Started};
 use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     content::{Source, media_type::MediaType},
     edge::{
-        conditions,
-        context::Edge,
         error::{Code, ServeError},
-        range::{self, Resolved},
-        request::Request,
-        respond::{Found, Held},
+        range::Resolved,
         response::{About, CacheResult, Facts},
+        selection::ByteSelection,
     },
     entry::Level,
     overload::ShedReason,
@@ -31,21 +28,18 @@ use crate::{
 ///
 /// # Errors
 /// `error`, unless the request is for one range and the first block of that range is available.
-pub(super) async fn fall_back_to_range(
-    edge: &Edge,
-    request: &Request,
+pub(in crate::edge) async fn fall_back_to_range(
+    read: &ReadRequest<'_>,
     cid: &Cid,
     etag: HeaderValue,
     error: ServeError,
-) -> Result<Found, ServeError> {
+) -> Result<Content, ServeError> {
     let lacks_block = [Code::BlobNotFound, Code::OriginsFailed].contains(&error.code());
-    let is_range = !request.is_head
-        && request.headers.contains_key(RANGE)
-        && conditions::if_range_holds(&request.headers, Some(&etag));
+    let is_range = matches!(read.bytes, ByteSelection::Header(_));
     if !lacks_block || !is_range {
         return Err(error);
     }
-    timeout(edge.patience, read_requested_range(edge, request, cid, etag))
+    timeout(read.edge.patience, read_requested_range(read, cid, etag))
         .await
         .ok()
         .flatten()
@@ -53,21 +47,21 @@ pub(super) async fn fall_back_to_range(
 }
 
 async fn read_requested_range(
-    edge: &Edge,
-    request: &Request,
+    read: &ReadRequest<'_>,
     cid: &Cid,
     etag: HeaderValue,
-) -> Option<Found> {
+) -> Option<Content> {
+    let edge = read.edge;
     let body = Some(edge.ipfs.file_body(cid)).filter(|body| body.may_span_blocks())?;
-    let charge = edge.fills.charge(request.account()).ok()?;
+    let charge = edge.fills.charge(read.account).ok()?;
     charge.spend();
     let opened = body.open().await.ok()?;
     let length = opened.size();
-    let Resolved::Single(range) = range::of(&request.headers).resolve(length) else { return None };
+    let Resolved::Single(range) = read.bytes.resolve(length) else { return None };
     if range == (0..length) {
         return None;
     }
-    let mut reader = opened.read_range(range).ok()?;
+    let mut reader = opened.read_range(range.clone()).ok()?;
     let first = reader.next_chunk().await.ok()??;
     // The charge lasts as long as the stream, so the client's limit on concurrent fills applies.
     let rest = stream::try_unfold((reader, charge), |(mut reader, charge)| async move {
@@ -84,6 +78,8 @@ async fn read_requested_range(
     let mut facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Ipfs);
     // The first bytes were not seen, so a later response may have another type.
     facts.name_is_immutable = false;
-    let held = Held::Range(Mutex::new(PayloadSource::from_payload_stream(chunks)));
-    Some(Found { content: content_id_of(cid), facts, length, held })
+    let payload = Some(PayloadSource::from_payload_stream(chunks));
+    let source =
+        ByteSource::stream(Started { range, payload, source: ByteSource::stream(NoBytes) });
+    Some(Content { id: ContentId::Blob(crate::ipfs::id(cid)), facts, length, source })
 }

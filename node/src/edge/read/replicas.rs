@@ -9,15 +9,15 @@ use tokio::time::timeout;
 use wcdn_ipfs::Cid;
 use wcdn_types::{BlobId, ContentId};
 
+use super::{
+    blob,
+    source::{Content, ReadRequest},
+};
 use crate::{
     cache::fill::FillSource,
     edge::{
-        blocked::may_ask,
         context::Edge,
         error::{Code, ServeError},
-        lookup,
-        request::Request,
-        respond::Found,
     },
 };
 
@@ -30,7 +30,7 @@ fn is_upstream_failure(error: &ServeError) -> bool {
 }
 
 /// Returns whether to try Walrus after this gateway error. Blocked or rate-limited requests are not retried.
-pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
+pub(in crate::edge) fn may_be_on_walrus(error: &ServeError) -> bool {
     error.code() == Code::BlobNotFound || is_upstream_failure(error)
 }
 
@@ -40,11 +40,11 @@ pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
 /// # Errors
 /// `error`, if no copy is available.
 pub(in crate::edge) async fn blob_from_ipfs(
-    edge: &Edge,
-    request: &Request,
+    read: &ReadRequest<'_>,
     id: BlobId,
     error: ServeError,
-) -> Result<Found, ServeError> {
+) -> Result<Content, ServeError> {
+    let edge = read.edge;
     if !is_upstream_failure(&error) || !edge.ipfs.has_gateways() {
         return Err(error);
     }
@@ -54,19 +54,18 @@ pub(in crate::edge) async fn blob_from_ipfs(
         return Err(error);
     };
     let fills = edge.fills.by(FillSource::Copy(Arc::new(edge.ipfs.file_body(&mapping.cid))));
-    fetch_with_timeout(edge, "ipfs", lookup::body(edge, &fills, request, id)).await.ok_or(error)
+    fetch_with_timeout(edge, "ipfs", blob::open(read, &fills, id)).await.ok_or(error)
 }
 
 /// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
-pub(super) async fn fetch_walrus_copy_of_cid(
-    edge: &Edge,
-    request: &Request,
+pub(in crate::edge) async fn fetch_walrus_copy_of_cid(
+    read: &ReadRequest<'_>,
     cid: &Cid,
-) -> Option<Found> {
+) -> Option<Content> {
+    let edge = read.edge;
     let blob = edge.ipfs.copy_resolver().find_walrus_copy(cid).await?.blob;
-    may_ask(&edge.log, &ContentId::Blob(blob)).ok()?;
-    let mut found =
-        fetch_with_timeout(edge, "walrus", lookup::body(edge, &edge.fills, request, blob)).await?;
+    crate::event_log::guard::check_not_blocked(&edge.log, &ContentId::Blob(blob)).ok()?;
+    let mut found = fetch_with_timeout(edge, "walrus", blob::open(read, &edge.fills, blob)).await?;
     // Only the control plane's mapping links these bytes to the CID; it is not verified.
     found.facts.name_is_immutable = false;
     Some(found)
@@ -76,8 +75,8 @@ pub(super) async fn fetch_walrus_copy_of_cid(
 async fn fetch_with_timeout(
     edge: &Edge,
     network: &'static str,
-    fetch: impl Future<Output = Result<Found, ServeError>>,
-) -> Option<Found> {
+    fetch: impl Future<Output = Result<Content, ServeError>>,
+) -> Option<Content> {
     let found = timeout(REPLICA_FETCH_TIMEOUT, fetch).await.ok().and_then(Result::ok);
     edge.ipfs.metrics().record_fallback(network, if found.is_some() { "served" } else { "failed" });
     found

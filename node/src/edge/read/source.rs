@@ -1,0 +1,163 @@
+//! The interface between byte sources and responses.
+
+use std::{ops::Range, sync::Arc};
+
+use wcdn_types::ContentId;
+
+use crate::{
+    cache::{fill::Reader, payload::PayloadSource},
+    clients::Account,
+    content::ServedFrom,
+    edge::{
+        context::Edge,
+        request::Request,
+        response::{About, CacheResult, Facts},
+        selection::ByteSelection,
+    },
+    entry::Entry,
+};
+
+/// The parameters of a read.
+#[derive(Clone)]
+pub(in crate::edge) struct ReadRequest<'a> {
+    pub(in crate::edge) edge: &'a Edge,
+    /// The account that is charged for cache misses.
+    pub(in crate::edge) account: &'a Account,
+    /// The bytes that the response is expected to need. They decide which source is used, and what it fetches first.
+    pub(in crate::edge) bytes: ByteSelection<'a>,
+}
+
+impl<'a> ReadRequest<'a> {
+    /// Creates a read on behalf of a request's client.
+    pub(in crate::edge) fn new(
+        edge: &'a Edge,
+        request: &'a Request,
+        bytes: ByteSelection<'a>,
+    ) -> Self {
+        Self { edge, account: request.account(), bytes }
+    }
+
+    /// Returns the same client's read of other bytes.
+    pub(in crate::edge) fn with_bytes(&self, bytes: ByteSelection<'a>) -> Self {
+        Self { bytes, ..*self }
+    }
+}
+
+/// Content whose length and metadata are known, and whose bytes can be read.
+pub(in crate::edge) struct Content {
+    pub(in crate::edge) id: ContentId,
+    pub(in crate::edge) facts: Facts,
+    pub(in crate::edge) length: u64,
+    pub(in crate::edge) source: ByteSource,
+}
+
+impl Content {
+    /// Wraps an entry that was found in memory.
+    pub(in crate::edge) fn hit(id: ContentId, entry: Arc<Entry>) -> Self {
+        let result = CacheResult::Hit(entry.record().level);
+        Self::entry(id, entry, result, ServedFrom::Memory)
+    }
+
+    /// Wraps an entry that was loaded from `source`.
+    pub(in crate::edge) fn entry(
+        id: ContentId,
+        entry: Arc<Entry>,
+        result: CacheResult,
+        source: impl Into<ServedFrom>,
+    ) -> Self {
+        let facts = Facts::of_id(About::Entry(Arc::clone(&entry)), result, source);
+        Self { id, facts, length: entry.record().length, source: ByteSource::Memory(entry) }
+    }
+
+    /// Returns whether every byte is verified against the content's ID before it is returned.
+    pub(in crate::edge) fn is_verified(&self) -> bool {
+        self.facts.result.level().is_verified() && self.source.is_verified()
+    }
+}
+
+/// A source of byte ranges. Its errors appear in the payloads that it returns.
+pub(in crate::edge) trait RangeReader: Send {
+    /// Returns the bytes in `range`, which lies within the content. The caller finishes a payload before it requests another.
+    fn read(&mut self, range: Range<u64>) -> PayloadSource;
+
+    /// Returns false if later bytes may be unverified although the first ones were verified.
+    fn is_verified(&self) -> bool {
+        true
+    }
+
+    /// Returns the running cache fill, if one will hold all of the content.
+    fn cache_fill(&self) -> Option<Reader> {
+        None
+    }
+}
+
+/// A [`RangeReader`] that needs no allocation for a memory hit.
+pub(in crate::edge) enum ByteSource {
+    Memory(Arc<Entry>),
+    Stream(Box<dyn RangeReader>),
+}
+
+impl ByteSource {
+    pub(in crate::edge) fn stream(reader: impl RangeReader + 'static) -> Self {
+        Self::Stream(Box::new(reader))
+    }
+
+    /// Returns the last range that will be read.
+    pub(in crate::edge) fn into_payload(self, range: Range<u64>) -> PayloadSource {
+        match self {
+            Self::Memory(entry) => PayloadSource::Entry(entry, range),
+            Self::Stream(mut reader) => reader.read(range),
+        }
+    }
+}
+
+impl RangeReader for ByteSource {
+    fn read(&mut self, range: Range<u64>) -> PayloadSource {
+        match self {
+            Self::Memory(entry) => PayloadSource::Entry(Arc::clone(entry), range),
+            Self::Stream(reader) => reader.read(range),
+        }
+    }
+
+    fn is_verified(&self) -> bool {
+        match self {
+            Self::Memory(_) => true,
+            Self::Stream(reader) => reader.is_verified(),
+        }
+    }
+
+    fn cache_fill(&self) -> Option<Reader> {
+        match self {
+            Self::Memory(_) => None,
+            Self::Stream(reader) => reader.cache_fill(),
+        }
+    }
+}
+
+/// The source of content whose bytes were not requested.
+pub(in crate::edge) struct NoBytes;
+
+impl RangeReader for NoBytes {
+    fn read(&mut self, _: Range<u64>) -> PayloadSource {
+        PayloadSource::Empty
+    }
+}
+
+/// A source of which one range is already being read.
+pub(super) struct Started {
+    pub(super) range: Range<u64>,
+    pub(super) payload: Option<PayloadSource>,
+    /// The source of all other ranges.
+    pub(super) source: ByteSource,
+}
+
+impl RangeReader for Started {
+    fn read(&mut self, range: Range<u64>) -> PayloadSource {
+        let started = self.payload.take().filter(|_| range == self.range);
+        started.unwrap_or_else(|| self.source.read(range))
+    }
+
+    fn is_verified(&self) -> bool {
+        self.source.is_verified()
+    }
+}
