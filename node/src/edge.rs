@@ -7,7 +7,7 @@ mod accept;
 mod acme_challenge;
 mod admission;
 mod api_key;
-mod blocked;
+mod authorize;
 pub mod body;
 mod cache_key;
 mod conditions;
@@ -16,36 +16,34 @@ mod context;
 mod cordon;
 mod cors;
 mod download;
-mod encoding;
+mod dry_run;
 pub mod error;
 mod hash_checker;
 mod header_lines;
 mod html;
 pub mod http1;
 mod http2;
-mod ipfs;
-mod lookup;
 pub mod metrics;
-mod multipart;
-mod named;
 mod named_headers;
 mod named_path;
 mod old_names;
 mod outgoing;
 mod own_content;
 pub mod path;
+mod pipeline;
 mod protocol;
 mod protocol_detection;
 pub mod range;
 mod read;
-mod repacked;
+mod reply;
 mod request;
 mod request_id;
+mod resolve;
+mod resource;
 mod respond;
 pub mod response;
 mod response_headers;
 mod selection;
-mod serve;
 mod signals;
 mod site_rules;
 mod socket;
@@ -57,7 +55,7 @@ pub use self::context::{Edge, Viewers};
 #[doc(hidden)]
 pub use self::old_names::*;
 pub(crate) use self::{
-    accept::accept, connection::Transport, cordon::Cordon, cors::Cors, hash_checker::HashChecker,
-    named::fetch_rule_file, own_content::OwnContent, response_headers::ResponseHeaders,
-    serve::dry_run::dry_run, site_rules::SiteRulesCache,
+    accept::accept, connection::Transport, cordon::Cordon, cors::Cors, dry_run::dry_run,
+    hash_checker::HashChecker, own_content::OwnContent, read::rule_file::fetch_rule_file,
+    response_headers::ResponseHeaders, site_rules::SiteRulesCache,
 };

@@ -32,22 +32,22 @@ pub(super) fn custom_domain_challenge(request: &Request) -> Option<(&str, &str)>
     (is_base64url && (1..=MAX_TOKEN_BYTES).contains(&token.len())).then_some((site.name(), token))
 }
 
-/// Responds to a custom domain's challenge if a control plane reports that it is pending.
+/// Returns the key authorization of a custom domain's challenge, if a control plane reports that it is pending.
 ///
 /// # Errors
 /// If the client's miss budget is used up.
-pub(super) async fn respond_for_custom_domain(
+pub(super) async fn find_for_custom_domain(
     edge: &Edge,
     request: &Request,
-) -> Result<Option<Response<Body>>, ServeError> {
+) -> Result<Option<Bytes>, ServeError> {
     let Some((host, token)) = custom_domain_challenge(request) else { return Ok(None) };
     let charge = edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error))?;
     charge.spend();
     let body = edge.hosting.find_challenge(host, token).await;
-    Ok(body.map(|body| key_authorization_response(body.into())))
+    Ok(body.map(Bytes::from))
 }
 
-fn key_authorization_response(body: Bytes) -> Response<Body> {
+pub(super) fn key_authorization_response(body: Bytes) -> Response<Body> {
     let mut response = Response::new(Body::bytes(body));
     let headers = response.headers_mut();
     let media = HeaderValue::from_static("application/octet-stream");

@@ -11,8 +11,8 @@ use super::{
     cors,
     error::{Code, ServeError},
     path::{self, PathError, Target},
+    reply::Reply,
     request::Request,
-    respond::Reply,
 };
 use crate::{hosting::SiteHost, overload::ShedReason};
 

@@ -168,9 +168,8 @@ impl Body {
         self.left
     }
 
-    pub(super) fn when_ended(mut self, end: End) -> Self {
+    pub(super) fn set_end(&mut self, end: End) {
         self.end = Some(end);
-        self
     }
 }
 

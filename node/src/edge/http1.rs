@@ -35,7 +35,7 @@ use super::{
     connection::{Connection, watch},
     header_lines::line,
     outgoing::Outgoing,
-    serve::{Answer, refuse, serve},
+    pipeline::{Answer, refuse, serve},
     socket::Plain,
     timeouts::{Phase, Timeouts, Tracked},
 };

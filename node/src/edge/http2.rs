@@ -36,7 +36,7 @@ use super::{
         streams::StreamTimeouts,
         write_buffer::{Flushing, WriteBuffer},
     },
-    serve::{Answer, serve},
+    pipeline::{Answer, serve},
     timeouts::{Action, Tracked},
 };
 use crate::{config::Limits, linger};

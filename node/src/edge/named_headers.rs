@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::{
-    HeaderMap, HeaderName, HeaderValue, StatusCode,
+    HeaderMap, HeaderName, HeaderValue,
     header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
 };
 use wcdn_daemon::fair::OwnerKey;
@@ -26,18 +26,17 @@ pub(super) struct HeaderOverrides {
     pub(super) media: Option<MediaType>,
 }
 
-/// Status and headers of a response to a named URL.
+/// Headers of a response to a named URL.
 #[derive(Debug, Clone)]
 pub(super) struct NamedHeaders {
     pub(super) file: ServedFile,
-    pub(super) status: StatusCode,
     pub(super) cache_control: HeaderValue,
     /// Opaque `ETag` that replaces the content's own, if the vault is not public or a site sets headers.
     pub(super) opaque_etag: Option<Box<HeaderValue>>,
     pub(super) sandbox: Option<&'static str>,
     pub(super) allows_compression: bool,
     pub(super) is_signed_url: bool,
-    pub(super) overrides: Option<Box<HeaderOverrides>>,
+    pub(super) overrides: Option<Arc<HeaderOverrides>>,
 }
 
 /// The file that a response describes.
@@ -106,16 +105,11 @@ impl NamedHeaders {
         }
     }
 
-    /// Builds the status and headers for a file of a Walrus Site. Its host is its own origin, so it needs no sandbox.
-    pub(super) fn for_walrus_file(
-        file: Arc<WalrusFile>,
-        status: StatusCode,
-        cache_control: HeaderValue,
-    ) -> Self {
+    /// Builds the headers for a file of a Walrus Site. Its host is its own origin, so it needs no sandbox.
+    pub(super) fn for_walrus_file(file: Arc<WalrusFile>, cache_control: HeaderValue) -> Self {
         Self {
             allows_compression: file.allows_compression(),
             file: ServedFile::WalrusSite(file, None),
-            status,
             cache_control,
             opaque_etag: None,
             sandbox: None,
@@ -127,11 +121,6 @@ impl NamedHeaders {
     /// Returns whether the file belongs to a Walrus Site.
     pub(super) fn is_walrus_file(&self) -> bool {
         matches!(self.file, ServedFile::WalrusSite(..))
-    }
-
-    /// Returns the status of a full, non-range response.
-    pub(super) fn status(&self) -> StatusCode {
-        self.status
     }
 
     /// Returns the `Cache-Control` header.

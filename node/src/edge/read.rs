@@ -1,14 +1,93 @@
-//! Reads byte ranges of content.
+//! The Read stage: returns byte ranges of an authorized resource.
+//!
+//! Every source implements [`source::RangeReader`], and so do the wrappers that decrypt or narrow another source. [`open`] chooses
+//! among them. Redis, peers and aggregators are tiers of a cache fill, in [`crate::cache::fill`].
 
-pub(super) mod blob;
+mod blob;
 mod disk;
-pub(super) mod encrypted;
-pub(super) mod ipfs_range;
-pub(super) mod pending;
-pub(super) mod quilt_file;
+mod encrypted;
+pub(super) mod ipfs;
+mod ipfs_range;
+mod pending;
+mod quilt_file;
 mod read_ahead;
 pub(super) mod replicas;
-pub(super) mod site_file;
+pub(super) mod rule_file;
+mod site_file;
 mod slices;
 pub(super) mod source;
-pub(super) mod walrus;
+mod walrus;
+
+use self::{
+    encrypted::EncryptedFile,
+    source::{Content, ReadRequest},
+};
+use super::{
+    authorize::Authorized,
+    cache_key::content_cache_key,
+    error::ServeError,
+    resource::{Resource, ResourceKind, vault_file::VaultFile},
+};
+use crate::cache::Lookup;
+
+/// Returns the content if the selected bytes are in memory. Does no I/O.
+///
+/// # Errors
+/// If the negative cache has the content.
+pub(super) fn from_memory(
+    read: &ReadRequest<'_>,
+    resource: &Authorized<Resource>,
+) -> Result<Option<Content>, ServeError> {
+    let edge = read.edge;
+    let id = resource.identity.content;
+    let lookup = || edge.cache.lookup(&content_cache_key(&id));
+    let cached = match &resource.kind {
+        ResourceKind::Plain | ResourceKind::SuiObject(_) | ResourceKind::Repacked(_) => lookup(),
+        ResourceKind::Vault(file) if file.key.is_some() => encrypted::lookup_copy(edge, &file.file),
+        ResourceKind::Vault(VaultFile { file, vault, .. }) => {
+            match pending::trusted(file, lookup()) {
+                Lookup::Miss => return Ok(pending::find_cached(read, file, vault.owner())),
+                cached => cached,
+            }
+        }
+        ResourceKind::WalrusSite(site) => match lookup() {
+            Lookup::Hit(entry) => return site_file::from_entry(&site.file, entry),
+            cached => cached,
+        },
+        ResourceKind::Ipfs(file) => ipfs::lookup(edge, file),
+    };
+    match cached {
+        Lookup::Hit(entry) => Ok(Some(Content::hit(id, entry))),
+        Lookup::Refused(reason) => Err(reason.into()),
+        Lookup::Miss => Ok(None),
+    }
+}
+
+/// Opens a resource from the best source. Returns `None` if it is a pending version that no longer exists.
+pub(super) async fn open(
+    read: &ReadRequest<'_>,
+    resource: &Authorized<Resource>,
+) -> Result<Option<Content>, ServeError> {
+    open_source(read, resource).await.map_err(|error| resource.redact(error))
+}
+
+async fn open_source(
+    read: &ReadRequest<'_>,
+    resource: &Resource,
+) -> Result<Option<Content>, ServeError> {
+    match &resource.kind {
+        ResourceKind::Vault(VaultFile { file, vault, key: Some(key), .. }) => {
+            let encrypted = EncryptedFile { request: read, file, key, owner: vault.owner() };
+            Box::pin(encrypted.open()).await
+        }
+        ResourceKind::Vault(VaultFile { file, vault, .. }) if file.pending.is_some() => {
+            Box::pin(pending::open(read, file, vault.owner())).await
+        }
+        ResourceKind::WalrusSite(file) => Box::pin(site_file::open(read, file)).await.map(Some),
+        ResourceKind::Ipfs(file) => Box::pin(ipfs::open(read, file)).await.map(Some),
+        ResourceKind::Plain
+        | ResourceKind::SuiObject(_)
+        | ResourceKind::Repacked(_)
+        | ResourceKind::Vault(_) => walrus::open(read, resource.identity.content).await.map(Some),
+    }
+}

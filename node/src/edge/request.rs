@@ -15,7 +15,9 @@ use super::{
     api_key, connection::Connection, context::Edge, http2::streams::Stream, path::Family,
     request_id::RequestId,
 };
-use crate::{access_log::Pending, clients::Account, hosting::SiteHost};
+use crate::{
+    access_log::Pending, clients::Account, content::coding::AcceptedCodings, hosting::SiteHost,
+};
 
 /// Headers that make a request conditional or partial.
 const CONDITIONS: [HeaderName; 4] = [IF_MATCH, IF_NONE_MATCH, IF_RANGE, RANGE];
@@ -35,6 +37,8 @@ pub(super) struct Request {
     /// The URI's authority, if a request for a site has one.
     pub(super) authority: Option<Authority>,
     pub(super) is_preflight: bool,
+    /// Whether the request only explains a URL, and must not fetch content.
+    pub(super) is_dry_run: bool,
     /// The client's address, from the connection or from a trusted proxy.
     pub(super) client: IpAddr,
     pub(super) family: Family,
@@ -70,6 +74,7 @@ impl Request {
             site: None,
             authority: None,
             is_preflight: false,
+            is_dry_run: false,
             client,
             family: Family::of(head.uri.path()),
             id,
@@ -103,5 +108,17 @@ impl Request {
     /// Returns whether the request is for a site's custom domain.
     pub(super) fn is_custom_domain(&self) -> bool {
         self.site.as_ref().is_some_and(SiteHost::is_custom_domain)
+    }
+
+    /// Returns the codings in which an eligible response may be sent.
+    ///
+    /// Ranges and `If-Match` need a strong `ETag`, which variants lack. Clients use HEAD to learn the length for later
+    /// ranges, so it describes the uncompressed body too.
+    pub(super) fn accepted_codings(&self) -> AcceptedCodings {
+        let has = |name| self.has_conditions && self.headers.contains_key(name);
+        if self.is_head || has(RANGE) || has(IF_MATCH) {
+            return AcceptedCodings::NONE;
+        }
+        AcceptedCodings::from_request(&self.headers)
     }
 }

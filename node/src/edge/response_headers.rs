@@ -135,6 +135,21 @@ impl ResponseHeaders {
         headers
     }
 
+    /// Returns the headers of a 304 for which no content was read.
+    pub(super) fn for_revalidation(facts: &Facts) -> HeaderMap {
+        let mut headers = HeaderMap::new();
+        validators(&mut headers, facts.validator().cloned(), facts.lasts());
+        if facts.about.age() > 0 {
+            headers.insert(AGE, HeaderValue::from(facts.about.age()));
+        }
+        if let Some(terms) = &facts.terms {
+            headers.insert(CACHE_CONTROL, terms.cache_control().clone());
+            // The edge's default `Vary`, HSTS and CORS headers would otherwise replace the site's in the client's cache.
+            terms.apply_overrides(&mut headers);
+        }
+        headers
+    }
+
     /// The fields of a hit. To copy them is a third of the work of building them.
     pub(super) fn fields_of(&self, hit: &Hit) -> HeaderMap {
         let mut headers = self.template(hit).fields.clone();

@@ -1,7 +1,7 @@
 use wcdn_types::link::LinkRefused;
 
 use super::*;
-use crate::edge::named::access::AccessDenied;
+use crate::edge::authorize::vault::AccessDenied;
 
 #[test]
 fn the_error_reference_lists_every_code_with_its_status() {

@@ -39,7 +39,7 @@ const UNKNOWN_LENGTH: u64 = 1 << 48;
 const LARGE_READ_DELAY: Duration = Duration::from_secs(3);
 
 /// Opens a blob. `fills` determines whether a miss goes to Walrus or to IPFS.
-pub(in crate::edge) async fn open(
+pub(super) async fn open(
     read: &ReadRequest<'_>,
     fills: &Fills,
     id: BlobId,

@@ -36,6 +36,8 @@ use crate::{
     },
     decryption::{cache_copy, copy_key, decrypt, new_copy},
     edge::{
+        cache_key::content_cache_key,
+        context::Edge,
         error::ServeError,
         response::{About, CacheResult, Facts},
         selection::ByteSelection,
@@ -53,22 +55,35 @@ const COPY_MEMORY_DIVISOR: u64 = 8;
 /// Maximum size of a file whose response waits for all of its ciphertext to arrive.
 const MAX_BUFFERED_BYTES: u64 = 1 << 20;
 
+/// Looks up the decrypted copy of a version in memory.
+pub(super) fn lookup_copy(edge: &Edge, file: &FileVersion) -> Lookup {
+    match edge.cache.lookup(&copy_key(&file.content)) {
+        // The ciphertext may be cached although the decrypted copy is not.
+        Lookup::Refused(_)
+            if edge.cache.refusal_for(&content_cache_key(&file.content)).is_none() =>
+        {
+            Lookup::Miss
+        }
+        cached => pending::trusted(file, cached),
+    }
+}
+
 /// One request's access to an encrypted version. Its methods return `None` if a pending version no longer exists.
-pub(in crate::edge) struct EncryptedFile<'a> {
-    pub(in crate::edge) request: &'a ReadRequest<'a>,
-    pub(in crate::edge) file: &'a FileVersion,
-    pub(in crate::edge) key: &'a DecryptionKey,
-    pub(in crate::edge) owner: OwnerKey,
+pub(super) struct EncryptedFile<'a> {
+    pub(super) request: &'a ReadRequest<'a>,
+    pub(super) file: &'a FileVersion,
+    pub(super) key: &'a DecryptionKey,
+    pub(super) owner: OwnerKey,
 }
 
 impl EncryptedFile<'_> {
     /// Returns the size of the plain text.
-    pub(in crate::edge) fn size(&self) -> u64 {
+    pub(super) fn size(&self) -> u64 {
         self.file.encryption.as_ref().map_or(0, |it| it.size)
     }
 
     /// Opens the plain text for the response.
-    pub(in crate::edge) async fn open(&self) -> Result<Option<Content>, ServeError> {
+    pub(super) async fn open(&self) -> Result<Option<Content>, ServeError> {
         let size = self.size();
         let token = self.request.edge.log.positions.known();
         let range = match size <= CHUNK_LEN as u64 {
@@ -94,7 +109,7 @@ impl EncryptedFile<'_> {
     }
 
     /// Reads the first `length` bytes of the plain text.
-    pub(in crate::edge) async fn read(&self, length: u64) -> Result<Option<Vec<u8>>, ServeError> {
+    pub(super) async fn read(&self, length: u64) -> Result<Option<Vec<u8>>, ServeError> {
         let Some(found) = self.ciphertext(Some(0..length)).await? else { return Ok(None) };
         self.collect(found, length).await.map(Some)
     }

@@ -28,7 +28,7 @@ use crate::{
 ///
 /// # Errors
 /// `error`, unless the request is for one range and the first block of that range is available.
-pub(in crate::edge) async fn fall_back_to_range(
+pub(super) async fn fall_back_to_range(
     read: &ReadRequest<'_>,
     cid: &Cid,
     etag: HeaderValue,

@@ -8,7 +8,7 @@ use wcdn_types::chunks::{CHUNK_BYTES, chunk_range};
 
 use super::source::{ByteSource, Content, RangeReader, ReadRequest};
 use crate::{
-    cache::{fill::error::FillError, payload::PayloadSource},
+    cache::{Lookup, fill::error::FillError, payload::PayloadSource},
     content::{ServedFrom, media_type::MediaType},
     edge::{
         error::ServeError,
@@ -25,8 +25,17 @@ const MAX_REUSE_AGE: Duration = Duration::from_secs(600);
 /// Number of chunks that one response reads at a time.
 const READ_AHEAD_CHUNKS: usize = 4;
 
+/// Ignores what aggregators reported about a pending version, which they do not know yet.
+pub(super) fn trusted(file: &FileVersion, cached: Lookup) -> Lookup {
+    match &cached {
+        _ if file.pending.is_none() => cached,
+        Lookup::Hit(entry) if entry.record().level.is_verified() => cached,
+        _ => Lookup::Miss,
+    }
+}
+
 /// Returns the body if every requested chunk is in memory.
-pub(in crate::edge) fn find_cached(
+pub(super) fn find_cached(
     read: &ReadRequest<'_>,
     file: &FileVersion,
     owner: OwnerKey,
@@ -46,7 +55,7 @@ pub(in crate::edge) fn find_cached(
 }
 
 /// Reads the first requested chunk of a pending file. Returns `None`, and marks the version, if it no longer exists.
-pub(in crate::edge) async fn open(
+pub(super) async fn open(
     read: &ReadRequest<'_>,
     file: &FileVersion,
     owner: OwnerKey,

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Opens a file from memory, from disk or from its quilt.
-pub(in crate::edge) async fn open(
+pub(super) async fn open(
     read: &ReadRequest<'_>,
     patch: QuiltPatchId,
 ) -> Result<Content, ServeError> {

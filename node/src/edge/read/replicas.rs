@@ -16,6 +16,7 @@ use super::{
 use crate::{
     cache::fill::FillSource,
     edge::{
+        authorize,
         context::Edge,
         error::{Code, ServeError},
     },
@@ -64,7 +65,7 @@ pub(in crate::edge) async fn fetch_walrus_copy_of_cid(
 ) -> Option<Content> {
     let edge = read.edge;
     let blob = edge.ipfs.copy_resolver().find_walrus_copy(cid).await?.blob;
-    crate::event_log::guard::check_not_blocked(&edge.log, &ContentId::Blob(blob)).ok()?;
+    authorize::check_not_blocked(&edge.log, &ContentId::Blob(blob)).ok()?;
     let mut found = fetch_with_timeout(edge, "walrus", blob::open(read, &edge.fills, blob)).await?;
     // Only the control plane's mapping links these bytes to the CID; it is not verified.
     found.facts.name_is_immutable = false;

@@ -19,6 +19,7 @@ use crate::{
         context::Edge,
         error::ServeError,
         hash_checker::{CheckInput, CheckedSite},
+        resource::walrus_site_file::WalrusSiteFile,
         response::CacheResult,
         selection::ByteSelection,
     },
@@ -29,8 +30,32 @@ use crate::{
 /// Maximum fetches per request. Content that is not in memory needs two, and a retry needs two more.
 const MAX_FETCHES: usize = 5;
 
+/// Returns the file if the entry has passed its SHA-256 check.
+pub(super) fn from_entry(
+    file: &WalrusFile,
+    entry: Arc<Entry>,
+) -> Result<Option<Content>, ServeError> {
+    if !is_checked_entry(file, &entry) {
+        return Ok(None);
+    }
+    extract(file, Content::hit(file.source.content, entry)).map(Some)
+}
+
+/// Opens a file once it has passed its SHA-256 check.
+pub(super) async fn open(
+    read: &ReadRequest<'_>,
+    resource: &WalrusSiteFile,
+) -> Result<Content, ServeError> {
+    let site = CheckedSite {
+        id: resource.site.id().to_owned(),
+        is_custom_domain: resource.is_custom_domain,
+    };
+    let content = fetch_checked(read, &site, &resource.file).await?;
+    extract(&resource.file, content)
+}
+
 /// Returns whether an entry is known to match the file's SHA-256 digest.
-pub(in crate::edge) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
+fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> bool {
     file.matches_digest(&entry.record().digest)
         || (entry.record().level.is_verified() && file.verified_content_matches() == Some(true))
 }
@@ -39,7 +64,7 @@ pub(in crate::edge) fn is_checked_entry(file: &WalrusFile, entry: &Entry) -> boo
 ///
 /// # Errors
 /// If the content cannot be fetched, does not match, or is not checked within the request's timeout.
-pub(in crate::edge) async fn fetch_checked(
+async fn fetch_checked(
     read: &ReadRequest<'_>,
     site: &CheckedSite,
     file: &WalrusFile,
@@ -120,7 +145,7 @@ fn evict_unverified(edge: &Edge, content: ContentId) {
 }
 
 /// Narrows checked content to the file, which may be a byte range of it.
-pub(in crate::edge) fn extract(file: &WalrusFile, content: Content) -> Result<Content, ServeError> {
+fn extract(file: &WalrusFile, content: Content) -> Result<Content, ServeError> {
     if !file.source.is_range() {
         return Ok(content);
     }

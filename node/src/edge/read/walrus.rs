@@ -9,10 +9,7 @@ use super::{
 use crate::edge::error::ServeError;
 
 /// Opens a blob or a file in a quilt. If aggregators fail, a blob is read from its copy on IPFS.
-pub(in crate::edge) async fn open(
-    read: &ReadRequest<'_>,
-    id: ContentId,
-) -> Result<Content, ServeError> {
+pub(super) async fn open(read: &ReadRequest<'_>, id: ContentId) -> Result<Content, ServeError> {
     match id {
         ContentId::Blob(id) => match blob::open(read, &read.edge.fills, id).await {
             Ok(content) => Ok(content),

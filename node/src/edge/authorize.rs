@@ -1,0 +1,180 @@
+//! The Authorize stage: every rule that can deny an admitted request.
+//!
+//! | Rules | Function | Proof |
+//! |---|---|---|
+//! | Event log freshness; kinds of URL that `content.only` excludes | [`url`] | [`AuthorizedUrl`] |
+//! | Suspensions, caps, access modes, API keys, signed URLs | [`vault::authorize_vault`] | [`vault::VaultAccess`] |
+//! | A signed URL's scope; site passwords | [`vault::VaultAccess`] | [`vault::FileAccess`] |
+//! | Blocks and `content.only` for the resolved content | [`resource`] | [`Authorized`] |
+//!
+//! Only this module can create a proof, and each later step requires one. Vault rules run during resolution, so that a denied
+//! client cannot learn which names exist.
+
+pub(super) mod password;
+pub(super) mod vault;
+
+use std::ops::Deref;
+
+use wcdn_ipfs::Cid;
+use wcdn_types::{BlobId, ContentId};
+
+use super::{
+    api_key, cache_key::blob_key, context::Edge, error::ServeError, own_content::OwnContent,
+    path::Target, request::Request,
+};
+use crate::event_log::{
+    Log, LogFreshness,
+    guard::{self, BlocklistGuard},
+};
+
+/// The content of a resource, and how its URL refers to it.
+#[derive(Debug)]
+pub(super) struct Identity {
+    pub(super) content: ContentId,
+    /// Another ID by which the content can be blocked.
+    pub(super) alias: Option<BlobId>,
+    pub(super) addressing: Addressing,
+}
+
+/// How a URL refers to content, which `content.only` can restrict.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Addressing {
+    Id,
+    Name,
+    /// By an IPFS path, whose root [`ipfs_root`] has checked.
+    IpfsPath,
+}
+
+impl Identity {
+    pub(super) fn new(content: ContentId, addressing: Addressing) -> Self {
+        Self { content, alias: None, addressing }
+    }
+}
+
+/// A URL that may be resolved.
+pub(super) struct AuthorizedUrl(Target);
+
+impl AuthorizedUrl {
+    pub(super) fn target(&self) -> &Target {
+        &self.0
+    }
+}
+
+/// A resource that may be read and sent.
+pub(super) struct Authorized<R> {
+    resource: R,
+    guard: BlocklistGuard,
+}
+
+impl<R> Authorized<R> {
+    /// Returns the guard that cuts a response with `content` when it is blocked.
+    ///
+    /// # Errors
+    /// If `content` is a replica with an ID of its own, and that ID is blocked.
+    pub(super) fn guard(
+        &self,
+        log: &Log,
+        content: &ContentId,
+    ) -> Result<BlocklistGuard, ServeError> {
+        let requested = self.guard.content_id();
+        if requested == content {
+            return Ok(self.guard);
+        }
+        Ok(BlocklistGuard::new(log, *content)?.with_alias(log, requested.blob())?)
+    }
+
+    pub(super) fn into_inner(self) -> R {
+        self.resource
+    }
+}
+
+impl<R> Deref for Authorized<R> {
+    type Target = R;
+
+    fn deref(&self) -> &R {
+        &self.resource
+    }
+}
+
+/// Authorizes a URL before anything is fetched to resolve it.
+pub(super) fn url(
+    edge: &Edge,
+    request: &Request,
+    target: Target,
+) -> Result<AuthorizedUrl, ServeError> {
+    if !matches!(target, Target::Status) {
+        check_log_freshness(&edge.log)?;
+    }
+    // Other URLs are checked once their content is known.
+    if matches!(target, Target::Object(_) | Target::Ipfs) {
+        content_policy(edge, request, None).may_ask_for(&edge.log, &target)?;
+    }
+    Ok(AuthorizedUrl(target))
+}
+
+/// Authorizes a resolved resource.
+pub(super) fn resource<R: AsRef<Identity>>(
+    edge: &Edge,
+    request: &Request,
+    resource: R,
+) -> Result<Authorized<R>, ServeError> {
+    let guard = content(edge, request, resource.as_ref())?;
+    Ok(Authorized { resource, guard })
+}
+
+/// Checks blocks and `content.only`. Resolvers call it for content that they read themselves, such as a quilt's index.
+pub(super) fn content(
+    edge: &Edge,
+    request: &Request,
+    identity: &Identity,
+) -> Result<BlocklistGuard, ServeError> {
+    let log = &edge.log;
+    let blob = identity.content.blob();
+    match identity.addressing {
+        Addressing::Id => content_policy(edge, request, Some(&blob)).may_ask(log, &blob)?,
+        Addressing::Name => edge.own_content.may_follow(log, &blob)?,
+        Addressing::IpfsPath => {}
+    }
+    let guard = BlocklistGuard::new(log, identity.content)?;
+    match identity.alias {
+        Some(alias) => Ok(guard.with_alias(log, alias)?),
+        None => Ok(guard),
+    }
+}
+
+/// Checks `content.only` for the CID at the start of an IPFS path.
+pub(super) fn ipfs_root(edge: &Edge, root: &Cid) -> Result<(), ServeError> {
+    edge.own_content.may_ask(&edge.log, &crate::ipfs::id(root))
+}
+
+/// Checks that no form of a CID is blocked.
+pub(super) fn check_cid(log: &Log, cid: &Cid) -> Result<(), ServeError> {
+    let mut ids = crate::ipfs::blocking_ids(cid).into_iter();
+    ids.try_for_each(|id| check_not_blocked(log, &ContentId::Blob(id)))
+}
+
+/// Checks an ID that a resource passes through, such as its ID before repacking.
+pub(super) fn check_not_blocked(log: &Log, content: &ContentId) -> Result<(), ServeError> {
+    Ok(guard::check_not_blocked(log, content)?)
+}
+
+/// Returns whether a site's quilt may be prefetched.
+pub(super) fn may_prefetch(edge: &Edge, quilt: &BlobId) -> bool {
+    !edge.log.is_blocked(&ContentId::Blob(*quilt))
+        && edge.own_content.may_follow(&edge.log, quilt).is_ok()
+}
+
+/// Fails if the edge may have missed a block, and is configured not to serve in that state.
+pub(super) fn check_log_freshness(log: &Log) -> Result<(), ServeError> {
+    if log.confirmation() == LogFreshness::Fenced {
+        log.metrics.fenced.inc();
+        return Err(ServeError::unconfirmed());
+    }
+    Ok(())
+}
+
+fn content_policy(edge: &Edge, request: &Request, blob: Option<&BlobId>) -> OwnContent {
+    let is_internal = || api_key::is_internal_read(edge, &request.headers);
+    let is_cached = || blob.is_some_and(|id| edge.cache.may_hold(&blob_key(*id)));
+    edge.own_content.for_request(is_internal, is_cached)
+}

@@ -1,0 +1,398 @@
+//! Authorization for vaults: suspensions, caps, public access, API keys and signed URLs.
+//!
+//! Access is checked before any file lookup, so that unauthorized clients cannot learn whether a file exists.
+
+use std::{borrow::Cow, ops::ControlFlow};
+
+use http::HeaderValue;
+use jiff::Timestamp;
+use wcdn_types::{
+    KeyId,
+    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest},
+    pb::edge::v1::Access,
+};
+
+use crate::{
+    edge::{
+        api_key,
+        context::Edge,
+        error::{Code, ServeError},
+        named_path::NamedUrlPath,
+        request::Request,
+    },
+    names::{NameCache, NameCacheView, NameResolution, VaultSettings},
+};
+
+/// The audience that a response is authorized for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::edge) enum ResponseAudience {
+    /// Any client.
+    Public,
+    /// Only the requesting client, until this Unix time in milliseconds.
+    PrivateUntil(u64),
+}
+
+/// Reason that access was denied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(in crate::edge) enum AccessDenied {
+    /// The request has no credentials.
+    #[error(
+        "this vault requires authentication; send an API key with read access in the x-api-key header, or use a \
+        signed URL"
+    )]
+    NoKey,
+    /// The request has no signed URL, and the vault does not accept API keys.
+    #[error(
+        "this vault is private and requires a signed URL; request one from the vault's owner, or create one with \
+        `wcdn links create VAULT/NAME`"
+    )]
+    NoLink,
+    /// The key may not read the vault.
+    #[error("this API key does not have read access to the vault")]
+    Key,
+    /// The signed URL was rejected.
+    #[error(transparent)]
+    Link(LinkRefused),
+    /// The signed URL has a valid signature, but expired at this time.
+    #[error("the signed URL expired at {0}; request a new one")]
+    Expired(Timestamp),
+    /// The vault has an access mode that this version does not support.
+    #[error(
+        "this edge does not support the vault's access mode; the operator must upgrade the edge"
+    )]
+    Nobody,
+}
+
+impl AccessDenied {
+    /// Returns the kind of credential presented, as a metric label.
+    fn credential_label(self) -> &'static str {
+        match self {
+            Self::NoKey | Self::NoLink | Self::Nobody => "nothing",
+            Self::Key => "key",
+            Self::Link(_) | Self::Expired(_) => "link",
+        }
+    }
+
+    /// Adds the expiry time if the request was rejected because its signed URL, `link`, has expired.
+    fn with_expiry(self, link: Option<&str>) -> Self {
+        let expiry = || {
+            let (fields, _signature) = link?.rsplit_once('~')?;
+            let until_s = fields.parse::<Link>().ok()?.until_s;
+            Timestamp::from_second(until_s.try_into().ok()?).ok()
+        };
+        match self {
+            Self::Link(LinkRefused::Ended) => expiry().map_or(self, Self::Expired),
+            _ => self,
+        }
+    }
+}
+
+impl From<AccessDenied> for ServeError {
+    fn from(denial: AccessDenied) -> Self {
+        let code = match denial {
+            AccessDenied::NoKey => Code::Unauthenticated,
+            AccessDenied::NoLink
+            | AccessDenied::Key
+            | AccessDenied::Link(_)
+            | AccessDenied::Expired(_)
+            | AccessDenied::Nobody => Code::AccessDenied,
+        };
+        Self::new(code, denial.to_string())
+    }
+}
+
+impl ResponseAudience {
+    /// Returns the `Cache-Control` header for this audience.
+    pub(in crate::edge) fn cache_control(
+        self,
+        vault: &VaultSettings,
+        names: &NameCache,
+        is_verified: bool,
+    ) -> HeaderValue {
+        match self {
+            Self::Public => vault.public_cache_control(is_verified).clone(),
+            Self::PrivateUntil(until_ms) => {
+                let remaining_ms = until_ms.saturating_sub(names.clock().now_ms());
+                vault.private_cache_control(is_verified, remaining_ms / 1_000)
+            }
+        }
+    }
+}
+
+/// A request for a name in a vault.
+pub(in crate::edge) struct VaultRequest<'a> {
+    pub(in crate::edge) edge: &'a Edge,
+    pub(in crate::edge) request: &'a Request,
+    pub(in crate::edge) path: NamedUrlPath<'a>,
+    pub(in crate::edge) view: NameCacheView<'a>,
+}
+
+impl<'a> VaultRequest<'a> {
+    /// Parses the path of a named, signed or site URL.
+    pub(in crate::edge) fn new(edge: &'a Edge, request: &'a Request) -> Result<Self, ServeError> {
+        let path = request.path_and_query().path();
+        let path = match &request.site {
+            // Walrus Sites parse the path by their own rules.
+            Some(site) if site.is_walrus_site() => {
+                NamedUrlPath { link: None, vault: site.lookup_name().into(), name: None, base: "" }
+            }
+            Some(site) => NamedUrlPath::on_site_host(site.lookup_name(), path)?,
+            None => NamedUrlPath::parse(path)?,
+        };
+
+        Ok(Self { edge, request, path, view: NameCacheView::new(&edge.names) })
+    }
+}
+
+/// Proof that a request may look up names in a vault.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::edge) struct VaultAccess(pub(super) ResponseAudience);
+
+/// Proof that a request may read the file that it resolves to.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::edge) struct FileAccess(pub(super) ResponseAudience);
+
+impl VaultAccess {
+    pub(in crate::edge) fn audience(self) -> ResponseAudience {
+        self.0
+    }
+
+    /// Grants access to the file `name`, unless it is outside the scope of the signed URL. `is_fallback` is true for the target of a
+    /// rewrite and for a 404 page.
+    pub(in crate::edge) fn to_file(
+        self,
+        url: &VaultRequest<'_>,
+        name: &str,
+        is_fallback: bool,
+    ) -> Option<FileAccess> {
+        // On a site's host name, only the password check grants access.
+        if url.request.site.is_some() {
+            return None;
+        }
+        let is_covered =
+            self.0 == ResponseAudience::Public || url.path.signature_covers(name, is_fallback);
+        is_covered.then_some(FileAccess(self.0))
+    }
+}
+
+impl FileAccess {
+    pub(in crate::edge) fn audience(self) -> ResponseAudience {
+        self.0
+    }
+
+    #[cfg(test)]
+    pub(in crate::edge) fn for_test(audience: ResponseAudience) -> Self {
+        Self(audience)
+    }
+}
+
+/// Authorizes a request for a vault. Returns `Break` with an API key whose permissions must be looked up first.
+pub(in crate::edge) fn authorize_vault(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+) -> Result<ControlFlow<KeyId, VaultAccess>, ServeError> {
+    if let Some(error) = ServeError::restricted(vault.restriction()) {
+        return Err(error);
+    }
+    if vault.access_mode() == Access::Public && url.path.link.is_none() {
+        return Ok(ControlFlow::Continue(VaultAccess(ResponseAudience::Public)));
+    }
+    Ok(check_credentials(url, vault)?.map_continue(VaultAccess))
+}
+
+/// Returns the request's audience, or `Break` with an API key whose permissions must be looked up first.
+///
+/// # Errors
+/// [`AccessDenied`], or an error if signed URLs or API keys cannot be verified yet.
+fn check_credentials(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+) -> Result<ControlFlow<KeyId, ResponseAudience>, ServeError> {
+    let VaultRequest { edge, request, path, view } = url;
+    // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
+    if matches!(vault.access_mode(), Access::Public | Access::Key)
+        && let Err(denial) = check_signed_for_vault(url, vault, path)?
+    {
+        let denial = AccessDenied::Link(denial);
+        edge.names.metrics().record_denied(denial.credential_label());
+        return Err(denial.into());
+    }
+    if vault.access_mode() == Access::Public {
+        return Ok(ControlFlow::Continue(ResponseAudience::Public));
+    }
+    let link = path.link.as_deref().map(|link| verify_signed_url(url, vault, link)).transpose()?;
+    let key = || {
+        let key = api_key::known(edge, &request.headers)?;
+        let permission = match view.read_access_until(vault, &key.id) {
+            NameResolution::Found(until_ms) if until_ms <= edge.names.clock().now_ms() => {
+                NameResolution::NotFound
+            }
+            permission => permission,
+        };
+        Some((key.id, permission))
+    };
+    decide_access(vault.access_mode(), link, key).map_err(|denial| {
+        if denial == AccessDenied::NoKey && api_key::may_be_told(edge, &request.headers) {
+            return ServeError::unresolved();
+        }
+        edge.names.metrics().record_denied(denial.credential_label());
+        denial.with_expiry(path.link.as_deref()).into()
+    })
+}
+
+/// Returns the prefix for a redirect to the path `to` in the same vault. That is the request's own prefix, except where a
+/// signed URL to a public vault does not cover the target: the target is then addressed by name.
+pub(in crate::edge) fn redirect_base<'a>(
+    url: &VaultRequest<'a>,
+    vault: &VaultSettings,
+    to: &str,
+) -> Cow<'a, str> {
+    let base = url.path.base;
+    if url.path.link.is_none() || vault.access_mode() != Access::Public {
+        return base.into();
+    }
+    let target = format!("{base}{}", to.split(['?', '#']).next().unwrap_or_default());
+    let is_covered = |path| matches!(check_signed_for_vault(url, vault, &path), Ok(Ok(())));
+    match NamedUrlPath::parse(&target).is_ok_and(is_covered) {
+        true => base.into(),
+        false => format!("/cdn/n/{}", base.rsplit('/').next().unwrap_or_default()).into(),
+    }
+}
+
+/// Checks that a signed URL was signed for this vault and path, and not for an earlier vault of the same name. It may have
+/// expired or been revoked. A URL that contains the vault's ID needs no check, because IDs are never reused.
+fn check_signed_for_vault(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+    path: &NamedUrlPath<'_>,
+) -> Result<Result<(), LinkRefused>, ServeError> {
+    let Some(link) = path.link.as_deref().filter(|_| path.vault != vault.id()) else {
+        return Ok(Ok(()));
+    };
+    let pepper = url.edge.names.pepper().ok_or_else(ServeError::unresolved)?;
+    let usage = SignedUrlRequest { now_s: 0, client: url.request.client, is_head: true };
+    let secret = |number| Some(LinkSecret::new(&pepper, vault.id(), number));
+    Ok(match SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)) {
+        Err(denial @ (LinkRefused::Malformed | LinkRefused::Changed)) => Err(denial),
+        // Other conditions are checked after the signature.
+        _ => Ok(()),
+    })
+}
+
+/// Verifies a signed URL for the request's path.
+fn verify_signed_url(
+    url: &VaultRequest<'_>,
+    vault: &VaultSettings,
+    link: &str,
+) -> Result<Result<Link, LinkRefused>, ServeError> {
+    let VaultRequest { edge, request, path, .. } = url;
+    let pepper = edge.names.pepper().ok_or_else(ServeError::unresolved)?;
+    let now_ms = edge.names.clock().now_ms();
+    let usage = SignedUrlRequest {
+        now_s: now_ms / 1_000,
+        client: request.client,
+        is_head: request.is_head,
+    };
+    let secret = |number| vault.signing_secret(number, &pepper, now_ms);
+    Ok(SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)))
+}
+
+/// Decides access from the presented credentials. Calls `key` only if it affects the result.
+fn decide_access(
+    access: Access,
+    link: Option<Result<Link, LinkRefused>>,
+    key: impl FnOnce() -> Option<(KeyId, NameResolution<u64>)>,
+) -> Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> {
+    let link = match (access, link) {
+        (Access::Public, _) => return Ok(ControlFlow::Continue(ResponseAudience::Public)),
+        (Access::Unspecified | Access::Encrypted, _) => return Err(AccessDenied::Nobody),
+        (_, Some(Ok(link))) => {
+            let until_ms = link.until_s.saturating_mul(1_000);
+            return Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));
+        }
+        (_, link) => link.and_then(Result::err).map(AccessDenied::Link),
+    };
+    if access != Access::Key {
+        return Err(link.unwrap_or(AccessDenied::NoLink));
+    }
+    match key() {
+        Some((_, NameResolution::Found(until_ms))) => {
+            Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)))
+        }
+        Some((key, NameResolution::Unknown)) => Ok(ControlFlow::Break(key)),
+        Some((_, NameResolution::NotFound)) => Err(link.unwrap_or(AccessDenied::Key)),
+        None => Err(link.unwrap_or(AccessDenied::NoKey)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_types::link::SignedUrlScope;
+
+    use super::*;
+
+    const END: u64 = 2_000;
+
+    /// What a link and a key are worth: `None` if none is shown.
+    fn decided(
+        access: Access,
+        link: Option<Result<(), LinkRefused>>,
+        key: Option<NameResolution<u64>>,
+    ) -> Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> {
+        let good = Link {
+            until_s: END,
+            key: 1,
+            covers: SignedUrlScope::File,
+            is_head_only: false,
+            network: None,
+        };
+        let link = link.map(|link| link.map(|()| good));
+        decide_access(access, link, || Some((id(), key?)))
+    }
+
+    fn id() -> KeyId {
+        "0000000001".parse().unwrap()
+    }
+
+    #[test]
+    fn only_an_expired_signed_url_reports_its_expiry_time() {
+        let link = Some("1798761600~1~f~signature");
+        let expired = AccessDenied::Link(LinkRefused::Ended);
+        assert_eq!(
+            expired.with_expiry(link).to_string(),
+            "the signed URL expired at 2027-01-01T00:00:00Z; request a new one"
+        );
+        assert_eq!(expired.with_expiry(Some("18446744073709551615~1~f~signature")), expired);
+        let modified = AccessDenied::Link(LinkRefused::Changed);
+        assert_eq!(modified.with_expiry(link), modified);
+    }
+
+    #[test]
+    fn access_depends_on_the_vault_and_the_credentials() {
+        const EVERYBODY: Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> =
+            Ok(ControlFlow::Continue(ResponseAudience::Public));
+        let until = |until_ms| Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));
+        let ended = Some(Err(LinkRefused::Ended));
+        let good = Some(Ok(()));
+        let link_ended = Err(AccessDenied::Link(LinkRefused::Ended));
+        let reads = || Some(NameResolution::Found(7));
+        for (access, link, key, expected) in [
+            (Access::Public, None, None, EVERYBODY),
+            (Access::Public, ended, Some(NameResolution::NotFound), EVERYBODY),
+            (Access::Key, None, None, Err(AccessDenied::NoKey)),
+            (Access::Key, None, reads(), until(7)),
+            (Access::Key, None, Some(NameResolution::NotFound), Err(AccessDenied::Key)),
+            (Access::Key, None, Some(NameResolution::Unknown), Ok(ControlFlow::Break(id()))),
+            (Access::Key, good, Some(NameResolution::NotFound), until(END * 1_000)),
+            (Access::Key, ended, reads(), until(7)),
+            (Access::Key, ended, Some(NameResolution::NotFound), link_ended.clone()),
+            (Access::Key, ended, None, link_ended.clone()),
+            (Access::Private, None, reads(), Err(AccessDenied::NoLink)),
+            (Access::Private, good, None, until(END * 1_000)),
+            (Access::Private, ended, reads(), link_ended),
+            (Access::Unspecified, good, reads(), Err(AccessDenied::Nobody)),
+        ] {
+            assert_eq!(decided(access, link, key.clone()), expected, "{access:?} {link:?} {key:?}");
+        }
+    }
+}

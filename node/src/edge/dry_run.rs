@@ -1,0 +1,156 @@
+//! Routes a URL for `wcdn cache explain` as a viewer's request is routed, without fetching the file or counting traffic.
+
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    sync::Arc,
+};
+
+use http::{HeaderValue, StatusCode, Version, header::LOCATION, request::Parts};
+use wcdn_types::{
+    ContentId,
+    pb::edge::v1::{DryRunRequest, DryRunResult},
+};
+
+use super::{
+    admission, authorize,
+    cache_key::{blob_key, content_cache_key},
+    connection::Connection,
+    context::Edge,
+    error::{Code, ServeError},
+    path::Target,
+    read::{self, source::ReadRequest},
+    reply::Reply,
+    request::Request,
+    resolve::{
+        resolver::{Resolution, Resolver},
+        resolver_for,
+    },
+    resource::{ResourceKind, vault_file::VaultFile},
+    respond,
+    selection::ByteSelection,
+};
+use crate::cache::Lookup;
+
+/// Maximum attempts to resolve a URL.
+const MAX_STEPS: usize = 8;
+
+/// Returns the outcome of a GET request without credentials. The URL's host only selects a site, and is never contacted.
+pub(crate) async fn dry_run(edge: &Edge, request: DryRunRequest) -> DryRunResult {
+    route(edge, request).await.unwrap_or_else(|error| DryRunResult {
+        status: error.status().as_u16().into(),
+        code: error.code().as_str().to_owned(),
+        message: error.message().to_owned(),
+        ..DryRunResult::default()
+    })
+}
+
+async fn route(edge: &Edge, query: DryRunRequest) -> Result<DryRunResult, ServeError> {
+    let (mut request, head) = build_request(edge, query)?;
+    let url = match admission::pass(edge, &mut request, &head) {
+        Ok(target) => authorize::url(edge, &request, target)?,
+        Err(result) => return (*result).map(|reply| describe_reply(&reply)),
+    };
+    let is_named = matches!(url.target(), Target::Named);
+    let mut resolver = resolver_for(edge, &request, &url)?;
+    for _ in 0..MAX_STEPS {
+        match inspect(edge, &request, &*resolver) {
+            Ok(Some(result)) => return Ok(result),
+            Ok(None) if is_named => resolver.load().await?,
+            // Resolving other URLs would fetch content.
+            Ok(None) => return Ok(describe_unresolved(edge, url.target())),
+            Err(error) => resolver.recover(error.into()).await?,
+        }
+    }
+    Err(ServeError::unresolved())
+}
+
+fn build_request(edge: &Edge, query: DryRunRequest) -> Result<(Request, Parts), ServeError> {
+    // HTTP/2 takes the host from the URI.
+    let built = http::Request::get(query.url).version(Version::HTTP_2).body(());
+    let malformed = |_| ServeError::new(Code::MalformedRequest, "the URL is malformed");
+    let head = built.map_err(malformed)?.into_parts().0;
+    let client = query.client.parse().unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+    let tls_host = head.uri.host().filter(|_| head.uri.scheme_str() == Some("https"));
+    let connection = Arc::new(Connection::for_dry_run(edge, client, tls_host));
+    let mut request = Request::new(edge, &connection, &head);
+    request.is_dry_run = true;
+    request.site = edge.hosting.find_site(|| admission::host(&head, &head.headers));
+    Ok((request, head))
+}
+
+/// Returns the outcome, or `None` if the resolver must load data first.
+fn inspect(
+    edge: &Edge,
+    request: &Request,
+    resolver: &dyn Resolver,
+) -> Result<Option<DryRunResult>, ServeError> {
+    let resource = match resolver.resolve()? {
+        Resolution::Resource(resource) => authorize::resource(edge, request, resource)?,
+        Resolution::Generated(generated) => return Ok(Some(describe_reply(&generated.result?))),
+        Resolution::Incomplete => return Ok(None),
+    };
+    let content = &resource.identity.content;
+    let mut result = with_status(resource.status());
+    match &resource.kind {
+        ResourceKind::Vault(VaultFile { file, .. }) => {
+            result.file = file.id.to_string();
+            result.version = file.version;
+            result.needs_fetch = file.pending.is_none() && needs_fetch(edge, content)?;
+        }
+        ResourceKind::WalrusSite(file) => {
+            result.blob = content.blob().to_string();
+            result.needs_fetch = needs_fetch(edge, content).map_err(|error| file.explain(error))?;
+        }
+        _ => match read::from_memory(
+            &ReadRequest::new(edge, request, ByteSelection::All),
+            &resource,
+        )? {
+            // The byte-range route can still reject the request.
+            Some(content) => {
+                result = describe_reply(&respond::with_content(edge, request, &resource, content)?)
+            }
+            None => {
+                result.needs_fetch = needs_fetch(edge, content)?;
+                if let ContentId::Blob(id) = content {
+                    result.blob = id.to_string();
+                }
+            }
+        },
+    }
+    Ok(Some(result))
+}
+
+fn describe_unresolved(edge: &Edge, target: &Target) -> DryRunResult {
+    let found = with_status(StatusCode::OK);
+    match target {
+        // Gateways supply the content, so the health of aggregators says nothing about it.
+        Target::Ipfs => found,
+        Target::QuiltPatches(id) => DryRunResult {
+            needs_fetch: !edge.cache.may_hold(&blob_key(*id)),
+            blob: id.to_string(),
+            ..found
+        },
+        _ => DryRunResult { needs_fetch: true, ..found },
+    }
+}
+
+fn describe_reply(reply: &Reply) -> DryRunResult {
+    let location = reply.response.headers().get(LOCATION).map(HeaderValue::as_bytes);
+    let location = String::from_utf8_lossy(location.unwrap_or_default()).into_owned();
+    DryRunResult { location, ..with_status(reply.response.status()) }
+}
+
+fn with_status(status: StatusCode) -> DryRunResult {
+    DryRunResult { status: status.as_u16().into(), ..DryRunResult::default() }
+}
+
+/// Returns whether this edge lacks the content, or the error in its negative cache.
+fn needs_fetch(edge: &Edge, content: &ContentId) -> Result<bool, ServeError> {
+    let key = content_cache_key(content);
+    let whole_blob = blob_key(content.blob());
+    match edge.cache.lookup(&key) {
+        Lookup::Hit(_) => Ok(false),
+        Lookup::Refused(reason) => Err(reason.into()),
+        Lookup::Miss => Ok(!edge.cache.may_hold(&key) && !edge.cache.may_hold(&whole_blob)),
+    }
+}

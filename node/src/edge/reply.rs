@@ -1,0 +1,47 @@
+//! A response before the headers and the accounting that all responses share.
+
+use http::Response;
+
+use super::{
+    body::Body,
+    resource::{BilledFile, Resource},
+    response::CacheResult,
+    response_headers::Hit,
+};
+use crate::{content::ServedFrom, event_log::guard::BlocklistGuard};
+
+/// A response, and the data that is counted and logged for it.
+pub(super) struct Reply {
+    pub(super) response: Response<Body>,
+    /// The prebuilt headers of a memory hit, which precede those in `response`.
+    pub(super) hit: Option<Hit>,
+    pub(super) source: ServedFrom,
+    pub(super) result: Option<CacheResult>,
+    /// The content that the response is counted for, and whose block cuts it.
+    pub(super) guard: Option<BlocklistGuard>,
+    pub(super) file: Option<BilledFile>,
+    /// Whether the response depends on `Accept-Encoding`.
+    pub(super) varies_by_encoding: bool,
+}
+
+impl From<Response<Body>> for Reply {
+    fn from(response: Response<Body>) -> Self {
+        Self {
+            response,
+            hit: None,
+            source: ServedFrom::Edge,
+            result: None,
+            guard: None,
+            file: None,
+            varies_by_encoding: false,
+        }
+    }
+}
+
+impl Reply {
+    /// Adds the headers of the resource's URL, and bills the response to its file.
+    pub(super) fn set_resource(&mut self, resource: Resource) {
+        resource.add_url_headers(self.response.headers_mut());
+        self.file = resource.into_billed_file();
+    }
+}

@@ -1,0 +1,144 @@
+//! Website vaults: selects the file for a path using the vault's `_redirects` and `_headers` rules.
+
+use std::{ops::ControlFlow, sync::Arc};
+
+use http::StatusCode;
+use wcdn_daemon::fair::OwnerKey;
+
+use super::{
+    state::{RULE_FILE_NAMES, ResolutionStep, RuleFileKeys, RuleFiles},
+    vault::{AuthorizedRequest, SelectedFile},
+};
+use crate::{
+    edge::{
+        authorize::vault::FileAccess, context::Edge, error::ServeError,
+        named_path::has_empty_segment, read::rule_file::read_rule_file, request::Request,
+        resource::overrides::header_overrides, site_rules::RuleFileIds,
+    },
+    names::{FileVersion, NameResolution},
+    site::{PathResolution, Rules, Step},
+};
+
+/// Maximum length of a file name in bytes.
+const MAX_FILE_NAME_BYTES: usize = 1_024;
+
+/// Routes a request to a website vault.
+pub(super) fn route_site_request(
+    authorized: AuthorizedRequest<'_>,
+) -> Result<ResolutionStep, ServeError> {
+    let named_request = authorized.named_request;
+    let query = authorized.named_request.query_string();
+    let audience = authorized.access.audience();
+    let Some(path) = &named_request.path.name else {
+        // Relative links resolve correctly only after a trailing slash.
+        let query = query.map_or_else(String::new, |query| format!("?{query}"));
+        return authorized.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT, audience);
+    };
+    let mut files = RuleFiles::default();
+    for (name, file) in RULE_FILE_NAMES.into_iter().zip(&mut files) {
+        match named_request.view.find_file(&authorized.vault, name) {
+            NameResolution::Found(found) => {
+                *file = Some(found).filter(|it| !named_request.edge.log.is_blocked(&it.content));
+            }
+            NameResolution::NotFound => {}
+            NameResolution::Unknown => {
+                return Ok(authorized.lookup_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
+            }
+        }
+    }
+    let Some(rules) = named_request.loaded_rules(&content_ids(&files)) else {
+        let mut keys = RuleFileKeys::default();
+        for ((name, file), key) in RULE_FILE_NAMES.into_iter().zip(&files).zip(&mut keys) {
+            let Some(file) = file else { continue };
+            match named_request.content_key(&authorized.vault, file, name)? {
+                ControlFlow::Continue(found) => *key = found,
+                ControlFlow::Break(names_query) => return Ok(ResolutionStep::Lookup(names_query)),
+            }
+        }
+        return Ok(ResolutionStep::LoadRules(files, keys, authorized.vault.owner()));
+    };
+    let mut search = PathResolution::new(&rules, path, query);
+    let mut last: Option<(Arc<FileVersion>, String, FileAccess)> = None;
+    loop {
+        match search.next(last.is_some()) {
+            Step::Look(name) => {
+                let access = authorized.access.to_file(named_request, &name, search.is_fallback());
+                let Some(access) = access.filter(|_| is_servable_file_name(&name)) else {
+                    last = None;
+                    continue;
+                };
+                last = match named_request.view.find_file(&authorized.vault, &name) {
+                    NameResolution::Found(file) => Some((file, name, access)),
+                    NameResolution::NotFound => None,
+                    NameResolution::Unknown => {
+                        let others =
+                            search.names().into_iter().filter(|name| is_servable_file_name(name));
+                        return Ok(
+                            authorized.lookup_paths([name].into_iter().chain(others).collect())
+                        );
+                    }
+                }
+            }
+            Step::Serve(status) => {
+                let (file, name, access) = last.ok_or_else(ServeError::nameless)?;
+                let overrides = header_overrides(
+                    &rules,
+                    &authorized.vault,
+                    path.into(),
+                    &name,
+                    search.is_fallback(),
+                );
+                return authorized.into_resource(SelectedFile {
+                    file,
+                    access,
+                    status,
+                    overrides,
+                    is_fallback: search.is_fallback(),
+                });
+            }
+            Step::Redirect { to, status } => return authorized.redirect(&to, status, audience),
+            Step::Nothing => return Err(ServeError::nameless()),
+        }
+    }
+}
+
+pub(super) fn content_ids(files: &RuleFiles) -> RuleFileIds {
+    files.each_ref().map(|file| file.as_ref().map(|file| (file.content, file.encryption.is_some())))
+}
+
+fn is_servable_file_name(name: &str) -> bool {
+    !name.is_empty()
+        && name.len() <= MAX_FILE_NAME_BYTES
+        && !has_empty_segment(name)
+        && !RULE_FILE_NAMES.contains(&name)
+}
+
+/// Loads, parses and caches a website's rules.
+///
+/// # Errors
+/// If a rule file cannot be fetched. A file that is not on Walrus counts as empty.
+pub(super) async fn load_rules(
+    edge: &Edge,
+    request: &Request,
+    files: &RuleFiles,
+    keys: &RuleFileKeys,
+    owner: OwnerKey,
+) -> Result<Arc<Rules>, ServeError> {
+    let mut bytes = [Vec::new(), Vec::new()];
+    let mut is_complete = true;
+    for ((file, key), bytes) in files.iter().zip(keys).zip(&mut bytes) {
+        let Some(file) = file else { continue };
+        match read_rule_file(edge, request, file, key.as_deref(), owner).await {
+            Ok(read) => *bytes = read,
+            // The file may appear shortly, so do not cache these rules.
+            Err(error) if error.is_absence() => is_complete = false,
+            Err(error) => return Err(error),
+        }
+    }
+    let [redirects, headers] = &bytes;
+    let rules = Arc::new(Rules::parse(redirects, headers));
+    if is_complete {
+        edge.sites.insert(content_ids(files), Arc::clone(&rules), keys);
+    }
+    Ok(rules)
+}

@@ -1,0 +1,173 @@
+//! The result of resolving a URL: which content it names, where that is stored, how it is described and who is billed.
+
+pub(super) mod ipfs_file;
+pub(super) mod overrides;
+pub(super) mod stored_headers;
+pub(super) mod vault_file;
+pub(super) mod walrus_site_file;
+
+use std::{mem, sync::Arc, time::Duration};
+
+use http::{HeaderMap, HeaderValue, StatusCode};
+use wcdn_types::ContentId;
+
+use self::{ipfs_file::IpfsFile, vault_file::VaultFile, walrus_site_file::WalrusSiteFile};
+use super::{
+    authorize::{Addressing, Identity, vault::ResponseAudience},
+    context::Edge,
+    error::ServeError,
+    response::{About, CacheResult, Facts},
+};
+use crate::{
+    content::{OwnerMetadata, ServedFrom, etag},
+    entry::Level,
+    names::{FileVersion, FormerFile, VaultSettings},
+    object,
+};
+
+/// Content that a URL resolves to.
+pub(super) struct Resource {
+    pub(super) identity: Identity,
+    pub(super) kind: ResourceKind,
+}
+
+/// The origin of a resource's metadata.
+pub(super) enum ResourceKind {
+    /// A blob or a quilt file, described by its own bytes and tags.
+    Plain,
+    /// A blob that a Sui object's attributes describe.
+    SuiObject(Box<object::Held>),
+    /// A quilt file, requested by the ID that it had before repacking.
+    Repacked(Box<FormerFile>),
+    Vault(VaultFile),
+    WalrusSite(Box<WalrusSiteFile>),
+    Ipfs(Box<IpfsFile>),
+}
+
+/// The vault and the file version that a response is billed to.
+pub(super) type BilledFile = (Arc<VaultSettings>, Arc<FileVersion>);
+
+impl AsRef<Identity> for Resource {
+    fn as_ref(&self) -> &Identity {
+        &self.identity
+    }
+}
+
+impl Resource {
+    /// Creates a resource whose URL contains a Walrus or Sui ID.
+    pub(super) fn by_id(content: ContentId, kind: ResourceKind) -> Self {
+        Self { identity: Identity::new(content, Addressing::Id), kind }
+    }
+
+    /// Returns the status of a complete response. A site's error page has another status than 200.
+    pub(super) fn status(&self) -> StatusCode {
+        match &self.kind {
+            ResourceKind::Vault(file) => file.status,
+            ResourceKind::WalrusSite(file) => file.status,
+            _ => StatusCode::OK,
+        }
+    }
+
+    /// Applies the resource's validators and headers to the facts that the content provides.
+    pub(super) fn describe(&self, edge: &Edge, facts: &mut Facts) {
+        match &self.kind {
+            ResourceKind::Plain => {}
+            ResourceKind::SuiObject(object) => *facts = facts.clone().of_object(object),
+            ResourceKind::Repacked(former) => {
+                facts.about = self.under_former_id(former, &facts.about)
+            }
+            ResourceKind::Vault(file) => facts.terms = Some(file.headers(&edge.names, facts)),
+            ResourceKind::WalrusSite(file) => facts.terms = Some(file.headers()),
+            ResourceKind::Ipfs(file) => {
+                facts.about = About::Described(Box::new(file.metadata(facts)))
+            }
+        }
+    }
+
+    /// Returns the facts that are known without reading the content, if its own `ETag` is `etag`.
+    pub(super) fn expected_facts(&self, edge: &Edge, etag: HeaderValue, level: Level) -> Facts {
+        let about = About::Arriving { etag, media: None };
+        let mut facts = Facts::of_id(about, CacheResult::Asked(level), ServedFrom::Edge);
+        self.describe(edge, &mut facts);
+        facts
+    }
+
+    /// Returns whether the bytes are always authenticated, even if their blob cannot be verified.
+    pub(super) fn is_always_verified(&self) -> bool {
+        match &self.kind {
+            ResourceKind::Vault(file) => file.key.is_some(),
+            ResourceKind::WalrusSite(_) | ResourceKind::Ipfs(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Adds the headers that depend on the URL rather than on the content.
+    pub(super) fn add_url_headers(&self, headers: &mut HeaderMap) {
+        match &self.kind {
+            ResourceKind::WalrusSite(file) => file.add_hsts(headers),
+            ResourceKind::Ipfs(file) => file.path_headers.add_to(headers),
+            _ => {}
+        }
+    }
+
+    /// Removes the origins' messages from a read error, if the client must not learn the content's ID.
+    pub(super) fn redact(&self, error: ServeError) -> ServeError {
+        let is_id_secret = match &self.kind {
+            ResourceKind::Repacked(_) => true,
+            ResourceKind::Vault(file) => {
+                file.key.is_some() || file.access.audience() != ResponseAudience::Public
+            }
+            _ => false,
+        };
+        if is_id_secret { error.without_origin_details() } else { error }
+    }
+
+    /// Returns whether bytes that were read for `earlier` are also this resource's bytes.
+    pub(super) fn has_bytes_of(&self, earlier: &Self) -> bool {
+        let is_read_alike = match (&self.kind, &earlier.kind) {
+            (ResourceKind::Vault(now), ResourceKind::Vault(then)) => {
+                now.file.encryption == then.file.encryption
+            }
+            (ResourceKind::WalrusSite(now), ResourceKind::WalrusSite(then)) => {
+                Arc::ptr_eq(&now.file, &then.file)
+            }
+            (now, then) => mem::discriminant(now) == mem::discriminant(then),
+        };
+        is_read_alike && self.identity.content == earlier.identity.content
+    }
+
+    /// Returns `earlier` with the current access rights, if this resource is an upload that has just overwritten it.
+    pub(super) fn overwritten_version(&self, mut earlier: Self) -> Option<Self> {
+        let (ResourceKind::Vault(now), ResourceKind::Vault(then)) = (&self.kind, &mut earlier.kind)
+        else {
+            return None;
+        };
+        then.access = now.access;
+        let is_overwritten = now.file.pending.is_some() && now.file.supersedes(&then.file);
+        is_overwritten.then_some(earlier)
+    }
+
+    /// Returns the file to bill. Without one, traffic is counted by content ID.
+    pub(super) fn into_billed_file(self) -> Option<BilledFile> {
+        match self.kind {
+            ResourceKind::Vault(file) => Some((file.vault, file.file)),
+            _ => None,
+        }
+    }
+
+    /// Describes a repacked file without its current ID, which opens a quilt with other files.
+    fn under_former_id(&self, former: &FormerFile, about: &About) -> About {
+        let is_verified = *about.etag() == etag::etag(&self.identity.content);
+        let owner_headers = match about {
+            About::Entry(entry) => entry.owner_headers().cloned().unwrap_or_default(),
+            About::Described(described) => Arc::clone(&described.owner_headers),
+            About::Arriving { .. } => Arc::default(),
+        };
+        About::Described(Box::new(OwnerMetadata {
+            etag: if is_verified { etag::etag(former) } else { etag::unchecked_etag(former) },
+            media: about.media().cloned(),
+            owner_headers,
+            age: Duration::from_secs(about.age()),
+        }))
+    }
+}

@@ -1,0 +1,163 @@
+//! A file version in a vault, and its `Cache-Control`, validators and security headers.
+
+use std::sync::Arc;
+
+use http::{
+    HeaderMap, HeaderValue, StatusCode,
+    header::{CACHE_CONTROL, IF_MATCH, IF_NONE_MATCH, IF_RANGE},
+};
+use wcdn_types::ContentId;
+
+use super::{overrides, stored_headers::stricter_cache_control};
+use crate::{
+    content::etag,
+    edge::{
+        authorize::vault::{FileAccess, ResponseAudience},
+        named_headers::{HeaderOverrides, NamedHeaders, ServedFile},
+        response::Facts,
+        response_headers::SANDBOX,
+    },
+    names::{DecryptionKey, FileVersion, NameCache, VaultSettings},
+};
+
+/// The file that a name resolves to, and the audience it is served to.
+#[derive(Debug)]
+pub(in crate::edge) struct VaultFile {
+    pub(in crate::edge) vault: Arc<VaultSettings>,
+    pub(in crate::edge) file: Arc<FileVersion>,
+    /// Present if the file is encrypted.
+    pub(in crate::edge) key: Option<Arc<DecryptionKey>>,
+    /// The response status, which website rules can change.
+    pub(in crate::edge) status: StatusCode,
+    pub(in crate::edge) access: FileAccess,
+    pub(in crate::edge) is_signed_url: bool,
+    pub(in crate::edge) overrides: Option<Arc<HeaderOverrides>>,
+    /// The ID that the `ETag` is derived from, if it is not that of the cached bytes.
+    pub(in crate::edge) etag_id: Option<ContentId>,
+}
+
+/// Key derivation context for `ETag` values that do not reveal the content ID.
+const ETAG_KEY_CONTEXT: &str = "wcdn 2026 validators of vaults";
+
+/// CSP sandbox for websites. Pages can run scripts, but each has its own opaque origin, so that one tenant's pages
+/// cannot act on another's. A page opened in a new tab follows its own response's policy.
+const SITE_SANDBOX_CSP: &str = "sandbox allow-scripts allow-forms allow-modals allow-popups \
+     allow-popups-to-escape-sandbox allow-downloads";
+
+impl VaultFile {
+    /// Returns the `ETag` to send, given the content's own `ETag`.
+    ///
+    /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
+    /// All edges derive the same value, because they receive the same secret from control planes.
+    fn response_etag(&self, names: &NameCache, content_etag: &HeaderValue) -> HeaderValue {
+        let replaced = self.etag_id.as_ref().map(etag::etag);
+        let content_etag = replaced.as_ref().unwrap_or(content_etag);
+        match self.access.audience() {
+            ResponseAudience::Public => match self.site_headers() {
+                Some(headers) => etag::with_metadata_suffix(content_etag, fingerprint(headers)),
+                None => content_etag.clone(),
+            },
+            ResponseAudience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
+            ResponseAudience::PrivateUntil(_) => {
+                let Some(pepper) = names.pepper() else { return etag::NONE };
+                let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
+                hasher.update(&pepper).update(self.vault.id().as_bytes());
+                hasher.update(content_etag.as_bytes());
+                if let Some(headers) = self.site_headers() {
+                    hasher.update(&fingerprint(headers).to_le_bytes());
+                }
+                etag::etag(&hasher.finalize().to_hex())
+            }
+        }
+    }
+
+    /// Uses the `ETag` that the version had before certification, if the request's conditions contain it.
+    pub(in crate::edge) fn accept_pending_etag(&mut self, names: &NameCache, headers: &HeaderMap) {
+        let Some(id) = self
+            .file
+            .upload
+            .as_ref()
+            .map(|it| ContentId::Blob(it.id))
+            .filter(|id| *id != self.file.content)
+        else {
+            return;
+        };
+        let etag = self.response_etag(names, &etag::etag(&id));
+        // The `ETag` of a compressed variant has a suffix.
+        let Some(prefix) = etag.to_str().ok().and_then(|text| text.strip_suffix('"')) else {
+            return;
+        };
+        let mut values =
+            [IF_MATCH, IF_NONE_MATCH, IF_RANGE].into_iter().flat_map(|name| headers.get_all(name));
+        self.etag_id = values
+            .any(|value| value.to_str().is_ok_and(|text| text.contains(prefix)))
+            .then_some(id);
+    }
+
+    /// Returns the headers that a site on its own host sets. They are part of the `ETag`, so that a deploy that changes only
+    /// `_headers` reaches browsers that revalidate.
+    fn site_headers(&self) -> Option<&HeaderMap> {
+        let overrides = self.overrides.as_deref().filter(|_| self.vault.route().is_some())?;
+        Some(&overrides.headers).filter(|headers| !headers.is_empty())
+    }
+
+    /// Returns the `Cache-Control` header. Only public, verified content can override it. Stored headers, and the
+    /// rules of a protected site, can shorten the lifetime of other content.
+    fn cache_control(&self, names: &NameCache, is_verified: bool) -> HeaderValue {
+        let custom = self.overrides.as_ref().and_then(|custom| custom.cache_control.as_ref());
+        match custom.filter(|_| is_verified && self.access.audience() == ResponseAudience::Public) {
+            Some(custom) => custom.clone(),
+            None => {
+                let default = self.access.audience().cache_control(&self.vault, names, is_verified);
+                let is_protected = self.access.audience() != ResponseAudience::Public
+                    && self.vault.route().is_some();
+                let stored = self.file.headers.as_ref().and_then(|it| it.fields.get(CACHE_CONTROL));
+                match custom.filter(|_| is_protected).or(stored) {
+                    Some(stored) => stricter_cache_control(default, stored),
+                    None => default,
+                }
+            }
+        }
+    }
+
+    /// Builds the headers of a response with the content that `facts` describe.
+    pub(super) fn headers(&self, names: &NameCache, facts: &Facts) -> NamedHeaders {
+        let is_verified = facts.result.level().is_verified();
+        let has_own_etag = self.access.audience() != ResponseAudience::Public
+            || self.etag_id.is_some()
+            || self.site_headers().is_some();
+        let opaque_etag =
+            has_own_etag.then(|| Box::new(self.response_etag(names, facts.about.etag())));
+        let overrides =
+            overrides::checked_against(self.overrides.clone(), &self.file, &facts.about);
+        let sandbox = match self.vault.route() {
+            // A site on its own host has its own origin.
+            Some(_) => None,
+            None if self.vault.is_site() => Some(SITE_SANDBOX_CSP),
+            None => Some(SANDBOX),
+        };
+        NamedHeaders {
+            file: ServedFile::Vault(Arc::clone(&self.file), self.vault.owner()),
+            cache_control: self.cache_control(names, is_verified),
+            opaque_etag,
+            sandbox,
+            allows_compression: self.vault.compresses()
+                && overrides.as_deref().is_none_or(HeaderOverrides::allow_compression),
+            is_signed_url: self.is_signed_url,
+            overrides,
+        }
+    }
+}
+
+/// Returns a short hash of headers that is the same on every edge.
+fn fingerprint(headers: &HeaderMap) -> u32 {
+    let mut hasher = blake3::Hasher::new();
+    for (name, value) in headers {
+        hasher.update(name.as_ref()).update(b":").update(value.as_bytes()).update(b"\n");
+    }
+    let [a, b, c, d, ..] = *hasher.finalize().as_bytes();
+    u32::from_le_bytes([a, b, c, d])
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,103 @@
+//! Content negotiation for compressed responses: which responses vary, and which variant a request gets.
+
+use std::sync::Arc;
+
+use http::{HeaderMap, HeaderValue, header::VARY};
+use wcdn_daemon::fair::OwnerKey;
+
+use crate::{
+    content::{
+        coding::{self, AcceptedCodings, COMPRESSED_LENGTHS},
+        owner_headers::OwnerHeaders,
+    },
+    edge::{
+        cache_key::content_cache_key,
+        context::Edge,
+        header_lines::ACCEPT_ENCODING,
+        path::Family,
+        read::source::{ByteSource, Content},
+        request::Request,
+        response::{About, Facts},
+        response_headers::Hit,
+    },
+};
+
+/// Returns whether the resource's settings allow compression.
+pub(super) fn is_enabled(edge: &Edge, request: &Request, facts: &Facts) -> bool {
+    match &facts.terms {
+        Some(terms) => terms.allows_compression(),
+        // Only named and IPFS requests keep their path.
+        None => {
+            edge.compressor.compresses_by_id()
+                && request.family == Family::Cdn
+                && request.path.is_none()
+        }
+    }
+}
+
+/// Returns whether content is compressed for some clients, now or once it is cached.
+pub(super) fn is_eligible(edge: &Edge, request: &Request, content: &Content) -> bool {
+    let facts = &content.facts;
+    is_enabled(edge, request, facts)
+        && COMPRESSED_LENGTHS.contains(&content.length)
+        && facts.media().is_none_or(coding::is_compressible)
+        && !facts.about.owner_headers().is_some_and(OwnerHeaders::is_compressed)
+}
+
+/// Replaces the body with an accepted variant, if one is ready.
+pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, content: &mut Content) {
+    let (About::Entry(described), ByteSource::Memory(body)) =
+        (&mut content.facts.about, &mut content.source)
+    else {
+        return;
+    };
+    let key = content_cache_key(&content.id);
+    let owner = content.facts.terms.as_ref().map_or(OwnerKey::NONE, |terms| terms.owner());
+    let Some((coding, variant)) = edge.compressor.select(owner, &key, body, accepted) else {
+        return;
+    };
+    content.length = variant.record().length;
+    (*described, *body) = (Arc::clone(&variant), variant);
+    if let Some(terms) = &mut content.facts.terms {
+        terms.set_coding(coding);
+    }
+}
+
+/// Adds `accept-encoding` to `Vary`. Other values are merged into the same line, because some caches read only one.
+pub(super) fn add_vary(headers: &mut HeaderMap, hit: Option<&mut Hit>) {
+    if !headers.contains_key(VARY) {
+        match hit {
+            Some(hit) => hit.varies_by_encoding = true,
+            None => drop(headers.insert(VARY, HeaderValue::from_static(ACCEPT_ENCODING))),
+        }
+        return;
+    }
+    let lines = headers.get_all(VARY).iter();
+    let others = lines
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
+        .map(<[u8]>::trim_ascii)
+        .filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(ACCEPT_ENCODING.as_bytes()));
+    let names: Vec<&[u8]> = others.chain([ACCEPT_ENCODING.as_bytes()]).collect();
+    let merged = if names.contains(&&b"*"[..]) { b"*".to_vec() } else { names.join(&b", "[..]) };
+    headers.insert(VARY, HeaderValue::try_from(merged).expect("parts of header values are valid"));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn vary_values_are_merged_into_one_line() {
+        for (lines, expected) in [
+            (&[][..], "accept-encoding"),
+            (&["origin"], "origin, accept-encoding"),
+            (&["Cookie, Accept-Encoding,", "origin"], "Cookie, origin, accept-encoding"),
+            (&["*", "origin"], "*"),
+        ] {
+            let mut headers =
+                lines.iter().map(|line| (VARY, HeaderValue::from_static(line))).collect();
+            add_vary(&mut headers, None);
+            assert_eq!(headers.get_all(VARY).iter().collect::<Vec<_>>(), [expected]);
+        }
+    }
+}
