@@ -24,11 +24,11 @@ pub enum Resolved {
 }
 
 /// Ranges that a header may have. RFC 9110 §14.2 lets a server ignore a header with more than it
-/// finds sensible; players and download tools ask for one, PDF viewers for a few.
-const MAX_SPECS: usize = 64;
+/// finds sensible; players and download tools ask for one, zsync for dozens.
+const MAX_SPECS: usize = 512;
 
 /// Parts that are sent. Each costs a part head, and many small ones are a known attack (§17.15).
-const MAX_PARTS: usize = 16;
+const MAX_PARTS: usize = 256;
 
 /// Ranges closer than this are joined: a part head would cost as much as the gap (§15.3.7.2).
 const JOINED_GAP: u64 = 80;

@@ -71,6 +71,16 @@ fn ranges_that_overlap_or_nearly_touch_are_joined() {
 }
 
 #[test]
+fn up_to_256_ranges_are_sent_as_parts() {
+    let ranges = |count: u64| {
+        let specs: Vec<_> = (0..count).map(|n| format!("{0}-{0}", 1_000 * n)).collect();
+        resolve(&format!("bytes={}", specs.join(",")), 1 << 30)
+    };
+    assert!(matches!(ranges(256), Resolved::Multi(parts) if parts.len() == 256));
+    assert_eq!(ranges(257), Resolved::Whole);
+}
+
+#[test]
 fn two_thousand_ranges_get_the_body_once() {
     let many: Vec<String> =
         (0..2_000).map(|n| format!("{}-{}", 1_000 * n, 1_000 * n + 1)).collect();
