@@ -51,9 +51,7 @@ enum MemoryReservationOwner {
     Untracked,
     /// A cache entry, and the chunk's offset in it.
     Entry(Arc<Entry>, u64),
-    Other {
-        _owner: Arc<dyn Any + Send + Sync>,
-    },
+    Other(Arc<dyn Any + Send + Sync>),
 }
 
 impl BodyChunk {
@@ -102,6 +100,18 @@ impl PayloadSource {
         Self::Stream(Box::pin(contents), Box::new(Self::Empty))
     }
 
+    /// Waits for the next chunk, and returns it as a payload with the same memory reservation.
+    pub(crate) async fn next_part(&mut self) -> Result<Option<Self>, Arc<FillError>> {
+        let chunk = std::future::poll_fn(|cx| self.poll_chunk(usize::MAX, cx)).await.transpose()?;
+        Ok(chunk.map(|BodyChunk { bytes, owner }| match owner {
+            MemoryReservationOwner::Untracked => Self::Bytes(bytes),
+            MemoryReservationOwner::Entry(entry, offset) => {
+                Self::Entry(entry, offset..offset + bytes.len() as u64)
+            }
+            MemoryReservationOwner::Other(owner) => Self::Reserved(bytes, owner),
+        }))
+    }
+
     /// Polls for the next chunk, of at most `max_bytes` bytes.
     pub(crate) fn poll_chunk(
         &mut self,
@@ -114,7 +124,7 @@ impl PayloadSource {
             }
             Self::Reserved(bytes, owner) => (
                 split_off_chunk(bytes, max_bytes),
-                MemoryReservationOwner::Other { _owner: Arc::clone(owner) },
+                MemoryReservationOwner::Other(Arc::clone(owner)),
             ),
             Self::Entry(entry, range) => {
                 let owner = MemoryReservationOwner::Entry(Arc::clone(entry), range.start);

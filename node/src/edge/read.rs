@@ -28,7 +28,7 @@ use super::{
     error::ServeError,
     resource::{Resource, ResourceKind, vault_file::VaultFile},
 };
-use crate::cache::Lookup;
+use crate::cache::{Lookup, fill::error::FillError};
 
 /// Returns the content if the selected bytes are in memory. Does no I/O.
 ///
@@ -63,12 +63,23 @@ pub(super) fn from_memory(
     }
 }
 
-/// Opens a resource from the best source. Returns `None` if it is a pending version that no longer exists.
+/// Opens a resource from the best source, and waits for the first selected bytes.
+///
+/// Returns `None` if it is a pending version that no longer exists.
 pub(super) async fn open(
     read: &ReadRequest<'_>,
     resource: &Authorized<Resource>,
 ) -> Result<Option<Content>, ServeError> {
-    open_source(read, resource).await.map_err(|error| resource.redact(error))
+    let opened = open_source(read, resource).await.map_err(|error| resource.redact(error))?;
+    let Some(content) = opened else { return Ok(None) };
+    content.with_first_bytes(&read.bytes).await.map(Some).map_err(|error| {
+        match (&resource.kind, &*error) {
+            (ResourceKind::Vault(VaultFile { key: Some(_), .. }), FillError::Corrupt { .. }) => {
+                ServeError::decryption_failed()
+            }
+            _ => resource.redact(error.into()),
+        }
+    })
 }
 
 async fn open_source(

@@ -2,10 +2,14 @@
 
 use std::{ops::Range, sync::Arc};
 
+use futures_util::stream;
 use wcdn_types::ContentId;
 
 use crate::{
-    cache::{fill::Reader, payload::PayloadSource},
+    cache::{
+        fill::{Reader, error::FillError},
+        payload::PayloadSource,
+    },
     clients::Account,
     content::ServedFrom,
     edge::{
@@ -67,6 +71,22 @@ impl Content {
     ) -> Self {
         let facts = Facts::of_id(About::Entry(Arc::clone(&entry)), result, source);
         Self { id, facts, length: entry.record().length, source: ByteSource::Memory(entry) }
+    }
+
+    /// Waits for the first selected bytes, so that a failure to read them can still become the response's status.
+    pub(super) async fn with_first_bytes(
+        mut self,
+        bytes: &ByteSelection<'_>,
+    ) -> Result<Self, Arc<FillError>> {
+        let ByteSource::Stream(reader) = &mut self.source else { return Ok(self) };
+        let Some(range) = bytes.first_range(self.length) else { return Ok(self) };
+        let mut rest = reader.read(range.clone());
+        let payload = rest
+            .next_part()
+            .await?
+            .map(|first| PayloadSource::from_payload_stream(stream::iter([Ok(first), Ok(rest)])));
+        self.source = ByteSource::stream(Started { range, payload, source: self.source });
+        Ok(self)
     }
 
     /// Returns whether every byte is verified against the content's ID before it is returned.
