@@ -25,7 +25,7 @@ pub fn if_match_holds(headers: &HeaderMap, etag: Option<&HeaderValue>) -> bool {
 }
 
 /// Whether a `Range` is to be honoured: there is no `If-Range`, or it names this very body. A date
-/// never does, since nothing here has one (§13.1.5).
+/// is compared by the caller (§13.1.5).
 pub fn if_range_holds(headers: &HeaderMap, etag: Option<&HeaderValue>) -> bool {
     match headers.get(header::IF_RANGE) {
         None => true,

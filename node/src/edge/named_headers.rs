@@ -1,16 +1,23 @@
 //! Headers that a vault or a site adds to those of the content.
 
-use std::sync::Arc;
+use std::{
+    borrow::Cow,
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use http::{
     HeaderMap, HeaderName, HeaderValue,
-    header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
+    header::{
+        CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, LAST_MODIFIED, REFERRER_POLICY,
+    },
 };
 use wcdn_daemon::fair::OwnerKey;
 
 use crate::{
     content::{
-        coding::Coding, etag, media_type::MediaType, owner_headers::X_QUILT_PATCH_IDENTIFIER,
+        coding::Coding, etag, last_modified::LastModified, media_type::MediaType,
+        owner_headers::X_QUILT_PATCH_IDENTIFIER,
     },
     hosting::WalrusFile,
     names::{FileVersion, VaultSettings},
@@ -33,10 +40,24 @@ pub(super) struct NamedHeaders {
     pub(super) cache_control: HeaderValue,
     /// Opaque `ETag` that replaces the content's own, if the vault is not public or a site sets headers.
     pub(super) opaque_etag: Option<Box<HeaderValue>>,
+    /// Whether the bytes are sent with the version's `ETag` rather than their own.
+    pub(super) is_trusted: bool,
+    pub(super) date: DateSource,
+    /// False for unverified bytes, which a date must not validate later.
+    pub(super) sends_date: bool,
     pub(super) sandbox: Option<&'static str>,
     pub(super) allows_compression: bool,
     pub(super) is_signed_url: bool,
     pub(super) overrides: Option<Arc<HeaderOverrides>>,
+}
+
+/// The origin of a response's `Last-Modified`.
+#[derive(Debug, Clone)]
+pub(super) enum DateSource {
+    None,
+    File,
+    /// The route of a site's host name, which changes with every deploy and rollback.
+    Route(Arc<VaultSettings>),
 }
 
 /// The file that a response describes.
@@ -112,6 +133,9 @@ impl NamedHeaders {
             file: ServedFile::WalrusSite(file, None),
             cache_control,
             opaque_etag: None,
+            is_trusted: true,
+            date: DateSource::None,
+            sends_date: false,
             sandbox: None,
             is_signed_url: false,
             overrides: None,
@@ -131,8 +155,40 @@ impl NamedHeaders {
     /// Returns the quoted `ETag`, or an empty value if there is none.
     pub(super) fn validator<'t>(&'t self, content_etag: &'t HeaderValue) -> &'t HeaderValue {
         match &self.file {
-            ServedFile::Vault(..) => self.opaque_etag.as_deref().unwrap_or(content_etag),
+            ServedFile::Vault(file, _) => match &self.opaque_etag {
+                Some(etag) => etag,
+                None if self.is_trusted => file.etag(),
+                None => content_etag,
+            },
             ServedFile::WalrusSite(file, coding) => file.headers.etag(*coding),
+        }
+    }
+
+    /// Returns the time at which the version became current.
+    pub(super) fn last_modified(&self) -> Option<&LastModified> {
+        match (&self.date, &self.file) {
+            (DateSource::Route(site), _) => site.route_last_modified(),
+            (DateSource::File, ServedFile::Vault(file, _)) => file.last_modified(),
+            _ => None,
+        }
+    }
+
+    /// Returns the `Last-Modified` header. Rapid writes move the date ahead of the clock, but the header must not be in the future
+    /// (RFC 9110 §8.8.2.1).
+    pub(super) fn last_modified_header(&self, now: SystemTime) -> Option<Cow<'_, HeaderValue>> {
+        let date = self.last_modified().filter(|_| self.sends_date)?;
+        let now_s = now.duration_since(UNIX_EPOCH).ok()?.as_secs();
+        if date.seconds() <= now_s {
+            return Some(Cow::Borrowed(date.header()));
+        }
+        Some(Cow::Owned(LastModified::new(now_s).header().clone()))
+    }
+
+    /// Sets `Cache-Control` and `Last-Modified`.
+    pub(super) fn insert_cache_headers(&self, headers: &mut HeaderMap) {
+        headers.insert(CACHE_CONTROL, self.cache_control.clone());
+        if let Some(date) = self.last_modified_header(SystemTime::now()) {
+            headers.insert(LAST_MODIFIED, date.into_owned());
         }
     }
 
@@ -166,6 +222,10 @@ impl NamedHeaders {
             *variant = Some(coding);
         } else if let Some(etag) = &mut self.opaque_etag {
             **etag = etag::variant_etag(etag, coding);
+        } else if let ServedFile::Vault(file, _) = &self.file
+            && self.is_trusted
+        {
+            self.opaque_etag = Some(Box::new(etag::variant_etag(file.etag(), coding)));
         }
     }
 

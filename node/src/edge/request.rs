@@ -4,7 +4,7 @@ use std::{net::IpAddr, ops::Range, sync::Arc};
 
 use http::{
     HeaderMap, HeaderName, Method,
-    header::{IF_MATCH, IF_NONE_MATCH, IF_RANGE, RANGE},
+    header::{IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, RANGE},
     request::Parts,
     uri::{Authority, PathAndQuery},
 };
@@ -20,7 +20,8 @@ use crate::{
 };
 
 /// Headers that make a request conditional or partial.
-const CONDITIONS: [HeaderName; 4] = [IF_MATCH, IF_NONE_MATCH, IF_RANGE, RANGE];
+const CONDITIONS: [HeaderName; 6] =
+    [IF_MATCH, IF_NONE_MATCH, IF_MODIFIED_SINCE, IF_UNMODIFIED_SINCE, IF_RANGE, RANGE];
 
 /// A request and its client. Admission sets the fields that depend on the host and the path.
 pub(super) struct Request {

@@ -143,7 +143,7 @@ impl ResponseHeaders {
             headers.insert(AGE, HeaderValue::from(facts.about.age()));
         }
         if let Some(terms) = &facts.terms {
-            headers.insert(CACHE_CONTROL, terms.cache_control().clone());
+            terms.insert_cache_headers(&mut headers);
             // The edge's default `Vary`, HSTS and CORS headers would otherwise replace the site's in the client's cache.
             terms.apply_overrides(&mut headers);
         }
@@ -170,7 +170,7 @@ impl ResponseHeaders {
         let Template { lines, before_last, .. } = self.template(hit);
         let (mut etag, mut media, mut sandbox) =
             (hit.entry.etag(), &hit.entry.record().media, Some(SANDBOX));
-        let mut age = hit.entry.age_at(now).as_secs();
+        let age = if hit.terms.is_some() { 0 } else { hit.entry.age_at(now).as_secs() };
         match &hit.terms {
             None => to.extend_from_slice(lines),
             Some(terms) => {
@@ -179,8 +179,12 @@ impl ResponseHeaders {
                 if let Some(policy) = terms.referrer_policy() {
                     line(to, &REFERRER_POLICY, policy.as_bytes());
                 }
+                if let Some(date) = terms.last_modified_header(now) {
+                    line(to, "last-modified", date.as_bytes());
+                }
                 terms.write_additional_headers(to);
-                (etag, sandbox, age) = (terms.validator(etag), terms.sandbox(), 0);
+                etag = terms.validator(etag);
+                sandbox = terms.sandbox();
                 media = terms.media().unwrap_or(media);
             }
         }
@@ -253,13 +257,13 @@ fn common(
 
 /// What is said of one body. Where a name leads to it, that it does so is the news, so the age is that of this answer.
 fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeaders>) {
-    let (mut etag, mut media, mut sandbox, mut age) =
-        (about.etag(), about.media(), Some(SANDBOX), about.age());
+    let (mut etag, mut media, mut sandbox) = (about.etag(), about.media(), Some(SANDBOX));
+    let age = if terms.is_some() { 0 } else { about.age() };
     if let Some(terms) = terms {
-        headers.insert(CACHE_CONTROL, terms.cache_control().clone());
+        terms.insert_cache_headers(headers);
         headers.extend(terms.referrer_policy().map(|policy| (REFERRER_POLICY, policy)));
         (etag, media) = (terms.validator(etag), terms.media().or(media));
-        (sandbox, age) = (terms.sandbox(), 0);
+        sandbox = terms.sandbox();
     }
     match etag.is_empty() {
         false => headers.insert(ETAG, etag.clone()),

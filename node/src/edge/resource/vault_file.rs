@@ -2,18 +2,14 @@
 
 use std::sync::Arc;
 
-use http::{
-    HeaderMap, HeaderValue, StatusCode,
-    header::{CACHE_CONTROL, IF_MATCH, IF_NONE_MATCH, IF_RANGE},
-};
-use wcdn_types::ContentId;
+use http::{HeaderMap, HeaderValue, StatusCode, header::CACHE_CONTROL};
 
 use super::{overrides, stored_headers::stricter_cache_control};
 use crate::{
     content::etag,
     edge::{
         authorize::vault::{FileAccess, ResponseAudience},
-        named_headers::{HeaderOverrides, NamedHeaders, ServedFile},
+        named_headers::{DateSource, HeaderOverrides, NamedHeaders, ServedFile},
         response::Facts,
         response_headers::SANDBOX,
     },
@@ -32,8 +28,8 @@ pub(in crate::edge) struct VaultFile {
     pub(in crate::edge) access: FileAccess,
     pub(in crate::edge) is_signed_url: bool,
     pub(in crate::edge) overrides: Option<Arc<HeaderOverrides>>,
-    /// The ID that the `ETag` is derived from, if it is not that of the cached bytes.
-    pub(in crate::edge) etag_id: Option<ContentId>,
+    /// False if the path can later select an older file, whose date would then validate this one.
+    pub(in crate::edge) has_date: bool,
 }
 
 /// Key derivation context for `ETag` values that do not reveal the content ID.
@@ -45,13 +41,11 @@ const SITE_SANDBOX_CSP: &str = "sandbox allow-scripts allow-forms allow-modals a
      allow-popups-to-escape-sandbox allow-downloads";
 
 impl VaultFile {
-    /// Returns the `ETag` to send, given the content's own `ETag`.
+    /// Returns the `ETag` to send, given the version's or the unverified content's `ETag`.
     ///
     /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
     /// All edges derive the same value, because they receive the same secret from control planes.
     fn response_etag(&self, names: &NameCache, content_etag: &HeaderValue) -> HeaderValue {
-        let replaced = self.etag_id.as_ref().map(etag::etag);
-        let content_etag = replaced.as_ref().unwrap_or(content_etag);
         match self.access.audience() {
             ResponseAudience::Public => match self.site_headers() {
                 Some(headers) => etag::with_metadata_suffix(content_etag, fingerprint(headers)),
@@ -69,29 +63,6 @@ impl VaultFile {
                 etag::etag(&hasher.finalize().to_hex())
             }
         }
-    }
-
-    /// Uses the `ETag` that the version had before certification, if the request's conditions contain it.
-    pub(in crate::edge) fn accept_pending_etag(&mut self, names: &NameCache, headers: &HeaderMap) {
-        let Some(id) = self
-            .file
-            .upload
-            .as_ref()
-            .map(|it| ContentId::Blob(it.id))
-            .filter(|id| *id != self.file.content)
-        else {
-            return;
-        };
-        let etag = self.response_etag(names, &etag::etag(&id));
-        // The `ETag` of a compressed variant has a suffix.
-        let Some(prefix) = etag.to_str().ok().and_then(|text| text.strip_suffix('"')) else {
-            return;
-        };
-        let mut values =
-            [IF_MATCH, IF_NONE_MATCH, IF_RANGE].into_iter().flat_map(|name| headers.get_all(name));
-        self.etag_id = values
-            .any(|value| value.to_str().is_ok_and(|text| text.contains(prefix)))
-            .then_some(id);
     }
 
     /// Returns the headers that a site on its own host sets. They are part of the `ETag`, so that a deploy that changes only
@@ -120,14 +91,24 @@ impl VaultFile {
         }
     }
 
+    fn date_source(&self) -> DateSource {
+        match self.vault.route() {
+            _ if !self.has_date => DateSource::None,
+            Some(_) => DateSource::Route(Arc::clone(&self.vault)),
+            None => DateSource::File,
+        }
+    }
+
     /// Builds the headers of a response with the content that `facts` describe.
     pub(super) fn headers(&self, names: &NameCache, facts: &Facts) -> NamedHeaders {
         let is_verified = facts.result.level().is_verified();
-        let has_own_etag = self.access.audience() != ResponseAudience::Public
-            || self.etag_id.is_some()
-            || self.site_headers().is_some();
-        let opaque_etag =
-            has_own_etag.then(|| Box::new(self.response_etag(names, facts.about.etag())));
+        let content_etag = facts.about.etag();
+        // An edge with verification turned off also gives unverified bytes their ID as the `ETag`.
+        let is_trusted = is_verified || *content_etag == etag::etag(&self.file.content);
+        let base_etag = if is_trusted { self.file.etag() } else { content_etag };
+        let has_own_etag =
+            self.access.audience() != ResponseAudience::Public || self.site_headers().is_some();
+        let opaque_etag = has_own_etag.then(|| Box::new(self.response_etag(names, base_etag)));
         let overrides =
             overrides::checked_against(self.overrides.clone(), &self.file, &facts.about);
         let sandbox = match self.vault.route() {
@@ -140,6 +121,10 @@ impl VaultFile {
             file: ServedFile::Vault(Arc::clone(&self.file), self.vault.owner()),
             cache_control: self.cache_control(names, is_verified),
             opaque_etag,
+            is_trusted,
+            date: self.date_source(),
+            // Without a media type, no bytes were read, as for HEAD.
+            sends_date: is_trusted || facts.about.media().is_none(),
             sandbox,
             allows_compression: self.vault.compresses()
                 && overrides.as_deref().is_none_or(HeaderOverrides::allow_compression),

@@ -125,6 +125,7 @@ pub(super) fn route_hosted_request(
                 status,
                 overrides,
                 is_fallback: is_substitute,
+                has_date: true,
             })
         }
         Selection::Redirect { to, status } => authorized.redirect(&to, status, access.audience()),

@@ -36,6 +36,8 @@ pub(super) struct SelectedFile {
     pub(super) overrides: Option<Box<HeaderOverrides>>,
     /// Whether it is the target of a rewrite or a 404 page.
     pub(super) is_fallback: bool,
+    /// See [`VaultFile::has_date`].
+    pub(super) has_date: bool,
 }
 
 impl AuthorizedRequest<'_> {
@@ -54,6 +56,7 @@ impl AuthorizedRequest<'_> {
                 status: StatusCode::OK,
                 overrides: None,
                 is_fallback: false,
+                has_date: true,
             }),
             NameResolution::NotFound => Err(ServeError::nameless()),
             NameResolution::Unknown => Ok(self.lookup_paths(vec![name.to_owned()])),
@@ -70,7 +73,7 @@ impl AuthorizedRequest<'_> {
         selected: SelectedFile,
     ) -> Result<ResolutionStep, ServeError> {
         let Self { named_request, vault, .. } = self;
-        let SelectedFile { file, access, status, overrides, is_fallback } = selected;
+        let SelectedFile { file, access, status, overrides, is_fallback, has_date } = selected;
         // On a site's host name, the query belongs to the site's own pages.
         let query = named_request.query_string().filter(|_| named_request.request.site.is_none());
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
@@ -107,7 +110,7 @@ impl AuthorizedRequest<'_> {
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
-        let mut resolved = VaultFile {
+        let resolved = VaultFile {
             vault,
             file,
             key,
@@ -115,11 +118,8 @@ impl AuthorizedRequest<'_> {
             access,
             is_signed_url,
             overrides: overrides.map(Arc::from),
-            etag_id: None,
+            has_date: has_date && status == StatusCode::OK,
         };
-        if named_request.request.has_conditions {
-            resolved.accept_pending_etag(&named_request.edge.names, &named_request.request.headers);
-        }
         let resource = Resource { identity, kind: ResourceKind::Vault(resolved) };
         Ok(ResolutionStep::Done(Resolution::Resource(resource)))
     }

@@ -94,6 +94,7 @@ pub(super) fn route_site_request(
                     status,
                     overrides,
                     is_fallback: search.is_fallback(),
+                    has_date: matches!(name.strip_prefix(&**path), Some("" | "index.html")),
                 });
             }
             Step::Redirect { to, status } => return authorized.redirect(&to, status, audience),

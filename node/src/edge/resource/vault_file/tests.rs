@@ -19,7 +19,7 @@ use crate::{
     site::Rules,
 };
 
-const BLOB: &str = "\"blob\"";
+const BLOB: &str = "\"AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE\"";
 
 fn names() -> NameCache {
     let log = Log::none();
@@ -51,7 +51,7 @@ fn lead(admitted: ResponseAudience, site: bool, said: Option<Box<HeaderOverrides
         access: FileAccess::for_test(admitted),
         is_signed_url: false,
         overrides: said.map(Arc::from),
-        etag_id: None,
+        has_date: true,
         key: None,
     }
 }
@@ -122,7 +122,7 @@ fn signed_url_is_not_leaked_as_a_referrer() {
 fn temporary_access_does_not_reveal_the_content_id() {
     let (fields, lines) = said(lead(ResponseAudience::PrivateUntil(0), false, None));
     assert_eq!(fields[CACHE_CONTROL], "private, max-age=0, must-revalidate");
-    assert!(!lines.unwrap().contains("blob"));
+    assert!(!lines.unwrap().contains(BLOB.trim_matches('"')));
     let etag = |vault: &str, of_bytes| {
         let told = NamedVault { id: vault.to_owned(), ..NamedVault::default() };
         let vault = Arc::new(VaultSettings::new(told).unwrap());
