@@ -136,7 +136,7 @@ pub fn start(
     let context = (&metrics, &access_log, &log, &peering, view);
     let edge = assemble(&config, &secrets, context, work.clone(), cut.clone())
         .map_err(system("the worker threads"))?;
-    let edge = Arc::new(edge);
+    let edge = Arc::new_cyclic(|this| Edge { this: this.clone(), ..edge });
     let tls_transport = listeners.tls.as_ref().map(|_| tls::transport(&edge, &secrets));
     let tls_transport = tls_transport.transpose().map_err(system("the TLS port"))?;
     let following = follow::start(
@@ -306,6 +306,7 @@ fn assemble(
         cores: quilt::QuiltReadContext::new_cpu_semaphore(),
     };
     Ok(Edge {
+        this: std::sync::Weak::new(),
         quilts: Quilts::new(quilts),
         pending: Arc::new(PendingFiles::new(
             Arc::clone(&cache),

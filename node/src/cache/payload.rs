@@ -100,6 +100,16 @@ impl PayloadSource {
         Self::Stream(Box::pin(contents), Box::new(Self::Empty))
     }
 
+    /// Returns the number of bytes that are available without polling a stream.
+    pub(crate) fn buffered_len(&self) -> u64 {
+        match self {
+            Self::Bytes(bytes) | Self::Reserved(bytes, _) => bytes.len() as u64,
+            Self::Entry(_, range) => range.end - range.start,
+            Self::Stream(_, current) => current.buffered_len(),
+            Self::Empty => 0,
+        }
+    }
+
     /// Waits for the next chunk, and returns it as a payload with the same memory reservation.
     pub(crate) async fn next_part(&mut self) -> Result<Option<Self>, Arc<FillError>> {
         let chunk = std::future::poll_fn(|cx| self.poll_chunk(usize::MAX, cx)).await.transpose()?;

@@ -43,6 +43,8 @@ const MAX_TURNED_AWAY: usize = 64;
 /// Everything a request can reach.
 #[derive(Debug)]
 pub struct Edge {
+    /// A handle for response bodies that open another source later.
+    pub(crate) this: std::sync::Weak<Self>,
     pub(crate) cache: Arc<Cache>,
     /// Brotli and gzip variants of cached entries.
     pub(crate) compressor: Compressor,

@@ -16,6 +16,7 @@ pub(super) mod rule_file;
 mod site_file;
 mod slices;
 pub(super) mod source;
+mod upload_reader;
 mod walrus;
 
 use self::{

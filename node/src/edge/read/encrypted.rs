@@ -71,7 +71,7 @@ pub(super) fn lookup_copy(edge: &Edge, file: &FileVersion) -> Lookup {
 /// One request's access to an encrypted version. Its methods return `None` if a pending version no longer exists.
 pub(super) struct EncryptedFile<'a> {
     pub(super) request: &'a ReadRequest<'a>,
-    pub(super) file: &'a FileVersion,
+    pub(super) file: &'a Arc<FileVersion>,
     pub(super) key: &'a DecryptionKey,
     pub(super) owner: OwnerKey,
 }

@@ -2,13 +2,15 @@
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
-use futures_util::{StreamExt as _, stream};
 use wcdn_daemon::fair::OwnerKey;
-use wcdn_types::chunks::{CHUNK_BYTES, chunk_range};
+use wcdn_types::chunks::CHUNK_BYTES;
 
-use super::source::{ByteSource, Content, RangeReader, ReadRequest};
+use super::{
+    source::{ByteSource, Content, ReadRequest},
+    upload_reader::{UploadReader, chunk_indexes},
+};
 use crate::{
-    cache::{Lookup, fill::error::FillError, payload::PayloadSource},
+    cache::Lookup,
     content::{ServedFrom, media_type::MediaType},
     edge::{
         error::ServeError,
@@ -22,9 +24,6 @@ use crate::{
 /// Age up to which chunks are used for a certified file. The file then moves to the other cache tiers, like any other.
 const MAX_REUSE_AGE: Duration = Duration::from_secs(600);
 
-/// Number of chunks that one response reads at a time.
-const READ_AHEAD_CHUNKS: usize = 4;
-
 /// Ignores what aggregators reported about a pending version, which they do not know yet.
 pub(super) fn trusted(file: &FileVersion, cached: Lookup) -> Lookup {
     match &cached {
@@ -37,7 +36,7 @@ pub(super) fn trusted(file: &FileVersion, cached: Lookup) -> Lookup {
 /// Returns the body if every requested chunk is in memory.
 pub(super) fn find_cached(
     read: &ReadRequest<'_>,
-    file: &FileVersion,
+    file: &Arc<FileVersion>,
     owner: OwnerKey,
 ) -> Option<Content> {
     let edge = read.edge;
@@ -51,16 +50,20 @@ pub(super) fn find_cached(
         .map(|index| edge.pending.cached(upload.id, Some(index)).filter(is_usable));
     let first = chunks.next()??;
     let reader = || edge.pending.reader(file, owner);
-    chunks.all(|chunk| chunk.is_some()).then(|| content_of(file, first, ServedFrom::Memory, reader))
+    chunks
+        .all(|chunk| chunk.is_some())
+        .then(|| content_of(read, file, first, ServedFrom::Memory, reader))
 }
 
-/// Reads the first requested chunk of a pending file. Returns `None`, and marks the version, if it no longer exists.
+/// Reads the first requested chunk of a pending file. Returns `None`, and marks the version, if it is no longer pending.
 pub(super) async fn open(
     read: &ReadRequest<'_>,
-    file: &FileVersion,
+    file: &Arc<FileVersion>,
     owner: OwnerKey,
 ) -> Result<Option<Content>, ServeError> {
     let edge = read.edge;
+    // Certification may happen while the first chunk is read.
+    edge.names.watch_certification(file);
     let mut reader =
         edge.pending.reader(file, owner).ok_or_else(ServeError::pending_unavailable)?;
     let chunks = requested_chunks(read, reader.upload.size);
@@ -74,38 +77,20 @@ pub(super) async fn open(
         .inspect(|charge| charge.spend())
         .map(Arc::new);
     match reader.chunk(first).await {
-        Ok((entry, source)) => Ok(Some(content_of(file, entry, source, || Some(reader)))),
+        Ok((entry, source)) => Ok(Some(content_of(read, file, entry, source, || Some(reader)))),
         Err(PendingError::Gone) => {
             file.mark_gone();
             Ok(None)
         }
+        // The name now resolves to the copy on Walrus.
+        Err(PendingError::Unavailable) if file.certified_as().is_some() => Ok(None),
         Err(PendingError::Unavailable) => Err(ServeError::pending_unavailable()),
     }
 }
 
-impl RangeReader for PendingReader {
-    fn read(&mut self, range: Range<u64>) -> PayloadSource {
-        stream_chunks(self.clone(), range)
-    }
-}
-
-/// Streams a range chunk by chunk.
-fn stream_chunks(reader: PendingReader, range: Range<u64>) -> PayloadSource {
-    let reads = stream::iter(chunk_indexes(&range)).map(move |index| {
-        let (reader, Range { start, end }) =
-            (reader.clone(), chunk_range(reader.upload.size, index));
-        let within = range.start.saturating_sub(start)..range.end.min(end) - start;
-        async move {
-            let (entry, _) =
-                reader.chunk(index).await.map_err(|_| Arc::new(FillError::Abandoned))?;
-            Ok(PayloadSource::Entry(entry, within))
-        }
-    });
-    PayloadSource::from_payload_stream(reads.buffered(READ_AHEAD_CHUNKS))
-}
-
 fn content_of(
-    file: &FileVersion,
+    read: &ReadRequest<'_>,
+    file: &Arc<FileVersion>,
     chunk: Arc<Entry>,
     source: ServedFrom,
     reader: impl FnOnce() -> Option<PendingReader>,
@@ -125,7 +110,7 @@ fn content_of(
             id,
             facts: Facts::of_id(about, result, source),
             length,
-            source: ByteSource::stream(reader),
+            source: ByteSource::stream(UploadReader::new(read, file, reader)),
         };
     }
     Content::entry(id, chunk, result, source)
@@ -133,10 +118,4 @@ fn content_of(
 
 fn requested_chunks(read: &ReadRequest<'_>, size: u64) -> Range<u32> {
     chunk_indexes(&read.bytes.span(size).unwrap_or_default())
-}
-
-/// Returns the chunks that a range touches: at least one.
-fn chunk_indexes(range: &Range<u64>) -> Range<u32> {
-    let index = |offset: u64| u32::try_from(offset / CHUNK_BYTES).unwrap_or(u32::MAX - 1);
-    index(range.start)..index(range.end.saturating_sub(1)) + 1
 }

@@ -24,7 +24,7 @@ use crate::{
 pub(in crate::edge) async fn read_rule_file(
     edge: &Edge,
     request: &Request,
-    file: &FileVersion,
+    file: &Arc<FileVersion>,
     key: Option<&DecryptionKey>,
     owner: OwnerKey,
 ) -> Result<Vec<u8>, ServeError> {
