@@ -1,7 +1,15 @@
-//! What viewers meet: connections, what a request must pass, and the response it gets.
+//! The path of a viewer's request.
 //!
-//! `accept → protocol_detection → connection → admission → serve → (range, conditions) → response`. The pure parts
-//! ([`path`], [`range`], `conditions`) know no socket, clock or lock.
+//! The `wcdn-transport` crate passes each request to `pipeline`, which runs these stages:
+//!
+//! | Stage | Result | Add here |
+//! |---|---|---|
+//! | `resolve` | A `resource`, a generated response or an error | A kind of URL |
+//! | `authorize` | Proof that the client may have the resource | An access rule |
+//! | `read` | Content whose byte ranges can be read | A byte source |
+//! | `respond` | The status, headers and body | A condition or an encoding |
+//!
+//! Imports go one way: `pipeline` → `resolve` and `respond` → `read` → `resource` → `authorize` → shared types and parsers.
 
 mod accept;
 mod acme_challenge;

@@ -235,6 +235,40 @@ fn files_of_the_cli_have_no_import_cycles() {
 }
 
 #[test]
+fn files_of_the_edge_have_no_import_cycles() {
+    let mut uses = file_uses(&resolve_reexports(&imports("node")));
+    uses.retain(|file, _| file.starts_with("edge::"));
+    assert_no_file_cycles("node", uses);
+}
+
+#[test]
+fn stages_of_the_edge_import_in_one_direction() {
+    // Modules that are not listed are shared types, below all of these.
+    let layers: [&[&str]; 8] = [
+        &["authorize"],
+        &["resource"],
+        &["read", "reply"],
+        &["admission"],
+        &["resolve", "respond"],
+        &["pipeline"],
+        &["dry_run", "server"],
+        &["old_names"],
+    ];
+    let layer = |module: &str| layers.iter().position(|layer| layer.contains(&module));
+    let module = |path: &ItemPath| path.get(1).filter(|_| path[0] == "edge").cloned();
+    let mut unseen = layers.concat();
+    for (file, paths) in resolve_reexports(&imports("node")) {
+        let Some(importer) = module(&file) else { continue };
+        unseen.retain(|name| *name != importer);
+        for imported in paths.iter().filter_map(module).filter(|it| *it != importer) {
+            let is_below = layer(&imported).is_none() || layer(&imported) < layer(&importer);
+            assert!(is_below, "{} must not import {imported}", file.join("::"));
+        }
+    }
+    assert!(unseen.is_empty(), "these modules no longer exist: {unseen:?}");
+}
+
+#[test]
 fn files_of_the_tusky_and_ipfs_simulators_have_no_import_cycles() {
     for simulator in ["tusky", "ipfs"] {
         let mut uses = file_uses(&resolve_reexports(&imports("dev")));
