@@ -17,7 +17,7 @@ pub(super) struct NamedUrlPath<'a> {
     pub(super) link: Option<Cow<'a, str>>,
     /// The vault's ID or name.
     pub(super) vault: Cow<'a, str>,
-    /// The path within the vault, in Unicode NFC. A folder ends with "/" and the root is empty. `None` if no slash
+    /// The path within the vault, in Unicode NFC and without "." segments. A folder ends with "/" and the root is empty. `None` if no slash
     /// follows the vault.
     pub(super) name: Option<Cow<'a, str>>,
     /// The raw path up to and including the vault.
@@ -50,8 +50,7 @@ impl<'a> NamedUrlPath<'a> {
         if vault.is_empty() || vault.contains('/') || vault.len() > MAX_NAME_LEN {
             return Err(PathError::Unknown);
         }
-        let name = name.map(percent_decode_segment).transpose()?;
-        name.iter().try_for_each(|name| validate_name(name))?;
+        let name = name.map(parse_name).transpose()?;
         Ok(Self { link, vault, name, base })
     }
 
@@ -60,8 +59,7 @@ impl<'a> NamedUrlPath<'a> {
     /// # Errors
     /// As for [`Self::parse`].
     pub(super) fn on_site_host(lookup_name: &'a str, path: &'a str) -> Result<Self, PathError> {
-        let name = percent_decode_segment(path.strip_prefix('/').ok_or(PathError::Unknown)?)?;
-        validate_name(&name)?;
+        let name = parse_name(path.strip_prefix('/').ok_or(PathError::Unknown)?)?;
         let name = wcdn_site::merge_slashes(name);
         Ok(Self { link: None, vault: lookup_name.into(), name: Some(name), base: "" })
     }
@@ -99,6 +97,28 @@ pub(super) fn version_from_query(query: Option<&str>) -> Option<u32> {
     })
 }
 
+/// Decodes, normalizes and validates a file or folder name. Signatures, passwords and lookups all use the result.
+fn parse_name(raw: &str) -> Result<Cow<'_, str>, PathError> {
+    if is_plain(raw) {
+        return Ok(raw.into());
+    }
+    let name = wcdn_site::remove_dot_segments(percent_decode_segment(raw)?);
+    validate_name(&name)?;
+    Ok(name)
+}
+
+/// Returns whether a name is valid as it is. Most names are, and need only this one pass.
+fn is_plain(name: &str) -> bool {
+    let mut previous = b'/';
+    for byte in name.bytes() {
+        if !byte.is_ascii_graphic() || byte == b'%' || (previous == b'/' && byte == b'.') {
+            return false;
+        }
+        previous = byte;
+    }
+    name.len() <= MAX_NAME_LEN
+}
+
 fn percent_decode_segment(text: &str) -> Result<Cow<'_, str>, PathError> {
     if !text.contains('%') {
         return Ok(normalize_nfc(text));
@@ -108,9 +128,9 @@ fn percent_decode_segment(text: &str) -> Result<Cow<'_, str>, PathError> {
     Ok(normalize_nfc(&text).into_owned().into())
 }
 
-/// Error for a name with an empty, "." or ".." segment.
+/// Error for a name with an empty or ".." segment.
 pub(super) const INVALID_SEGMENT_ERROR: PathError =
-    PathError::Identifier("has a path segment that is empty, \".\" or \"..\"");
+    PathError::Identifier("has a path segment that is empty or \"..\"");
 
 /// Returns whether a segment is empty, as in "a//b". No file has such a name, but a website can still serve its
 /// fallback page.
@@ -131,7 +151,7 @@ fn validate_name(name: &str) -> Result<(), PathError> {
     if name.chars().any(char::is_control) {
         return Err(PathError::Identifier("contains control characters"));
     }
-    match name.split('/').any(|part| matches!(part, "." | "..")) {
+    match name.split('/').any(|part| part == "..") {
         true => Err(INVALID_SEGMENT_ERROR),
         false => Ok(()),
     }
@@ -174,7 +194,7 @@ mod tests {
             assert_eq!(NamedUrlPath::parse(path), Err(PathError::Unknown), "{path}");
         }
         let long = "x".repeat(MAX_NAME_LEN + 1);
-        for name in ["../a", "a/..", "a/../", "a/%2e%2E/b", "./a", "a%0Ab", "%FF", &long] {
+        for name in ["../a", "a/..", "a/../", "a/%2e%2E/b", "./../a", "a%0Ab", "%FF", &long] {
             let read = NamedUrlPath::parse(&format!("/cdn/n/v/{name}")).map(drop);
             assert!(matches!(read, Err(PathError::Identifier(_))), "{name}");
         }
@@ -189,6 +209,26 @@ mod tests {
             let path = format!("/cdn/n/v/{name}");
             let read = NamedUrlPath::parse(&path).unwrap();
             assert_eq!(has_empty_segment(read.name()), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn dot_segments_are_removed_from_named_signed_and_site_urls() {
+        for (raw, expected) in [
+            ("./Packages", "Packages"),
+            ("a/././b", "a/b"),
+            ("a%2F%2e/b", "a/b"),
+            ("a/.", "a/"),
+            (".", ""),
+            (".a/b./...", ".a/b./..."),
+        ] {
+            for base in ["/cdn/n/v", "/cdn/l/1~1~f~x/v"] {
+                let path = format!("{base}/{raw}");
+                let parsed = NamedUrlPath::parse(&path).unwrap();
+                assert_eq!((parsed.base, parsed.name()), (base, expected));
+            }
+            let path = format!("/{raw}");
+            assert_eq!(NamedUrlPath::on_site_host("/blog", &path).unwrap().name(), expected);
         }
     }
 
@@ -245,7 +285,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_name_is_the_same_however_it_is_encoded(name in "[^/\\p{C}]{1,20}(/[^/\\p{C}]{1,20})?") {
-            prop_assume!(validate_name(&name).is_ok());
+            prop_assume!(validate_name(&name).is_ok() && name.split('/').all(|part| part != "."));
             let encoded: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
             let path = format!("/cdn/n/v/{encoded}");
             let read = NamedUrlPath::parse(&path).unwrap();

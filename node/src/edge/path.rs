@@ -114,13 +114,16 @@ pub fn parse(path: &str) -> Result<Target, PathError> {
 /// `{blob}`, `{patch}`, or `{quilt}/{name}`, where the name may have slashes of its own; or behind `n/` and `l/` a name in
 /// a vault. What begins with a CID, which no id of Walrus looks like, is of IPFS.
 fn cdn(rest: &str) -> Result<Target, PathError> {
+    // This comes first, so that a named hit does not pay for a failed attempt to parse a CID.
+    if let [b'n' | b'l', b'/', ..] = rest.as_bytes() {
+        return Ok(Target::Named);
+    }
     let segments = rest.split_once('/');
     let id = id_in(segments.map_or(rest, |(first, _)| first));
     if Cid::is_cid_path_segment(&id) {
         return Ok(Target::Ipfs);
     }
     match segments {
-        Some(("n" | "l", _)) => Ok(Target::Named),
         None if id.len() == QuiltPatchId::TEXT_LEN => Ok(Target::Patch(id.parse()?)),
         None => Ok(Target::Blob(id.parse()?)),
         Some((_, "")) => Err(PathError::Unknown),

@@ -200,3 +200,21 @@ async fn a_website_has_pages_and_rules_that_change_with_their_files() {
     assert_eq!((reply.status, reply.header("location")), (301, "https://example.com/"));
     assert_eq!(get("/gone").await.status, 404);
 }
+
+#[tokio::test]
+async fn a_cached_404_is_rechecked_before_the_event_of_a_write_arrives() {
+    for is_website in [false, true] {
+        let scene = Scene::new().await;
+        scene.has_vault(Access::Public, Vec::new());
+        scene.control_plane.said(|said| said.vault.as_mut().unwrap().site = is_website);
+        let node = scene.ready().await;
+        let path = format!("/cdn/n/{VAULT}/./simple/demo/");
+        assert_eq!(viewer::get(node.edge(), &path).await.status, 404);
+
+        let page = name("simple/demo/.wcdn-index", file(scene.store("page"), 1, "text/html"));
+        scene.control_plane.said(|said| said.names.push(page));
+        // On a busy host, the recheck can outlast its request. No event is ever sent.
+        let is_served = async || viewer::get(node.edge(), &path).await.status == 200;
+        eventually("the edge serves the page", is_served).await;
+    }
+}

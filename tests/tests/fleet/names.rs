@@ -204,7 +204,9 @@ async fn reported_named_url_works_for_any_file_name() {
         assert_leads(&fleet, &format!("{vault}/{name}"), "content").await;
     }
     changed(&fleet, &owner, (Method::PATCH, &file), &json!({"name": "a/b.txt"})).await;
-    assert_leads(&fleet, &format!("{vault}/a%2Fb.txt"), "content").await;
+    for name in ["a%2Fb.txt", "./a/%2e/b.txt"] {
+        assert_leads(&fleet, &format!("{vault}/{name}"), "content").await;
+    }
 
     for name in ["", "a\nb", "../a", "a//b", "a/"] {
         let asked = json!({"name": name}).to_string();

@@ -116,6 +116,9 @@ impl<'a> NamedUrl<'a> {
                     return Ok(());
                 }
                 ResolutionStep::Lookup(query) => self.look_up(query).await?,
+                ResolutionStep::Recheck(query) => {
+                    self.named.url.view.recheck(query, request.account()).await;
+                }
                 ResolutionStep::CheckPassword(check) => {
                     check.wait().await.map_err(|error| password::deny(edge, error))?;
                 }
@@ -144,8 +147,14 @@ impl<'a> NamedUrl<'a> {
 
     async fn look_up(&mut self, query: FindNamesRequest) -> Result<(), ServeError> {
         let VaultRequest { edge, request, .. } = self.named.url;
-        let charge =
-            || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
+        let charge = || {
+            // Only file names get the larger budget. The lookup of a host name can cost a read from Sui.
+            let charged = match query.paths.is_empty() {
+                true => edge.fills.charge(request.account()),
+                false => edge.fills.charge_lookup(request.account()),
+            };
+            charged.map_err(|error| ServeError::from(&error))
+        };
         let response = match edge.names.lookup_until_loaded(query.clone(), charge).await {
             Ok(response) => response,
             Err(error) => return self.fail_if_still_needed(&query, error),

@@ -6,6 +6,7 @@ use std::{
 };
 
 use wcdn_daemon::fair::OwnerKey;
+use wcdn_site::file_name_of_key;
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 
 use crate::{
@@ -33,6 +34,8 @@ pub(super) enum ResolutionStep {
     Done(Resolution),
     /// Query a control plane first.
     Lookup(FindNamesRequest),
+    /// Try to confirm a cached 404 with a control plane first.
+    Recheck(FindNamesRequest),
     /// Load the website's rules first.
     LoadRules(RuleFiles, RuleFileKeys, OwnerKey),
     /// Load the manifest with this ID first.
@@ -71,8 +74,9 @@ impl<'a> NamedUrlRequest<'a> {
     /// an API key.
     pub(super) fn initial_lookup(&self) -> FindNamesRequest {
         let mut paths = RULE_FILE_NAMES.map(str::to_owned).to_vec();
-        if is_file_name(self.path.name()) {
-            paths.push(self.path.name().to_owned());
+        let name = file_name_of_key(self.path.name());
+        if is_file_name(&name) {
+            paths.push(name.into_owned());
         }
         let key = api_key::known(self.edge, &self.request.headers);
         let key_id = key.map_or_else(String::new, |key| key.id.to_string());
@@ -90,8 +94,9 @@ impl<'a> NamedUrlRequest<'a> {
         if let Some(key) = self.view.find_content_key(encryption)? {
             return Ok(ControlFlow::Continue(Some(key)));
         }
+        let name = file_name_of_key(name);
         // An overwrite destroys the key before its event arrives. The name's new target then prevents a 404.
-        let path = (self.request.site.is_none() && is_file_name(name)).then(|| name.to_owned());
+        let path = (self.request.site.is_none() && is_file_name(&name)).then(|| name.into_owned());
         Ok(ControlFlow::Break(FindNamesRequest {
             vault: vault.id().to_owned(),
             paths: path.into_iter().collect(),

@@ -3,6 +3,7 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use http::{HeaderValue, StatusCode};
+use wcdn_site::file_name_of_key;
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 
 use super::state::{NamedUrlRequest, ResolutionStep};
@@ -14,7 +15,7 @@ use crate::{
         },
         error::ServeError,
         named_headers::HeaderOverrides,
-        named_path::{self, is_file_name},
+        named_path,
         resolve::resolver::{Generated, Resolution, redirect_response},
         resource::{Resource, ResourceKind, overrides, stored_headers, vault_file::VaultFile},
     },
@@ -43,12 +44,12 @@ pub(super) struct SelectedFile {
 impl AuthorizedRequest<'_> {
     /// Routes a request to a vault that is not a website.
     pub(super) fn route_file_request(self) -> Result<ResolutionStep, ServeError> {
-        let name = self.named_request.path.name();
+        let name = &*file_name_of_key(self.named_request.path.name());
         if named_path::has_empty_segment(name) {
             return Err(named_path::INVALID_SEGMENT_ERROR.into());
         }
         let access = self.access.to_file(self.named_request, name, false);
-        let access = access.filter(|_| is_file_name(name)).ok_or_else(ServeError::nameless)?;
+        let access = access.filter(|_| !name.is_empty()).ok_or_else(ServeError::nameless)?;
         match self.named_request.view.find_file(&self.vault, name) {
             NameResolution::Found(file) => self.into_resource(SelectedFile {
                 file,
@@ -58,9 +59,18 @@ impl AuthorizedRequest<'_> {
                 is_fallback: false,
                 has_date: true,
             }),
-            NameResolution::NotFound => Err(ServeError::nameless()),
+            NameResolution::NotFound => {
+                self.recheck_paths(vec![name.to_owned()]).ok_or_else(ServeError::nameless)
+            }
             NameResolution::Unknown => Ok(self.lookup_paths(vec![name.to_owned()])),
         }
+    }
+
+    /// Returns the step that confirms that these paths are absent, or `None` to respond with the cached 404.
+    pub(super) fn recheck_paths(&self, paths: Vec<String>) -> Option<ResolutionStep> {
+        let named = self.named_request;
+        let is_due = paths.iter().any(|path| named.view.should_recheck(path));
+        is_due.then(|| ResolutionStep::Recheck(FindNamesRequest { paths, ..named.base_lookup() }))
     }
 
     pub(super) fn lookup_paths(&self, paths: Vec<String>) -> ResolutionStep {

@@ -4,6 +4,7 @@ use std::{ops::ControlFlow, sync::Arc};
 
 use http::StatusCode;
 use wcdn_daemon::fair::OwnerKey;
+use wcdn_site::{candidate_names, file_name_of_key};
 
 use super::{
     state::{RULE_FILE_NAMES, ResolutionStep, RuleFileKeys, RuleFiles},
@@ -57,10 +58,16 @@ pub(super) fn route_site_request(
         }
         return Ok(ResolutionStep::LoadRules(files, keys, authorized.vault.owner()));
     };
-    let mut search = PathResolution::new(&rules, path, query);
+    let mut search = PathResolution::new(&rules, path, query).with_folder_objects();
     let mut last: Option<(Arc<FileVersion>, String, FileAccess)> = None;
     loop {
-        match search.next(last.is_some()) {
+        let step = search.next(last.is_some());
+        if matches!(step, Step::Nothing | Step::Serve(StatusCode::NOT_FOUND))
+            && let Some(recheck) = authorized.recheck_paths(own_file_names(path))
+        {
+            return Ok(recheck);
+        }
+        match step {
             Step::Look(name) => {
                 let access = authorized.access.to_file(named_request, &name, search.is_fallback());
                 let Some(access) = access.filter(|_| is_servable_file_name(&name)) else {
@@ -105,6 +112,16 @@ pub(super) fn route_site_request(
 
 pub(super) fn content_ids(files: &RuleFiles) -> RuleFileIds {
     files.each_ref().map(|file| file.as_ref().map(|file| (file.content, file.encryption.is_some())))
+}
+
+/// Returns the names of the files that a path selects without a rule.
+fn own_file_names(path: &str) -> Vec<String> {
+    let mut names = candidate_names(path);
+    if path.ends_with('/') {
+        names.push(file_name_of_key(path).into_owned());
+    }
+    names.retain(|name| is_servable_file_name(name));
+    names
 }
 
 fn is_servable_file_name(name: &str) -> bool {
