@@ -3,15 +3,14 @@
 //! Small files are hashed by the request. Any other file gets one background task that all requests share, and that
 //! continues when they time out or disconnect.
 
-use std::{collections::HashMap, future::poll_fn, sync::Arc, time::Duration};
+use std::{future::poll_fn, sync::Arc, time::Duration};
 
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Buf as _;
 use moka::sync::Cache;
-use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use tokio::{
-    sync::{Semaphore, watch},
+    sync::Semaphore,
     task::spawn_blocking,
     time::{Instant, timeout, timeout_at},
 };
@@ -26,6 +25,7 @@ use crate::{
     content::media_type::{self, MARKUP},
     entry::{Entry, SLICE},
     hosting::{FileSource, HashCheck},
+    single_flight::{Flight, Flights, SingleFlight},
 };
 
 /// Maximum size of content that is hashed on a request thread, in bytes.
@@ -61,7 +61,7 @@ pub(crate) struct HashChecker(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
-    running: Mutex<HashMap<FileSource, RunningCheck>>,
+    running: SingleFlight<FileSource, CheckResult, RunningCheck>,
     /// Results that outlive their requests and their manifest, so that a site update does not read large files again.
     stream_results: Cache<FileSource, HashCheck>,
     /// The BLAKE3 digest of the copy that was last rejected for each file.
@@ -76,7 +76,6 @@ type CheckResult = Result<HashCheck, ServeError>;
 
 #[derive(Debug)]
 struct RunningCheck {
-    result: watch::Receiver<Option<CheckResult>>,
     /// The ID of the site that started the check, if the content is not in memory.
     streaming_site: Option<String>,
 }
@@ -112,7 +111,7 @@ impl HashChecker {
         shutdown: CancellationToken,
     ) -> Self {
         Self(Arc::new(Shared {
-            running: Mutex::default(),
+            running: SingleFlight::new(MAX_TASKS),
             stream_results: Cache::new(MAX_RESULTS),
             rejections: Cache::builder()
                 .max_capacity(MAX_RESULTS)
@@ -139,10 +138,9 @@ impl HashChecker {
         if matches!(&input, CheckInput::Entry(entry) if entry.record().length <= MAX_INLINE_BYTES) {
             return self.0.run(source, input).await;
         }
-        let mut result =
+        let flight =
             self.join_or_spawn(source, input, site).ok_or_else(ServeError::hash_check_pending)?;
-        let finished = timeout_at(deadline, result.wait_for(Option::is_some)).await;
-        let result = finished.ok().and_then(Result::ok).and_then(|result| result.clone());
+        let result = timeout_at(deadline, flight.wait()).await.ok().flatten();
         result.unwrap_or_else(|| Err(ServeError::hash_check_pending()))
     }
 
@@ -156,27 +154,26 @@ impl HashChecker {
         self.0.rejections.get(source) == Some(digest)
     }
 
-    /// Returns a receiver for the result, or `None` if a limit is reached.
+    /// Returns a handle to the result, or `None` if a limit is reached.
     fn join_or_spawn(
         &self,
         source: FileSource,
         input: CheckInput,
         site: &CheckedSite,
-    ) -> Option<watch::Receiver<Option<CheckResult>>> {
+    ) -> Option<Flight<CheckResult, RunningCheck>> {
         let is_stream = matches!(input, CheckInput::VerifiedStream(_));
         let mut running = self.0.running.lock();
-        if let Some(check) = running.get(&source) {
-            return Some(check.result.clone());
+        if let Some(flight) = running.join(&source) {
+            return Some(flight);
         }
         if is_stream && let Some(check) = self.0.stream_results.get(&source) {
-            return Some(watch::channel(Some(Ok(check))).1);
+            return Some(Flight::finished(Ok(check), RunningCheck { streaming_site: None }));
         }
-        if running.len() >= MAX_TASKS || (is_stream && !site.may_start_stream(&running)) {
+        if is_stream && !site.may_start_stream(&running) {
             return None;
         }
         let streaming_site = is_stream.then(|| site.id.clone());
-        let (sender, receiver) = watch::channel(None);
-        running.insert(source, RunningCheck { result: receiver.clone(), streaming_site });
+        let (flight, leader) = running.start(source, RunningCheck { streaming_site })?;
         let shared = Arc::clone(&self.0);
         let task = async move {
             let result = timeout(TASK_TIMEOUT, shared.run(source, input)).await;
@@ -184,20 +181,19 @@ impl HashChecker {
             if is_stream && let Ok(check) = &result {
                 shared.stream_results.insert(source, check.clone());
             }
-            shared.running.lock().remove(&source);
-            sender.send_replace(Some(result));
+            leader.finish(result);
         };
         self.0.tasks.spawn(self.0.shutdown.clone().run_until_cancelled_owned(task));
-        Some(receiver)
+        Some(flight)
     }
 }
 
 impl CheckedSite {
-    fn may_start_stream(&self, running: &HashMap<FileSource, RunningCheck>) -> bool {
-        let sites = || running.values().filter_map(|check| check.streaming_site.as_deref());
+    fn may_start_stream(&self, running: &Flights<FileSource, CheckResult, RunningCheck>) -> bool {
+        let total = running.count(|_, check| check.streaming_site.is_some());
+        let own = running.count(|_, check| check.streaming_site.as_ref() == Some(&self.id));
         let reserved = if self.is_custom_domain { 0 } else { RESERVED_STREAMS };
-        sites().count() < MAX_STREAMS - reserved
-            && sites().filter(|id| *id == self.id).count() < MAX_STREAMS_PER_SITE
+        total < MAX_STREAMS - reserved && own < MAX_STREAMS_PER_SITE
     }
 }
 
