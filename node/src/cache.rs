@@ -39,6 +39,7 @@ use crate::{
     entry::{
         Entry, Key, Part,
         budget::{Budget, Reservation},
+        item::ItemKey,
         sendfile::share as file_share,
     },
     event_log::{Log, metrics::Tier},
@@ -131,18 +132,28 @@ impl Cache {
 
     /// What is known of `key`, now.
     pub fn lookup(&self, key: &Key) -> Lookup {
-        if let Some(entry) = self.memory.get(key).or_else(|| self.pinned.get(key))
-            && (!self.checks || entry.is_fresh(key))
-        {
-            if self.log.admits(&key.id, entry.record().token, Tier::Memory) {
-                return Lookup::Hit(entry);
-            }
-            self.remove(key);
+        if let Some(entry) = self.get_item(&ItemKey::from(*key)) {
+            return Lookup::Hit(entry);
         }
         match self.refusal_for(key) {
             Some(refusal) => Lookup::Refused(refusal.absence),
             None => Lookup::Miss,
         }
+    }
+
+    /// Returns an entry from memory, unless it has expired or was purged.
+    #[inline]
+    pub(crate) fn get_item(&self, key: &ItemKey) -> Option<Arc<Entry>> {
+        let entry = self.memory.get_item(key).or_else(|| self.pinned.get(&key.stored()?))?;
+        // Pending and decrypted data is always verified, so it does not expire.
+        if self.checks && key.stored().is_some_and(|key| !entry.is_fresh(&key)) {
+            return None;
+        }
+        if !self.log.admits(&key.id, entry.record().token, Tier::Memory) {
+            self.remove_item(key);
+            return None;
+        }
+        Some(entry)
     }
 
     /// What origins said of this id a moment ago, if they refused it and no event removed that since.
@@ -174,16 +185,21 @@ impl Cache {
 
     /// Keeps an entry that is not removed: in its place if it is pinned, and else until others need its room.
     pub fn admit(&self, key: Key, entry: Arc<Entry>) {
+        self.admit_item(key.into(), entry);
+    }
+
+    /// Like [`Self::admit`], but also accepts pending and decrypted data, which is never pinned.
+    pub(crate) fn admit_item(&self, key: ItemKey, entry: Arc<Entry>) {
         let token = entry.record().token;
         if !self.log.admits(&key.id, token, Tier::Fill) {
             return;
         }
-        if self.pin(&key, &entry) != Pinning::Held {
-            self.memory.insert(key, entry);
+        if key.stored().is_none_or(|key| self.pin(&key, &entry) != Pinning::Held) {
+            self.memory.insert_item(key, entry);
         }
         // Whoever removed it meanwhile has not found it. It would not be served, but lie there.
         if self.log.removed.covers(&key.id, token) {
-            self.remove(&key);
+            self.remove_item(&key);
         }
     }
 
@@ -229,6 +245,14 @@ impl Cache {
         }
     }
 
+    /// Like [`Self::remove`], but also removes pending and decrypted data.
+    pub(crate) fn remove_item(&self, key: &ItemKey) {
+        match key.stored() {
+            Some(stored) => self.remove(&stored),
+            None => self.memory.remove_item(key),
+        }
+    }
+
     fn unhold(&self, id: &BlobId) -> bool {
         let was_held = self.pinned.clear_place(id);
         if was_held {
@@ -267,17 +291,23 @@ impl Cache {
 
     /// Whether any part of any blob does.
     pub fn still_holds_any(&self) -> bool {
-        self.snapshot().any(|(key, entry)| self.log.removed.covers(&key.id, entry.record().token))
+        self.items().any(|(key, entry)| self.log.removed.covers(&key.id, entry.record().token))
     }
 
     /// Some blobs of which something is kept.
     pub fn some(&self, most: usize) -> Vec<BlobId> {
-        self.snapshot().map(|(key, _)| key.id).take(most).collect()
+        self.items().map(|(key, _)| key.id).take(most).collect()
     }
 
     /// The entries, one after the other; those that come or go meanwhile may be among them.
     pub fn snapshot(&self) -> impl Iterator<Item = (Key, Arc<Entry>)> + Send + '_ {
         self.memory.snapshot().chain(self.pinned.snapshot())
+    }
+
+    /// Like [`Self::snapshot`], but includes pending and decrypted data.
+    fn items(&self) -> impl Iterator<Item = (ItemKey, Arc<Entry>)> + Send + '_ {
+        let pinned = self.pinned.snapshot().map(|(key, entry)| (ItemKey::from(key), entry));
+        self.memory.items().chain(pinned)
     }
 
     /// The indexes of quilts.

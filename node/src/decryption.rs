@@ -17,21 +17,16 @@ use crate::{
         payload::PayloadSource,
     },
     content::{etag::etag, media_type},
-    entry::{Entry, Key, Level, Part, Record, SLICE, budget::Reservation},
+    entry::{Entry, Level, Record, SLICE, budget::Reservation, item::ItemKey},
     names::{DecryptedData, DecryptionKey},
+    single_flight::SingleFlight,
 };
 
-/// Returns the cache key of a decrypted copy.
-///
-/// It is a part of the ciphertext's blob, so purges remove it. No URL or peer can name it: no quilt patch ends at column 0,
-/// and the chunks of pending uploads start at column 0.
-pub(crate) fn copy_key(content: &ContentId) -> Key {
-    let start = match content {
-        ContentId::Blob(_) => u16::MAX,
-        ContentId::Patch(id) => id.start(),
-    };
-    Key { id: content.blob(), part: Part::Patch { start, end: 0 } }
-}
+/// The decrypted copies that are being built, by their ciphertext.
+pub(crate) type Decryptions = SingleFlight<ContentId>;
+
+/// Maximum number of copies that are built at the same time. Further responses are decrypted as they are sent.
+pub(crate) const MAX_CONCURRENT_COPIES: usize = 4_096;
 
 /// Builds the entry for a decrypted file. `token` is the position at which the fetch of its ciphertext began.
 pub(crate) fn new_copy(
@@ -61,9 +56,10 @@ pub(crate) fn cache_copy(
     content: ContentId,
     copy: Arc<Entry>,
 ) {
-    let (cache, cache_key) = (Arc::clone(cache), copy_key(&content));
-    cache.admit(cache_key, copy);
-    key.on_discard(DecryptedData::Body(content), move || cache.remove(&cache_key));
+    let cache = Arc::clone(cache);
+    let cache_key = ItemKey::decrypted(&content);
+    cache.admit_item(cache_key, copy);
+    key.on_discard(DecryptedData::Body(content), move || cache.remove_item(&cache_key));
 }
 
 /// Decrypts one chunk at a time. `ciphertext` must have the bytes in [`Decryptor::needed`].
@@ -105,7 +101,7 @@ async fn next_chunk(
 mod tests {
     use futures_util::TryStreamExt as _;
     use wcdn_crypto::content::{ContentKey, Encryptor};
-    use wcdn_types::{BlobId, QuiltPatchId};
+    use wcdn_types::BlobId;
 
     use super::*;
     use crate::{config, content::coding::Coding, entry::cost, event_log::Log};
@@ -136,13 +132,12 @@ mod tests {
         let cache = Cache::new(&config::Cache::default(), true, Log::none());
         let (id, body) = (BlobId::from_bytes([1; 32]), Bytes::from(vec![7; 100_000]));
         let (content, memory) = (ContentId::Blob(id), || cache.reserve(cost(100_000)).unwrap());
-        let Part::Patch { start, end } = copy_key(&content).part else { unreachable!() };
-        assert!(QuiltPatchId::new(id, start, end).is_err());
+        assert_eq!(ItemKey::decrypted(&content).stored(), None);
         let copy = new_copy(content, &body, Position::ORIGIN, memory());
         for entry in [&copy, &copy.new_variant(Coding::Gzip, &body, memory())] {
             assert!(entry.is_memory_only() && (0..8).all(|_| entry.file(&cache, 0).is_none()));
         }
-        cache.admit(copy_key(&content), Arc::new(copy));
+        cache.admit_item(ItemKey::decrypted(&content), Arc::new(copy));
         assert_eq!((cache.remove_all_of(&id), cache.budget().used()), (1, 0));
     }
 }

@@ -1,6 +1,7 @@
 //! What is kept of a blob: a record of facts, and the bytes as slices.
 
 pub mod budget;
+pub(crate) mod item;
 pub mod quilt_index;
 pub(crate) mod sendfile;
 pub(crate) mod variants;

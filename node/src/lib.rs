@@ -11,7 +11,7 @@
 //! - [`histogram`]: durations counted without a lock
 //! - [`overload`]: work refused for lack of room
 //! - [`rendezvous`]: who comes first for a blob, agreed upon without a word
-//! - `single_flight`: one does what many ask for
+//! - `single_flight`: request coalescing for everything except blob fills
 //! - `linger`: lingering close for HTTP/2 connections
 //! - `machine`: what this machine has, and how much of it the node takes
 //! - [`content`]: what is said of bytes

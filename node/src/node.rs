@@ -29,6 +29,7 @@ use crate::{
     },
     compression::Compressor,
     config::{Config, Mode},
+    decryption::{Decryptions, MAX_CONCURRENT_COPIES},
     edge::{
         self, Cors, Edge, OwnContent, ResponseHeaders, SiteRulesCache, Transport, Viewers, response,
     },
@@ -318,6 +319,7 @@ fn assemble(
         names: follow::names(config, secrets, log, metrics),
         sites: SiteRulesCache::new(&config.names),
         hosting: Arc::new(Hosting::new(config, secrets)),
+        decryptions: Decryptions::new(MAX_CONCURRENT_COPIES),
         passwords: PasswordChecker::new(work.clone()),
         hash_checker: edge::HashChecker::new(
             metrics.edge.hash_mismatches.clone(),

@@ -7,19 +7,14 @@
 mod leases;
 
 use std::{
-    collections::HashMap,
     fmt,
     sync::{Arc, OnceLock, atomic::Ordering::Relaxed},
     time::{Duration, SystemTime},
 };
 
 use bytes::Bytes;
-use futures_util::{
-    FutureExt as _,
-    future::{BoxFuture, Shared},
-};
-use parking_lot::Mutex;
-use tokio::{sync::oneshot, time::timeout};
+use futures_util::future::BoxFuture;
+use tokio::time::timeout;
 use wcdn_daemon::fair::{Capacity, FairSemaphore, OwnerKey};
 use wcdn_types::{
     BlobId,
@@ -29,16 +24,20 @@ use wcdn_types::{
 
 use self::leases::{Lease, Leases};
 use crate::{
-    cache::{Cache, Lookup, fill::Fills},
+    cache::{Cache, fill::Fills},
     clients::Charge,
     content::{ServedFrom, etag::etag, media_type},
-    entry::{self, Entry, Key, Level, Part, Record},
+    entry::{self, Entry, Key, Level, Part, Record, item::ItemKey},
     names::{FileVersion, Upload},
     peer::Peers,
+    single_flight::SingleFlight,
 };
 
 /// Concurrent reads from control planes, and separately from peers.
 const READ_SLOTS: Capacity = Capacity { shared: 32, reserved: 8 };
+
+/// Maximum reads that run or wait for a slot. It is high, so that the slots decide between owners.
+const MAX_READS: usize = 16_384;
 
 /// Timeout for one chunk from all sources, including the wait for a slot.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
@@ -59,8 +58,13 @@ pub(crate) type ReadFn = Box<
 
 type ChunkResult = Result<(Arc<Entry>, ServedFrom), PendingError>;
 
-/// Running reads, by their key and whether they use peers. Two edges that each take the other for the owner must not wait for each other.
-type RunningReads = HashMap<(Key, bool), Shared<oneshot::Receiver<ChunkResult>>>;
+/// The key of a running read.
+#[derive(PartialEq, Eq, Hash)]
+struct ReadKey {
+    item: ItemKey,
+    /// Two edges that each take the other for the owner must not wait for each other.
+    uses_peers: bool,
+}
 
 /// The shared state of all reads.
 pub(crate) struct PendingFiles {
@@ -68,7 +72,7 @@ pub(crate) struct PendingFiles {
     fills: Fills,
     peers: Option<Peers>,
     control_plane: OnceLock<ReadFn>,
-    running: Mutex<RunningReads>,
+    running: SingleFlight<ReadKey, ChunkResult>,
     control_plane_slots: FairSemaphore,
     peer_slots: FairSemaphore,
     pub(crate) leases: Leases,
@@ -86,10 +90,9 @@ pub(crate) struct PendingReader {
     lease: Option<Arc<Lease>>,
 }
 
-/// Returns the cache key of a chunk, or of the chunk hashes. No quilt patch starts at column 0.
-pub(crate) fn key(id: BlobId, chunk: Option<u32>) -> Key {
-    let end = chunk.and_then(|index| u16::try_from(index).ok()).unwrap_or(u16::MAX);
-    Key { id, part: Part::Patch { start: 0, end } }
+/// Returns the key that selects a peer. The edge that will own the blob owns all of its chunks.
+fn routing_key(id: BlobId) -> Key {
+    Key { id, part: Part::Whole }
 }
 
 impl PendingFiles {
@@ -99,7 +102,7 @@ impl PendingFiles {
             fills,
             peers,
             control_plane: OnceLock::new(),
-            running: Mutex::default(),
+            running: SingleFlight::new(MAX_READS),
             control_plane_slots: FairSemaphore::new(READ_SLOTS),
             peer_slots: FairSemaphore::new(READ_SLOTS),
             leases: Leases::default(),
@@ -165,18 +168,15 @@ impl PendingFiles {
 
     /// Returns a chunk if it is in memory.
     pub(crate) fn cached(&self, id: BlobId, chunk: Option<u32>) -> Option<Arc<Entry>> {
-        match self.cache.lookup(&key(id, chunk)) {
-            Lookup::Hit(entry) => Some(entry),
-            Lookup::Refused(_) | Lookup::Miss => None,
-        }
+        self.cache.get_item(&ItemKey::pending(id, chunk))
     }
 
     /// Returns whether a chunk is in memory or on its way there, so that one more request for it costs nothing.
     pub(crate) fn is_cached_or_running(&self, id: BlobId, chunk: u32) -> bool {
-        let (key, running) = (key(id, Some(chunk)), self.running.lock());
-        running.contains_key(&(key, true))
-            || running.contains_key(&(key, false))
-            || self.cached(id, Some(chunk)).is_some()
+        let item = ItemKey::pending(id, Some(chunk));
+        let running = self.running.lock();
+        let is_running = |uses_peers| running.join(&ReadKey { item, uses_peers }).is_some();
+        is_running(true) || is_running(false) || self.cached(id, Some(chunk)).is_some()
     }
 }
 
@@ -220,28 +220,32 @@ impl PendingReader {
 
     /// Starts or joins the read of a chunk, or of the chunk hashes.
     async fn read(&self, chunk: Option<u32>, hashes: Option<Arc<Entry>>) -> ChunkResult {
-        let (files, key) = (&self.files, key(self.upload.id, chunk));
-        let uses_peers =
-            !self.is_for_peer && files.peers.as_ref().is_some_and(|it| !it.route(&key).is_empty());
-        let start = || {
-            let (reader, (sender, receiver)) = (self.clone(), oneshot::channel());
-            files.fills.spawn(Box::pin(async move {
-                let result =
-                    timeout(READ_TIMEOUT, reader.fill(chunk, hashes.as_deref(), uses_peers)).await;
-                reader.files.running.lock().remove(&(key, uses_peers));
-                drop(sender.send(result.unwrap_or(Err(PendingError::Unavailable))));
-            }));
-            receiver.shared()
-        };
-        let result = {
-            // A read caches its chunk before it leaves the table.
+        let files = &self.files;
+        let id = self.upload.id;
+        let uses_peers = !self.is_for_peer
+            && files.peers.as_ref().is_some_and(|it| !it.route(&routing_key(id)).is_empty());
+        let key = ReadKey { item: ItemKey::pending(id, chunk), uses_peers };
+        let flight = {
             let mut running = files.running.lock();
-            if let Some(entry) = files.cached(key.id, chunk) {
+            // A read caches its chunk before it ends, so the cache is checked second.
+            let joined = running.join(&key);
+            if let Some(entry) = files.cached(id, chunk) {
                 return Ok((entry, ServedFrom::Memory));
             }
-            running.entry((key, uses_peers)).or_insert_with(start).clone()
+            if let Some(flight) = joined {
+                flight
+            } else {
+                let (flight, leader) = running.start(key, ()).ok_or(PendingError::Unavailable)?;
+                let reader = self.clone();
+                files.fills.spawn(Box::pin(async move {
+                    let fill = reader.fill(chunk, hashes.as_deref(), uses_peers);
+                    let result = timeout(READ_TIMEOUT, fill).await;
+                    leader.finish(result.unwrap_or(Err(PendingError::Unavailable)));
+                }));
+                flight
+            }
         };
-        result.await.unwrap_or(Err(PendingError::Unavailable))
+        flight.wait().await.unwrap_or(Err(PendingError::Unavailable))
     }
 
     async fn fill(
@@ -268,7 +272,7 @@ impl PendingReader {
         let slices = Vec::from_iter((!bytes.is_empty()).then(|| Bytes::copy_from_slice(&bytes)));
         let entry =
             Arc::new(Entry::new(record, etag(&id), slices, reservation).with_checked_charset());
-        cache.admit(key(id, chunk), Arc::clone(&entry));
+        cache.admit_item(ItemKey::pending(id, chunk), Arc::clone(&entry));
         Ok((entry, source))
     }
 
@@ -295,7 +299,7 @@ impl PendingReader {
         if let Some(peers) = files.peers.as_ref().filter(|_| uses_peers) {
             let _slot = files.peer_slots.acquire(owner).await;
             if let Some(bytes) =
-                peers.read_pending(&key(id, chunk), &request).await.filter(is_valid)
+                peers.read_pending(&routing_key(id), &request).await.filter(is_valid)
             {
                 return Ok((bytes, ServedFrom::Peer));
             }

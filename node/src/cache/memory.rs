@@ -5,7 +5,7 @@ use std::sync::Arc;
 use wcdn_types::BlobId;
 
 use super::{parts::Parts, s3fifo::S3Fifo};
-use crate::entry::{Entry, Key};
+use crate::entry::{Entry, Key, item::ItemKey};
 
 /// Entries, without a limit of their own.
 ///
@@ -13,7 +13,7 @@ use crate::entry::{Entry, Key};
 /// is not free has it made by [`Memory::make_room`], at once and by no more entries than it takes.
 #[derive(Debug)]
 pub struct Memory {
-    entries: S3Fifo<Key, Arc<Entry>>,
+    entries: S3Fifo<ItemKey, Arc<Entry>>,
     parts: Parts,
 }
 
@@ -26,11 +26,19 @@ impl Default for Memory {
 impl Memory {
     /// The entry at `key`, counted as a use of it.
     pub fn get(&self, key: &Key) -> Option<Arc<Entry>> {
+        self.get_item(&ItemKey::from(*key))
+    }
+
+    pub(super) fn get_item(&self, key: &ItemKey) -> Option<Arc<Entry>> {
         self.entries.get(key)
     }
 
     /// Keeps an entry.
     pub fn insert(&self, key: Key, entry: Arc<Entry>) {
+        self.insert_item(key.into(), entry);
+    }
+
+    pub(super) fn insert_item(&self, key: ItemKey, entry: Arc<Entry>) {
         self.entries.insert(key, entry);
         // After: whoever takes the parts of the blob in between would forget this one.
         self.parts.add(&key, |key| self.entries.peek(key).is_some());
@@ -38,6 +46,10 @@ impl Memory {
 
     /// Drops an entry.
     pub fn remove(&self, key: &Key) {
+        self.remove_item(&ItemKey::from(*key));
+    }
+
+    pub(super) fn remove_item(&self, key: &ItemKey) {
         self.entries.remove(key);
     }
 
@@ -74,6 +86,11 @@ impl Memory {
 
     /// The entries, one after the other; those that come or go meanwhile may be among them.
     pub fn snapshot(&self) -> impl Iterator<Item = (Key, Arc<Entry>)> + Send + '_ {
+        self.items().filter_map(|(key, entry)| Some((key.stored()?, entry)))
+    }
+
+    /// Like [`Self::snapshot`], but includes pending and decrypted data.
+    pub(super) fn items(&self) -> impl Iterator<Item = (ItemKey, Arc<Entry>)> + Send + '_ {
         self.entries.keys().filter_map(|key| Some((key, self.entries.peek(&key)?)))
     }
 

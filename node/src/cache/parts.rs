@@ -5,9 +5,12 @@ use std::collections::HashMap;
 use parking_lot::Mutex;
 use wcdn_types::BlobId;
 
-use crate::entry::{Key, Part};
+use crate::entry::{
+    Part,
+    item::{Item, ItemKey},
+};
 
-/// Files of quilts and slices of large blobs, by blob. What memory evicted meanwhile may be among
+/// Files of quilts, slices, pending chunks and decrypted copies, by blob. What memory evicted meanwhile may be among
 /// them until the next clearing out.
 #[derive(Debug, Default)]
 pub(super) struct Parts {
@@ -16,7 +19,7 @@ pub(super) struct Parts {
 
 #[derive(Debug, Default)]
 struct Table {
-    parts: HashMap<BlobId, Vec<Part>, foldhash::fast::RandomState>,
+    parts: HashMap<BlobId, Vec<Item>, foldhash::fast::RandomState>,
     count: usize,
     /// How many there may be before those are cleared out that memory evicted.
     limit: usize,
@@ -27,21 +30,22 @@ const FEW: usize = 1024;
 
 impl Parts {
     /// Notes a part; `is_kept` tells of others whether they still are.
-    pub(super) fn add(&self, key: &Key, is_kept: impl Fn(&Key) -> bool) {
-        if matches!(key.part, Part::Whole | Part::Probe | Part::Beginning) {
+    pub(super) fn add(&self, key: &ItemKey, is_kept: impl Fn(&ItemKey) -> bool) {
+        if matches!(key.item, Item::Stored(Part::Whole | Part::Probe | Part::Beginning)) {
             return;
         }
         let mut table = self.table.lock();
         let Table { parts, count, limit } = &mut *table;
         let of_blob = parts.entry(key.id).or_default();
-        if of_blob.contains(&key.part) {
+        if of_blob.contains(&key.item) {
             return;
         }
-        of_blob.push(key.part);
+        of_blob.push(key.item);
         *count += 1;
         if *count > (*limit).max(FEW) {
             parts.retain(|id, parts| {
-                parts.retain(|part| *part == key.part || is_kept(&Key { id: *id, part: *part }));
+                parts
+                    .retain(|item| *item == key.item || is_kept(&ItemKey { id: *id, item: *item }));
                 !parts.is_empty()
             });
             *count = parts.values().map(Vec::len).sum();
@@ -50,7 +54,7 @@ impl Parts {
     }
 
     /// Every part of a blob that may be kept; those that are noted are forgotten.
-    pub(super) fn take(&self, id: &BlobId) -> impl Iterator<Item = Key> + use<> {
+    pub(super) fn take(&self, id: &BlobId) -> impl Iterator<Item = ItemKey> + use<> {
         let mut table = self.table.lock();
         let noted = table.parts.remove(id).unwrap_or_default();
         table.count -= noted.len();
@@ -58,24 +62,24 @@ impl Parts {
     }
 
     /// Every part of a blob that may be kept.
-    pub(super) fn of(&self, id: &BlobId) -> impl Iterator<Item = Key> + use<> {
+    pub(super) fn of(&self, id: &BlobId) -> impl Iterator<Item = ItemKey> + use<> {
         let noted = self.table.lock().parts.get(id).cloned().unwrap_or_default();
         keys(*id, noted)
     }
 }
 
 /// The parts that are not noted, since each blob has but one, and those that are.
-fn keys(id: BlobId, noted: Vec<Part>) -> impl Iterator<Item = Key> {
-    let always = [Part::Whole, Part::Probe, Part::Beginning];
-    always.into_iter().chain(noted).map(move |part| Key { id, part })
+fn keys(id: BlobId, noted: Vec<Item>) -> impl Iterator<Item = ItemKey> {
+    let always = [Part::Whole, Part::Probe, Part::Beginning].map(Item::Stored);
+    always.into_iter().chain(noted).map(move |item| ItemKey { id, item })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn key(blob: u8, slice: u32) -> Key {
-        Key { id: BlobId::from_bytes([blob; 32]), part: Part::Slice(slice) }
+    fn key(blob: u8, slice: u32) -> ItemKey {
+        ItemKey { id: BlobId::from_bytes([blob; 32]), item: Item::Stored(Part::Slice(slice)) }
     }
 
     #[test]
@@ -96,7 +100,10 @@ mod tests {
     fn parts_that_memory_evicted_are_not_remembered_for_ever() {
         let parts = Parts::default();
         for slice in 0..100_000 {
-            parts.add(&key(1, slice), |key| matches!(key.part, Part::Slice(n) if n + 100 > slice));
+            parts.add(
+                &key(1, slice),
+                |key| matches!(key.item, Item::Stored(Part::Slice(n)) if n + 100 > slice),
+            );
         }
         assert!(parts.take(&key(1, 0).id).count() <= FEW + 3);
     }

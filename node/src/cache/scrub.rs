@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use super::Cache;
 use crate::{
     cache::metrics::CacheMetrics,
-    entry::{Entry, Key},
+    entry::{Entry, item::ItemKey},
     verify::metrics::VerificationResultLabel,
 };
 
@@ -26,7 +26,7 @@ pub async fn run(cache: Arc<Cache>, metrics: Arc<CacheMetrics>, after: Duration)
 }
 
 async fn pass(cache: &Cache, metrics: &CacheMetrics, after: Duration) {
-    let mut entries = cache.snapshot().filter(|(_, entry)| entry.age() >= after);
+    let mut entries = cache.items().filter(|(_, entry)| entry.age() >= after);
     loop {
         let batch: Vec<_> = entries.by_ref().take(BATCH).collect();
         if batch.is_empty() {
@@ -44,12 +44,12 @@ async fn pass(cache: &Cache, metrics: &CacheMetrics, after: Duration) {
     }
 }
 
-fn note(cache: &Cache, metrics: &CacheMetrics, key: &Key, sound: bool) {
+fn note(cache: &Cache, metrics: &CacheMetrics, key: &ItemKey, sound: bool) {
     let result = if sound { "match" } else { "mismatch" };
     metrics.scrubbed.get_or_create(&VerificationResultLabel { result }).inc();
     if !sound {
         tracing::error!(blob = %key.id, "cached data is corrupt; check this host for faulty memory");
-        cache.remove(key);
+        cache.remove_item(key);
     }
 }
 
@@ -83,7 +83,7 @@ mod tests {
         cache::Lookup,
         config,
         content::{etag, media_type::MediaType},
-        entry::{Level, Part, Record, cost},
+        entry::{Key, Level, Part, Record, cost},
         event_log::Log,
     };
 
@@ -118,5 +118,16 @@ mod tests {
         pass(&cache, &metrics, Duration::from_secs(30)).await;
         assert!(matches!(cache.lookup(&sound), Lookup::Hit(_)));
         assert!(matches!(cache.lookup(&rotten), Lookup::Miss));
+    }
+
+    #[tokio::test]
+    async fn pending_chunks_are_scrubbed_too() {
+        let cache = Cache::new(&config::Cache::default(), true, Log::none());
+        let corrupt = admit(&cache, 1, b"as admittec", blake3::hash(b"as admitted"));
+        let chunk = ItemKey::pending(corrupt.id, Some(0));
+        cache.admit_item(chunk, cache.memory().get(&corrupt).unwrap());
+        assert!(cache.get_item(&chunk).is_some());
+        pass(&cache, &CacheMetrics::default(), Duration::ZERO).await;
+        assert!(cache.get_item(&chunk).is_none());
     }
 }

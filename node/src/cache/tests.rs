@@ -1,7 +1,7 @@
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use wcdn_types::ByteSize;
+use wcdn_types::{ByteSize, ContentId, QuiltPatchId};
 
 use super::*;
 use crate::{
@@ -134,4 +134,34 @@ fn idle_entries_count_as_headroom_and_stay_cached() {
 #[test]
 fn slice_too_large_to_leave_headroom_still_gets_memory() {
     assert!(cache().reserve_bulk(15 << 20).is_some());
+}
+
+#[test]
+fn pending_and_decrypted_items_are_distinct_private_and_purged_with_their_blob() {
+    let cache = cache();
+    let id = BlobId::from_bytes([1; 32]);
+    let entry = admit(&cache, 1).unwrap();
+    cache.clear();
+    let keys = [
+        ItemKey::pending(id, None),
+        ItemKey::pending(id, Some(0)),
+        ItemKey::pending(id, Some(65_535)),
+        ItemKey::pending(id, Some(65_536)),
+        ItemKey::decrypted(&ContentId::Blob(id)),
+        ItemKey::decrypted(&ContentId::Patch(QuiltPatchId::new(id, 1, 2).unwrap())),
+    ];
+    for key in keys {
+        assert!(cache.get_item(&key).is_none(), "{key:?}");
+        cache.admit_item(key, Arc::clone(&entry));
+        assert!(cache.get_item(&key).is_some(), "{key:?}");
+    }
+    assert_eq!(cache.snapshot().count(), 0);
+    assert_eq!(cache.some(1), [id]);
+
+    cache.log().removed.remove(&[id], Position { seq: 1, ..Position::ORIGIN });
+    assert!(cache.still_holds(&id) && cache.still_holds_any());
+    assert!(cache.get_item(&keys[0]).is_none());
+    assert_eq!(cache.remove_all_of(&id), 5);
+    cache.admit_item(keys[1], entry);
+    assert_eq!(cache.budget().used(), 0, "a read that began before the purge is not cached");
 }

@@ -15,8 +15,8 @@ use crate::{
     cache::{Cache, Lookup, disk::Object, fill::Fills},
     content::etag::etag,
     edge::{Edge, dry_run, fetch_rule_file},
-    entry::{Key, Part, Record},
-    pending, quilt,
+    entry::{Key, Part, Record, item::ItemKey},
+    quilt,
     self_test::SelfTest,
 };
 
@@ -112,7 +112,7 @@ impl Inspector {
             let holding = Holding { pinned: self.cache.pinned().get(&key).is_some(), ..holding };
             return of_record(holding, "memory", entry.record());
         }
-        if let Lookup::Hit(entry) = self.cache.lookup(&pending::key(blob, Some(0))) {
+        if let Some(entry) = self.cache.get_item(&ItemKey::pending(blob, Some(0))) {
             let Record { length, total, .. } = *entry.record();
             return Holding {
                 length: total,

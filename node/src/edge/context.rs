@@ -25,6 +25,7 @@ use crate::{
     clients::Clients,
     compression::Compressor,
     config::{self, Config},
+    decryption::Decryptions,
     event_log::Log,
     hosting::Hosting,
     ipfs::IpfsClient,
@@ -63,6 +64,7 @@ pub struct Edge {
     pub(crate) sites: SiteRulesCache,
     /// Sites on their own host names.
     pub(crate) hosting: Arc<Hosting>,
+    pub(crate) decryptions: Decryptions,
     /// Password checks for protected sites.
     pub(crate) passwords: PasswordChecker,
     /// SHA-256 checks for the files of Walrus Sites.

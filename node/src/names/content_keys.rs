@@ -11,8 +11,6 @@ use super::{LookupResponse, NameCache};
 /// A content key, and the cached data that must be dropped with it.
 pub(crate) struct DecryptionKey {
     pub(crate) payload: Arc<PayloadKey>,
-    /// Held while a decrypted copy is built, so that concurrent requests share it.
-    pub(crate) copy_lock: tokio::sync::Mutex<()>,
     /// The position of the lookup that returned the key.
     pub(super) at: Position,
     /// `None` once the key is discarded.
@@ -88,12 +86,7 @@ impl NameCache {
             .and_then(open)
             .ok_or(ContentKeyError::ClusterKeyMismatch)?;
         let cleanups = Mutex::new(Some(HashMap::new()));
-        Ok(Arc::new(DecryptionKey {
-            payload,
-            copy_lock: tokio::sync::Mutex::new(()),
-            at,
-            cleanups,
-        }))
+        Ok(Arc::new(DecryptionKey { payload, at, cleanups }))
     }
 
     /// Caches the keys in a lookup result, except those that an event has dropped since.

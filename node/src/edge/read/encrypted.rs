@@ -34,7 +34,7 @@ use crate::{
         etag::etag,
         media_type::{self, MediaType},
     },
-    decryption::{cache_copy, copy_key, decrypt, new_copy},
+    decryption::{cache_copy, decrypt, new_copy},
     edge::{
         cache_key::content_cache_key,
         context::Edge,
@@ -42,7 +42,7 @@ use crate::{
         response::{About, CacheResult, Facts},
         selection::ByteSelection,
     },
-    entry::{Level, cost},
+    entry::{Level, cost, item::ItemKey},
     names::{DecryptionKey, FileVersion},
 };
 
@@ -57,15 +57,14 @@ const MAX_BUFFERED_BYTES: u64 = 1 << 20;
 
 /// Looks up the decrypted copy of a version in memory.
 pub(super) fn lookup_copy(edge: &Edge, file: &FileVersion) -> Lookup {
-    match edge.cache.lookup(&copy_key(&file.content)) {
-        // The ciphertext may be cached although the decrypted copy is not.
-        Lookup::Refused(_)
-            if edge.cache.refusal_for(&content_cache_key(&file.content)).is_none() =>
-        {
-            Lookup::Miss
+    let cached = match edge.cache.get_item(&ItemKey::decrypted(&file.content)) {
+        Some(copy) => Lookup::Hit(copy),
+        None => {
+            let refusal = edge.cache.refusal_for(&content_cache_key(&file.content));
+            refusal.map_or(Lookup::Miss, |refusal| Lookup::Refused(refusal.absence))
         }
-        cached => pending::trusted(file, cached),
-    }
+    };
+    pending::trusted(file, cached)
 }
 
 /// One request's access to an encrypted version. Its methods return `None` if a pending version no longer exists.
@@ -169,15 +168,15 @@ impl EncryptedFile<'_> {
         media: MediaType,
         token: Position,
     ) -> Result<Content, ServeError> {
-        let cache = &self.request.edge.cache;
+        let edge = self.request.edge;
+        let cache = &edge.cache;
         let content = self.file.content;
         let result = authenticated(ciphertext.facts.result);
         let source = ciphertext.facts.served_from();
-        let Ok(_guard) = timeout(self.request.edge.patience, self.key.copy_lock.lock()).await
-        else {
+        let Some(_leader) = edge.decryptions.acquire(content, edge.patience).await else {
             return Ok(self.stream(ciphertext, media));
         };
-        if let Lookup::Hit(copy) = cache.lookup(&copy_key(&content)) {
+        if let Some(copy) = cache.get_item(&ItemKey::decrypted(&content)) {
             return Ok(Content::entry(content, copy, result, source));
         }
         let Some(memory) = cache.reserve(cost(self.size())) else {

@@ -1,0 +1,93 @@
+//! Keys of the memory tier, which also holds data that has no [`Key`].
+//!
+//! URLs, blob requests of peers, the disk and Redis all use [`Key`], so they cannot name pending or decrypted bytes.
+
+use std::{
+    hash::{Hash, Hasher},
+    mem::discriminant,
+};
+
+use wcdn_types::{BlobId, ContentId};
+
+use super::{Key, Part};
+
+/// The key of any entry in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct ItemKey {
+    /// The blob whose purge or block removes the entry.
+    pub(crate) id: BlobId,
+    pub(crate) item: Item,
+}
+
+/// One of the entries that belong to a blob.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Item {
+    /// Bytes as they are stored on Walrus.
+    Stored(Part),
+    /// A chunk of an upload that is not on Walrus yet, by its index.
+    PendingChunk(u32),
+    /// The hashes of those chunks.
+    PendingHashes,
+    /// The plain text of an encrypted blob.
+    DecryptedBlob,
+    /// The plain text of an encrypted file in a quilt, by its columns.
+    DecryptedPatch { start: u16, end: u16 },
+}
+
+impl ItemKey {
+    /// Returns the key of a pending upload's chunk, or of its chunk hashes for `None`.
+    pub(crate) fn pending(id: BlobId, chunk: Option<u32>) -> Self {
+        Self { id, item: chunk.map_or(Item::PendingHashes, Item::PendingChunk) }
+    }
+
+    /// Returns the key of the decrypted copy of `ciphertext`.
+    pub(crate) fn decrypted(ciphertext: &ContentId) -> Self {
+        let item = match ciphertext {
+            ContentId::Blob(_) => Item::DecryptedBlob,
+            ContentId::Patch(id) => Item::DecryptedPatch { start: id.start(), end: id.end() },
+        };
+        Self { id: ciphertext.blob(), item }
+    }
+
+    /// Returns the key that other tiers use, or `None` for pending and decrypted data.
+    pub(crate) fn stored(&self) -> Option<Key> {
+        let Item::Stored(part) = self.item else { return None };
+        Some(Key { id: self.id, part })
+    }
+}
+
+impl From<Key> for ItemKey {
+    fn from(key: Key) -> Self {
+        Self { id: key.id, item: Item::Stored(key.part) }
+    }
+}
+
+/// A derived implementation would hash two discriminants on every memory hit.
+impl Hash for Item {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        match self {
+            Self::Stored(part) => part.hash(state),
+            Self::PendingChunk(index) => index.hash(state),
+            Self::DecryptedPatch { start, end } => (start, end).hash(state),
+            Self::PendingHashes | Self::DecryptedBlob => discriminant(self).hash(state),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::hash::{BuildHasher as _, RandomState};
+
+    use super::*;
+
+    #[test]
+    fn an_item_key_has_the_size_and_hash_of_its_stored_key() {
+        assert_eq!(size_of::<ItemKey>(), size_of::<Key>());
+        let hasher = RandomState::new();
+        for part in [Part::Whole, Part::Slice(3), Part::Patch { start: 1, end: 2 }] {
+            let key = Key { id: BlobId::from_bytes([1; 32]), part };
+            assert_eq!(hasher.hash_one(ItemKey::from(key)), hasher.hash_one(key));
+            assert_eq!(ItemKey::from(key).stored(), Some(key));
+        }
+    }
+}
