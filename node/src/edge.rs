@@ -1,6 +1,6 @@
 //! The path of a viewer's request.
 //!
-//! The `wcdn-transport` crate passes each request to `pipeline`, which runs these stages:
+//! The `wcdn-transport` crate passes each request through `server` to `pipeline`, which runs these stages:
 //!
 //! | Stage | Result | Add here |
 //! |---|---|---|
@@ -11,7 +11,6 @@
 //!
 //! Imports go one way: `pipeline` → `resolve` and `respond` → `read` → `resource` → `authorize` → shared types and parsers.
 
-mod accept;
 mod acme_challenge;
 mod admission;
 mod api_key;
@@ -29,8 +28,6 @@ pub mod error;
 mod hash_checker;
 mod header_lines;
 mod html;
-pub mod http1;
-mod http2;
 pub mod metrics;
 mod named_headers;
 mod named_path;
@@ -39,8 +36,6 @@ mod outgoing;
 mod own_content;
 pub mod path;
 mod pipeline;
-mod protocol;
-mod protocol_detection;
 pub mod range;
 mod read;
 mod reply;
@@ -52,18 +47,17 @@ mod respond;
 pub mod response;
 mod response_headers;
 mod selection;
-mod signals;
+mod server;
 mod site_rules;
-mod socket;
-mod timeouts;
-mod tls_writer;
 mod trace;
+
+pub(crate) use wcdn_transport::Transport;
 
 pub use self::context::{Edge, Viewers};
 #[doc(hidden)]
 pub use self::old_names::*;
 pub(crate) use self::{
-    accept::accept, connection::Transport, cordon::Cordon, cors::Cors, dry_run::dry_run,
-    hash_checker::HashChecker, own_content::OwnContent, read::rule_file::fetch_rule_file,
-    response_headers::ResponseHeaders, site_rules::SiteRulesCache,
+    cordon::Cordon, cors::Cors, dry_run::dry_run, hash_checker::HashChecker,
+    own_content::OwnContent, read::rule_file::fetch_rule_file, response_headers::ResponseHeaders,
+    server::accept, site_rules::SiteRulesCache,
 };

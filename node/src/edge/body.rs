@@ -9,9 +9,10 @@ use std::{
 
 use bytes::{Buf, Bytes};
 use http_body::{Frame, SizeHint};
+use wcdn_transport::streams::MAX_CHUNK;
 use wcdn_types::KeyId;
 
-use super::{connection::Connection, http2::streams, timeouts::Phase};
+use super::connection::{Connection, Stream};
 use crate::{
     access_log::Pending,
     cache::{
@@ -26,10 +27,10 @@ use crate::{
 
 /// A body of known length.
 pub struct Body {
+    end: Option<End>,
     bytes: PayloadSource,
     /// Bytes yet to come.
     left: u64,
-    end: Option<End>,
 }
 
 /// Bytes on their way, counted until the connection lets go of them.
@@ -37,7 +38,7 @@ pub struct Body {
 pub struct Piece {
     bytes: payload::BodyChunk,
     /// Whose response it is a piece of, over HTTP/2.
-    stream: Option<Arc<streams::Stream>>,
+    stream: Option<Arc<Stream>>,
 }
 
 impl Piece {
@@ -50,7 +51,7 @@ impl Piece {
 impl Drop for Piece {
     fn drop(&mut self) {
         if let Some(stream) = &self.stream {
-            stream.taken(self.bytes.remaining());
+            stream.record_consumed(self.bytes.remaining());
         }
     }
 }
@@ -67,7 +68,7 @@ impl Buf for Piece {
     fn advance(&mut self, count: usize) {
         self.bytes.advance(count);
         if let Some(stream) = &self.stream {
-            stream.taken(count);
+            stream.record_consumed(count);
         }
     }
 }
@@ -76,7 +77,7 @@ impl Buf for Piece {
 pub(super) struct End {
     pub(super) connection: Arc<Connection>,
     /// The request, over HTTP/2.
-    pub(super) stream: Option<Arc<streams::Stream>>,
+    pub(super) stream: Option<Arc<Stream>>,
     /// What may come to be withheld while it is sent.
     pub(super) guard: Option<BlocklistGuard>,
     pub(super) log: Option<Box<Pending>>,
@@ -182,20 +183,20 @@ impl http_body::Body for Body {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Piece>, Self::Error>>> {
         let is_one_of_many = self.end.as_ref().is_some_and(|end| end.stream.is_some());
-        let most = if is_one_of_many { streams::TURN } else { usize::MAX };
+        let most = if is_one_of_many { MAX_CHUNK } else { usize::MAX };
         let Some(bytes) = ready!(self.bytes.poll_chunk(most, cx)) else {
             return Poll::Ready(None);
         };
         let (bytes, stream) = (bytes?, self.end.as_ref().and_then(|end| end.stream.clone()));
         if let Some(stream) = &stream {
-            stream.handed(bytes.remaining());
+            stream.record_queued(bytes.remaining());
         }
         let piece = Piece { bytes, stream };
         if let Some(End { guard: Some(guard), connection, stream, .. }) = &mut self.end
             && !guard.is_still_allowed(&connection.log)
         {
-            // The connection may have been faster (`Streams::cut_withheld`).
-            let is_first = stream.as_ref().is_none_or(|stream| stream.cut());
+            // The connection may have been faster (`Streams::abort_revoked`).
+            let is_first = stream.as_ref().is_none_or(|stream| stream.mark_aborted());
             connection.log.metrics.cut.inc_by(u64::from(is_first));
             return Poll::Ready(Some(Err(Arc::new(FillError::Withheld))));
         }
@@ -221,18 +222,17 @@ impl http_body::Body for Body {
 
 impl Drop for Body {
     fn drop(&mut self) {
-        let Some(mut end) = self.end.take() else { return };
-        end.connection.progress.enter(Phase::Idle);
+        let Some(end) = &mut self.end else { return };
         end.count(tally(&self.bytes));
         if self.left > 0 {
             end.connection.metrics.responses_cut.inc();
         }
-        if let Some(details) = end.details
+        if let Some(details) = end.details.take()
             && let Some(counters) = end.connection.metrics.traffic_counters()
         {
             counters.record_details(*details, end.sent.bytes);
         }
-        if let Some(log) = end.log {
+        if let Some(log) = end.log.take() {
             log.ended(end.sent.bytes, self.left == 0);
         }
     }

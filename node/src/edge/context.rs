@@ -10,9 +10,9 @@ use std::{
 
 use arc_swap::ArcSwap;
 use http::HeaderValue;
-use tokio::sync::Semaphore;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_daemon::proxy::Proxies;
+use wcdn_transport::RejectionLimit;
 
 use super::{
     cordon::Cordon, cors::Cors, hash_checker::HashChecker, metrics::EdgeMetrics,
@@ -37,9 +37,6 @@ use crate::{
     quilt::Quilts,
     storage_nodes::Membership,
 };
-
-/// Maximum connections over the limit that receive a 503 at the same time.
-const MAX_TURNED_AWAY: usize = 64;
 
 /// Everything a request can reach.
 #[derive(Debug)]
@@ -105,7 +102,7 @@ pub struct Viewers {
     are_sent_away: AtomicBool,
     /// So are they, until a control plane says otherwise.
     pub(crate) cordon: Cordon,
-    pub(super) turned_away: Arc<Semaphore>,
+    pub(super) rejections: RejectionLimit,
 }
 
 impl Viewers {
@@ -118,7 +115,7 @@ impl Viewers {
             streams: TaskTracker::new(),
             are_sent_away: AtomicBool::new(false),
             cordon: Cordon::default(),
-            turned_away: Arc::new(Semaphore::new(MAX_TURNED_AWAY)),
+            rejections: RejectionLimit::default(),
         }
     }
 

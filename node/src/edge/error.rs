@@ -7,11 +7,9 @@ use std::{fmt::Write as _, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use http::{HeaderValue, StatusCode};
+use wcdn_transport::ParseError;
 
-use super::{
-    http1::request::Refusal,
-    path::{Family, PathError},
-};
+use super::path::{Family, PathError};
 use crate::{
     cache::fill::error::{Exhaustion, FillError},
     content::UnavailableReason,
@@ -338,14 +336,14 @@ impl From<LookupUnavailable> for ServeError {
     }
 }
 
-impl From<Refusal> for ServeError {
-    fn from(refusal: Refusal) -> Self {
-        match refusal {
-            Refusal::Malformed => Self::new(
+impl From<ParseError> for ServeError {
+    fn from(error: ParseError) -> Self {
+        match error {
+            ParseError::Malformed => Self::new(
                 Code::MalformedRequest,
                 "the HTTP/1.1 request line or headers are malformed or ambiguous",
             ),
-            Refusal::TooLarge => Self::new(
+            ParseError::TooLarge => Self::new(
                 Code::HeadTooLarge,
                 "the request has too many headers, or its headers are too large",
             ),

@@ -2,11 +2,12 @@
 
 use std::time::{Duration, SystemTime};
 
-use http::{HeaderValue, Response, StatusCode, header::CONTENT_LENGTH};
+use http::{HeaderValue, Response, header::CONTENT_LENGTH};
+use wcdn_transport::http1::head::{write_header, write_number_header, write_status_line};
 
 use super::{
     body::Body,
-    header_lines::{SERVER_TIMING, X_REQUEST_ID, line, number_line},
+    header_lines::{SERVER_TIMING, X_REQUEST_ID},
     request_id::RequestId,
     response_headers::{Hit, ResponseHeaders},
 };
@@ -54,17 +55,17 @@ impl Outgoing {
         now: SystemTime,
         to: &mut Vec<u8>,
     ) {
-        status_line(to, self.response.status());
+        write_status_line(to, self.response.status());
         if let Some(hit) = &self.hit {
             response_headers.write(hit, now, to);
         }
         for (name, value) in self.response.headers() {
-            line(to, name, value.as_bytes());
+            write_header(to, name, value.as_bytes());
         }
-        line(to, "server-timing", timing(self.elapsed, self.source, &mut [0; 40]));
-        line(to, "x-request-id", self.id.as_bytes());
+        write_header(to, "server-timing", timing(self.elapsed, self.source, &mut [0; 40]));
+        write_header(to, "x-request-id", self.id.as_bytes());
         if let Some(length) = self.length {
-            number_line(to, "content-length", length);
+            write_number_header(to, "content-length", length);
         }
     }
 }
@@ -75,17 +76,6 @@ impl Outgoing {
 fn of_one_response(mut value: HeaderValue) -> HeaderValue {
     value.set_sensitive(true);
     value
-}
-
-fn status_line(to: &mut Vec<u8>, status: StatusCode) {
-    if status == StatusCode::OK {
-        return to.extend_from_slice(b"HTTP/1.1 200 OK\r\n");
-    }
-    to.extend_from_slice(b"HTTP/1.1 ");
-    to.extend_from_slice(status.as_str().as_bytes());
-    to.push(b' ');
-    to.extend_from_slice(status.canonical_reason().unwrap_or_default().as_bytes());
-    to.extend_from_slice(b"\r\n");
 }
 
 /// How long the edge took to have the head ready, and where the bytes came from: `edge;dur=`,
@@ -133,15 +123,6 @@ mod tests {
         for source in ServedFrom::ALL {
             let longest = text(Duration::MAX, source);
             assert_eq!(longest, format!("edge;dur=4294967.295;desc={}", source.as_str()));
-        }
-    }
-
-    #[test]
-    fn numbers_are_written_as_they_are() {
-        for number in [0, 7, 10, 1_234_567_890, u64::MAX] {
-            let mut text = Vec::new();
-            number_line(&mut text, "content-length", number);
-            assert_eq!(text, format!("content-length: {number}\r\n").into_bytes());
         }
     }
 }

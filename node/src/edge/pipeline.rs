@@ -5,9 +5,9 @@
 
 use std::{mem, sync::Arc};
 
-use futures_util::future::BoxFuture;
 use http::request::Parts;
 use tracing::Instrument as _;
+use wcdn_transport::Answer;
 
 use super::{
     acme_challenge, admission,
@@ -40,13 +40,6 @@ const MAX_WAITS: usize = 16;
 /// is overwritten all the time could otherwise never be served.
 const MAX_READS_OF_REPLACED_FILE: usize = 2;
 
-/// A response that is ready, or a future of one.
-#[allow(clippy::large_enum_variant, reason = "a box would cost every hit an allocation")]
-pub(super) enum Answer {
-    Ready(Outgoing),
-    Waiting(BoxFuture<'static, Outgoing>),
-}
-
 /// The work that must finish before a request can advance.
 enum Wait {
     Load,
@@ -69,7 +62,11 @@ struct Opened {
 }
 
 /// Handles a request. Its body is ignored.
-pub(super) fn serve(edge: &Arc<Edge>, connection: &Arc<Connection>, head: Parts) -> Answer {
+pub(super) fn serve(
+    edge: &Arc<Edge>,
+    connection: &Arc<Connection>,
+    head: Parts,
+) -> Answer<Outgoing> {
     let span = trace::request(&head, edge.response_headers.node());
     if span.is_none() {
         return start(edge, connection, head);
@@ -86,7 +83,7 @@ pub(super) fn refuse(edge: &Edge, connection: &Arc<Connection>, error: ServeErro
     finish(edge, Request::new(edge, connection, &head), Err(error))
 }
 
-fn start(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Answer {
+fn start(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Answer<Outgoing> {
     let mut request = Request::new(edge, connection, &head);
     let url = match admit(edge, &mut request, &mut head) {
         Ok(url) => url,

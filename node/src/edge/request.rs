@@ -12,7 +12,10 @@ use tokio::time::Instant;
 use wcdn_types::KeyId;
 
 use super::{
-    api_key, connection::Connection, context::Edge, http2::streams::Stream, path::Family,
+    api_key,
+    connection::{Connection, Stream},
+    context::Edge,
+    path::Family,
     request_id::RequestId,
 };
 use crate::{

@@ -10,11 +10,12 @@ use http::{
         REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS,
     },
 };
+use wcdn_transport::http1::head::{write_header, write_number_header};
 use wcdn_types::NodeId;
 
 use super::{
     cors::Cors,
-    header_lines::{ACCEPT_ENCODING, SERVER_TIMING, X_REQUEST_ID, line, number_line},
+    header_lines::{ACCEPT_ENCODING, SERVER_TIMING, X_REQUEST_ID},
     named_headers::NamedHeaders,
     response::{About, CacheResult, Facts, validators},
 };
@@ -89,9 +90,11 @@ impl ResponseHeaders {
             let mut lines = Vec::new();
             let (last, others): (Vec<_>, Vec<_>) =
                 fields.iter().partition(|(name, _)| *name == CACHE_CONTROL);
-            others.iter().for_each(|(name, value)| line(&mut lines, name, value.as_bytes()));
+            others
+                .iter()
+                .for_each(|(name, value)| write_header(&mut lines, name, value.as_bytes()));
             let before_last = lines.len();
-            last.iter().for_each(|(name, value)| line(&mut lines, name, value.as_bytes()));
+            last.iter().for_each(|(name, value)| write_header(&mut lines, name, value.as_bytes()));
             fields.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static(NOSNIFF));
             for name in [ETAG, CONTENT_TYPE, AGE, SERVER_TIMING, X_REQUEST_ID] {
                 fields.insert(name, HeaderValue::from_static(""));
@@ -175,12 +178,12 @@ impl ResponseHeaders {
             None => to.extend_from_slice(lines),
             Some(terms) => {
                 to.extend_from_slice(&lines[..*before_last]);
-                line(to, "cache-control", terms.cache_control().as_bytes());
+                write_header(to, "cache-control", terms.cache_control().as_bytes());
                 if let Some(policy) = terms.referrer_policy() {
-                    line(to, &REFERRER_POLICY, policy.as_bytes());
+                    write_header(to, &REFERRER_POLICY, policy.as_bytes());
                 }
                 if let Some(date) = terms.last_modified_header(now) {
-                    line(to, "last-modified", date.as_bytes());
+                    write_header(to, "last-modified", date.as_bytes());
                 }
                 terms.write_additional_headers(to);
                 etag = terms.validator(etag);
@@ -189,26 +192,26 @@ impl ResponseHeaders {
             }
         }
         if !etag.is_empty() {
-            line(to, "etag", etag.as_bytes());
+            write_header(to, "etag", etag.as_bytes());
         }
-        line(to, "content-type", media.as_bytes());
+        write_header(to, "content-type", media.as_bytes());
         if sends_nosniff(hit.terms.as_ref()) {
-            line(to, "x-content-type-options", NOSNIFF.as_bytes());
+            write_header(to, "x-content-type-options", NOSNIFF.as_bytes());
         }
         if let Some(sandbox) = sandbox.filter(|_| media.is_active()) {
-            line(to, &CONTENT_SECURITY_POLICY, sandbox.as_bytes());
+            write_header(to, &CONTENT_SECURITY_POLICY, sandbox.as_bytes());
         }
         for (name, value) in
             hit.entry.owner_headers().iter().flat_map(|owner_headers| owner_headers.fields())
         {
             if is_told(&name, hit.terms.as_ref()) {
-                line(to, &name, value.as_bytes());
+                write_header(to, &name, value.as_bytes());
             }
         }
         if hit.varies_by_encoding {
-            line(to, "vary", ACCEPT_ENCODING.as_bytes());
+            write_header(to, "vary", ACCEPT_ENCODING.as_bytes());
         }
-        number_line(to, "age", age);
+        write_number_header(to, "age", age);
     }
 
     fn template(&self, hit: &Hit) -> &Template {

@@ -49,7 +49,7 @@ pub(in crate::edge) fn finish(
     let blockable = reply.guard.as_ref().map(BlocklistGuard::ids);
     match (&request.stream, blockable) {
         (None, ids) => *request.connection.sending.lock() = ids,
-        (Some(stream), Some(ids)) => stream.sends(ids),
+        (Some(stream), Some(ids)) => stream.set_tag(ids),
         (Some(_), None) => {}
     }
     reply.response.body_mut().set_end(End {
