@@ -124,29 +124,38 @@ impl TrafficCounters {
         is_sampled
     }
 
-    /// Returns the details of a response, if it is counted in the breakdown. `failed_name` is the name that a failed
-    /// request had in `vault`. Such failures and large responses are always counted, and all others are sampled.
+    /// Returns the details of a response, if it is counted in the breakdown. `name` is the requested name in `vault`,
+    /// if the response has failed or still can. Failures with a name and large responses are always counted, and others are sampled.
     pub(crate) fn response_details(
         &self,
         response: ResponseSummary,
         vault: &str,
-        failed_name: Option<&str>,
+        name: Option<&str>,
         viewer: &ViewerInfo<'_>,
     ) -> Option<ResponseDetails> {
-        let is_always_counted = failed_name.is_some() || response.is_large();
-        (is_always_counted || response.is_sampled).then(|| ResponseDetails {
+        let is_always_counted = (response.is_failure() && name.is_some()) || response.is_large();
+        let weight: u64 = match (is_always_counted, response.is_sampled) {
+            (true, _) => 1,
+            (false, true) => REQUESTS_PER_SAMPLE.into(),
+            (false, false) => 0,
+        };
+        (weight > 0 || name.is_some()).then(|| ResponseDetails {
             vault: vault.to_owned(),
             status: response.status,
             referrer: samples::referrer_host(viewer.headers),
             country: self.samples.country(viewer),
-            failed_path: failed_name.map(details::redacted_path),
-            weight: if is_always_counted { 1 } else { REQUESTS_PER_SAMPLE.into() },
+            path: name.map(details::redacted_path),
+            has_failed: response.is_failure(),
+            weight,
         })
     }
 
     /// Adds a response that has ended after `bytes` to the breakdown.
     pub(crate) fn record_details(&self, details: ResponseDetails, bytes: u64) {
         let entries = details.into_entries(bytes);
+        if entries.is_empty() {
+            return;
+        }
         let mut breakdown = self.breakdown.lock();
         for entry in entries {
             breakdown.add(entry);
@@ -259,7 +268,12 @@ mod tests {
             let mut count = 0;
             for before in 0..128 {
                 let is_sampled = counters.record_response(before, StatusCode::OK, &viewer);
-                let response = ResponseSummary { status: StatusCode::OK, length, is_sampled };
+                let response = ResponseSummary {
+                    status: StatusCode::OK,
+                    length,
+                    is_sampled,
+                    is_streamed_file: false,
+                };
                 if response.may_be_counted() {
                     let details = counters.response_details(response, "vlt_1", None, &viewer);
                     counters.record_details(details.unwrap(), length);
@@ -271,6 +285,33 @@ mod tests {
             counters.drain_into(&mut report);
             let entry = report.breakdown.iter().find(|it| it.name == "shop.example").unwrap();
             assert_eq!((&*entry.vault, entry.requests, entry.bytes), ("vlt_1", 128, 128 * length));
+        }
+    }
+
+    #[test]
+    fn a_failed_transfer_is_one_failing_path_whether_or_not_it_is_sampled() {
+        let counters = TrafficCounters::new(None, &[7; 32]);
+        let headers = HeaderMap::new();
+        let client = IpAddr::from([203, 0, 113, 9]);
+        let viewer = ViewerInfo { client, headers: &headers, is_proxied: false };
+        for (is_sampled, fails) in [(false, false), (false, true), (true, false), (true, true)] {
+            let status = StatusCode::PARTIAL_CONTENT;
+            let response =
+                ResponseSummary { status, length: 100, is_sampled, is_streamed_file: true };
+            assert!(response.may_be_counted());
+            let mut details =
+                counters.response_details(response, "vlt_1", Some("film"), &viewer).unwrap();
+            if fails {
+                details.mark_failed();
+            }
+            counters.record_details(details, 10);
+            let mut report = Traffic::default();
+            counters.drain_into(&mut report);
+            let requests = |name: &str| {
+                report.breakdown.iter().find(|it| it.name == name).map(|it| it.requests)
+            };
+            assert_eq!(requests("/film"), fails.then_some(1));
+            assert_eq!(requests("206"), is_sampled.then_some(64));
         }
     }
 

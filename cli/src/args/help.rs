@@ -366,7 +366,7 @@ Calling a hook:
 pub(super) const STATS: &str = "\
 JSON output:
   Metrics (in total, before and figures): {requests, memoryHits, redisHits, misses, redirects, clientErrors, serverErrors, bytes, \
-  originBytes, p50Us, p95Us, p99Us, uploads, uploadBytes, apiCalls, viewers, diskHits}
+  originBytes, p50Us, p95Us, p99Us, uploads, uploadBytes, apiCalls, viewers, diskHits, failedTransfers}
   Default: {total, before, points: [{at, figures}], stepS, completeUntil}
   With --top: {top: [{name, requests, bytes, file, site, path, status, sampled}]}
   With --usage: {month, usages: [{owner, vault, requests, bytes, uploads, uploadBytes, costFrost, estimatedCostFrost, \

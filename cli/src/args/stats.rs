@@ -80,7 +80,7 @@ pub(crate) enum TopKindArg {
     Country,
     /// Rank HTTP status codes, from a sample of requests
     Status,
-    /// Rank the paths of sites and vaults that returned a 4xx or 5xx status
+    /// Rank the paths of sites and vaults that returned a 4xx or 5xx status, or whose transfer failed
     Failure,
     /// Rank regions
     Region,

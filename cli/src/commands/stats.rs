@@ -186,12 +186,12 @@ fn print_summary(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Fa
 fn shows_outcomes(output: &Output, total: &Figures) -> bool {
     output.is_quiet()
         || total.requests == 0
-        || total.p99_us + total.client_errors + total.server_errors + total.origin_bytes > 0
+        || total.p99_us + total.client_errors + total.failures() + total.origin_bytes > 0
 }
 
 /// Summarizes the success rate and the cache hit rate in one sentence.
 fn health_summary(output: &Output, total: &Figures) -> String {
-    let successes = total.requests.saturating_sub(total.server_errors);
+    let successes = total.requests.saturating_sub(total.failures());
     let Some(successes) = format_percentage(successes, total.requests) else {
         return output
             .wording("No requests in this period.", "Nobody asked for anything.")
@@ -256,6 +256,10 @@ fn summary_lines(
             format!("{client} {client_label} (4xx), {server} {server_label} (5xx)"),
         ));
     }
+    if total.failed_transfers > 0 && !output.is_quiet() {
+        let transfers = text::count(total.failed_transfers, "transfer");
+        lines.push(("failed", format!("{transfers} aborted because the source failed")));
+    }
     if total.viewers > 0 {
         lines.push(("viewers", format!("about {}", text::count(total.viewers, "network"))));
     }
@@ -289,6 +293,8 @@ mod tests {
         let told =
             "99.9 % of 10,000 requests completed without a server error; cache hit rate 95.0 %.";
         assert_eq!(health_summary(&output(), &figures), told);
+        let aborted = Figures { server_errors: 0, failed_transfers: 1, ..figures };
+        assert_eq!(health_summary(&output(), &aborted), told);
         let redirects = Figures { requests: 5, ..Figures::default() };
         assert_eq!(
             health_summary(&output(), &redirects),

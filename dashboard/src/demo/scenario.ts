@@ -78,6 +78,7 @@ export function mockTrafficMetrics(
     redirects: 0,
     clientErrors: Math.round(requests * 0.004),
     serverErrors: Math.round(requests * (isDegraded ? 0.0014 : 0.0001)),
+    failedTransfers: 0,
     bytes,
     originBytes: Math.round((bytes * (requests - hits)) / requests),
     p50Us: Math.round(region.p95Us / 9),

@@ -77,6 +77,7 @@ describe("trouble", () => {
 
   it("is not known where nobody asked for anything", () => {
     expect(errorRate({ requests: 0, serverErrors: 0 } as never)).toBeNull();
+    expect(errorRate({ requests: 8, serverErrors: 1, failedTransfers: 3 } as never)).toBe(0.5);
   });
 });
 

@@ -15,9 +15,12 @@ export function hitRate(figures: Figures): number | null {
   return lookups > 0 ? cacheHits(figures) / lookups : null;
 }
 
-/** Returns the fraction of requests that failed with a server error. */
-export function errorRate({ serverErrors, requests }: Figures): number | null {
-  return requests > 0 ? serverErrors / requests : null;
+/** Returns the fraction of requests that got a 5xx response or whose transfer failed. */
+export function errorRate({ serverErrors, failedTransfers, requests }: Figures): number | null {
+  // Control planes of the previous version omit `failedTransfers`.
+  const failures = serverErrors + (failedTransfers ?? 0);
+  // A transfer can fail in a later period than the one that counted its request.
+  return requests > 0 ? Math.min(failures / requests, 1) : null;
 }
 
 export function p95LatencyUs({ p95Us, requests }: Figures): number | null {

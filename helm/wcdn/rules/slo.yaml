@@ -1,5 +1,5 @@
 # Service level objectives (SLOs) for each region over 30 days, with burn rate alerts:
-#   availability  99.9% of requests get a response other than 5xx
+#   availability  99.9% of requests get a response other than 5xx, and its source does not fail during the transfer
 #   latency       99% of cache hits from memory, disk or Redis start their response within 100 ms
 # The allowed failures are the error budget. A burn rate of 1 uses it up in exactly 30 days.
 groups:
@@ -7,7 +7,8 @@ groups:
     rules:
       - record: region:wcdn_slo_missed:rate5m
         labels: {slo: availability}
-        expr: sum by (region) (rate(wcdn_requests_total{status="5xx"}[5m]))
+        # The two metrics have different labels, so `or` keeps both. Unlike `+`, it also works if older edges lack the second.
+        expr: sum by (region) (rate(wcdn_requests_total{status="5xx"}[5m]) or rate(wcdn_failed_transfers_total[5m]))
       - record: region:wcdn_slo_allowed:rate5m
         labels: {slo: availability}
         expr: 0.001 * sum by (region) (rate(wcdn_requests_total[5m]))

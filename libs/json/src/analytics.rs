@@ -62,6 +62,8 @@ figures! {
     // New metrics go last, so that CSV columns keep their positions.
     /// Number of requests served from an edge's disk cache.
     disk_hits,
+    /// Number of responses that were aborted after their headers because the content source failed. Not included in `serverErrors`.
+    failed_transfers,
 }
 
 /// Traffic statistics for a time range.

@@ -78,6 +78,7 @@ impl Sources {
             redirects: totals.responses_in_class(1),
             client_errors: totals.responses_in_class(2),
             server_errors: totals.responses_in_class(3),
+            failed_transfers: totals.failed_transfers,
             bytes: totals.bytes,
             origin_bytes: totals.origin_bytes,
             head_classes,

@@ -104,6 +104,16 @@ pub(super) struct Sent {
 const COUNTED_AT_ONCE: u64 = 1 << 20;
 
 impl End {
+    /// Records that the body's source failed.
+    #[cold]
+    fn record_error(&mut self, error: &FillError) {
+        // A block also cancels the fill, whose error may arrive first.
+        let log = &self.connection.log;
+        if self.guard.as_mut().is_none_or(|guard| guard.is_still_allowed(log)) {
+            self.connection.metrics.record_body_error(error, self.details.as_deref_mut());
+        }
+    }
+
     /// Counts what was sent since the last time, and the request with the first of it.
     fn count(&mut self, tally: Option<&EntryTrafficCounters>) {
         let Sent { bytes, counted } = &mut self.sent;
@@ -169,6 +179,11 @@ impl Body {
         self.left
     }
 
+    /// Returns whether the bytes come from a stream, which can fail after the headers are sent.
+    pub(super) fn is_streamed(&self) -> bool {
+        matches!(self.bytes, PayloadSource::Stream(..))
+    }
+
     pub(super) fn set_end(&mut self, end: End) {
         self.end = Some(end);
     }
@@ -184,10 +199,25 @@ impl http_body::Body for Body {
     ) -> Poll<Option<Result<Frame<Piece>, Self::Error>>> {
         let is_one_of_many = self.end.as_ref().is_some_and(|end| end.stream.is_some());
         let most = if is_one_of_many { MAX_CHUNK } else { usize::MAX };
-        let Some(bytes) = ready!(self.bytes.poll_chunk(most, cx)) else {
-            return Poll::Ready(None);
+        // The transport stops polling after an error or the end, so a failure is recorded once.
+        let bytes = match ready!(self.bytes.poll_chunk(most, cx)) {
+            Some(Ok(bytes)) => bytes,
+            Some(Err(error)) => {
+                if let Some(end) = &mut self.end {
+                    end.record_error(&error);
+                }
+                return Poll::Ready(Some(Err(error)));
+            }
+            None => {
+                if self.left > 0
+                    && let Some(end) = &mut self.end
+                {
+                    end.record_error(&FillError::Abandoned);
+                }
+                return Poll::Ready(None);
+            }
         };
-        let (bytes, stream) = (bytes?, self.end.as_ref().and_then(|end| end.stream.clone()));
+        let stream = self.end.as_ref().and_then(|end| end.stream.clone());
         if let Some(stream) = &stream {
             stream.record_queued(bytes.remaining());
         }

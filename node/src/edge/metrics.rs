@@ -11,12 +11,13 @@ use prometheus_client::{
 use wcdn_types::{ContentId, KeyId, latency};
 
 use crate::{
+    cache::fill::error::FillError,
     content::{ServedFrom, Source},
     histogram::Latencies,
     overload::{LoadShedMetrics, ShedReason},
     traffic::{
-        IdWithCounters, NamedRequestTarget, STATUS_CLASSES, TrafficCount, TrafficCounters,
-        TrafficTotals, ViewerInfo,
+        IdWithCounters, NamedRequestTarget, ResponseDetails, STATUS_CLASSES, TrafficCount,
+        TrafficCounters, TrafficTotals, ViewerInfo,
     },
 };
 
@@ -33,6 +34,8 @@ pub struct EdgeMetrics {
     pub response_bytes: Counter,
     /// Responses that ended before their last byte.
     pub responses_cut: Counter,
+    /// The part of `responses_cut` whose source failed.
+    failed_transfers: Counter,
     /// Open viewer connections.
     pub connections: Gauge,
     /// Traffic records not yet stored by a control plane.
@@ -75,6 +78,7 @@ impl EdgeMetrics {
             log_dropped: Counter::default(),
             response_bytes: Counter::default(),
             responses_cut: Counter::default(),
+            failed_transfers: Counter::default(),
             connections: Gauge::default(),
             records_waiting: Gauge::default(),
             hash_mismatches: Counter::default(),
@@ -110,6 +114,11 @@ impl EdgeMetrics {
             "responses_cut",
             "Responses that ended before the whole body was sent",
             self.responses_cut.clone(),
+        );
+        registry.register(
+            "failed_transfers",
+            "Responses aborted after their headers because the content source failed",
+            self.failed_transfers.clone(),
         );
         registry.register("connections", "Open viewer connections", self.connections.clone());
         registry.register(
@@ -184,6 +193,22 @@ impl EdgeMetrics {
         }
     }
 
+    /// Records the error that ended a response body, if it is a server-side failure. Call this at most once per response.
+    pub(crate) fn record_body_error(
+        &self,
+        error: &FillError,
+        details: Option<&mut ResponseDetails>,
+    ) {
+        // Blocks and rate limits are deliberate.
+        if matches!(error, FillError::Withheld | FillError::Blocked | FillError::Throttled { .. }) {
+            return;
+        }
+        self.failed_transfers.inc();
+        if let Some(details) = details {
+            details.mark_failed();
+        }
+    }
+
     /// Returns response totals since the node started. Origin traffic is not included.
     pub(crate) fn totals(&self) -> TrafficTotals {
         let mut latency_buckets = vec![0; latency::CLASSES];
@@ -198,6 +223,7 @@ impl EdgeMetrics {
             responses: responses.map(|classes| classes.each_ref().map(|count| count.get())),
             bytes: self.response_bytes.get(),
             responses_cut: self.responses_cut.get(),
+            failed_transfers: self.failed_transfers.get(),
             latency_buckets,
             ..TrafficTotals::default()
         }

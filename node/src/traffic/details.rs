@@ -11,8 +11,11 @@ pub(crate) struct ResponseDetails {
     pub(super) status: StatusCode,
     pub(super) referrer: Option<String>,
     pub(super) country: Option<String>,
-    pub(super) failed_path: Option<String>,
-    /// Number of responses that this one represents.
+    /// The path to report if the response fails.
+    pub(super) path: Option<String>,
+    /// Whether the status is an error, or the transfer failed.
+    pub(super) has_failed: bool,
+    /// Number of responses that this one represents by status, referrer and country; 0 if it is outside the sample.
     pub(super) weight: u64,
 }
 
@@ -23,6 +26,8 @@ pub(crate) struct ResponseSummary {
     /// The length of the body in bytes.
     pub(crate) length: u64,
     pub(crate) is_sampled: bool,
+    /// Whether the body is a vault's file from a source that can fail after the headers are sent.
+    pub(crate) is_streamed_file: bool,
 }
 
 /// Size from which every response is counted, so that no large download is missed.
@@ -36,9 +41,14 @@ impl ResponseSummary {
         self.status.as_u16() >= 400
     }
 
+    /// Returns whether the response has failed or still can.
+    pub(crate) fn needs_path(self) -> bool {
+        self.is_failure() || self.is_streamed_file
+    }
+
     /// Returns whether the response may be counted. This is all that an ordinary cache hit runs.
     pub(crate) fn may_be_counted(self) -> bool {
-        self.is_sampled || self.is_failure() || self.is_large()
+        self.is_sampled || self.needs_path() || self.is_large()
     }
 
     pub(super) fn is_large(self) -> bool {
@@ -47,18 +57,26 @@ impl ResponseSummary {
 }
 
 impl ResponseDetails {
+    /// Marks the transfer as failed, which lists its path as failing with the status that was sent.
+    pub(crate) fn mark_failed(&mut self) {
+        self.has_failed = true;
+    }
+
     /// Returns the entries for a response that sent `bytes`.
     pub(super) fn into_entries(self, bytes: u64) -> Vec<BreakdownEntry> {
-        let Self { vault, status, referrer, country, failed_path, weight } = self;
+        let Self { vault, status, referrer, country, path, has_failed, weight } = self;
         let names = [
             (BreakdownKind::Status, Some(status.as_str().to_owned())),
             (BreakdownKind::Referrer, referrer),
             (BreakdownKind::Country, country),
-            (BreakdownKind::Failure, failed_path),
+            (BreakdownKind::Failure, path),
         ];
         let entry = |(kind, name): (BreakdownKind, Option<String>)| {
+            // Failing paths are never sampled.
+            let weight =
+                if kind == BreakdownKind::Failure { u64::from(has_failed) } else { weight };
             Some(BreakdownEntry {
-                name: name?,
+                name: name.filter(|_| weight > 0)?,
                 vault: vault.clone(),
                 kind: kind.into(),
                 status: if kind == BreakdownKind::Failure { status.as_u16().into() } else { 0 },

@@ -22,6 +22,7 @@ pub(super) struct TrafficSum {
     bytes: u64,
     origin_bytes: u64,
     responses_cut: u64,
+    failed_transfers: u64,
     latency_buckets: BTreeMap<u32, u64>,
     /// By content and vault ID. Contents beyond the limit have no ID but keep their vault, so that usage stays exact.
     contents: HashMap<(Option<ContentId>, String), TrafficCount, RandomState>,
@@ -60,6 +61,7 @@ impl TrafficSum {
         add_to_counter(&mut self.bytes, other.bytes);
         add_to_counter(&mut self.origin_bytes, other.origin_bytes);
         add_to_counter(&mut self.responses_cut, other.cut);
+        add_to_counter(&mut self.failed_transfers, other.failed_transfers);
         for (class, count) in other.head_classes.into_iter().zip(other.heads) {
             add_to_counter(self.latency_buckets.entry(class).or_default(), count);
         }
@@ -154,6 +156,7 @@ impl TrafficSum {
             bytes: self.bytes,
             origin_bytes: self.origin_bytes,
             cut: self.responses_cut,
+            failed_transfers: self.failed_transfers,
             head_classes,
             heads,
             sampled: self.sampled,

@@ -17,6 +17,8 @@ pub(crate) struct TrafficTotals {
     pub(crate) origin_bytes: u64,
     /// Responses that ended before their last byte.
     pub(crate) responses_cut: u64,
+    /// The part of `responses_cut` whose source failed.
+    pub(crate) failed_transfers: u64,
     /// Histogram of the time to response headers.
     pub(crate) latency_buckets: Vec<u64>,
 }
@@ -55,6 +57,7 @@ impl TrafficTotals {
             bytes: self.bytes.saturating_sub(before.bytes),
             origin_bytes: self.origin_bytes.saturating_sub(before.origin_bytes),
             cut: self.responses_cut.saturating_sub(before.responses_cut),
+            failed_transfers: self.failed_transfers.saturating_sub(before.failed_transfers),
             head_classes,
             heads,
             ..Traffic::default()

@@ -76,11 +76,12 @@ fn latency() -> Vec<Panel> {
 }
 
 fn errors() -> Vec<Panel> {
-    let failed = "sum by (region) (rate(wcdn_requests_total{EDGES,status=\"5xx\"}[RATE])) \
+    let failed = "sum by (region) (rate(wcdn_requests_total{EDGES,status=\"5xx\"}[RATE]) \
+                  or rate(wcdn_failed_transfers_total{EDGES}[RATE])) \
                   / sum by (region) (rate(wcdn_requests_total{EDGES}[RATE]))";
     vec![
         lines("Failed requests", "percentunit", failed, "{{region}}")
-            .about("Share of requests that get a 5xx response."),
+            .about("Share of requests that get a 5xx response or whose transfer fails."),
         rates("Rejected requests", "ops", "node, reason", "wcdn_shed_total{EDGES}").about(
             "Requests rejected because of overload or rate limits, by the limit that was reached.",
         ),

@@ -8,6 +8,7 @@ use std::{
 };
 
 use http::{Method, StatusCode};
+use http_body_util::BodyExt as _;
 use serde_json::{Value, json};
 use wcdn_dev::{ProcessCluster, Topology, apart::ProcessInfo};
 use wcdn_proto::parse_time_ms;
@@ -200,4 +201,33 @@ async fn files_are_counted_by_the_names_that_they_are_asked_for_by() {
     assert_eq!(by_names(&owner, "&vault=www").await, [taken("www/welcome.html", 3, 48)]);
     changed(&fleet, &owner, (Method::DELETE, &file), &Value::Null).await;
     assert_eq!(by_names(&owner, "").await, all[..1]);
+}
+
+#[tokio::test]
+async fn a_transfer_whose_source_fails_counts_once_and_lists_its_path() {
+    let (fleet, owner) = uploads::fleet(|it| it.control.uploads.serve_pending = false).await;
+    owner.has_vault(json!({"name": "films"})).await;
+    let file = owner.upload_to("films", "a.bin", &bytes(3, 2_500_000)).await;
+    let file = owner.sees(&file, "certified", 3).await;
+    fleet.operator().purge(&[file["blobId"].as_str().unwrap()]).await;
+
+    // The edge detects the corruption only at the end, which is held until the response has started.
+    fleet.fault_all(json!({"corrupt": true, "hold_at": 2_000_000})).await;
+    let url = fleet.edge(0, "/cdn/n/films/a.bin");
+    let (status, _, body) = fleet.client.request(Method::GET, &url).open().await.unwrap();
+    assert_eq!(status, StatusCode::OK);
+    fleet.fault_all(json!({"corrupt": true})).await;
+    assert!(body.collect().await.is_err(), "the response is aborted");
+    assert_eq!(fleet.metric("wcdn_failed_transfers_total", "").await, 1.0);
+
+    eventually("the failure is reported", async || {
+        let path = "/analytics/top?kind=failure&vault=films";
+        let top = owner.ask(Method::GET, path, "text/plain", "").await.json();
+        top["items"][0]["name"] == "200 films/a.bin"
+            && traffic(&owner, ALL).await["total"]["failedTransfers"] == 1
+    })
+    .await;
+    let report = traffic(&owner, ALL).await;
+    assert_eq!(report["total"]["requests"], 1);
+    assert_eq!(report["total"]["serverErrors"], 0);
 }

@@ -156,6 +156,7 @@ async fn responses_that_run_are_cut_by_a_block_and_by_nothing_else() {
     assert!(!is_whole(second).await, "over HTTP/2");
     assert!(is_whole(bystanders.0).await && is_whole(bystanders.1).await);
     assert_eq!(fleet.metric("wcdn_events_responses_cut_total", "").await, 2.0);
+    assert_eq!(fleet.metric("wcdn_failed_transfers_total", "").await, 0.0);
     assert_eq!(http2.get(&url(&id)).await.status, WITHHELD, "on another connection");
 }
 

@@ -93,6 +93,7 @@ async fn a_large_fill_that_nobody_waits_for_is_given_up() {
     })
     .await;
     assert_eq!(fleet.metric("wcdn_responses_cut_total", "").await, 1.0);
+    assert_eq!(fleet.metric("wcdn_failed_transfers_total", "").await, 0.0);
 }
 
 #[tokio::test]

@@ -100,6 +100,7 @@ fn sum_metrics(nodes: &[LiveNode]) -> Figures {
         redis_hits: sum.redis_hits.saturating_add(more.redis_hits),
         misses: sum.misses.saturating_add(more.misses),
         server_errors: sum.server_errors.saturating_add(more.server_errors),
+        failed_transfers: sum.failed_transfers.saturating_add(more.failed_transfers),
         bytes: sum.bytes.saturating_add(more.bytes),
         p95_us: sum.p95_us.max(more.p95_us),
         ..sum
@@ -163,7 +164,7 @@ fn print_line(output: &Output, update: WatchTrafficResponse) -> io::Result<()> {
 fn summary_line(update: &WatchTrafficResponse) -> String {
     let total = update.total.unwrap_or_default();
     let at = text::time(update.at_ms).unwrap_or_default();
-    let [requests, errors] = [total.requests, total.server_errors].map(format_count);
+    let [requests, errors] = [total.requests, total.failures()].map(format_count);
     format!(
         "{at}  {requests} requests, {} hits, {}, 95 % within {}, {errors} errors",
         format_hits(&total),
@@ -188,7 +189,7 @@ fn edge_table(nodes: &[LiveNode]) -> Table<8> {
 fn node_row(node: &LiveNode) -> [Cell; 8] {
     let metrics = node.figures.unwrap_or_default();
     let cpu = node.load.unwrap_or_default().cpu;
-    let errors = if metrics.server_errors > 0 { Tone::Bad } else { Tone::Plain };
+    let errors = if metrics.failures() > 0 { Tone::Bad } else { Tone::Plain };
     [
         (&node.node).into(),
         (&node.region).into(),
@@ -196,7 +197,7 @@ fn node_row(node: &LiveNode) -> [Cell; 8] {
         format_hits(&metrics).into(),
         bytes(metrics.bytes).into(),
         text::after(metrics.p95_us).into(),
-        Cell::toned(&format_count(metrics.server_errors), errors),
+        Cell::toned(&format_count(metrics.failures()), errors),
         format!("{} %", cpu / 10).into(),
     ]
 }

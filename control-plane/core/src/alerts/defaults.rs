@@ -46,8 +46,8 @@ fn operation_rules() -> Vec<Rule> {
             "errors",
             Critical,
             threshold_above(AlertMetric::ErrorRate, GroupBy::Region, 5.0, 2 * MINUTE_SECS),
-            "Viewers are receiving 5xx responses. Run `wcdn origins list` and `wcdn edges list` to see whether origins \
-             or edges are failing.",
+            "Viewers are receiving 5xx or incomplete responses. Run `wcdn origins list` and `wcdn edges list` to see \
+             whether origins or edges are failing.",
         ),
         build_rule(
             "traffic-gone",

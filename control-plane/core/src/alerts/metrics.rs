@@ -76,7 +76,7 @@ figures! {
     HitRate = "hit_rate", Percent [Region Node] "cache hit rate",
         "Percentage of requests served from memory, disk or Redis; needs at least 20 requests per minute";
     ErrorRate = "error_rate", Percent [Region Node] "error rate",
-        "Percentage of requests that returned a 5xx status; needs at least 20 requests per minute";
+        "Percentage of requests that returned a 5xx status or whose transfer failed; needs at least 20 requests per minute";
     P95 = "p95", Millis [Region Node] "p95 TTFB",
         "95th percentile of time to first byte (TTFB), averaged across edges";
     P99 = "p99", Millis [Region Node] "p99 TTFB", "99th percentile of time to first byte (TTFB), averaged across edges";

@@ -165,7 +165,9 @@ pub(crate) fn compute_traffic_metric(
             percent(hits, lookups).filter(|_| lookups >= MIN_REQUESTS_FOR_RATES)
         }
         AlertMetric::ErrorRate => {
-            percent(counters.server_errors, counters.requests).filter(|_| has_enough_requests)
+            // A transfer can fail in a later period than the one that counted its request.
+            let failures = counters.failures().min(counters.requests);
+            percent(failures, counters.requests).filter(|_| has_enough_requests)
         }
         AlertMetric::P95 => has_enough_requests.then_some(counters.p95_us as f64 / 1e3),
         AlertMetric::P99 => has_enough_requests.then_some(counters.p99_us as f64 / 1e3),
@@ -215,6 +217,7 @@ fn add_counters(sum: &mut Figures, more: &Figures) {
         redis_hits: sum.redis_hits.saturating_add(more.redis_hits),
         misses: sum.misses.saturating_add(more.misses),
         server_errors: sum.server_errors.saturating_add(more.server_errors),
+        failed_transfers: sum.failed_transfers.saturating_add(more.failed_transfers),
         bytes: sum.bytes.saturating_add(more.bytes),
         origin_bytes: sum.origin_bytes.saturating_add(more.origin_bytes),
         p95_us: mean(sum.p95_us, more.p95_us),
@@ -249,6 +252,17 @@ mod tests {
 
     fn read(readings: &MetricReadings, figure: AlertMetric, by: GroupBy) -> Vec<(&str, f64)> {
         readings.values(figure, by).collect()
+    }
+
+    #[test]
+    fn error_rate_includes_failed_transfers() {
+        for (failed_transfers, expected) in [(0, 5.0), (20, 25.0), (200, 100.0)] {
+            let mut edge = node("a-1", "a", 100, 5);
+            edge.figures.as_mut().unwrap().failed_transfers = failed_transfers;
+            let mut readings = MetricReadings::default();
+            readings.record_traffic(&[edge], 10.0);
+            assert_eq!(read(&readings, AlertMetric::ErrorRate, GroupBy::Region), [("a", expected)]);
+        }
     }
 
     #[test]

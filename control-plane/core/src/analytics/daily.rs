@@ -52,6 +52,7 @@ fn summary_json(tally: &BucketCounters, contents: Vec<Value>) -> Value {
         "misses": metrics.misses,
         "clientErrors": metrics.client_errors,
         "serverErrors": metrics.server_errors,
+        "failedTransfers": metrics.failed_transfers,
         "bytes": metrics.bytes,
         "originBytes": metrics.origin_bytes,
         "p50Us": metrics.p50_us,

@@ -202,6 +202,7 @@ fn delta_between_reports(before: &edge::Live, live: &edge::Live) -> Option<Bucke
         redirects: increase(|it| it.redirects)?,
         client_errors: increase(|it| it.client_errors)?,
         server_errors: increase(|it| it.server_errors)?,
+        failed_transfers: increase(|it| it.failed_transfers)?,
         bytes: increase(|it| it.bytes)?,
         origin_bytes: increase(|it| it.origin_bytes)?,
         latency_classes: head_classes,

@@ -30,6 +30,8 @@ pub struct BucketCounters {
     pub client_errors: u64,
     #[prost(uint64, tag = "7")]
     pub server_errors: u64,
+    #[prost(uint64, tag = "22")]
+    pub failed_transfers: u64,
     #[prost(uint64, tag = "8")]
     pub bytes: u64,
     #[prost(uint64, tag = "9")]
@@ -76,6 +78,7 @@ impl BucketCounters {
             (&mut self.redirects, other.redirects),
             (&mut self.client_errors, other.client_errors),
             (&mut self.server_errors, other.server_errors),
+            (&mut self.failed_transfers, other.failed_transfers),
             (&mut self.bytes, other.bytes),
             (&mut self.origin_bytes, other.origin_bytes),
             (&mut self.uploads, other.uploads),
@@ -128,6 +131,7 @@ impl BucketCounters {
             redirects: self.redirects,
             client_errors: self.client_errors,
             server_errors: self.server_errors,
+            failed_transfers: self.failed_transfers,
             bytes: self.bytes,
             origin_bytes: self.origin_bytes,
             p50_us: percentile(0.5),

@@ -103,7 +103,9 @@ fn record_start(
     };
     let is_sampled = edge.metrics.record_response(reply.source, status, elapsed, &viewer);
     trace::answered(status, reply.source.as_str());
-    let summary = ResponseSummary { status, length: reply.response.body().length(), is_sampled };
+    let body = reply.response.body();
+    let is_streamed_file = reply.file.is_some() && body.is_streamed();
+    let summary = ResponseSummary { status, length: body.length(), is_sampled, is_streamed_file };
     if !summary.may_be_counted() {
         return None;
     }

@@ -32,6 +32,19 @@ tests:
           - {labels: '{alertname="WcdnBudgetBurnsSlowly",region="us-east"}', value: 1}
           - {labels: '{alertname="WcdnBudgetBurnsSlowly",region="eu-west"}', value: 1}
 
+  # Of 100 requests a second, 1 gets a 5xx response, 2 transfers fail, and 8 viewers disconnect.
+  - name: failed transfers use the error budget
+    interval: 1m
+    input_series:
+      - {series: 'wcdn_requests_total{region="us-west",node="us-west-1",source="walrus",status="2xx"}', values: "0+5940x10"}
+      - {series: 'wcdn_requests_total{region="us-west",node="us-west-1",source="edge",status="5xx"}', values: "0+60x10"}
+      - {series: 'wcdn_failed_transfers_total{region="us-west",node="us-west-1"}', values: "0+120x10"}
+      - {series: 'wcdn_responses_cut_total{region="us-west",node="us-west-1"}', values: "0+600x10"}
+    promql_expr_test:
+      - expr: round(region:wcdn_slo_burn:rate5m{slo="availability"})
+        eval_time: 10m
+        exp_samples: [{labels: '{region="us-west",slo="availability"}', value: 30}]
+
   # After ten good hours one of ten fails, for twelve minutes. Then it is over, and nobody is woken for what was.
   - name: an outage begins and ends
     interval: 1m

@@ -179,9 +179,11 @@ fn parse_traffic_counters(
     let edge::Traffic { head_classes, heads, viewers, .. } = traffic;
     check_counts("bytes", &[traffic.bytes, traffic.origin_bytes])?;
     check_counts("heads", heads)?;
+    check_counts("failed_transfers", &[traffic.failed_transfers])?;
     let mut tally = BucketCounters {
         bytes: traffic.bytes,
         origin_bytes: traffic.origin_bytes,
+        failed_transfers: traffic.failed_transfers,
         viewers: if is_sketch(viewers) { viewers.to_vec() } else { Vec::new() },
         samples: region_samples(traffic),
         ..BucketCounters::default()
