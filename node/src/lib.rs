@@ -12,7 +12,6 @@
 //! - [`overload`]: work refused for lack of room
 //! - [`rendezvous`]: who comes first for a blob, agreed upon without a word
 //! - `single_flight`: request coalescing for everything except blob fills
-//! - `linger`: lingering close for HTTP/2 connections
 //! - `machine`: what this machine has, and how much of it the node takes
 //! - [`content`]: what is said of bytes
 //! - [`site`]: a vault as a website: which file answers a path, and what its owner says of that
@@ -62,7 +61,6 @@ pub mod events;
 pub mod histogram;
 mod hosting;
 mod ipfs;
-mod linger;
 mod listeners;
 mod machine;
 pub mod metrics;

@@ -7,7 +7,7 @@ use wcdn_types::{ByteSize, Span};
 use super::{Fetch, at_least, not_zero, takes_time};
 
 /// Fields that a head may have at most, whatever is configured: there is room for them on the stack.
-pub const MAX_FIELDS: usize = 256;
+pub const MAX_FIELDS: usize = wcdn_transport::MAX_HEADERS;
 
 /// What viewers may take.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

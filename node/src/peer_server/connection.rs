@@ -14,9 +14,10 @@ use tokio_util::{
     sync::{CancellationToken, DropGuard},
     task::TaskTracker,
 };
+use wcdn_transport::linger;
 
 use super::Server;
-use crate::{linger, peer::executor::TrackedExecutor};
+use crate::peer::executor::TrackedExecutor;
 
 /// Connections at once: each node of a region has one, and a second while one goes.
 const MAX_CONNECTIONS: usize = 1_024;

@@ -11,7 +11,7 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Crates whose top-level modules must not depend on each other in a cycle.
-const CRATES: [&str; 14] = [
+const CRATES: [&str; 15] = [
     "proto/types",
     "libs/walrus/encoding",
     "libs/walrus",
@@ -22,6 +22,7 @@ const CRATES: [&str; 14] = [
     "libs/gossip",
     "libs/daemon",
     "libs/acme",
+    "libs/transport",
     "node",
     "control-plane/core",
     "cli",

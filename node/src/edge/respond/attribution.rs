@@ -35,10 +35,10 @@ pub(super) fn response_details(
 ) -> Option<Box<ResponseDetails>> {
     let counters = edge.metrics.traffic_counters()?;
     let vault = vault_of(edge, request, served);
-    let failed = if response.is_failure() && vault.is_some() { parse(edge, request) } else { None };
-    let failed_name = failed.as_ref().map(|named| named.path.name());
+    let named = if response.needs_path() && vault.is_some() { parse(edge, request) } else { None };
+    let name = named.as_ref().map(|named| named.path.name());
     let vault_id = vault.as_deref().map_or("", VaultSettings::id);
-    counters.response_details(response, vault_id, failed_name, viewer).map(Box::new)
+    counters.response_details(response, vault_id, name, viewer).map(Box::new)
 }
 
 /// Parses the URL, if it can name a vault. A request that was rejected before routing has no path.
