@@ -29,7 +29,7 @@ pub use crate::entry::quilt_index::Indexed;
 use crate::{
     cache::{
         Cache, Lookup,
-        fill::{Fills, Obtained, Ready, Want, error::FillError},
+        fill::{Fills, MAX_SMALL_QUILT, Obtained, Ready, Want, error::FillError},
         length,
     },
     clients::Account,
@@ -107,7 +107,7 @@ const MAX_OVERTAKEN: usize = 4;
 
 /// Quilts up to this size are fetched as a whole: an aggregator reads them within a second, and then the region has
 /// all of their files, for one request.
-const SMALL: u64 = 4 << 20;
+const SMALL: u64 = MAX_SMALL_QUILT;
 
 /// Indexes and files fetched at once.
 const MAX_FETCHING: usize = 512;
@@ -295,7 +295,8 @@ impl Quilts {
             return Ok(entry);
         }
         let most = self.most(id, quilt.record().length);
-        let held = self.cache().reserve(entry::cost(most)).ok_or(QuiltServeError::NoRoom)?;
+        let held =
+            self.cache().reserve_by_size(entry::cost(most)).ok_or(QuiltServeError::NoRoom)?;
         let encoding = self.context.encoding;
         let is_checked = quilt.record().level.is_verified() || !self.fills().checks();
         let etag = file_entry::etag(&id, is_checked);

@@ -203,7 +203,8 @@ impl Quilts {
         let charge = fills.charge(account)?;
         charge.spend();
         let token = cache.log().positions.known();
-        let reservation = cache.reserve(entry::cost(max_bytes)).ok_or(QuiltServeError::NoRoom)?;
+        let reservation =
+            cache.reserve_by_size(entry::cost(max_bytes)).ok_or(QuiltServeError::NoRoom)?;
         let fits = layout.length <= fills.whole();
         let mut source = OriginFailover::new(fills.pool(), cache, &layout.id);
         let download = async { Ok(self.download_file(&mut source, &id, max_bytes).await) };

@@ -164,7 +164,7 @@ impl LargeFile {
         let (cache, level) = (&self.reader.context.cache, self.level());
         if let Some(disk) = cache.disk().filter(|_| level.is_verified())
             && let Some(media) = self.described.media.clone()
-            && let Some(memory) = cache.reserve(entry::cost(span.end - span.start))
+            && let Some(memory) = cache.reserve_bulk(entry::cost(span.end - span.start))
         {
             let provenance = Provenance { level, token: self.token, inserted: SystemTime::now() };
             let (record, slices) =

@@ -179,7 +179,7 @@ impl EncryptedFile<'_> {
         if let Some(copy) = cache.get_item(&ItemKey::decrypted(&content)) {
             return Ok(Content::entry(content, copy, result, source));
         }
-        let Some(memory) = cache.reserve(cost(self.size())) else {
+        let Some(memory) = cache.reserve_by_size(cost(self.size())) else {
             return Ok(self.stream(ciphertext, media));
         };
         let body = Bytes::from(self.collect(ciphertext, self.size()).await?);

@@ -47,7 +47,7 @@ impl ReadAhead {
     /// Joins the slices in `numbers` that the window covers. `join` returns `None` for a slice that needs no fill or
     /// cannot get one now. `is_cold` is whether the current slice is a miss.
     ///
-    /// Only the first slice ahead is guaranteed. The others need spare memory and spare miss budget.
+    /// Read-ahead stops when memory is short. Slices after the first also need the client's share and spare miss budget.
     pub(super) fn extend(
         &mut self,
         (fills, account): (&Fills, &Account),
@@ -77,6 +77,10 @@ impl ReadAhead {
                 if memory.is_none() {
                     break;
                 }
+            }
+            // A response that is served from memory skips the cost of this check.
+            if (is_cold || held > 0) && !fills.has_spare_memory(slice_bytes) {
+                break;
             }
             let Some(joined) = join(n) else { break };
             self.slices.push_back((n, joined, memory));
