@@ -3,7 +3,7 @@
 //! [`advance`] does all of that without I/O, so a memory hit needs no future. Otherwise it names what to wait for, and runs again
 //! after the wait. A response therefore reflects the names, permissions and blocks at the time that it starts.
 
-use std::{mem, sync::Arc};
+use std::{mem, ops::ControlFlow, sync::Arc};
 
 use http::request::Parts;
 use tracing::Instrument as _;
@@ -90,12 +90,18 @@ fn start(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
         Err(result) => return Answer::Ready(finish(edge, request, *result)),
     };
     let progress = match resolver_for(edge, &request, &url) {
-        Ok(resolver) => advance(edge, &request, &*resolver, &mut None),
-        Err(error) => Err(error.into()),
+        Ok(resolver) => match advance(edge, &request, &*resolver, &mut None) {
+            Ok(reply) => ControlFlow::Break(Ok(reply)),
+            Err(Wait::Recover(failure)) if !resolver.may_recover(&failure) => {
+                ControlFlow::Break(Err(failure.error))
+            }
+            Err(wait) => ControlFlow::Continue(wait),
+        },
+        Err(error) => ControlFlow::Break(Err(error)),
     };
     let wait = match progress {
-        Ok(reply) => return Answer::Ready(finish(edge, request, Ok(reply))),
-        Err(wait) => wait,
+        ControlFlow::Break(result) => return Answer::Ready(finish(edge, request, result)),
+        ControlFlow::Continue(wait) => wait,
     };
     let edge = Arc::clone(edge);
     Answer::Waiting(Box::pin(async move {

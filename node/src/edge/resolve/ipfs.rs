@@ -95,6 +95,10 @@ impl Resolver for IpfsUrl<'_> {
         })
     }
 
+    fn may_recover(&self, failure: &Failure) -> bool {
+        failure.error.code() == Code::BlobNotFound
+    }
+
     fn recover(&mut self, Failure { error, .. }: Failure) -> Loading<'_> {
         let error = match error.code() {
             Code::BlobNotFound => {

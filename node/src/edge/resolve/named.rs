@@ -73,6 +73,10 @@ impl Resolver for NamedUrl<'_> {
         ControlFlow::Continue(())
     }
 
+    fn may_recover(&self, failure: &Failure) -> bool {
+        failure.resource.as_ref().is_some_and(|it| matches!(it.kind, ResourceKind::WalrusSite(_)))
+    }
+
     fn recover(&mut self, Failure { error, resource }: Failure) -> Loading<'_> {
         match resource.map(|resource| resource.kind) {
             Some(ResourceKind::WalrusSite(site)) if site.may_be_outdated(&error) => {

@@ -154,6 +154,10 @@ impl Resolver for QuiltFileUrl<'_> {
         self.follow_cached_move()
     }
 
+    fn may_recover(&self, failure: &Failure) -> bool {
+        self.may_have_moved(&failure.error)
+    }
+
     fn recover(&mut self, Failure { error, .. }: Failure) -> Loading<'_> {
         Box::pin(async move {
             let Self { edge, request, .. } = *self;

@@ -31,6 +31,11 @@ pub(in crate::edge) trait Resolver: Send {
         ControlFlow::Continue(())
     }
 
+    /// Returns whether [`Self::recover`] can change the outcome of a failure. Other errors are sent without a future.
+    fn may_recover(&self, _failure: &Failure) -> bool {
+        false
+    }
+
     /// Handles a failure of any stage. Returns `Ok` if the URL now resolves to something else, or the error for the client.
     fn recover(&mut self, failure: Failure) -> Loading<'_> {
         Box::pin(ready(Err(failure.error)))
