@@ -89,7 +89,8 @@ pub(super) fn revalidate(
     else {
         return Ok(None);
     };
-    let mut reply = Reply::from(not_modified(ResponseHeaders::for_revalidation(&facts), etag));
+    let mut reply =
+        Reply::from(not_modified(ResponseHeaders::for_revalidation(&facts), &facts, etag));
     reply.varies_by_encoding = varies_by_encoding;
     reply.guard = Some(resource.guard(&edge.log, id)?);
     Ok(Some(reply))
@@ -148,13 +149,22 @@ fn check_preconditions(
         Precondition::NotModified(etag) => etag,
         Precondition::NotModifiedIfPresent => None,
     };
-    Ok(Some(not_modified(edge.response_headers.fields(facts, edge.log.confirmation()), etag)))
+    let headers = edge.response_headers.fields(facts, edge.log.confirmation());
+    Ok(Some(not_modified(headers, facts, etag)))
 }
 
 /// Builds a 304. Its headers replace the cached ones, so it omits those that depend on the bytes.
-fn not_modified(mut headers: HeaderMap, variant_etag: Option<HeaderValue>) -> Response<Body> {
-    for name in REPRESENTATION_HEADERS.into_iter().chain([CONTENT_TYPE, CONTENT_SECURITY_POLICY]) {
+fn not_modified(
+    mut headers: HeaderMap,
+    facts: &Facts,
+    variant_etag: Option<HeaderValue>,
+) -> Response<Body> {
+    for name in REPRESENTATION_HEADERS.into_iter().chain([CONTENT_TYPE]) {
         headers.remove(name);
+    }
+    // An owner's policy alone would replace the cached sandbox. A Walrus Site has no sandbox.
+    if !facts.terms.as_ref().is_some_and(NamedHeaders::is_walrus_file) {
+        headers.remove(CONTENT_SECURITY_POLICY);
     }
     if let Some(etag) = variant_etag {
         headers.insert(ETAG, etag);
