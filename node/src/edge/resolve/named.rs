@@ -112,7 +112,8 @@ impl<'a> NamedUrl<'a> {
             match next_step(&self.named)? {
                 ResolutionStep::Done(resolution) => {
                     // A page can be in memory while the assets of a new deploy are not.
-                    if let Resolution::Resource(_) = resolution
+                    if let Resolution::Resource(page) = resolution
+                        && !edge.log.is_blocked(&page.identity.content)
                         && !request.is_dry_run
                     {
                         prefetch::prefetch_assets(&self.named);
