@@ -55,18 +55,14 @@ impl OwnContent {
         if is_exempt { Self { only: None } } else { self }
     }
 
-    /// Whether a target may be asked for, as far as it names a blob.
+    /// Checks that this kind of URL is served. Pins are checked after the URL is resolved.
     ///
     /// # Errors
     /// As of [`Self::may_ask`].
     pub(super) fn may_ask_for(self, log: &Log, target: &Target) -> Result<(), ServeError> {
         match (self.only, target) {
-            (None, _) | (Some(_), Target::Named | Target::Status) => Ok(()),
+            (None | Some(Only::Pinned), _) | (Some(_), Target::Named | Target::Status) => Ok(()),
             (Some(Only::Names), _) => Err(by_id_only(log)),
-            (Some(Only::Pinned), target) => match target.blob() {
-                Some(blob) => self.may_ask(log, &blob),
-                None => Ok(()),
-            },
         }
     }
 
@@ -150,7 +146,8 @@ mod tests {
     }
 
     fn status(log: &Log, target: &Target) -> Option<StatusCode> {
-        pinned().may_ask_for(log, target).err().map(|error| error.code().status())
+        assert_eq!(pinned().may_ask_for(log, target), Ok(()));
+        pinned().may_ask(log, &target.blob()?).err().map(|error| error.code().status())
     }
 
     #[test]
