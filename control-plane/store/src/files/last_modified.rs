@@ -66,8 +66,6 @@ pub(crate) async fn release_names(
     if dates.is_empty() {
         return Ok(());
     }
-    let expire = sqlx::query("DELETE FROM released_names WHERE modified_s < $1");
-    expire.bind(oldest).execute(&mut **tx).await?;
     let mut upsert =
         Statement::new(tx, "INSERT INTO released_names (name_key, modified_s) VALUES ");
     upsert.rows(dates, |row, (key, date)| {
@@ -75,6 +73,23 @@ pub(crate) async fn release_names(
     });
     upsert.push(" ON CONFLICT (name_key) DO UPDATE SET modified_s = excluded.modified_s");
     upsert.build().execute(&mut **tx).await?;
+    delete_expired(tx, oldest).await
+}
+
+/// Deletes dates before `oldest`. The limit keeps the first change after a bulk deletion fast, and exceeds what one call adds.
+async fn delete_expired(tx: &mut Tx, oldest: i64) -> Result<(), StoreError> {
+    let mut delete = Statement::new(
+        tx,
+        "DELETE FROM released_names WHERE name_key IN \
+         (SELECT name_key FROM released_names WHERE modified_s < ",
+    );
+    delete.bind(oldest).push(" ORDER BY modified_s LIMIT ").bind(sql(2 * ROWS as u64));
+    if tx.backend_name() != "SQLite" {
+        // All vaults and the log writer share these rows, and must not wait for each other.
+        delete.push(" FOR UPDATE SKIP LOCKED");
+    }
+    delete.push(")");
+    delete.build().execute(&mut **tx).await?;
     Ok(())
 }
 
@@ -110,4 +125,31 @@ pub(super) async fn claim_name(tx: &mut Tx, file: &File) -> Result<(), StoreErro
         .execute(&mut **tx)
         .await?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{Backend, StoreExt as _};
+
+    #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
+    async fn vaults_do_not_wait_for_each_other_to_delete_expired_dates() {
+        let (fresh, store) = Backend::Postgres.store().await;
+        let other = fresh.open().await;
+        store.run("INSERT INTO released_names VALUES ('expired', 1)").await;
+        let dates = |vault: &str| vec![(NameKey::of_file(vault, "a.txt"), i64::MAX)];
+
+        let mut first = store.write().await.unwrap();
+        let mut second = other.write().await.unwrap();
+        release_names(&mut first, dates("first")).await.unwrap();
+        sqlx::query("SET LOCAL lock_timeout = '10s'").execute(&mut *second).await.unwrap();
+        release_names(&mut second, dates("second")).await.unwrap();
+        first.commit().await.unwrap();
+        second.commit().await.unwrap();
+
+        let select = sqlx::query_scalar("SELECT modified_s FROM released_names");
+        let kept: Vec<i64> = select.fetch_all(&store.readers).await.unwrap();
+        assert_eq!(kept, [i64::MAX; 2]);
+    }
 }
