@@ -217,7 +217,7 @@ impl NamedHeaders {
     }
 
     /// Adjusts the `ETag`, unless it is the content's own, for a compressed variant.
-    pub(super) fn set_coding(&mut self, coding: Coding) {
+    pub(super) fn set_coding(&mut self, coding: Coding, content_etag: &HeaderValue) {
         if let ServedFile::WalrusSite(_, variant) = &mut self.file {
             *variant = Some(coding);
         } else if let Some(etag) = &mut self.opaque_etag {
@@ -225,7 +225,12 @@ impl NamedHeaders {
         } else if let ServedFile::Vault(file, _) = &self.file
             && self.is_trusted
         {
-            self.opaque_etag = Some(Box::new(etag::variant_etag(file.etag(), coding)));
+            if file.etag() == content_etag {
+                // The cached variant already has the right `ETag`, so a hit allocates none.
+                self.is_trusted = false;
+            } else {
+                self.opaque_etag = Some(Box::new(etag::variant_etag(file.etag(), coding)));
+            }
         }
     }
 

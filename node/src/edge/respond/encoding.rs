@@ -57,10 +57,11 @@ pub(super) fn select_variant(edge: &Edge, accepted: AcceptedCodings, content: &m
         return;
     };
     content.length = variant.record().length;
-    (*described, *body) = (Arc::clone(&variant), variant);
     if let Some(terms) = &mut content.facts.terms {
-        terms.set_coding(coding);
+        terms.set_coding(coding, described.etag());
     }
+    *described = Arc::clone(&variant);
+    *body = variant;
 }
 
 /// Adds `accept-encoding` to `Vary`. Other values are merged into the same line, because some caches read only one.

@@ -9,7 +9,7 @@ use wcdn_types::{
 use super::*;
 use crate::{
     config,
-    content::{Source, media_type::MediaType},
+    content::{Source, coding::Coding, media_type::MediaType},
     edge::{
         Cors, ResponseHeaders,
         response::{About, CacheResult, Facts},
@@ -207,6 +207,21 @@ fn compression_needs_the_vault_setting_and_no_rule_against_it() {
             expected,
             "{compress} {rule}"
         );
+    }
+}
+
+#[test]
+fn a_variant_has_the_versions_etag_wherever_the_bytes_are_stored() {
+    let coding = Coding::ALL[0];
+    let expected = etag::variant_etag(&HeaderValue::from_static(BLOB), coding);
+    for (stored, is_allocated) in [(BLOB, false), ("\"patch\"", true)] {
+        let stored = HeaderValue::from_static(stored);
+        let about = About::Arriving { etag: stored.clone(), media: None };
+        let facts = Facts::of_id(about, CacheResult::Hit(Level::Full), Source::Memory);
+        let mut headers = lead(ResponseAudience::Public, false, None).headers(&names(), &facts);
+        headers.set_coding(coding, &stored);
+        assert_eq!(headers.validator(&etag::variant_etag(&stored, coding)), &expected);
+        assert_eq!(headers.opaque_etag.is_some(), is_allocated);
     }
 }
 
