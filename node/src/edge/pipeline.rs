@@ -165,7 +165,10 @@ fn advance(
     }
     let cached = match read::from_memory(&read_request(edge, request, &resource), &resource) {
         Ok(cached) => cached,
-        Err(error) => return Err(read_failure(resource, error)),
+        Err(error) => {
+            let error = resource.redact(error);
+            return Err(read_failure(resource, error));
+        }
     };
     if request.has_conditions
         && let Some(mut reply) = respond::revalidate(edge, request, &resource, cached.as_ref())?
