@@ -4,8 +4,8 @@
 
 use std::borrow::Cow;
 
-/// The last segment of the file's name. It is not `index.html`, because that key is a different S3 object.
-const FOLDER_OBJECT_NAME: &str = ".wcdn-index";
+/// The last segment of the file's name. The arbitrary suffix keeps it apart from the keys that users choose.
+const FOLDER_OBJECT_NAME: &str = ".wcdn-index-k7q2m9x4";
 
 /// Returns the name of the file that stores an S3 key, or that a decoded path in a vault selects.
 pub fn file_name_of_key(key: &str) -> Cow<'_, str> {

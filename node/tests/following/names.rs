@@ -211,7 +211,8 @@ async fn a_cached_404_is_rechecked_before_the_event_of_a_write_arrives() {
         let path = format!("/cdn/n/{VAULT}/./simple/demo/");
         assert_eq!(viewer::get(node.edge(), &path).await.status, 404);
 
-        let page = name("simple/demo/.wcdn-index", file(scene.store("page"), 1, "text/html"));
+        let page =
+            name("simple/demo/.wcdn-index-k7q2m9x4", file(scene.store("page"), 1, "text/html"));
         scene.control_plane.said(|said| said.names.push(page));
         // On a busy host, the recheck can outlast its request. No event is ever sent.
         let is_served = async || viewer::get(node.edge(), &path).await.status == 200;

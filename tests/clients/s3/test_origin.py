@@ -85,6 +85,18 @@ def test_edges_serve_a_key_that_ends_in_a_slash(network, alice, s3):
     assert list(listing(s3, bucket)) == [key]
 
 
+def test_a_key_that_ends_in_a_slash_is_listed_before_the_keys_in_its_folder(s3, bucket):
+    keys = ["a", "a/", "a/!", "a/.wcdn-index", "a/b/"]
+    for key in keys:
+        s3.put_object(Bucket=bucket, Key=key, Body=key.encode())
+    assert list(listing(s3, bucket)) == keys
+    page = s3.list_objects_v2(Bucket=bucket, Prefix="a/", Delimiter="/")
+    assert [item["Key"] for item in page["Contents"]] == keys[1:4]
+    assert page["CommonPrefixes"] == [{"Prefix": "a/b/"}]
+    for key in keys:
+        assert s3.get_object(Bucket=bucket, Key=key)["Body"].read() == key.encode()
+
+
 def test_a_bucket_is_public_while_its_acl_or_its_policy_is(network, alice, s3):
     bucket = alice.new_bucket(access="key")
     s3.put_bucket_acl(Bucket=bucket, ACL="private")

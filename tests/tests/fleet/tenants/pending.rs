@@ -172,3 +172,17 @@ async fn a_page_is_uploaded_after_its_assets_without_waiting_for_walrus() {
     assert!(files[0]["name"] == "index.html" && created(0) >= created(1), "{files}");
     network.assert_status("http://cdn.test/cdn/n/blog/z.js", 200).await;
 }
+
+#[tokio::test]
+async fn a_small_slash_key_of_a_denied_type_is_stored_but_not_served() {
+    let network = Network::start(Database::Sqlite, |topology| {
+        topology.control.uploads.deny = vec!["application/pdf".parse().unwrap()];
+    })
+    .await;
+    let ann = network.tenant("ann").await;
+    let document = "%PDF-1.7\n";
+    success(ann.s3(Method::PUT, "/ann/dir/", document).await);
+    assert_eq!(ann.s3(Method::PUT, "/ann/dir/", document.repeat(200)).await.status, 400);
+    assert_eq!(ann.s3(Method::GET, "/ann/dir/", "").await.body, document);
+    assert_eq!(network.visit("http://cdn.test/cdn/n/ann/dir/").await.status, 404);
+}

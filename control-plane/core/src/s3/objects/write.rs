@@ -2,8 +2,9 @@
 
 use std::{collections::BTreeMap, pin::pin};
 
+use bytes::Bytes;
 use data_encoding::HEXLOWER;
-use futures_util::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
+use futures_util::{StreamExt as _, TryFutureExt as _, TryStreamExt as _, stream};
 use tokio::time::timeout;
 use wcdn_store::{
     files::model::NewVersion,
@@ -29,7 +30,7 @@ use crate::{
 /// Size above which a write's conditions are also checked before its body is received.
 const EARLY_CONDITION_BYTES: u64 = 1 << 20;
 
-/// Maximum size of a folder marker, whose bytes are kept in the database. Only a key that is too long for a file has any.
+/// Maximum size of a folder marker, whose bytes are kept in the database. It has a body only if that cannot be a file.
 const MAX_MARKER_BYTES: u64 = 1 << 10;
 
 /// Returns the size in bytes of the largest object that the caller may write.
@@ -133,8 +134,13 @@ impl Upload {
 
     async fn receive(mut self, mut payload: Payload) -> S3Result<Object> {
         let key = &self.write.key;
-        if key.is_folder() && (payload.size == Some(0) || key.file_name().is_none()) {
-            return self.put_folder_marker(payload).await;
+        let mut head = None;
+        if key.is_folder() && payload.size.is_none_or(|size| size <= MAX_MARKER_BYTES) {
+            let body = read_marker_body(&self.s3, &mut payload).await?;
+            if body.is_empty() || key.file_name().is_none() {
+                return self.put_folder_marker(&body, &payload).await;
+            }
+            head = Some(body);
         }
         let intake = self.s3.intake.clone();
         let mut share =
@@ -142,7 +148,8 @@ impl Upload {
         self.check_conditions_early().await?;
         let (name, mut payload_error) = (Spool::new_entry_name(), None);
         let staged = {
-            let bytes = pin!(payload.by_ref().map_err(|error| {
+            let body = stream::iter(head.clone().map(Ok)).chain(payload.by_ref());
+            let bytes = pin!(body.map_err(|error| {
                 payload_error = Some(error);
                 Refusal::UploadBroken
             }));
@@ -155,6 +162,14 @@ impl Upload {
             }
             Err(refusal) => {
                 intake.remove_spooled(&name).await;
+                // Content rules apply to files. A marker never reaches Walrus or an edge.
+                if let Some(body) = head
+                    && body.len() as u64 <= MAX_MARKER_BYTES
+                    && is_content_rule(&refusal)
+                    && !self.spec.needs_encryption()
+                {
+                    return self.put_folder_marker(&body, &payload).await;
+                }
                 let is_broken = matches!(refusal, Refusal::UploadBroken);
                 let error = self.refuse(refusal);
                 // The payload reports every broken body itself, except one that stalls.
@@ -206,25 +221,20 @@ impl Upload {
         self.write.details.checksum = digests.checksum;
     }
 
-    async fn put_folder_marker(mut self, mut payload: Payload) -> S3Result<Object> {
-        let (mut body, stall_timeout) = (Vec::new(), self.s3.intake.stall_timeout());
-        while let Some(chunk) =
-            timeout(stall_timeout, payload.try_next()).await.map_err(|_| stalled())??
-        {
-            if (body.len() + chunk.len()) as u64 > MAX_MARKER_BYTES {
-                return Err(marker_too_large());
-            }
-            body.extend_from_slice(&chunk);
+    /// Stores `body`, which [`read_marker_body`] read from `payload`.
+    async fn put_folder_marker(mut self, body: &[u8], payload: &Payload) -> S3Result<Object> {
+        if body.len() as u64 > MAX_MARKER_BYTES {
+            return Err(marker_too_large());
         }
         if self.spec.needs_encryption() && !body.is_empty() {
             return Err(S3Code::InvalidArgument.error(
-                "with encryption, a key above 1,013 bytes that ends in \"/\" can have no body",
+                "with encryption, a key above 1,004 bytes that ends in \"/\" can have no body",
             ));
         }
-        self.record_digests(&payload);
+        self.record_digests(payload);
         let (store, spec) = (&self.s3.records.store, &self.spec);
         let marker =
-            store.put_folder_marker(&spec.vault.id, &self.write, &body, &spec.author).await??;
+            store.put_folder_marker(&spec.vault.id, &self.write, body, &spec.author).await??;
         // The marker may have replaced a file that edges serve.
         self.s3.records.log.names.wake();
         Ok(marker)
@@ -283,9 +293,28 @@ pub(super) fn declared_type(attributes: &ObjectAttributes) -> &str {
     attributes.headers.get("content-type").map_or("", String::as_str)
 }
 
+/// Reads a payload to its end, or until it is too large for a folder marker.
+async fn read_marker_body(s3: &S3Api, payload: &mut Payload) -> S3Result<Bytes> {
+    let mut body = Vec::new();
+    while body.len() as u64 <= MAX_MARKER_BYTES {
+        let next = timeout(s3.intake.stall_timeout(), payload.try_next()).await;
+        let Some(chunk) = next.map_err(|_| stalled())?? else { break };
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body.into())
+}
+
+/// Returns whether an upload rule rejected the content, so that a retry cannot succeed.
+fn is_content_rule(refusal: &Refusal) -> bool {
+    matches!(
+        refusal,
+        Refusal::MediaRefused { .. } | Refusal::NotEncrypted { .. } | Refusal::Unscannable { .. }
+    )
+}
+
 fn marker_too_large() -> S3Error {
     S3Code::InvalidArgument
-        .error("a key above 1,013 bytes that ends in \"/\" can hold at most 1 KiB")
+        .error("a key above 1,004 bytes that ends in \"/\" can hold at most 1 KiB")
 }
 
 fn stalled() -> S3Error {
