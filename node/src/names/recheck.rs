@@ -27,7 +27,13 @@ pub(super) const RECHECK_BURST: u32 = 64;
 /// Longest time that a recheck delays a 404.
 pub(super) const RECHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Time without rechecks after one has timed out. It exceeds the timeout of a lookup, which detects an outage.
+/// Duration above which a recheck is slow, as it is from a distant region.
+pub(super) const SLOW_RECHECK: Duration = Duration::from_millis(50);
+
+/// Consecutive slow rechecks that start a backoff. Without one, a distant edge would add a round trip to every cached 404.
+pub(super) const MAX_SLOW_RECHECKS: u64 = 8;
+
+/// Time without rechecks after a timeout or a series of slow ones. It exceeds the timeout of a lookup, which detects an outage.
 const BACKOFF: Duration = Duration::from_secs(5);
 
 /// The edge's rate limit for rechecks. Times are nanoseconds since `started`.
@@ -37,6 +43,7 @@ pub(super) struct RecheckBudget {
     rate: Rate,
     spent: Spent,
     backoff_until: AtomicU64,
+    consecutive_slow: AtomicU64,
 }
 
 impl RecheckBudget {
@@ -46,6 +53,7 @@ impl RecheckBudget {
             rate: Rate::new(RECHECKS_PER_SECOND, RECHECK_BURST).expect("the rate is not zero"),
             spent: Spent::default(),
             backoff_until: AtomicU64::new(0),
+            consecutive_slow: AtomicU64::new(0),
         }
     }
 
@@ -77,8 +85,14 @@ impl NameCache {
             budget.spent.take(budget.rate, now).map_err(|_| LookupUnavailable)?;
             Ok::<_, LookupUnavailable>(charge)
         };
+        let started = Instant::now();
         let result = timeout(self.liveness.scale(RECHECK_TIMEOUT), self.lookup(request, pay)).await;
-        if result.is_err() {
+        if started.elapsed() > self.liveness.scale(SLOW_RECHECK) {
+            budget.consecutive_slow.fetch_add(1, Relaxed);
+        } else if matches!(result, Ok(Ok(_))) {
+            budget.consecutive_slow.store(0, Relaxed);
+        }
+        if result.is_err() || budget.consecutive_slow.load(Relaxed) >= MAX_SLOW_RECHECKS {
             budget.backoff_until.store(budget.nanos(Instant::now() + BACKOFF), Relaxed);
         }
         result.ok()?.ok()

@@ -1,7 +1,7 @@
 //! Rechecks of names that are cached as absent.
 
 use super::*;
-use crate::names::recheck::{RECHECK_BURST, RECHECK_TIMEOUT};
+use crate::names::recheck::{MAX_SLOW_RECHECKS, RECHECK_BURST, RECHECK_TIMEOUT, SLOW_RECHECK};
 
 fn with_absent_name() -> Arc<NameCache> {
     let names = names(at(4));
@@ -52,4 +52,30 @@ async fn a_silent_control_plane_delays_only_the_first_cached_404() {
         assert_eq!(request_version(&names).await, Some(0));
     }
     assert!(started.elapsed() < names.liveness.scale(RECHECK_TIMEOUT) * 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_distant_control_plane_delays_only_a_few_cached_404s() {
+    let names = with_absent_name();
+    let round_trip = names.liveness.scale(SLOW_RECHECK) * 2;
+    let lookups = AtomicU64::new(0);
+    let find = |query: FindNamesRequest| {
+        lookups.fetch_add(1, SeqCst);
+        async move {
+            tokio::time::sleep(round_trip).await;
+            let absent = vec![moved("a", None).to_wire()];
+            Some(FindNamesResponse { names: absent, ..answer(&query, at(5), 1) })
+        }
+    };
+    let requests = async {
+        for _ in 0..RECHECK_BURST {
+            assert_eq!(request_version(&names).await, Some(0));
+        }
+    };
+    let serve = names.serve_lookups(find, |_| Box::pin(futures_util::stream::empty()));
+    tokio::select! {
+        () = serve => panic!("lookups are served forever"),
+        () = requests => {}
+    }
+    assert_eq!(lookups.load(SeqCst), MAX_SLOW_RECHECKS);
 }
