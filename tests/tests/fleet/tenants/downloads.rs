@@ -5,7 +5,7 @@ use std::fs;
 use http::Method;
 use http_body_util::BodyExt as _;
 use serde_json::json;
-use wcdn_tests::{bytes, eventually, sites};
+use wcdn_tests::{bytes, eventually, region, sites};
 
 use crate::tenants::{
     account::success,
@@ -14,31 +14,61 @@ use crate::tenants::{
 
 #[tokio::test]
 async fn paused_download_finishes_with_its_own_version_after_an_overwrite() {
+    overwrite_during_downloads(false).await;
+}
+
+#[tokio::test]
+async fn encrypted_downloads_through_a_peer_finish_after_an_overwrite() {
+    overwrite_during_downloads(true).await;
+}
+
+async fn overwrite_during_downloads(is_encrypted_and_peered: bool) {
     let spool = tempfile::tempdir().unwrap();
     let network = Network::start(Database::Sqlite, |topology| {
         topology.control.uploads.spool_dir = Some(spool.path().into());
+        if is_encrypted_and_peered {
+            region::reading_through_each_other(topology);
+            topology.regions = 1;
+        }
     })
     .await;
+    if is_encrypted_and_peered {
+        region::know_each_other(&network.fleet).await;
+    }
     let ann = network.tenant("ann").await;
-    ann.rest.has_vault(json!({"name": "films", "batch": true, "batchDelay": 3_600})).await;
+    let vault = json!({
+        "name": "films",
+        "access": "public",
+        "batch": true,
+        "batchDelay": 3_600,
+        "serverSideEncryption": is_encrypted_and_peered,
+    });
+    ann.rest.has_vault(vault).await;
     // More than the edge reads ahead and the sockets buffer.
     let content = bytes(1, 15 << 20);
     success(ann.s3(Method::PUT, "/films/a", content.clone()).await);
-    let response =
-        sites::request(&network.fleet, 0, "cdn.test", "/cdn/n/films/a").response().await.unwrap();
+    // Of two edges, at least one does not own the file.
+    let mut responses = Vec::new();
+    for edge in 0..=usize::from(is_encrypted_and_peered) {
+        let request = sites::request(&network.fleet, edge, "cdn.test", "/cdn/n/films/a");
+        responses.push(request.response().await.unwrap());
+    }
 
     // This version has no reader, so its removal shows that the first one's grace period is over too.
     success(ann.s3(Method::PUT, "/films/a", bytes(2, 12_345)).await);
     success(ann.s3(Method::PUT, "/films/a", "latest").await);
     eventually("the unread version has left the spool", async || {
         let mut entries = fs::read_dir(&spool).unwrap().map(Result::unwrap);
-        !entries.any(|entry| entry.metadata().is_ok_and(|it| it.len() == 12_345))
+        // Encryption adds a few bytes.
+        !entries.any(|entry| entry.metadata().is_ok_and(|it| (12_345..20_000).contains(&it.len())))
     })
     .await;
 
     let url = "http://cdn.test/cdn/n/films/a";
     eventually("the name is updated", async || network.visit(url).await.body == "latest").await;
-    assert!(response.into_body().collect().await.unwrap().to_bytes() == content);
+    for response in responses {
+        assert!(response.into_body().collect().await.unwrap().to_bytes() == content);
+    }
     assert_eq!(network.purchases().await.0, 0);
 }
 
