@@ -73,7 +73,9 @@ pub(super) async fn open(
 ) -> Result<Option<Content>, ServeError> {
     let opened = open_source(read, resource).await.map_err(|error| resource.redact(error))?;
     let Some(content) = opened else { return Ok(None) };
-    content.with_first_bytes(&read.bytes).await.map(Some).map_err(|error| {
+    // A source's own timeout must expire first, so that it becomes the response's status.
+    let max_wait = read.edge.patience.saturating_mul(2);
+    content.with_first_bytes(&read.bytes, max_wait).await.map(Some).map_err(|error| {
         match (&resource.kind, &*error) {
             (ResourceKind::Vault(VaultFile { key: Some(_), .. }), FillError::Corrupt { .. }) => {
                 ServeError::decryption_failed()

@@ -1,8 +1,9 @@
 //! The interface between byte sources and responses.
 
-use std::{ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 use futures_util::stream;
+use tokio::time::timeout;
 use wcdn_types::ContentId;
 
 use crate::{
@@ -77,14 +78,11 @@ impl Content {
     pub(super) async fn with_first_bytes(
         mut self,
         bytes: &ByteSelection<'_>,
+        max_wait: Duration,
     ) -> Result<Self, Arc<FillError>> {
         let ByteSource::Stream(reader) = &mut self.source else { return Ok(self) };
         let Some(range) = bytes.first_range(self.length) else { return Ok(self) };
-        let mut rest = reader.read(range.clone());
-        let payload = rest
-            .next_part()
-            .await?
-            .map(|first| PayloadSource::from_payload_stream(stream::iter([Ok(first), Ok(rest)])));
+        let payload = Some(wait_for_bytes(reader.read(range.clone()), max_wait).await?);
         self.source = ByteSource::stream(Started { range, payload, source: self.source });
         Ok(self)
     }
@@ -93,6 +91,18 @@ impl Content {
     pub(in crate::edge) fn is_verified(&self) -> bool {
         self.facts.result.level().is_verified() && self.source.is_verified()
     }
+}
+
+/// Returns the same bytes as `payload`, once the first ones have arrived or `max_wait` has passed.
+async fn wait_for_bytes(
+    mut payload: PayloadSource,
+    max_wait: Duration,
+) -> Result<PayloadSource, Arc<FillError>> {
+    // Sources detect stalls themselves. One that is still running is making progress towards the range, and an error would
+    // abandon that work on every retry.
+    let Ok(first) = timeout(max_wait, payload.next_part()).await else { return Ok(payload) };
+    let Some(first) = first? else { return Ok(PayloadSource::Empty) };
+    Ok(PayloadSource::from_payload_stream(stream::iter([Ok(first), Ok(payload)])))
 }
 
 /// A source of byte ranges. Its errors appear in the payloads that it returns.
@@ -179,5 +189,34 @@ impl RangeReader for Started {
 
     fn is_verified(&self) -> bool {
         self.source.is_verified()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    const MAX_WAIT: Duration = Duration::from_secs(60);
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_source_ends_the_wait_and_loses_no_bytes() {
+        let (sender, receiver) = oneshot::channel::<Bytes>();
+        let slow = PayloadSource::from_byte_stream(stream::once(async move {
+            receiver.await.map_err(|_| Arc::new(FillError::Abandoned))
+        }));
+        let mut payload = wait_for_bytes(slow, MAX_WAIT).await.unwrap();
+        sender.send(Bytes::from_static(b"late")).unwrap();
+        let part = payload.next_part().await.unwrap();
+        assert!(matches!(part, Some(PayloadSource::Bytes(bytes)) if bytes == "late"));
+    }
+
+    #[tokio::test]
+    async fn a_failure_before_the_first_bytes_is_returned() {
+        let error = Arc::new(FillError::Abandoned);
+        let failing = PayloadSource::from_payload_stream(stream::iter([Err(error)]));
+        assert!(wait_for_bytes(failing, MAX_WAIT).await.is_err());
     }
 }
