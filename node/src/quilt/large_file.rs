@@ -34,6 +34,8 @@ pub struct LargeFile {
     reader: ColumnReader,
     described: OwnerMetadata,
     token: Position,
+    /// The offset of the column that was last offered to the disk.
+    last_stored: Option<u64>,
 }
 
 /// A reader for a large file. It holds one column per viewer in memory.
@@ -105,7 +107,7 @@ impl LargeFile {
         let etag = file_entry::etag(&patch.id(layout.id), is_checked);
         let described = file_entry::streamed_metadata(patch, &first.bytes, etag);
         reader.ready = Some(first);
-        Ok(Self { reader, described, token })
+        Ok(Self { reader, described, token, last_stored: None })
     }
 
     /// Returns the event log position at which the file was requested.
@@ -149,7 +151,10 @@ impl LargeFile {
         }
         let range = &mut rest.range;
         let column = self.reader.read_column(range.start).await?;
-        self.store(object, &column);
+        if self.last_stored != Some(column.span.start) {
+            self.store(object, &column);
+            self.last_stored = Some(column.span.start);
+        }
         // The next range of the response may lie in the same column.
         self.reader.ready = (range.end < column.span.end).then(|| column.clone());
         let ColumnContent { span, bytes, reservation } = column;
@@ -279,6 +284,10 @@ impl ColumnReader {
                 return Ok(ColumnContent { span, bytes, reservation });
             }
             if gap.is_none() {
+                // Otherwise each backward seek would use up one origin.
+                if let Some(previous) = self.open.take() {
+                    self.source.put_back(previous.download.origin());
+                }
                 self.open_download(Some(self.length)).await?;
             }
             let Some((bytes, is_valid)) = self.read_and_verify(n, &span).await else { continue };
@@ -371,6 +380,7 @@ impl ColumnReader {
             // The connection is reusable only after the end of the body is read.
             let _end = open.download.next().await;
             self.source.record_success(open.download.origin());
+            self.source.put_back(open.download.origin());
         }
     }
 

@@ -115,6 +115,11 @@ impl OriginFailover {
         self.origins.passed(origin, error);
     }
 
+    /// Makes an origin that has not failed the first choice for the next request.
+    pub(super) fn put_back(&mut self, origin: &Arc<Origin>) {
+        self.origins.put_back(Arc::clone(origin));
+    }
+
     /// Records a complete response, which shows that earlier failures were the other origins' fault.
     pub(super) fn record_success(&mut self, origin: &Origin) {
         origin.served();

@@ -120,6 +120,23 @@ async fn a_large_file_is_a_large_body_in_bounded_memory() {
 }
 
 #[tokio::test]
+async fn backward_ranges_do_not_use_up_the_aggregators() {
+    let fleet = Fleet::single(small_memory).await;
+    let (quilt, _) = stored(&fleet).await;
+    fleet.fault_storage_nodes(json!({"without_slivers": true})).await;
+    let starts = [LARGE - 100, 4_000_000, 3_000_000, 2_000_000, 1_000_000, 0];
+    let ranges = starts.map(|start| format!("{start}-{}", start + 99)).join(",");
+    let url = fleet.edge(0, &format!("/cdn/{quilt}/film.mp4"));
+    let reply = fleet.client.range(&url, &format!("bytes={ranges}")).await;
+    assert_eq!((reply.status, reply.complete), (StatusCode::PARTIAL_CONTENT, true));
+    let film = bytes(2, LARGE);
+    for start in starts {
+        let expected = &film[start..start + 100];
+        assert!(reply.body.windows(100).any(|window| window == expected), "{start}");
+    }
+}
+
+#[tokio::test]
 async fn corrupt_or_truncated_origin_responses_never_reach_the_viewer() {
     let fleet = Fleet::with(small_memory).await;
     let (quilt, _) = stored(&fleet).await;
