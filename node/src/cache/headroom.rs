@@ -24,12 +24,14 @@ impl Cache {
     ///
     /// Simultaneous calls can each pass the check and reduce the headroom. They never exceed the budget.
     pub(crate) fn reserve_bulk(&self, bytes: u64) -> Option<Reservation> {
+        if self.can_reserve_bulk(bytes) { self.reserve(bytes) } else { None }
+    }
+
+    /// Returns whether [`Self::reserve_bulk`] would succeed now. Evicts nothing.
+    pub(crate) fn can_reserve_bulk(&self, bytes: u64) -> bool {
         // A slice is at least one row, so that of a huge blob might never fit next to the headroom.
         let is_oversized = bytes > self.budget.limit() / HEADROOM_DIVISOR;
-        if !is_oversized && !self.is_available(bytes + self.headroom()) {
-            return None;
-        }
-        self.reserve(bytes)
+        self.is_available(if is_oversized { bytes } else { bytes + self.headroom() })
     }
 
     /// Returns whether optional work that needs `bytes` may start. It stops before [`Self::reserve_bulk`] fails, so that

@@ -116,6 +116,7 @@ fn optional_work_stops_first_then_bulk_work_and_small_responses_last() {
     assert_eq!(held.len(), 10);
     held.extend(std::iter::from_fn(|| cache.reserve_bulk(MIB)));
     assert_eq!(held.len(), 12);
+    assert!(!cache.can_reserve_bulk(MIB));
     assert!(cache.reserve_by_size(2 * MIB).is_none());
     held.extend(std::iter::from_fn(|| cache.reserve_by_size(MIB)));
     assert_eq!(held.len(), 16);

@@ -19,7 +19,7 @@ use crate::{
         payload::PayloadSource,
     },
     clients::Account,
-    entry::{Key, Part},
+    entry::{Key, Part, cost},
     event_log::metrics::Tier,
     overload::ShedReason,
 };
@@ -144,12 +144,23 @@ impl SliceReader {
                 // Read-ahead, of this response or of others, releases memory as it is consumed.
                 FillError::Shed(ShedReason::Memory) if Instant::now() < deadline => {
                     self.ahead = ReadAhead::default();
-                    let delay = rand::rng().random_range(RETRY_JITTER);
-                    sleep(delay).await;
+                    self.wait_for_memory(size.min(self.blob.total - base), deadline).await;
                 }
                 _ => return Err(error),
             }
             joined = self.join_with_retry(n, &within).await?;
+        }
+    }
+
+    /// Waits until a slice of `length` bytes fits in memory. A fill that fails for lack of memory still costs a miss, and can
+    /// cost a request to an origin.
+    async fn wait_for_memory(&self, length: u64, deadline: Instant) {
+        loop {
+            let delay = rand::rng().random_range(RETRY_JITTER);
+            sleep(delay).await;
+            if Instant::now() >= deadline || self.cache.can_reserve_bulk(cost(length)) {
+                return;
+            }
         }
     }
 

@@ -17,8 +17,6 @@ async fn file_in_a_quilt_is_served_while_downloads_wait_for_memory() {
         super::small_memory(topology);
         topology.edge.fetch.slice = ByteSize::new(SLICE as u64);
         topology.edge.fetch.idle_timeout = Span::secs(60);
-        // Each attempt of a waiting download counts as a miss.
-        topology.edge.limits.miss_burst_per_client = 100_000;
     })
     .await;
     let style = bytes(1, 2_000);
