@@ -6,13 +6,16 @@ use anyhow::Result;
 use futures_util::future::join_all;
 use http::Method;
 use wcdn_proto::{ByteSize, ContentId};
-use wcdn_tests::{client::Reply, eventually, walrus_sites};
+use wcdn_tests::{
+    client::{Client, Reply},
+    eventually, walrus_sites,
+};
 
 use super::{
     cases::{CASES, Case, Expected, HEADER_CASES},
     expect,
     network::Network,
-    resources::{Kind, Property, ROWS, Resource},
+    resources::{CDN_HOST, Kind, Property, ROWS, Resource},
 };
 
 /// Where a file's bytes are when a request arrives.
@@ -46,10 +49,15 @@ async fn every_url_follows_the_same_http_rules_in_every_state() {
     matrix.wait_for_certification().await;
     matrix.run_cold(State::Cold).await;
     matrix.run_header_cases_on_a_cold_blob().await;
+    matrix.network.purge_all().await;
+    matrix.check_byte_range_route(State::Cold).await;
+    matrix.check_byte_range_route(State::InMemory).await;
 
     matrix.restart_with_disk(disk.path()).await;
     matrix.run_in_memory(State::InMemory).await;
     matrix.run_on_disk(disk.path()).await;
+    matrix.restart_with_disk(disk.path()).await;
+    matrix.check_byte_range_route(State::OnDisk).await;
     assert!(matrix.failures.0.is_empty(), "some cells failed");
 }
 
@@ -105,9 +113,24 @@ impl Matrix {
         }
     }
 
+    /// Checks the aggregator's `/byte-range` route, which returns 200 and rejects a range past the end.
+    async fn check_byte_range_route(&self, state: State) {
+        let blob = self.resources.iter().find(|it| it.row.0 == Kind::AggregatorBlob).unwrap();
+        let start = blob.content.len() - 20;
+        let path =
+            |length: u64| format!("{}/byte-range?start={start}&length={length}", blob.url.path);
+        let reply = self.network.fleet.get(&path(20)).await;
+        assert_eq!(reply.status, 200, "{state:?}");
+        assert_eq!(reply.body, blob.content.slice(start..), "{state:?}");
+        assert_eq!(reply.header("accept-ranges"), "none", "{state:?}");
+        check_source(state, blob, &reply).unwrap();
+        assert_eq!(self.network.fleet.get(&path(21)).await.status, 400, "{state:?}");
+    }
+
     async fn run_in_memory(&mut self, state: State) {
-        let network = &self.network;
+        let http2 = Client::http2();
         for resource in &self.resources {
+            let network = &self.network;
             let row = resource.row;
             eventually(&format!("{row:?} is {state:?}"), async || {
                 let reply = resource.url.get(network, &[("accept-encoding", "gzip")]).await;
@@ -120,6 +143,14 @@ impl Matrix {
             let header_cases = if row.has(Property::Sliced) { &[] } else { HEADER_CASES };
             for case in CASES.iter().chain(header_cases) {
                 self.failures.check(network, state, resource, case).await;
+            }
+            // HTTP/2 builds its headers and splits its bodies differently.
+            if resource.url.host == CDN_HOST {
+                self.network.http2 = Some(http2.clone());
+                for case in CASES {
+                    self.failures.check(&self.network, state, resource, case).await;
+                }
+                self.network.http2 = None;
             }
         }
     }
@@ -186,7 +217,7 @@ impl Failures {
             results.push(check_source(state, resource, &reply));
         }
         for error in results.into_iter().filter_map(Result::err) {
-            self.add(format!("{:?} {state:?}: {error}", resource.row), case);
+            self.add(format!("{:?} {state:?} {:?}: {error}", resource.row, reply.version), case);
         }
     }
 

@@ -6,6 +6,7 @@ use wcdn_dev::Topology;
 use wcdn_proto::ByteSize;
 use wcdn_tests::{
     Fleet,
+    client::Client,
     dns::NameServer,
     sites::{self, Deployer},
     uploader::{self, Uploader},
@@ -19,6 +20,8 @@ pub(super) struct Network {
     pub(super) fleet: Fleet,
     pub(super) rest: Uploader,
     pub(super) sites: Deployer,
+    /// The client that replaces the HTTP/1.1 client while it is set. It cannot set `:authority` to a site's host.
+    pub(super) http2: Option<Client>,
     dns: NameServer,
 }
 
@@ -41,7 +44,7 @@ impl Network {
         .await;
         let rest = Uploader::of(&fleet);
         let sites = Deployer { operator: fleet.operator() };
-        Self { fleet, rest, sites, dns }
+        Self { fleet, rest, sites, http2: None, dns }
     }
 
     /// Sends an API request that must succeed.

@@ -18,6 +18,8 @@ use crate::links::link;
 /// Approximate size of a file that is not [`Sliced`]. It spans two encryption chunks.
 const SMALL: usize = 70_000;
 
+pub(super) const CDN_HOST: &str = "cdn.test";
+
 /// A kind of URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -105,7 +107,7 @@ pub(super) struct Url {
 
 impl Url {
     pub(super) fn cdn(path: impl Into<String>) -> Self {
-        Self { host: "cdn.test".into(), path: path.into() }
+        Self { host: CDN_HOST.into(), path: path.into() }
     }
 
     pub(super) fn home_page(host: impl Into<String>) -> Self {
@@ -119,9 +121,13 @@ impl Url {
         headers: &[(&str, &str)],
     ) -> Reply {
         let fleet = &network.fleet;
-        let request = fleet.client.request(method, &fleet.edge(0, &self.path));
+        let url = fleet.edge(0, &self.path);
+        let request = match &network.http2 {
+            Some(client) => client.request(method, &url),
+            None => fleet.client.request(method, &url).header("host", &self.host),
+        };
         let request = headers.iter().fold(request, |it, (name, value)| it.header(name, value));
-        request.header("host", &self.host).send().await
+        request.send().await
     }
 
     pub(super) async fn get(&self, network: &Network, headers: &[(&str, &str)]) -> Reply {
