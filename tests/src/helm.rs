@@ -4,13 +4,14 @@ mod cluster;
 mod container;
 
 use std::{
-    fs,
+    env, fs,
     io::Write as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::LazyLock,
 };
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -43,7 +44,7 @@ const MINDED_BY_NOBODY: [&str; 7] = [
 ];
 
 /// What Helm makes of the chart.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Release {
     text: String,
     manifests: Vec<Value>,
@@ -56,9 +57,32 @@ pub fn file(name: &str) -> PathBuf {
 
 /// What Helm makes of each set of values; once for all tests, since it takes a while.
 pub fn releases() -> &'static [Release] {
-    static MADE: LazyLock<Vec<Release>> =
-        LazyLock::new(|| value_sets().iter().map(|values| Release::of(values)).collect());
+    static MADE: LazyLock<Vec<Release>> = LazyLock::new(|| match env::var("NEXTEST_RUN_ID") {
+        Ok(run) => render_once(&run),
+        Err(_) => render_all(),
+    });
     &MADE
+}
+
+fn render_all() -> Vec<Release> {
+    value_sets().iter().map(|values| Release::of(values)).collect()
+}
+
+/// Shares the releases of one nextest run through a file, because each test has its own process.
+fn render_once(run: &str) -> Vec<Release> {
+    let path = env::current_exe().expect("the test's path").with_file_name("helm-releases.json");
+    let lock = fs::File::create(path.with_extension("lock")).expect("a writable build directory");
+    lock.lock().expect("a file lock");
+    let cached = fs::read(&path).unwrap_or_default();
+    if let Ok((cached_run, releases)) = serde_json::from_slice::<(String, Vec<Release>)>(&cached)
+        && cached_run == run
+    {
+        return releases;
+    }
+    let releases = render_all();
+    let json = serde_json::to_vec(&(run, &releases)).expect("releases serialize");
+    fs::write(path, json).expect("a writable build directory");
+    releases
 }
 
 /// Values that the chart must take: its own examples, and those for tests.

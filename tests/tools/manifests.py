@@ -48,7 +48,9 @@ def main(what, folder):
     if what == "read":
         json.dump(list(read(folder)), sys.stdout)
         return
-    for manifest in read(folder):
+    # Releases have many identical manifests, and validation is slow.
+    distinct = {repr(manifest): manifest for manifest in read(folder)}
+    for manifest in distinct.values():
         if manifest["apiVersion"] not in OTHERS:
             for problem in check(manifest):
                 print(f"{manifest['kind']} {manifest['metadata']['name']}, {problem}")
