@@ -41,8 +41,6 @@ pub(super) struct Identity {
 pub(super) enum Addressing {
     Id,
     Name,
-    /// By an IPFS path, whose root [`ipfs_root`] has checked.
-    IpfsPath,
 }
 
 impl Identity {
@@ -133,7 +131,6 @@ pub(super) fn content(
     match identity.addressing {
         Addressing::Id => content_policy(edge, request, Some(&blob)).may_ask(log, &blob)?,
         Addressing::Name => edge.own_content.may_follow(log, &blob)?,
-        Addressing::IpfsPath => {}
     }
     let guard = BlocklistGuard::new(log, identity.content)?;
     match identity.alias {

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     cache::{Lookup, fill::FillSource},
+    content::UnavailableReason,
     edge::{
         cache_key::blob_key,
         context::Edge,
@@ -27,7 +28,7 @@ pub(super) fn lookup(edge: &Edge, file: &IpfsFile) -> Lookup {
     };
     match edge.cache.lookup(&blob_key(body.cache_id())) {
         // Walrus may have a replica of a file that gateways did not find.
-        Lookup::Refused(_)
+        Lookup::Refused(UnavailableReason::NotFound)
             if !matches!(file.sources, IpfsSources::CacheOnly | IpfsSources::Gateways) =>
         {
             Lookup::Miss

@@ -186,7 +186,7 @@ impl<'a> IpfsUrl<'a> {
             sources: sources.clone(),
             path_headers: self.path_headers(),
         };
-        let identity = Identity::new(file.content_id(), Addressing::IpfsPath);
+        let identity = Identity::new(file.content_id(), Addressing::Id);
         Resource { identity, kind: ResourceKind::Ipfs(Box::new(file)) }
     }
 
@@ -199,7 +199,7 @@ impl<'a> IpfsUrl<'a> {
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
         let cid = self.last_cid();
-        let identity = Identity::new(ContentId::Blob(crate::ipfs::id(cid)), Addressing::IpfsPath);
+        let identity = Identity::new(ContentId::Blob(crate::ipfs::id(cid)), Addressing::Id);
         let guard = authorize::content(self.edge, self.request, &identity)?;
         let page = listing::listing_response(self.edge, self.request, cid, entries)?;
         Ok(Reply { guard: Some(guard), ..page.into() })
